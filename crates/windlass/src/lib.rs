@@ -50,7 +50,7 @@ fn parse() -> Cli {
     }
     // The plugin never replaces KubeFleet's hub, so it runs a hub only on request.
     if !is_plugin || args.get(1).is_some_and(|command| command == "hub") {
-        args = serve::kubefleet_flags::as_ours(args.into_iter());
+        args = serve::kubefleet_flags::normalize_args(args.into_iter());
     }
     let matches = Cli::command().get_matches_from(args);
     flags::hub_flags::remember(&matches);
@@ -98,7 +98,7 @@ mod tests {
     use super::Cli;
 
     #[test]
-    fn the_flags_of_every_command_go_together() {
+    fn command_definitions_pass_clap_validation() {
         Cli::command().debug_assert();
     }
 }

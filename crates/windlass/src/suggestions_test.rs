@@ -128,7 +128,7 @@ fn every_suggested_command_is_complete() {
 }
 
 #[test]
-fn an_incomplete_suggestion_is_found() {
+fn incomplete_suggested_command_is_detected() {
     for (source, expected) in [
         (
             r#"f("to join: windlass join {name} --member-context C{flags}; or not")"#,

@@ -258,7 +258,7 @@ fn value_of(words: &[String], flags: &[&str]) -> Option<String> {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn a_flag_is_found_in_both_forms() {
+    fn flag_value_follows_a_space_or_equals_sign() {
         for (line, expected) in [
             ("status --context hub w", Some("hub")),
             ("status --context='hub' w", Some("hub")),

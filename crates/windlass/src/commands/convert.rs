@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn a_repository_and_its_secrets() {
+    fn repository_converts_to_addon_repository_and_secrets() {
         let all = converted(
             "apiVersion: helm.deckhouse.io/v1alpha1\nkind: HelmClusterAddonRepository\n\
              metadata: {name: podinfo, uid: u, annotations: {kubectl.kubernetes.io/last-applied-configuration: x}}\n\
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn a_runtime() {
+    fn runtime_conversion_reports_unsupported_fields() {
         let image = "image: {repository: ghcr.io/trussiumhq/trussium, tag: v0.23.0, pullPolicy: IfNotPresent}";
         let rest = "replicas: 2\n  provider: {type: ollama, model: llama3.2, baseURL: 'http://ollama.ollama.svc:11434/v1'}\n  \
             service: {type: ClusterIP, port: 9000}\n  podMetadata: {labels: {team: ai}}\n  \
@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn what_can_not_be_converted_is_named_and_the_rest_stays() {
+    fn other_kinds_pass_through_and_invalid_manifests_fail() {
         let other = "apiVersion: v1\nkind: Namespace\nmetadata: {name: a}\n";
         assert_eq!(converted(other).unwrap().objects, values(other));
         for (text, expected) in [

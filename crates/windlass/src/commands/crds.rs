@@ -41,7 +41,7 @@ mod tests {
 
     /// Kustomize can't read files outside its folder, so the operator needs a copy.
     #[test]
-    fn the_operators_folder_has_the_same_crd() {
+    fn operator_crd_matches_the_generated_crd() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
         let of = |path| std::fs::read_to_string(root.join(path)).unwrap();
         assert!(
@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn every_description_of_a_repository_is_there_in_russian() {
+    fn russian_repository_crd_describes_the_same_fields() {
         let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../crds");
         let [english, russian] = ["", "doc-ru-"].map(|prefix| {
             let name = format!("{prefix}addons.windlass.dev_addonrepositories.yaml");
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn the_folder_holds_what_the_types_say() {
+    fn crd_files_match_the_rust_types() {
         let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../crds");
         let expected = files().unwrap();
         let list = std::fs::read_to_string(dir.join("kustomization.yaml")).unwrap();

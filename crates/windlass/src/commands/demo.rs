@@ -16,7 +16,7 @@ use windlass_cluster::{Writer, clock};
 use windlass_sim::Certificate;
 
 use self::step::Steps;
-use crate::fleet::simulated::{Scene, allow_many_connections, folder, join_all};
+use crate::fleet::simulated::{SimulatedFleet, allow_many_connections, folder, join_all};
 use crate::serve::log::{self, LogFormat};
 use crate::serve::{dashboard, hub};
 use crate::terminal::stdio::print_line;
@@ -53,23 +53,23 @@ pub async fn run(args: Args) -> Result<(), Failure> {
             args.clusters
         ));
         allow_many_connections();
-        let scene = Scene::start(&folder.path, args.clusters, Certificate::new()?).await?;
-        let options = hub_options(&scene.kubeconfig("hub"))?;
+        let fleet = SimulatedFleet::start(&folder.path, args.clusters, Certificate::new()?).await?;
+        let options = hub_options(&fleet.kubeconfig("hub"))?;
         let filter = options.filter.clone();
         let hub = clock::spawn("hub", windlass_hub::run(options, std::future::pending()));
         let played = async {
             let client =
-                windlass_client::connect(Files::from(&scene.kubeconfig("hub")).read()?).await?;
+                windlass_client::connect(Files::from(&fleet.kubeconfig("hub")).read()?).await?;
             let (url, served) = dashboard::serve(client.clone(), filter).await?;
             let served = clock::spawn("dashboard", served);
             print_line(&format!(
                 "You can follow the steps in the dashboard: {url}\n"
             ));
-            show(&scene, &client).await?;
+            show(&fleet, &client).await?;
             if args.once {
                 return Ok(());
             }
-            suggest_commands(&scene);
+            suggest_commands(&fleet);
             print_line(&format!(
                 "\nThe dashboard is at {url}\nPress Ctrl-C to stop the demo."
             ));
@@ -88,11 +88,11 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     }
 }
 
-async fn show(scene: &Scene, client: &Client) -> Result<(), Failure> {
+async fn show(fleet: &SimulatedFleet, client: &Client) -> Result<(), Failure> {
     let writer = Writer::new(client.clone(), FIELD_MANAGER);
-    let steps = Steps::watch(client, scene.members().count());
-    let labels = |position| app::labels(position, scene.members().count());
-    tokio::try_join!(biased; join_all(scene, labels), steps.joined("Join the clusters"))?;
+    let steps = Steps::watch(client, fleet.members().count());
+    let labels = |position| app::labels(position, fleet.members().count());
+    tokio::try_join!(biased; join_all(fleet, labels), steps.joined("Join the clusters"))?;
 
     app::place(&writer, "example/web:1").await?;
     steps.ready("Place an app on all of them", 0).await?;
@@ -102,7 +102,7 @@ async fn show(scene: &Scene, client: &Client) -> Result<(), Failure> {
         .ready("Roll out a new image, 20% at a time", 1)
         .await?;
 
-    let broken = scene.break_image("example/web:3");
+    let broken = fleet.break_image("example/web:3");
     app::place(&writer, "example/web:3").await?;
     let title = format!(
         "Roll out an image that {} can't pull",
@@ -113,9 +113,9 @@ async fn show(scene: &Scene, client: &Client) -> Result<(), Failure> {
     Ok(())
 }
 
-fn suggest_commands(scene: &Scene) {
+fn suggest_commands(fleet: &SimulatedFleet) {
     let itself = std::env::current_exe().unwrap_or_else(|_| "windlass".into());
-    let (windlass, hub) = (itself.display(), scene.kubeconfig("hub"));
+    let (windlass, hub) = (itself.display(), fleet.kubeconfig("hub"));
     print_line("\nTry these commands in another terminal:");
     for (command, note) in [
         (format!("export KUBECONFIG={}", hub.display()), ""),
@@ -130,7 +130,7 @@ fn suggest_commands(scene: &Scene) {
         (
             format!(
                 "kubectl --kubeconfig {} --namespace web get all",
-                scene.kubeconfig("member-1").display()
+                fleet.kubeconfig("member-1").display()
             ),
             "",
         ),

@@ -27,7 +27,7 @@ use windlass_status::conditions::find;
 use windlass_status::digest::Digest;
 use windlass_views::table::line;
 
-use self::survey::{Item, Stays, Survey};
+use self::survey::{Item, Remaining, Survey};
 use crate::flags::connection::HubConnection;
 use crate::flags::values;
 use crate::fleet::taint::cordon_taint;
@@ -36,9 +36,9 @@ use crate::terminal::stdio::print_line;
 
 const FIELD_MANAGER: &str = "windlass-drain";
 /// The poll interval at the start and after each change.
-const PERIOD: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The poll interval backs off to this value while nothing changes.
-const LONGEST_PERIOD: Duration = Duration::from_secs(5);
+const MAX_POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// The maximum number of evictions for one binding. Each failed eviction is followed by one with a new name.
 const TRIES: u32 = 20;
 
@@ -129,13 +129,13 @@ async fn watch(hub: &Writer, until: Instant) -> Result<Cache<Eviction>, Failure>
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Step {
     /// The hub has not processed the eviction yet.
-    Asked,
+    Pending,
     /// The eviction is blocked, for this reason.
-    Waits(String),
+    Blocked(String),
     /// The placement was evicted and its binding is being deleted. Holds the reason if the deletion is waiting.
-    Goes(Option<String>),
+    Evicted(Option<String>),
     /// The binding was already being removed, so it needs no eviction.
-    Leaves(Option<String>),
+    Removing(Option<String>),
     Gone,
     /// The eviction failed, for this reason.
     Failed(String),
@@ -152,43 +152,47 @@ struct Drain {
 impl Drain {
     async fn run(&self) -> Result<(), Failure> {
         let mut evicted = BTreeSet::new();
-        let mut stays: Vec<Stays>;
+        let mut remaining: Vec<Remaining>;
         loop {
             let survey = self.survey().await?;
-            stays = survey.stays;
-            let (back, new): (Vec<_>, Vec<_>) = survey
+            remaining = survey.remaining;
+            let (returned, new): (Vec<_>, Vec<_>) = survey
                 .items
                 .into_iter()
                 .partition(|item| evicted.contains(&item.placement));
-            stays.extend(back.iter().map(|item| Stays::back(&item.placement)));
+            remaining.extend(
+                returned
+                    .iter()
+                    .map(|item| Remaining::returned(&item.placement)),
+            );
             if new.is_empty() {
                 break;
             }
             let failed = self.evict(&new).await?;
             evicted.extend(new.into_iter().map(|item| item.placement));
             if !failed.is_empty() {
-                stays.extend(failed);
+                remaining.extend(failed);
                 break;
             }
         }
-        self.print_summary(evicted.len(), &stays)
+        self.print_summary(evicted.len(), &remaining)
     }
 
     async fn survey(&self) -> Result<Survey, Failure> {
         let taint = cordon_taint();
         let inspect = || survey::inspect(&self.hub, &self.cluster, &taint);
-        self.insist("listing what is placed on the cluster", inspect)
+        self.retry("listing what is placed on the cluster", inspect)
             .await
     }
 
     /// Retries a request after transient errors, until the drain times out.
-    async fn insist<T>(
+    async fn retry<T>(
         &self,
         doing: &str,
         act: impl AsyncFnMut() -> Result<T, ApiError>,
     ) -> Result<T, Failure> {
-        let passes = |error: &ApiError| matches!(error, ApiError::Transient { .. });
-        let done = wait::retry(self.until, PERIOD, passes, act);
+        let is_retryable = |error: &ApiError| matches!(error, ApiError::Transient { .. });
+        let done = wait::retry(self.until, POLL_INTERVAL, is_retryable, act);
         match tokio::time::timeout_at(self.until, done).await {
             Ok(done) => done.map_err(|error| api_failure(doing, &error)),
             Err(_) => {
@@ -199,7 +203,7 @@ impl Drain {
     }
 
     /// Evicts the items and waits for them. Returns those whose eviction failed.
-    async fn evict(&self, items: &[Item]) -> Result<Vec<Stays>, Failure> {
+    async fn evict(&self, items: &[Item]) -> Result<Vec<Remaining>, Failure> {
         for item in items.iter().filter(|item| item.evict) {
             if item.tolerates {
                 print_line(&format!(
@@ -208,7 +212,7 @@ impl Drain {
                 ));
             }
             let doing = format!("evicting {}", item.placement);
-            self.insist(&doing, || self.ask(item)).await?;
+            self.retry(&doing, || self.ensure_eviction(item)).await?;
         }
         let mut reported: BTreeMap<&str, Step> = BTreeMap::new();
         let mut idle_rounds = 0;
@@ -229,7 +233,7 @@ impl Drain {
                 };
                 if reported.get(item.placement.as_str()) != Some(&step) {
                     // A pending eviction is not worth a line.
-                    if step != Step::Asked {
+                    if step != Step::Pending {
                         print_line(&format!("{}: {}", item.placement, describe(&step)));
                     }
                     reported.insert(&item.placement, step);
@@ -247,22 +251,22 @@ impl Drain {
                 break;
             }
             if clock::monotonic() >= self.until {
-                return Err(self.out_of_time(&left, &reported));
+                return Err(self.timeout_error(&left, &reported));
             }
             idle_rounds = if has_changed { 0 } else { idle_rounds + 1 };
-            let pause = backoff::delay(PERIOD, idle_rounds, LONGEST_PERIOD);
+            let pause = backoff::delay(POLL_INTERVAL, idle_rounds, MAX_POLL_INTERVAL);
             clock::sleep_until(self.until.min(clock::monotonic() + pause)).await;
         }
         let failed = |item: &Item| match reported.get(item.placement.as_str()) {
-            Some(Step::Failed(why)) => Some(Stays::failed(&item.placement, why)),
+            Some(Step::Failed(why)) => Some(Remaining::failed(&item.placement, why)),
             _ => None,
         };
         Ok(items.iter().filter_map(failed).collect())
     }
 
     /// Creates an eviction for the item, unless an earlier run left one that is pending or has succeeded.
-    async fn ask(&self, item: &Item) -> Result<(), ApiError> {
-        for name in names_of(item, &self.cluster) {
+    async fn ensure_eviction(&self, item: &Item) -> Result<(), ApiError> {
+        for name in eviction_names(item, &self.cluster) {
             let known = match self.evictions.get(&ObjectKey::cluster(&name)) {
                 Some(known) => known,
                 None => match self.hub.create(&self.eviction(&name, item)).await {
@@ -297,20 +301,20 @@ impl Drain {
     }
 
     async fn step(&self, item: &Item) -> Result<Step, ApiError> {
-        let eviction = names_of(item, &self.cluster)
+        let eviction = eviction_names(item, &self.cluster)
             .filter_map(|name| self.evictions.get(&ObjectKey::cluster(&name)))
             .last();
         let is_over = !item.evict || eviction.as_deref().is_none_or(is_over);
         if let Some(eviction) = eviction.as_deref().filter(|_| !is_over) {
-            return Ok(of_open(eviction));
+            return Ok(open_step(eviction));
         }
         let Some(live) = self.live(item).await? else {
             return Ok(Step::Gone);
         };
         let waits = wait_reason(&live).map(str::to_owned);
         match eviction.as_deref() {
-            _ if !item.evict => Ok(Step::Leaves(waits)),
-            Some(eviction) if !has_failed(eviction) => Ok(Step::Goes(waits)),
+            _ if !item.evict => Ok(Step::Removing(waits)),
+            Some(eviction) if !has_failed(eviction) => Ok(Step::Evicted(waits)),
             Some(eviction) => Ok(Step::Failed(message(eviction))),
             None => Ok(Step::Failed("its eviction was deleted".to_owned())),
         }
@@ -327,7 +331,7 @@ impl Drain {
         Ok(live.filter(|live| live.uid().as_deref() == Some(&item.uid)))
     }
 
-    fn out_of_time(&self, left: &[&Item], reported: &BTreeMap<&str, Step>) -> Failure {
+    fn timeout_error(&self, left: &[&Item], reported: &BTreeMap<&str, Step>) -> Failure {
         let mut text = format!(
             "{} was not drained within {} s:",
             self.cluster,
@@ -347,11 +351,11 @@ impl Drain {
         text.into()
     }
 
-    fn print_summary(&self, evicted: usize, stays: &[Stays]) -> Result<(), Failure> {
+    fn print_summary(&self, evicted: usize, remaining: &[Remaining]) -> Result<(), Failure> {
         let cluster = &self.cluster;
         let evicted = text::count(evicted, "placement");
-        let is_relevant = |stays: &&Stays| !stays.is_ignored(&self.args);
-        if stays.is_empty() {
+        let is_relevant = |remaining: &&Remaining| !remaining.is_ignored(&self.args);
+        if remaining.is_empty() {
             print_line(&format!(
                 "{cluster} is drained: {evicted} evicted, nothing is left. To use it again: windlass \
                  uncordon {cluster}"
@@ -359,14 +363,14 @@ impl Drain {
             return Ok(());
         }
         let mut text = format!("{evicted} evicted from {cluster}; still there:");
-        for stays in stays {
-            text.push_str(&format!("\n  {}", stays.describe(cluster)));
+        for remaining in remaining {
+            text.push_str(&format!("\n  {}", remaining.describe(cluster)));
         }
         text.push_str(&format!(
             "\nIf a placement no longer selects {cluster}, the hub deletes its objects there, including claims and \
              their data."
         ));
-        if stays.iter().any(|stays| is_relevant(&stays)) {
+        if remaining.iter().any(|remaining| is_relevant(&remaining)) {
             return Err(text.into());
         }
         print_line(&text);
@@ -376,7 +380,7 @@ impl Drain {
 
 /// The names to try for an item's eviction, in order. They derive from the binding's UID, so a later run finds the same
 /// evictions, and a recreated binding gets new ones.
-fn names_of(item: &Item, cluster: &str) -> impl Iterator<Item = String> {
+fn eviction_names(item: &Item, cluster: &str) -> impl Iterator<Item = String> {
     (0..TRIES).map(move |number| {
         let unique = Digest::of_bytes(format!("{}/{number}", item.uid).as_bytes()).to_string();
         names::drain_eviction(&item.placement, cluster, &unique[..8])
@@ -397,11 +401,11 @@ fn has_failed(eviction: &Eviction) -> bool {
 }
 
 /// The progress of an unfinished eviction.
-fn of_open(eviction: &Eviction) -> Step {
+fn open_step(eviction: &Eviction) -> Step {
     let noted = eviction.status.as_ref().and_then(|s| s.evicting.as_ref());
     match condition(eviction, EvictionCondition::Executed) {
-        Some(condition) if noted.is_none() => Step::Waits(condition.message.clone()),
-        _ => Step::Asked,
+        Some(condition) if noted.is_none() => Step::Blocked(condition.message.clone()),
+        _ => Step::Pending,
     }
 }
 
@@ -415,12 +419,14 @@ fn message(eviction: &Eviction) -> String {
 
 fn describe(step: &Step) -> String {
     line(&match step {
-        Step::Asked => "the hub has not processed its eviction yet; is the hub running?".to_owned(),
-        Step::Waits(why) => format!("waiting: {why}"),
-        Step::Goes(None) => "evicted, and is being deleted".to_owned(),
-        Step::Goes(Some(problem)) => format!("evicted; {problem}"),
-        Step::Leaves(None) => "is being removed".to_owned(),
-        Step::Leaves(Some(problem)) => format!("is being removed; {problem}"),
+        Step::Pending => {
+            "the hub has not processed its eviction yet; is the hub running?".to_owned()
+        }
+        Step::Blocked(why) => format!("waiting: {why}"),
+        Step::Evicted(None) => "evicted, and is being deleted".to_owned(),
+        Step::Evicted(Some(problem)) => format!("evicted; {problem}"),
+        Step::Removing(None) => "is being removed".to_owned(),
+        Step::Removing(Some(problem)) => format!("is being removed; {problem}"),
         Step::Gone => "gone".to_owned(),
         Step::Failed(why) => format!("not evicted: {why}"),
     })
@@ -449,19 +455,19 @@ mod tests {
     }
 
     #[test]
-    fn how_an_eviction_stands() {
-        let waits = Step::Waits("m".to_owned());
+    fn eviction_progress_follows_its_conditions() {
+        let waits = Step::Blocked("m".to_owned());
         let (valid, unknown) = (("Valid", "True"), ("Executed", "Unknown"));
         for (conditions, evicting, expected) in [
-            (&[][..], None, Some(Step::Asked)),
+            (&[][..], None, Some(Step::Pending)),
             (&[valid, unknown], None, Some(waits)),
-            (&[valid, unknown], Some("u"), Some(Step::Asked)),
+            (&[valid, unknown], Some("u"), Some(Step::Pending)),
             (&[valid, ("Executed", "True")], Some("u"), None),
             (&[valid, ("Executed", "False")], None, None),
             (&[("Valid", "False")], None, None),
         ] {
             let eviction = eviction(conditions, evicting);
-            let open = (!is_over(&eviction)).then(|| of_open(&eviction));
+            let open = (!is_over(&eviction)).then(|| open_step(&eviction));
             assert_eq!(open, expected, "{conditions:?}");
         }
         assert!(has_failed(&eviction(&[valid, ("Executed", "False")], None)));
@@ -469,7 +475,7 @@ mod tests {
     }
 
     #[test]
-    fn a_later_run_finds_the_evictions_of_an_earlier_one() {
+    fn eviction_names_are_stable_and_unique_per_binding() {
         let item = |uid: &str| Item {
             placement: "web".to_owned(),
             binding: ObjectKey::cluster("b"),
@@ -477,7 +483,7 @@ mod tests {
             evict: true,
             tolerates: false,
         };
-        let names = |uid: &str| names_of(&item(uid), "east").collect::<Vec<_>>();
+        let names = |uid: &str| eviction_names(&item(uid), "east").collect::<Vec<_>>();
         assert_eq!(names("u"), names("u"));
         assert!(names("u")[0].starts_with("drain-eviction-web-east-"));
         let all: BTreeSet<_> = names("u").into_iter().chain(names("v")).collect();

@@ -18,7 +18,7 @@ use crate::kubernetes::{connect, update, wait};
 use crate::terminal::stdio::print_line;
 
 /// How often to check for new messages from the hub.
-const PERIOD: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long the hub's API server may take to answer the watch.
 const WATCH_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -102,7 +102,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
 
 /// The hub's last report about the cluster before it left.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Found {
+struct FinalReport {
     /// Another hub manages the cluster.
     is_elsewhere: bool,
     /// The cluster is the hub's own.
@@ -111,7 +111,7 @@ struct Found {
     kept: Option<(bool, String)>,
 }
 
-impl Found {
+impl FinalReport {
     fn of(cluster: &MemberCluster) -> Self {
         let conditions = cluster
             .status
@@ -138,19 +138,19 @@ struct LeaveWatch {
     key: ObjectKey,
     uid: Option<String>,
     messages: Arc<Mutex<Vec<(Leaving, String)>>>,
-    found: Arc<Mutex<Found>>,
+    found: Arc<Mutex<FinalReport>>,
 }
 
 impl LeaveWatch {
     /// Starts the watch. It records every message from now on.
     async fn start(hub: &Writer, cluster: &MemberCluster) -> Result<Self, Failure> {
         let messages = Arc::<Mutex<Vec<(Leaving, String)>>>::default();
-        let found = Arc::<Mutex<Found>>::default();
+        let found = Arc::<Mutex<FinalReport>>::default();
         let (recorded, seen, uid) = (Arc::clone(&messages), Arc::clone(&found), cluster.uid());
         let on_change = move |change: &Change<MemberCluster>| {
             let live = change.new.as_deref().filter(|live| live.uid() == uid);
             if let Some(live) = live {
-                *seen.lock() = Found::of(live);
+                *seen.lock() = FinalReport::of(live);
             }
             let mut messages = recorded.lock();
             if let Some(status) = live.and_then(leave_status)
@@ -177,21 +177,21 @@ impl LeaveWatch {
     /// Returns whether nothing was left behind.
     async fn until_gone(&self, name: &str, timeout: Duration) -> Result<bool, Failure> {
         let until = clock::monotonic() + timeout;
-        let (mut passed_on, mut gives_up) = (0, false);
-        let left = wait::poll(until, PERIOD, async || {
+        let (mut printed, mut is_abandoned) = (0, false);
+        let left = wait::poll(until, POLL_INTERVAL, async || {
             // Check for the deletion first, so that the messages read below include the last one.
             let gone = self.is_gone();
             let messages = self.messages.lock().clone();
-            for (how, message) in &messages[passed_on..] {
+            for (how, message) in &messages[printed..] {
                 // Print only one line about an abandoned cluster.
                 match how {
                     Leaving::Left => print_line(message),
-                    Leaving::LeftBehind if gives_up => {}
+                    Leaving::LeftBehind if is_abandoned => {}
                     Leaving::LeftBehind => print_line(&shortened(message)),
                 }
-                gives_up |= *how == Leaving::LeftBehind;
+                is_abandoned |= *how == Leaving::LeftBehind;
             }
-            passed_on = messages.len();
+            printed = messages.len();
             if gone {
                 return Ok(Some(messages.iter().all(|(how, _)| *how == Leaving::Left)));
             }
@@ -204,17 +204,17 @@ impl LeaveWatch {
         left.await?.ok_or_else(|| {
             let messages = self.messages.lock();
             let last = messages.last().map(|(_, message)| message.as_str());
-            still_there(name, timeout, last).into()
+            timeout_message(name, timeout, last).into()
         })
     }
 
-    fn found(&self) -> Found {
+    fn found(&self) -> FinalReport {
         self.found.lock().clone()
     }
 
     fn is_gone(&self) -> bool {
-        let is_it = |live: Arc<MemberCluster>| live.uid() == self.uid;
-        self.cache.is_synced() && !self.cache.get(&self.key).is_some_and(is_it)
+        let is_match = |live: Arc<MemberCluster>| live.uid() == self.uid;
+        self.cache.is_synced() && !self.cache.get(&self.key).is_some_and(is_match)
     }
 }
 
@@ -254,7 +254,7 @@ fn summary(name: &str, purge: bool, clean: bool) -> String {
     format!("{name} has left; {placed}\nThe hub no longer has rights there")
 }
 
-fn still_there(name: &str, timeout: Duration, last: Option<&str>) -> String {
+fn timeout_message(name: &str, timeout: Duration, last: Option<&str>) -> String {
     let why = last.unwrap_or("the hub has not started on it yet; is the hub running?");
     let flags = suggest::flags();
     format!(
@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn only_words_about_leaving_are_passed_on() {
+    fn leave_status_ignores_unrelated_conditions() {
         for (reason, how) in [
             ("MemberClusterLeft", Leaving::Left),
             ("MemberClusterLeftBehind", Leaving::LeftBehind),
@@ -305,18 +305,21 @@ mod tests {
     }
 
     #[test]
-    fn what_the_hub_found_is_passed_on() {
-        assert_eq!(Found::of(&MemberCluster::default()), Found::default());
-        assert!(Found::of(&cluster("Claimed", "False", "R")).is_elsewhere);
-        assert!(!Found::of(&cluster("Claimed", "True", "R")).is_elsewhere);
+    fn final_report_reads_claimed_and_released_conditions() {
+        assert_eq!(
+            FinalReport::of(&MemberCluster::default()),
+            FinalReport::default()
+        );
+        assert!(FinalReport::of(&cluster("Claimed", "False", "R")).is_elsewhere);
+        assert!(!FinalReport::of(&cluster("Claimed", "True", "R")).is_elsewhere);
         for (status, kept) in [("True", true), ("False", false)] {
-            let found = Found::of(&cluster("Released", status, "R"));
+            let found = FinalReport::of(&cluster("Released", status, "R"));
             assert_eq!(found.kept, Some((kept, "m".to_owned())));
         }
     }
 
     #[test]
-    fn the_last_words_are_true() {
+    fn summary_describes_purge_leftovers_and_timeout() {
         let text = summary("a", false, true);
         assert!(
             text.contains("keeps running") && text.contains("no longer has rights"),
@@ -334,7 +337,7 @@ mod tests {
                 "{text}"
             );
         }
-        let text = still_there("a", Duration::from_secs(5), None);
+        let text = timeout_message("a", Duration::from_secs(5), None);
         assert!(
             text.contains("within 5 s: the hub has not started on it") && text.contains("--force"),
             "{text}"
@@ -342,7 +345,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_list_is_counted() {
+    fn long_list_is_shortened_to_two_items() {
         for (message, expected) in [
             ("Left; a: b", "Left; a: b"),
             ("Left behind: a; b; c; d", "Left behind: a; b; and 2 more"),

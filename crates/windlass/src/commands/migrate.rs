@@ -22,7 +22,7 @@ use crate::kubernetes::{connect, update, wait};
 use crate::terminal::stdio::print_line;
 
 const FIELD_MANAGER: &str = "windlass-migrate";
-const PERIOD: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The condition that says what the migration is waiting for.
 const MIGRATING: &str = "Migrating";
 
@@ -147,14 +147,14 @@ pub async fn run(args: Args) -> Result<(), Failure> {
 async fn mark(hub: &Writer, args: &Args) -> Result<(), Failure> {
     let mark = |cluster: &mut MemberCluster| {
         let marked = update::annotate(cluster, labels::MIGRATE_TO, args.to.value());
-        let is_it = args
+        let is_match = args
             .agent
             .as_ref()
             .is_none_or(|agent| *agent == cluster.spec.identity);
         if let Some(agent) = args.agent.as_ref().filter(|_| args.to == Mode::Pull) {
             cluster.spec.identity = agent.clone();
         }
-        marked || !is_it
+        marked || !is_match
     };
     let marked = update::change(hub, None, &args.name, mark).await;
     marked
@@ -194,7 +194,7 @@ async fn start_push(
 async fn wait(hub: &Writer, args: &Args) -> Result<(), Failure> {
     let until = clock::monotonic() + args.timeout;
     let mut last = String::new();
-    let migrated = wait::poll(until, PERIOD, async || {
+    let migrated = wait::poll(until, POLL_INTERVAL, async || {
         let Some(cluster) = fleet::cluster(hub, &args.name).await? else {
             return Err(format!("{} has left the fleet", args.name).into());
         };
@@ -276,7 +276,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_an_agent_is() {
+    fn agent_identity_accepts_users_groups_and_service_accounts() {
         let read =
             |text: &str| identity(text).map(|i| (i.kind, i.namespace.unwrap_or_default(), i.name));
         let of = |kind: &str, namespace: &str, name: &str| {
@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_behind_is_told() {
+    fn summary_reports_objects_left_behind() {
         let with = |status: &str| -> MemberCluster {
             serde_json::from_value(serde_json::json!({
                 "metadata": {"name": "east"}, "spec": {"identity": {"kind": "User", "name": "u"}},
@@ -313,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn the_mode_of_a_cluster() {
+    fn annotations_determine_delivery_mode_and_migration() {
         let mut cluster = MemberCluster::default();
         assert_eq!(Mode::of(&cluster), Mode::Pull);
         update::annotate(&mut cluster, labels::DELIVERY, labels::DELIVERY_PUSH);

@@ -17,7 +17,7 @@ use windlass_cluster::clock;
 use windlass_views::naming::fleet_name;
 use windlass_views::table::{age, cells, line, table};
 
-use self::find::{Found, Idle, Orphan, Unasked, find};
+use self::find::{Found, Orphan, StaleBinding, Unchecked, find};
 use crate::flags::connection::Connection;
 use crate::flags::namespace::At;
 use crate::flags::selection::SelectionFlags;
@@ -110,8 +110,9 @@ impl Which {
             )
             .into());
         }
-        let is_it = |orphan: &&Orphan| orphan.cluster == self.cluster && orphan.name == self.name;
-        found.orphans.iter().find(is_it).ok_or_else(|| {
+        let is_match =
+            |orphan: &&Orphan| orphan.cluster == self.cluster && orphan.name == self.name;
+        found.orphans.iter().find(is_match).ok_or_else(|| {
             format!(
                 "cluster {} has no orphan {}: the AppliedWork does not exist, or it belongs to a binding on the hub; \
                  to list orphans: windlass orphans --cluster {0}{}",
@@ -143,16 +144,16 @@ pub async fn run(args: Args) -> Result<(), Failure> {
 struct Listed<'a> {
     orphans: Vec<View<'a>>,
     /// Bindings whose placement does not exist and has no objects on the cluster.
-    bindings: Vec<IdleView<'a>>,
+    bindings: Vec<BindingView<'a>>,
     /// Clusters that could not be checked.
-    unasked: &'a [Unasked],
+    unasked: &'a [Unchecked],
     /// Bindings and AppliedWorks that can't be read.
     #[serde(skip_serializing_if = "<[String]>::is_empty")]
     unreadable: &'a [String],
 }
 
 #[derive(Serialize)]
-struct IdleView<'a> {
+struct BindingView<'a> {
     cluster: &'a str,
     kind: &'a str,
     /// `NAMESPACE/NAME` of a ResourceBinding.
@@ -178,7 +179,7 @@ async fn list(args: List) -> Result<(), Failure> {
     let found = find(&hub, members.into(), args.cluster.as_deref()).await?;
     let listed = Listed {
         orphans: found.orphans.iter().map(View::of).collect(),
-        bindings: found.idle.iter().map(IdleView::of).collect(),
+        bindings: found.idle.iter().map(BindingView::of).collect(),
         unasked: &found.unasked,
         unreadable: &found.unreadable,
     };
@@ -189,8 +190,8 @@ async fn list(args: List) -> Result<(), Failure> {
     args.output.print(&text(&found), &listed, names)
 }
 
-impl<'a> IdleView<'a> {
-    fn of(idle: &'a Idle) -> Self {
+impl<'a> BindingView<'a> {
+    fn of(idle: &'a StaleBinding) -> Self {
         Self {
             cluster: &idle.cluster,
             kind: &idle.kind,
@@ -200,7 +201,7 @@ impl<'a> IdleView<'a> {
     }
 }
 
-impl Idle {
+impl StaleBinding {
     fn explain(&self) -> String {
         let Self {
             kind,
@@ -264,7 +265,7 @@ fn text(found: &Found) -> String {
     for idle in &found.idle {
         text += &idle.explain();
     }
-    for Unasked { cluster, error } in &found.unasked {
+    for Unchecked { cluster, error } in &found.unasked {
         text += &format!("checking {cluster} failed: {}\n", line(error));
     }
     for unreadable in &found.unreadable {

@@ -21,7 +21,7 @@ use windlass_cluster::clock;
 use windlass_hub::ApiFilter;
 use windlass_views::naming::fleet_name;
 
-use self::wanted::Wanted;
+use self::wanted::DesiredManifests;
 use crate::flags::connection::Connection;
 use crate::flags::namespace::At;
 use crate::flags::selection::SelectionFlags;
@@ -79,18 +79,18 @@ enum Accept {
 }
 
 /// The bindings that the command line selects.
-struct Of {
+struct Selection {
     placement: Option<ObjectKey>,
     namespace: String,
     cluster: Option<String>,
 }
 
 impl Args {
-    fn of(&self) -> Result<Of, Failure> {
+    fn of(&self) -> Result<Selection, Failure> {
         let named = self.placement.as_deref();
         let named = named.map(|word| reference::placement(word, &self.namespace, &self.connection));
         let named = named.transpose()?;
-        Ok(Of {
+        Ok(Selection {
             namespace: match &named {
                 Some(placement) => placement.namespace.clone(),
                 None => self.namespace.clone(),
@@ -141,7 +141,9 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let filter = args.selection.filter()?;
     match args.accept {
         None => show(&args, hub.client(), all, &filter).await,
-        Some(Accept::Hub) => accept::hubs(&hub, &all, args.cluster.is_some(), args.timeout).await,
+        Some(Accept::Hub) => {
+            accept::hub_version(&hub, &all, args.cluster.is_some(), args.timeout).await
+        }
         Some(Accept::Cluster) => accept::clusters(&hub, &all, filter, until).await,
     }
 }
@@ -154,7 +156,7 @@ async fn show(
 ) -> Result<(), Failure> {
     let found = match Members::of(hub).await {
         Ok(members) => {
-            let wanted = Wanted::read(hub, &all, filter).await;
+            let wanted = DesiredManifests::read(hub, &all, filter).await;
             differences::read(&Arc::new(members), &all, &wanted).await
         }
         // Users who can't reach the clusters still see which versions they keep.

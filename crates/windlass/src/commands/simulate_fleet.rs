@@ -16,7 +16,7 @@ use std::time::Duration;
 use windlass_client::Failure;
 use windlass_sim::Certificate;
 
-use crate::fleet::simulated::{Scene, allow_many_connections, folder, join_all};
+use crate::fleet::simulated::{SimulatedFleet, allow_many_connections, folder, join_all};
 use crate::terminal::stdio::print_line;
 
 #[derive(clap::Args)]
@@ -36,7 +36,7 @@ const fn is_flaky(position: usize) -> bool {
 pub async fn run(args: Args) -> Result<(), Failure> {
     let folder = folder(Some(args.dir))?;
     allow_many_connections();
-    let scene = Scene::start(
+    let fleet = SimulatedFleet::start(
         &folder.path,
         args.clusters,
         Certificate::new()?.with_http2(),
@@ -48,14 +48,14 @@ pub async fn run(args: Args) -> Result<(), Failure> {
             format!("flaky={}", is_flaky(at)),
         ]
     };
-    join_all(&scene, labels).await?;
+    join_all(&fleet, labels).await?;
     loop {
         print_line("ready");
         // The servers run on other threads.
         let Some(line) = std::io::stdin().lines().next().transpose()? else {
             return Ok(());
         };
-        for (position, server) in scene.servers().enumerate() {
+        for (position, server) in fleet.servers().enumerate() {
             match line.split_once(' ') {
                 Some(("delay", millis)) => server.set_delay(Duration::from_millis(millis.parse()?)),
                 Some(("hang", yes)) => server.set_frozen(yes.parse()? && is_flaky(position)),

@@ -36,7 +36,7 @@ use crate::terminal::stdio;
 const TIMED_OUT: u8 = 3;
 const STALLED: u8 = 4;
 /// How long the first answer may take.
-const FIRST: Duration = Duration::from_secs(30);
+const SYNC_TIMEOUT: Duration = Duration::from_secs(30);
 /// The hub can catch up without changing the status, for example with an override that affects no cluster. So a
 /// comparison is repeated, after a delay that doubles from the first value to the second.
 const RECHECK: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
@@ -84,14 +84,14 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let filter = Some(args.selection.filter()?).filter(|_| !args.status_only);
     let hub = windlass_client::connect(args.connection.files().read()?).await?;
     let until = clock::monotonic() + args.timeout;
-    let terms = Terms {
+    let criteria = Criteria {
         filter: filter.as_ref(),
         tolerance: args.max_unreachable,
     };
     let wait_for = async |key: ObjectKey| -> Result<(), Failure> {
         let mut last = waiting("The API server has not answered");
         let waited =
-            tokio::time::timeout_at(until, until_settled(&hub, &key, terms, &mut last)).await;
+            tokio::time::timeout_at(until, until_settled(&hub, &key, criteria, &mut last)).await;
         waited.unwrap_or(Ok(()))?;
         let (name, why) = (naming::placement_text(&key), line(&last.message));
         let (code, problem) = match last.state {
@@ -117,7 +117,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
 
 /// The criteria for readiness.
 #[derive(Clone, Copy)]
-struct Terms<'a> {
+struct Criteria<'a> {
     /// Without a filter, only the status is read.
     filter: Option<&'a ApiFilter>,
     tolerance: Tolerance,
@@ -127,7 +127,7 @@ struct Terms<'a> {
 async fn until_settled(
     hub: &Client,
     key: &ObjectKey,
-    terms: Terms<'_>,
+    criteria: Criteria<'_>,
     last: &mut Readiness,
 ) -> Result<(), Failure> {
     let (notifier, mut changes) = watch::channel(());
@@ -142,7 +142,7 @@ async fn until_settled(
     wait::first_answer(
         &cache,
         "watching the placement",
-        clock::monotonic() + FIRST,
+        clock::monotonic() + SYNC_TIMEOUT,
         None,
     )
     .await?;
@@ -157,12 +157,12 @@ async fn until_settled(
                 naming::placement_text(key)
             )
         })?;
-        let (mut found, mut pause) = (reported(&placement, terms.tolerance), Duration::MAX);
+        let (mut found, mut pause) = (reported(&placement, criteria.tolerance), Duration::MAX);
         // A status in KubeFleet's form does not say that only unreachable clusters are left.
         let may_be_done = found.state != State::Reconciling
-            || !terms.tolerance.is_zero() && Readiness::reported(&placement).is_none();
-        if let Some(filter) = terms.filter.filter(|_| may_be_done) {
-            found = confirmed(hub, &placement, (filter, terms.tolerance), found).await?;
+            || !criteria.tolerance.is_zero() && Readiness::reported(&placement).is_none();
+        if let Some(filter) = criteria.filter.filter(|_| may_be_done) {
+            found = confirmed(hub, &placement, (filter, criteria.tolerance), found).await?;
             pause = backoff::delay(RECHECK.0, rechecks, RECHECK.1);
             rechecks += 1;
         }

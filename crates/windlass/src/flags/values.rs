@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn truths() {
+    fn booleans_are_parsed_as_in_go() {
         for (text, expected) in [
             ("true", Ok(true)),
             ("1", Ok(true)),
@@ -73,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn addresses() {
+    fn listen_addresses_are_parsed_as_in_go() {
         for (text, expected) in [
             (":8080", Some("0.0.0.0:8080")),
             ("127.0.0.1:1", Some("127.0.0.1:1")),
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn times() {
+    fn durations_accept_go_format_and_plain_seconds() {
         for (text, expected) in [
             ("60", 60_000),
             ("60s", 60_000),

@@ -244,7 +244,7 @@ async fn grant(
     let is_lasting = lasting.is_some();
     token.secret = lasting.unwrap_or(token.secret);
     let kubeconfig = credentials::kubeconfig(name, &address.endpoint, &token.secret);
-    address.try_out(&kubeconfig, candidate).await?;
+    address.test_credentials(&kubeconfig, candidate).await?;
     let mut secret = credentials::secret(name, &kubeconfig, &token, now);
     let mut valid = format!("valid until {}", token.expires);
     if is_lasting {
@@ -358,8 +358,8 @@ async fn wait_until_left(hub: &Writer, name: &str, timeout: Duration) -> Result<
 /// Waits while another hub releases the cluster. Fails if that hub keeps it.
 async fn may_join(member: &Writer, joining: &Joining) -> Result<(), Failure> {
     let until = clock::monotonic() + READY_TIMEOUT;
-    let passes = |error: &ApiError| !matches!(error, ApiError::Rejected(_));
-    let checked = wait::retry(until, POLL_INTERVAL, passes, async || {
+    let is_retryable = |error: &ApiError| !matches!(error, ApiError::Rejected(_));
+    let checked = wait::retry(until, POLL_INTERVAL, is_retryable, async || {
         joining.check(member).await
     });
     checked.await.map_err(|error| match error {
@@ -395,7 +395,7 @@ async fn install_on_member(
             .map_err(|error| api_failure("waiting for the member to serve AppliedWork", &error))?;
         match joining.put(hub, member, &role).await {
             Ok(()) => break role,
-            Err(error) if clock::monotonic() > until || !is_passing(&error) => {
+            Err(error) if clock::monotonic() > until || !is_conflict_or_outage(&error) => {
                 return Err(api_failure("claiming the cluster", &error));
             }
             Err(_) => clock::sleep(POLL_INTERVAL).await,
@@ -417,7 +417,7 @@ async fn install_on_member(
 }
 
 /// Whether another attempt may succeed.
-fn is_passing(error: &ApiError) -> bool {
+fn is_conflict_or_outage(error: &ApiError) -> bool {
     error.is_outage() || matches!(error, ApiError::Conflict(_) | ApiError::AlreadyExists(_))
 }
 
@@ -498,7 +498,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_that_a_label_can_hold() {
+    fn cluster_name_must_be_a_valid_name_and_label() {
         for name in ["a", "member-1", "eu.west-1", &"a".repeat(63)] {
             assert!(cluster_name(name).is_ok(), "{name}");
         }
@@ -519,7 +519,7 @@ mod tests {
     }
 
     #[test]
-    fn rights_of_a_file_get_what_the_hub_needs() {
+    fn rights_file_is_validated_and_gets_the_minimum_rules() {
         let list = "- {apiGroups: [apps], resources: [deployments], verbs: ['*']}\n";
         let role = format!("kind: ClusterRole\nrules:\n{list}");
         let binding = "kind: ClusterRoleBinding\nroleRef: {name: w}\n";

@@ -16,7 +16,7 @@ use super::join;
 use crate::kubernetes::crds;
 
 /// How many clusters join concurrently.
-const AT_ONCE: usize = 16;
+const CONCURRENCY: usize = 16;
 
 #[derive(Parser)]
 struct Join {
@@ -63,11 +63,14 @@ pub fn allow_many_connections() {
 }
 
 /// Joins the members, with the labels for their positions.
-pub async fn join_all(scene: &Scene, labels: impl Fn(usize) -> [String; 2]) -> Result<(), Failure> {
-    let hub = scene.kubeconfig("hub");
+pub async fn join_all(
+    fleet: &SimulatedFleet,
+    labels: impl Fn(usize) -> [String; 2],
+) -> Result<(), Failure> {
+    let hub = fleet.kubeconfig("hub");
     let join = |(position, name): (usize, &String)| {
         let [first, second] = labels(position);
-        let (hub, member) = (hub.clone(), scene.kubeconfig(name));
+        let (hub, member) = (hub.clone(), fleet.kubeconfig(name));
         let name = name.clone();
         async move {
             let (hub, member) = (hub.to_string_lossy(), member.to_string_lossy());
@@ -87,22 +90,22 @@ pub async fn join_all(scene: &Scene, labels: impl Fn(usize) -> [String; 2]) -> R
             join::join(Join::try_parse_from(flags)?.args).await
         }
     };
-    let all = futures::stream::iter(scene.members().enumerate().map(join).collect::<Vec<_>>());
-    all.buffer_unordered(AT_ONCE).try_collect().await
+    let all = futures::stream::iter(fleet.members().enumerate().map(join).collect::<Vec<_>>());
+    all.buffer_unordered(CONCURRENCY).try_collect().await
 }
 
 /// How long pods take until they are ready.
 const READY_AFTER: Duration = Duration::from_secs(1);
 
 /// The simulated API servers. They stop when this is dropped.
-pub struct Scene {
+pub struct SimulatedFleet {
     folder: PathBuf,
     members: Vec<(String, Server)>,
     // Keeps the hub's server running.
     _hub: Server,
 }
 
-impl Scene {
+impl SimulatedFleet {
     /// Starts a hub's API server and those of its members, and writes their kubeconfigs.
     pub async fn start(
         folder: &Path,
@@ -122,12 +125,12 @@ impl Scene {
                 &definition,
             );
         }
-        let mut scene = Self {
+        let mut fleet = Self {
             folder: folder.to_owned(),
             members: Vec::new(),
             _hub: hub.clone(),
         };
-        scene.serve("hub", &hub, &certificate).await?;
+        fleet.serve("hub", &hub, &certificate).await?;
         for number in 1..=clusters {
             let (name, member) = (format!("member-{number}"), Server::new());
             member.set_workloads(workloads(&[]));
@@ -137,10 +140,10 @@ impl Scene {
                 cpu: "8",
                 memory: "32Gi",
             });
-            scene.serve(&name, &member, &certificate).await?;
-            scene.members.push((name, member));
+            fleet.serve(&name, &member, &certificate).await?;
+            fleet.members.push((name, member));
         }
-        Ok(scene)
+        Ok(fleet)
     }
 
     async fn serve(

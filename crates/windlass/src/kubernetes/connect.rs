@@ -32,7 +32,7 @@ pub async fn require_hub_for(
         Err((_, ApiError::Rejected(_))) if is_namespaced => Ok(()),
         Err((_, error @ ApiError::Rejected(_))) => Err(format!(
             "{}; if your rights are for one namespace, add -n NAMESPACE",
-            unreached(kubeconfig, &error)
+            connection_error(kubeconfig, &error)
         )
         .into()),
         Err((kind, error)) => Err(no_hub(kubeconfig, kind, &error)),
@@ -55,7 +55,7 @@ pub fn no_hub(kubeconfig: &Files, kind: &str, error: &ApiError) -> Failure {
             suggest::install_crds()
         )
         .into(),
-        error => unreached(kubeconfig, error),
+        error => connection_error(kubeconfig, error),
     }
 }
 
@@ -71,7 +71,7 @@ where
 }
 
 /// Explains a failed connection. It names the server, which may not be the one that the user expects.
-fn unreached(kubeconfig: &Files, error: &ApiError) -> Failure {
+fn connection_error(kubeconfig: &Files, error: &ApiError) -> Failure {
     let server = kubeconfig
         .read()
         .ok()

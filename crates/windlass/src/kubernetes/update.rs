@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_annotation_that_is_there_is_no_change() {
+    fn annotate_returns_whether_the_value_changed() {
         let mut cluster = MemberCluster::default();
         assert!(annotate(&mut cluster, "a", "b"));
         assert!(!annotate(&mut cluster, "a", "b"));

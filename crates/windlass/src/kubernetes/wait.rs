@@ -77,12 +77,12 @@ pub async fn poll<T>(
 pub async fn retry<T, E>(
     until: Instant,
     period: Duration,
-    passes: impl Fn(&E) -> bool,
+    is_retryable: impl Fn(&E) -> bool,
     mut attempt: impl AsyncFnMut() -> Result<T, E>,
 ) -> Result<T, E> {
     loop {
         match attempt().await {
-            Err(error) if passes(&error) && clock::monotonic() < until => {
+            Err(error) if is_retryable(&error) && clock::monotonic() < until => {
                 clock::sleep(period).await;
             }
             result => return result,
@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_poll_ends_when_something_is_found_or_time_is_up() {
+    async fn poll_ends_on_a_result_or_at_the_deadline() {
         let until = clock::monotonic() + Duration::from_secs(10);
         let mut checks = 0;
         let found = poll(until, Duration::from_secs(4), async || {
@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_retry_ends_with_an_error_that_does_not_pass_or_the_last_one() {
+    async fn retry_ends_on_a_permanent_error_or_at_the_deadline() {
         for (last, expected) in [(3, 3), (100, 4)] {
             let until = clock::monotonic() + Duration::from_secs(10);
             let mut tries = 0;

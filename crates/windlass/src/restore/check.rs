@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_placement_would_not_select_is_refused() {
+    fn restore_is_rejected_if_the_selection_would_differ() {
         let namespace = object("v1", "Namespace", None, "web");
         let config = object("v1", "ConfigMap", Some("web"), "c");
         let role = object("rbac.authorization.k8s.io/v1", "ClusterRole", None, "r");

@@ -113,7 +113,7 @@ pub mod tests {
     }
 
     #[test]
-    fn whose_version_counts() {
+    fn restore_requires_the_same_version_on_all_clusters() {
         let rows = [
             (vec!["d/u/5/h", "d/u/5/h"], Ok("a")),
             (vec!["d/u/5/h"], Ok("a")),

@@ -109,7 +109,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_is_as_it_was_applied_is_read_back() {
+    fn only_unmodified_owned_objects_are_restored() {
         let mut work = AppliedWork::default();
         work.metadata.uid = Some("u".into());
         let manifest = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c"}, "data": {"a": "1"}});

@@ -27,12 +27,12 @@ use crate::restore;
 const DETECTION_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A cluster and its record of the version that it keeps.
-pub struct Keeper {
+pub struct KeptRecord {
     pub cluster: String,
     pub record: String,
 }
 
-pub fn late(cluster: &str, placement: &ObjectKey) -> String {
+pub fn timeout_message(cluster: &str, placement: &ObjectKey) -> String {
     format!(
         "cluster {cluster} still keeps its version of placement {placement}; is the hub running, and does the \
          cluster answer? To check again: windlass recover {placement}{}",
@@ -45,28 +45,28 @@ pub fn late(cluster: &str, placement: &ObjectKey) -> String {
 pub async fn settle(
     hub: &Writer,
     placement: &ObjectKey,
-    clusters: &[Keeper],
+    clusters: &[KeptRecord],
     objects: &[Object],
     filter: &ApiFilter,
     until: Instant,
 ) -> Result<(), Failure> {
-    let followed = Followed::start(hub.client(), placement);
+    let bindings = BindingWatch::start(hub.client(), placement);
     loop {
         let detection_deadline = until.min(clock::monotonic() + DETECTION_TIMEOUT);
-        let states = followed.settled(clusters, detection_deadline).await?;
+        let states = bindings.settled(clusters, detection_deadline).await?;
         let waiting = clusters.iter().zip(states);
-        let waiting: Vec<&Keeper> = waiting
-            .filter(|(_, state)| *state == ClusterState::Waits)
-            .map(|(keeper, _)| keeper)
+        let waiting: Vec<&KeptRecord> = waiting
+            .filter(|(_, state)| *state == ClusterState::Pending)
+            .map(|(record, _)| record)
             .collect();
         let Some(first) = waiting.first() else {
             return Ok(());
         };
         if clock::monotonic() >= until {
-            return Err(late(&first.cluster, placement).into());
+            return Err(timeout_message(&first.cluster, placement).into());
         }
-        for keeper in waiting {
-            let kept = followed.binding(&keeper.cluster);
+        for record in waiting {
+            let kept = bindings.binding(&record.cluster);
             let Some(kept) = kept.and_then(|binding| Kept::of((*binding).clone())) else {
                 continue;
             };
@@ -110,11 +110,11 @@ pub async fn mark(hub: &Writer, all: &[&Kept]) -> Result<usize, Failure> {
 #[derive(Debug, PartialEq, Eq)]
 pub enum ClusterState {
     /// The cluster still keeps its version.
-    Waits,
+    Pending,
     /// The cluster has a version that the hub knows.
     Known,
     /// The cluster has a known version, which is not available yet.
-    Coming,
+    NotAvailable,
     /// Delivery failed, or the cluster now keeps a different version.
     Failed(String),
 }
@@ -126,10 +126,10 @@ impl ClusterState {
         let conditions = status.and_then(|status| status.conditions.as_deref());
         let conditions = conditions.unwrap_or_default();
         match kept {
-            Some(kept) if kept == record => return Self::Waits,
+            Some(kept) if kept == record => return Self::Pending,
             Some(_) => return Self::Failed("it now keeps a different version".to_owned()),
             None if find(conditions, Stage::WorkSynchronized.as_str()).is_none() => {
-                return Self::Waits;
+                return Self::Pending;
             }
             None => {}
         }
@@ -144,12 +144,12 @@ impl ClusterState {
 }
 
 /// A watch on the bindings of a placement.
-pub struct Followed {
+pub struct BindingWatch {
     pub cache: Cache<Binding>,
     changed: Arc<Notify>,
 }
 
-impl Followed {
+impl BindingWatch {
     pub fn start(hub: &Client, placement: &ObjectKey) -> Self {
         let changed = Arc::new(Notify::new());
         let notifier = Arc::clone(&changed);
@@ -179,15 +179,15 @@ impl Followed {
     /// The watch on the bindings was rejected.
     async fn settled(
         &self,
-        clusters: &[Keeper],
+        clusters: &[KeptRecord],
         until: Instant,
     ) -> Result<Vec<ClusterState>, Failure> {
         let state =
-            |of: &Keeper| ClusterState::of(self.binding(&of.cluster).as_deref(), &of.record);
+            |of: &KeptRecord| ClusterState::of(self.binding(&of.cluster).as_deref(), &of.record);
         let check = || clusters.iter().map(state).collect::<Vec<_>>();
         self.when(
             check,
-            |states| !states.contains(&ClusterState::Waits),
+            |states| !states.contains(&ClusterState::Pending),
             until,
         )
         .await
@@ -219,7 +219,7 @@ impl Followed {
     }
 }
 
-impl Drop for Followed {
+impl Drop for BindingWatch {
     fn drop(&mut self) {
         self.cache.stop();
     }
@@ -233,7 +233,7 @@ mod tests {
     use crate::restore::kept::tests::kept;
 
     #[test]
-    fn how_a_cluster_stands() {
+    fn cluster_state_follows_the_binding_conditions() {
         let of = |conditions: serde_json::Value| {
             let mut binding = kept("east", "d/u/5/h", "UnknownVersion").binding;
             binding.status = serde_json::from_value(json!({ "conditions": conditions })).unwrap();
@@ -247,9 +247,9 @@ mod tests {
             let message = format!("The cluster keeps what it records as {record}");
             json!([condition("VersionKept", "True", &message)])
         };
-        assert_eq!(ClusterState::of(None, "d/u/5/h"), ClusterState::Waits);
-        assert_eq!(of(json!([])), ClusterState::Waits, "it is new");
-        assert_eq!(of(record("d/u/5/h")), ClusterState::Waits);
+        assert_eq!(ClusterState::of(None, "d/u/5/h"), ClusterState::Pending);
+        assert_eq!(of(json!([])), ClusterState::Pending, "it is new");
+        assert_eq!(of(record("d/u/5/h")), ClusterState::Pending);
         assert!(matches!(of(record("e/u/6/i")), ClusterState::Failed(_)));
         let applied = |status| {
             json!([

@@ -18,9 +18,9 @@ use crate::terminal::stdio::print_line;
 /// The maximum number of attempts if writes conflict.
 const TRIES: usize = 5;
 /// How long to wait for a new CustomResourceDefinition to be established.
-const ESTABLISHED: Duration = Duration::from_secs(15);
+const CRD_TIMEOUT: Duration = Duration::from_secs(15);
 
-enum Done {
+enum Outcome {
     Created,
     Replaced,
     Unchanged,
@@ -45,9 +45,9 @@ pub async fn write(hub: &Writer, objects: &[Object]) -> Result<(), Failure> {
         let done = done
             .map_err(|error| api_failure(&format!("writing {} on the hub", object.id), &error))?;
         match done {
-            Done::Created => print_line(&format!("created {} on the hub", object.id)),
-            Done::Replaced => print_line(&format!("replaced {} on the hub", object.id)),
-            Done::Unchanged => {}
+            Outcome::Created => print_line(&format!("created {} on the hub", object.id)),
+            Outcome::Replaced => print_line(&format!("replaced {} on the hub", object.id)),
+            Outcome::Unchanged => {}
         }
     }
     Ok(())
@@ -69,12 +69,12 @@ fn is_defined_by(all: &[Object], object: &Object) -> bool {
 async fn kind_of(
     discovery: &Discovery,
     object: &Object,
-    is_coming: bool,
+    may_be_new: bool,
 ) -> Result<KnownKind, Failure> {
     let id = &object.id;
     let gvk = GroupVersionKind::gvk(&id.group, &id.version, &id.kind);
-    let timeout = if is_coming {
-        ESTABLISHED
+    let timeout = if may_be_new {
+        CRD_TIMEOUT
     } else {
         Duration::ZERO
     };
@@ -93,7 +93,7 @@ async fn kind_of(
     })
 }
 
-async fn put(hub: &Writer, kind: &KnownKind, object: &Object) -> Result<Done, ApiError> {
+async fn put(hub: &Writer, kind: &KnownKind, object: &Object) -> Result<Outcome, ApiError> {
     let id = &object.id;
     let unreadable = |_| ApiError::Rejected("its metadata is malformed".to_owned());
     let mut conflict = ApiError::transient("it keeps changing");
@@ -105,17 +105,17 @@ async fn put(hub: &Writer, kind: &KnownKind, object: &Object) -> Result<Done, Ap
             None => {
                 let new = serde_json::from_value(object.manifest.clone()).map_err(unreadable)?;
                 let created = hub.create_dyn(&kind.resource, &new).await;
-                created.map(|_| Done::Created)
+                created.map(|_| Outcome::Created)
             }
             Some(live) if live.metadata.deletion_timestamp.is_some() => {
                 return Err(ApiError::Rejected("it is being deleted".to_owned()));
             }
             Some(live) => match replaced(&live, &object.manifest) {
-                None => return Ok(Done::Unchanged),
+                None => return Ok(Outcome::Unchanged),
                 Some(new) => {
                     let new: DynamicObject = serde_json::from_value(new).map_err(unreadable)?;
                     let replaced = hub.replace_dyn(&kind.resource, &new).await;
-                    replaced.map(|_| Done::Replaced)
+                    replaced.map(|_| Outcome::Replaced)
                 }
             },
         };
@@ -173,7 +173,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_the_hub_alone_has_stays() {
+    fn replacement_keeps_server_assigned_fields() {
         let service = |spec: Value, metadata: Value| json!({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec});
         let live = service(
             json!({"clusterIP": "10.0.0.1", "type": "NodePort", "old": 1, "ports": [{"port": 80, "nodePort": 30000}]}),

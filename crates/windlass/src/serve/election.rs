@@ -61,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn there_is_an_election_unless_it_is_turned_off() {
+    fn leader_election_is_on_by_default_and_validates_durations() {
         let default = Ok(Some(Timing::default()));
         assert_eq!(timing(&[]), default);
         assert_eq!(timing(&["--leader-elect"]), default);

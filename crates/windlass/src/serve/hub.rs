@@ -113,7 +113,7 @@ pub fn check(flags: &[String]) -> Result<(), Failure> {
     let words = ["windlass", "hub"]
         .into_iter()
         .chain(flags.iter().map(String::as_str));
-    let words = kubefleet_flags::as_ours(words.map(Into::into))
+    let words = kubefleet_flags::normalize_args(words.map(Into::into))
         .into_iter()
         .skip(1);
     let matches = Args::augment_args(Command::new("hub")).try_get_matches_from(words);

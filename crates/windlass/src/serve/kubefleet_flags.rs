@@ -253,7 +253,7 @@ fn invalid(name: &str, why: &str) -> clap::Error {
 
 /// Rewrites Go-style arguments for clap. Go accepts one dash as well as two. The hub-agent has no subcommands, so a
 /// command line that starts with a flag runs the hub.
-pub fn as_ours(args: impl Iterator<Item = OsString>) -> Vec<OsString> {
+pub fn normalize_args(args: impl Iterator<Item = OsString>) -> Vec<OsString> {
     let mut args: Vec<OsString> = args.collect();
     let text = |index: usize| args.get(index).and_then(|arg| arg.to_str());
     let own = ["-h", "--help", "-V", "--version"];

@@ -17,7 +17,7 @@ use crate::terminal::stdio;
 
 /// Quiets the HTTP libraries. Conditions, events and metrics already report an unreachable cluster; kube's client would
 /// log an error for each attempt.
-const CARRIERS: [&str; 6] = [
+const HTTP_LIBRARIES: [&str; 6] = [
     "kube_client=off",
     "kube_runtime=off",
     "hyper=warn",
@@ -54,7 +54,7 @@ pub fn start(format: LogFormat, level: &str) -> Result<(), Failure> {
 fn directives(level: &str) -> String {
     let is_level = level.parse::<tracing::Level>().is_ok();
     match is_level {
-        true => format!("{level},{}", CARRIERS.join(",")),
+        true => format!("{level},{}", HTTP_LIBRARIES.join(",")),
         false => level.to_owned(),
     }
 }
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_line_is_about_stands_beside_its_message() {
+    fn json_log_includes_span_fields_at_top_level() {
         let lines = logged("warn", || {
             let span =
                 tracing::error_span!("work", placement = tracing::field::Empty, cluster = "east");
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn carriers_are_silent_unless_they_are_asked_for() {
+    fn http_libraries_log_only_with_explicit_directives() {
         let emit = || {
             tracing::error!(target: "kube_client::client::builder", "failed with error");
             tracing::info!(target: "hyper::proto", "connected");

@@ -60,7 +60,7 @@ mod tests {
     }
 
     #[test]
-    fn the_path_is_added_once() {
+    fn traces_path_is_appended_only_if_missing() {
         for (given, expected) in [
             ("http://c:4318", Some("http://c:4318/v1/traces")),
             ("https://c/otlp/", Some("https://c/otlp/v1/traces")),

@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_drawn_anew_fits_on_the_terminal() {
+    fn redrawn_text_fits_the_terminal_height() {
         // The terminal's height, then (lines, lines drawn) for the first text, and the same plus the lines moved up for
         // the second.
         for (height, first, second) in [

@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_is_a_unified_diff() {
+    fn changed_object_is_shown_as_unified_diff() {
         let expected = "\
 diff -u -N live/one/v1.ConfigMap.web.a hub/one/v1.ConfigMap.web.a
 --- live/one/v1.ConfigMap.web.a
@@ -157,7 +157,7 @@ diff -u -N live/one/v1.ConfigMap.web.a hub/one/v1.ConfigMap.web.a
     }
 
     #[test]
-    fn reported_values_that_read_the_same_are_shown() {
+    fn identical_redacted_values_still_appear_in_the_diff() {
         let value = Some("(redacted)".to_owned());
         let field = PatchDetail {
             path: "/data/k".into(),

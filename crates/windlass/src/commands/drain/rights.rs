@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_documented_rights_are_those_that_are_needed() {
+    fn example_role_grants_exactly_the_required_rights() {
         let text = include_str!("../../../../../docs/examples/drain-rights.yaml");
         let role: serde_json::Value = yaml_serde::from_str(text).unwrap();
         let words = |value: &serde_json::Value| -> Vec<String> {

@@ -21,7 +21,7 @@ use super::Args;
 pub struct Survey {
     /// Placements that will leave the cluster.
     pub items: Vec<Item>,
-    pub stays: Vec<Stays>,
+    pub remaining: Vec<Remaining>,
 }
 
 impl Survey {
@@ -37,9 +37,9 @@ impl Survey {
                 evict: false,
                 tolerates: false,
             }),
-            None => self.stays.push(Stays {
+            None => self.remaining.push(Remaining {
                 what: format!("ResourcePlacement {placement}"),
-                why: Why::Namespaced,
+                why: Reason::Namespaced,
             }),
         }
     }
@@ -61,45 +61,45 @@ pub struct Item {
 
 /// A placement that stays, and why.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Stays {
+pub struct Remaining {
     what: String,
-    why: Why,
+    why: Reason,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Why {
+enum Reason {
     /// The placement is PickFixed.
     Fixed,
     /// ResourcePlacements can't be evicted.
     Namespaced,
     /// The placement is PickAll and tolerates the taint.
-    EverywhereAnyhow,
+    ToleratesEverywhere,
     /// The placement was evicted, but has returned.
-    Back,
+    Returned,
     /// The placement is scheduled, but no update run has deployed it yet.
-    NotThere,
+    NotDeployed,
     Failed(String),
     /// The placement or its binding can't be read, so it may have objects on the cluster.
     Unreadable(String),
 }
 
-impl Stays {
-    pub fn back(placement: &str) -> Self {
-        Self::of(placement, Why::Back)
+impl Remaining {
+    pub fn returned(placement: &str) -> Self {
+        Self::of(placement, Reason::Returned)
     }
 
     pub fn failed(placement: &str, why: &str) -> Self {
-        Self::of(placement, Why::Failed(why.to_owned()))
+        Self::of(placement, Reason::Failed(why.to_owned()))
     }
 
     fn unreadable(object: &Unreadable) -> Self {
         Self {
             what: format!("{} {}", object.resource, object.key),
-            why: Why::Unreadable(object.error.clone()),
+            why: Reason::Unreadable(object.error.clone()),
         }
     }
 
-    fn of(placement: &str, why: Why) -> Self {
+    fn of(placement: &str, why: Reason) -> Self {
         Self {
             what: format!("ClusterResourcePlacement {placement}"),
             why,
@@ -109,38 +109,41 @@ impl Stays {
     /// Whether the drain succeeds although this placement remains.
     pub fn is_ignored(&self, args: &Args) -> bool {
         match self.why {
-            Why::Fixed => args.ignore_fixed,
-            Why::Namespaced => args.ignore_namespaced,
-            Why::NotThere => true,
-            Why::EverywhereAnyhow | Why::Back | Why::Failed(_) | Why::Unreadable(_) => false,
+            Reason::Fixed => args.ignore_fixed,
+            Reason::Namespaced => args.ignore_namespaced,
+            Reason::NotDeployed => true,
+            Reason::ToleratesEverywhere
+            | Reason::Returned
+            | Reason::Failed(_)
+            | Reason::Unreadable(_) => false,
         }
     }
 
     /// The reason and the remedy, as a message for the user.
     pub fn describe(&self, cluster: &str) -> String {
         let why = match &self.why {
-            Why::Fixed => format!(
+            Reason::Fixed => format!(
                 "names its clusters (PickFixed); remove {cluster} from its spec.policy.clusterNames, or use \
                  --ignore-fixed"
             ),
-            Why::Namespaced => format!(
+            Reason::Namespaced => format!(
                 "can't be evicted, because evictions work only for ClusterResourcePlacements; exclude {cluster} in \
                  its spec.policy, or use --ignore-namespaced"
             ),
-            Why::EverywhereAnyhow => format!(
+            Reason::ToleratesEverywhere => format!(
                 "runs on every cluster and tolerates the taint, so it would return immediately; exclude {cluster} in \
                  its spec.policy.affinity"
             ),
-            Why::Back => format!(
+            Reason::Returned => format!(
                 "was evicted, but returned because it tolerates the taint; exclude {cluster} in its \
                  spec.policy.affinity"
             ),
-            Why::NotThere => format!(
+            Reason::NotDeployed => format!(
                 "is scheduled to {cluster}, but not deployed there: an update run would deploy it; to prevent that, \
                  exclude {cluster} in its spec.policy"
             ),
-            Why::Failed(why) => line(why),
-            Why::Unreadable(why) => format!(
+            Reason::Failed(why) => line(why),
+            Reason::Unreadable(why) => format!(
                 "can't be read, so it may stand for objects on {cluster}: {}",
                 line(why)
             ),
@@ -157,7 +160,7 @@ pub async fn inspect(hub: &Writer, cluster: &str, taint: &Taint) -> Result<Surve
         let name = placement_of(&binding);
         let mut found = once::get(&placements, &name).await?;
         if let Some(placement) = found.unreadable.first() {
-            survey.stays.push(Stays::unreadable(placement));
+            survey.remaining.push(Remaining::unreadable(placement));
             continue;
         }
         let placement = found.objects.pop();
@@ -165,13 +168,15 @@ pub async fn inspect(hub: &Writer, cluster: &str, taint: &Taint) -> Result<Surve
             placement.filter(|placement| placement.metadata.deletion_timestamp.is_none());
         let strategy = placement.as_ref().and_then(|p| p.spec.strategy.as_ref());
         if waits_for_a_run(&binding, strategy) {
-            survey.stays.push(Stays::of(&name, Why::NotThere));
+            survey
+                .remaining
+                .push(Remaining::of(&name, Reason::NotDeployed));
             continue;
         }
         let policy = placement.map(|placement| placement.spec.policy);
-        match sort(&binding, policy.as_ref().map(Option::as_ref), taint) {
+        match classify(&binding, policy.as_ref().map(Option::as_ref), taint) {
             Ok(item) => survey.items.push(item),
-            Err(why) => survey.stays.push(Stays::of(&name, why)),
+            Err(why) => survey.remaining.push(Remaining::of(&name, why)),
         }
     }
     let namespaced = bound(hub.client(), Scope::Namespaced, cluster, &mut survey).await?;
@@ -182,7 +187,7 @@ pub async fn inspect(hub: &Writer, cluster: &str, taint: &Taint) -> Result<Surve
         .items
         .stable_sort_by(|a, b| text::natural_order(&a.placement, &b.placement));
     survey
-        .stays
+        .remaining
         .stable_sort_by(|a, b| text::natural_order(&a.what, &b.what));
     Ok(survey)
 }
@@ -197,11 +202,11 @@ fn waits_for_a_run(binding: &Binding, strategy: Option<&RolloutStrategy>) -> boo
 }
 
 /// Decides whether to evict a binding. `policy` is `None` if its placement is missing or being deleted.
-fn sort(
+fn classify(
     binding: &Binding,
     policy: Option<Option<&PlacementPolicy>>,
     taint: &Taint,
-) -> Result<Item, Why> {
+) -> Result<Item, Reason> {
     let mut item = Item {
         placement: placement_of(binding),
         binding: ObjectKey::of(binding),
@@ -219,8 +224,8 @@ fn sort(
         .any(|toleration| tolerates(toleration, taint));
     item.evict = true;
     match placement_type(policy) {
-        PlacementType::PickFixed => Err(Why::Fixed),
-        PlacementType::PickAll if item.tolerates => Err(Why::EverywhereAnyhow),
+        PlacementType::PickFixed => Err(Reason::Fixed),
+        PlacementType::PickAll if item.tolerates => Err(Reason::ToleratesEverywhere),
         PlacementType::PickAll | PlacementType::PickN => Ok(item),
     }
 }
@@ -239,8 +244,8 @@ async fn bound(
 ) -> Result<Vec<Binding>, ApiError> {
     let mut found = once::list::<Binding>(&Api::all_with(client.clone(), &scope), None).await?;
     survey
-        .stays
-        .extend(found.unreadable.iter().map(Stays::unreadable));
+        .remaining
+        .extend(found.unreadable.iter().map(Remaining::unreadable));
     found
         .objects
         .retain(|binding| binding.spec.target_cluster == cluster);
@@ -275,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_drain_does_about_a_binding() {
+    fn placement_policy_decides_whether_a_binding_is_evicted() {
         let cordon = json!([{ "key": "cordon-key", "operator": "Equal", "value": "cordon-value" }]);
         let (other, none) = (json!([{ "key": "other", "operator": "Exists" }]), json!([]));
         // The policy, and either (is evicted, may return) or the reason why the placement remains.
@@ -283,24 +288,28 @@ mod tests {
             (None, Ok((true, false))),
             (Some(policy("PickAll", &none)), Ok((true, false))),
             (Some(policy("PickAll", &other)), Ok((true, false))),
-            (Some(policy("PickAll", &cordon)), Err(Why::EverywhereAnyhow)),
+            (
+                Some(policy("PickAll", &cordon)),
+                Err(Reason::ToleratesEverywhere),
+            ),
             (Some(policy("PickN", &cordon)), Ok((true, true))),
             (Some(policy("PickN", &none)), Ok((true, false))),
-            (Some(policy("PickFixed", &json!(null))), Err(Why::Fixed)),
+            (Some(policy("PickFixed", &json!(null))), Err(Reason::Fixed)),
         ] {
-            let sorted = sort(&binding(false), Some(policy.as_ref()), &cordon_taint());
+            let sorted = classify(&binding(false), Some(policy.as_ref()), &cordon_taint());
             let sorted = sorted.map(|item| (item.evict, item.tolerates));
             assert_eq!(sorted, expected, "{policy:?}");
             // A binding that is being deleted needs no eviction, whatever its policy.
-            let goes = sort(&binding(true), Some(policy.as_ref()), &cordon_taint()).unwrap();
-            assert!(!goes.evict);
+            let deleting =
+                classify(&binding(true), Some(policy.as_ref()), &cordon_taint()).unwrap();
+            assert!(!deleting.evict);
         }
-        let gone = sort(&binding(false), None, &cordon_taint()).unwrap();
+        let gone = classify(&binding(false), None, &cordon_taint()).unwrap();
         assert_eq!((gone.placement.as_str(), gone.evict), ("web", false));
     }
 
     #[test]
-    fn what_only_a_run_would_bring_is_not_evicted() {
+    fn undeployed_external_binding_waits_for_a_run() {
         for (state, snapshot, strategy, expected) in [
             ("Scheduled", "", "External", true),
             ("Scheduled", "", "RollingUpdate", false),
@@ -320,15 +329,15 @@ mod tests {
     }
 
     #[test]
-    fn whoever_stays_is_told_what_to_do() {
+    fn remaining_placement_message_names_placement_and_cluster() {
         for why in [
-            Why::Fixed,
-            Why::Namespaced,
-            Why::EverywhereAnyhow,
-            Why::Back,
-            Why::NotThere,
+            Reason::Fixed,
+            Reason::Namespaced,
+            Reason::ToleratesEverywhere,
+            Reason::Returned,
+            Reason::NotDeployed,
         ] {
-            let text = Stays::of("web", why).describe("east");
+            let text = Remaining::of("web", why).describe("east");
             assert!(text.contains("web") && text.contains("east"), "{text}");
         }
     }

@@ -143,8 +143,16 @@ async fn clear_readiness(hub: &Writer, scope: Scope) -> Result<(), ApiError> {
 async fn with_retries<T: Default>(
     attempt: impl AsyncFnMut() -> Result<T, ApiError>,
 ) -> Result<T, ApiError> {
-    let passes = |error: &ApiError| error.is_outage() || matches!(error, ApiError::Conflict(_));
-    match wait::retry(clock::monotonic() + TIMEOUT, POLL_INTERVAL, passes, attempt).await {
+    let is_retryable =
+        |error: &ApiError| error.is_outage() || matches!(error, ApiError::Conflict(_));
+    match wait::retry(
+        clock::monotonic() + TIMEOUT,
+        POLL_INTERVAL,
+        is_retryable,
+        attempt,
+    )
+    .await
+    {
         Err(ApiError::NotFound(_)) => Ok(T::default()),
         result => result,
     }

@@ -19,7 +19,7 @@ use windlass_render::revision::Record;
 
 use super::find::{Orphan, find};
 use super::{FIELD_MANAGER, Which, at};
-use crate::restore::settle::{Keeper, settle};
+use crate::restore::settle::{KeptRecord, settle};
 use crate::restore::{self, Object, refused};
 use crate::terminal::stdio::print_line;
 
@@ -62,15 +62,15 @@ pub async fn run(which: &Which, filter: ApiFilter) -> Result<(), Failure> {
         "created {} {key} on the hub",
         placement.kind_text()
     ));
-    let keepers: Vec<Keeper> = same
+    let records: Vec<KeptRecord> = same
         .iter()
-        .map(|orphan| Keeper {
+        .map(|orphan| KeptRecord {
             cluster: orphan.cluster.clone(),
             record: orphan.record().to_owned(),
         })
         .collect();
     let until = clock::monotonic() + which.timeout;
-    settle(&hub, key, &keepers, &objects, &filter, until).await?;
+    settle(&hub, key, &records, &objects, &filter, until).await?;
     let names = |of: &[&Orphan]| -> String {
         let names: Vec<&str> = of.iter().map(|orphan| orphan.cluster.as_str()).collect();
         names.join(", ")
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn a_placement_selects_what_was_placed() {
+    fn adopting_placement_selects_exactly_the_orphaned_objects() {
         use SelectionScope::{NamespaceOnly, NamespaceWithResources};
         let config = |namespace| object("v1", "ConfigMap", Some(namespace), "c");
         let namespace = |name| object("v1", "Namespace", None, name);

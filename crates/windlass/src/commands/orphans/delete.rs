@@ -27,14 +27,14 @@ use windlass_render::deletion::{Case, Cause, Verdict, decide, is_container};
 use windlass_render::manifest::{Manifest, ManifestId};
 
 use super::find::{Orphan, find};
-use super::heirs::Heirs;
+use super::heirs::Successors;
 use super::{FIELD_MANAGER, Which, at};
 use crate::terminal::stdio::print_line;
 
 /// The maximum number of concurrent requests.
 const CONCURRENCY: usize = 8;
 /// How long to wait before checking again if no event arrives.
-const PERIOD: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 pub async fn run(which: &Which, yes: bool) -> Result<(), Failure> {
     let hub = at(which.connection.clone()).hub(FIELD_MANAGER).await?;
@@ -44,9 +44,9 @@ pub async fn run(which: &Which, yes: bool) -> Result<(), Failure> {
     let reader = members.connect(&orphan.cluster, Use::Read).await?;
     let objects = read_objects(reader, orphan).await;
     let objects = objects.map_err(|error| unanswered(&orphan.cluster, &error))?;
-    let heirs = Heirs::read(hub.client(), orphan).await?;
-    print_line(&announced(orphan, &objects, &heirs));
-    if !yes && !agreed()? {
+    let heirs = Successors::read(hub.client(), orphan).await?;
+    print_line(&deletion_preview(orphan, &objects, &heirs));
+    if !yes && !confirm()? {
         print_line("nothing was changed");
         return Ok(());
     }
@@ -111,7 +111,7 @@ async fn read_objects(client: Client, orphan: &Orphan) -> Result<Objects, ApiErr
 type Objects = BTreeMap<ManifestId, Manifest>;
 
 /// Describes what will happen to each object.
-fn announced(orphan: &Orphan, objects: &Objects, heirs: &Heirs) -> String {
+fn deletion_preview(orphan: &Orphan, objects: &Objects, heirs: &Successors) -> String {
     let mut text = format!("On cluster {}:", orphan.cluster);
     for entry in orphan.entries() {
         let id = id_of(entry);
@@ -136,7 +136,7 @@ fn announced(orphan: &Orphan, objects: &Objects, heirs: &Heirs) -> String {
     text + &format!("\n  delete   AppliedWork {}", orphan.name)
 }
 
-fn agreed() -> Result<bool, Failure> {
+fn confirm() -> Result<bool, Failure> {
     let input = std::io::stdin();
     if !input.is_terminal() {
         return Err("nothing was changed; without a terminal, confirm with --yes".into());
@@ -149,7 +149,7 @@ fn agreed() -> Result<bool, Failure> {
 
 async fn remove(
     member: &Member,
-    (orphan, heirs): (&Orphan, &Heirs),
+    (orphan, heirs): (&Orphan, &Successors),
     changed: &Notify,
     until: Instant,
 ) -> Result<(), Failure> {
@@ -158,14 +158,16 @@ async fn remove(
         let step = member.remove_among(&orphan.name, None, RemovalMode::Placement, heirs);
         let wait = match step.await.removal {
             Removal::Done | Removal::OtherPlacement => return Ok(()),
-            Removal::Failed(error) if error.is_transient() && clock::monotonic() < until => PERIOD,
+            Removal::Failed(error) if error.is_transient() && clock::monotonic() < until => {
+                POLL_INTERVAL
+            }
             Removal::Failed(error) => return Err(unanswered(&orphan.cluster, &error).into()),
             Removal::Waiting { for_what, retry } => {
                 if for_what != reported {
                     print_line(&format!("waiting for {}", for_what.join(", ")));
                     reported = for_what;
                 }
-                retry.unwrap_or(PERIOD)
+                retry.unwrap_or(POLL_INTERVAL)
             }
         };
         if clock::monotonic() >= until {
@@ -206,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_there_before_stays() {
+    fn adopted_objects_are_released_instead_of_deleted() {
         let entry = |name: &str, origin| AppliedResourceMeta {
             kind: Some("ConfigMap".into()),
             name: Some(name.into()),
@@ -223,13 +225,13 @@ mod tests {
                         delete   AppliedWork web-work";
         let orphan = orphan(entries);
         assert_eq!(
-            announced(&orphan, &Objects::new(), &Heirs::none(&orphan)),
+            deletion_preview(&orphan, &Objects::new(), &Successors::none(&orphan)),
             expected
         );
     }
 
     #[test]
-    fn data_is_marked_and_a_kept_object_stays_with_its_namespace() {
+    fn preview_warns_about_data_and_releases_kept_objects() {
         let claim = |name: &str, keep: &str| {
             json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim",
                 "metadata": {"name": name, "namespace": "web", "annotations": {labels::KEEP: keep}}})
@@ -255,7 +257,7 @@ mod tests {
   delete   AppliedWork web-work";
         let orphan = orphan(entries);
         assert_eq!(
-            announced(&orphan, &objects, &Heirs::none(&orphan)),
+            deletion_preview(&orphan, &objects, &Successors::none(&orphan)),
             expected
         );
     }

@@ -24,7 +24,7 @@ use windlass_render::revision::text_of;
 use super::ownership::{self, claimed_by_another};
 
 /// How many clusters to query concurrently.
-const AT_ONCE: usize = 16;
+const CONCURRENCY: usize = 16;
 
 /// An AppliedWork that belongs to no placement on the hub.
 #[derive(Clone, Debug)]
@@ -53,14 +53,14 @@ impl Orphan {
 
 /// A cluster that could not be checked.
 #[derive(Clone, Debug, Serialize)]
-pub struct Unasked {
+pub struct Unchecked {
     pub cluster: String,
     pub error: String,
 }
 
 /// A binding whose placement does not exist and has no objects on the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Idle {
+pub struct StaleBinding {
     /// The binding's kind, in the form that `kubectl` accepts.
     pub kind: String,
     pub binding: ObjectKey,
@@ -72,8 +72,8 @@ pub struct Idle {
 #[derive(Default)]
 pub struct Found {
     pub orphans: Vec<Orphan>,
-    pub idle: Vec<Idle>,
-    pub unasked: Vec<Unasked>,
+    pub idle: Vec<StaleBinding>,
+    pub unasked: Vec<Unchecked>,
     /// Bindings and AppliedWorks that can't be read. Objects that they may own don't count as orphans.
     pub unreadable: Vec<String>,
 }
@@ -98,7 +98,7 @@ pub async fn find(
         uid.map_err(|error| api_failure("reading the hub's namespace kube-system", &error))?;
     let (bound, lost, unreadable) = bound(hub.client(), &members).await?;
     let bound = Arc::new(bound);
-    let places = Arc::new(Semaphore::new(AT_ONCE));
+    let permits = Arc::new(Semaphore::new(CONCURRENCY));
     let asked = members
         .clusters
         .iter()
@@ -106,11 +106,11 @@ pub async fn find(
     let tasks: Vec<_> = asked
         .map(|cluster| {
             let (members, cluster) = (Arc::clone(&members), Arc::clone(cluster));
-            let (places, bound, uid) = (Arc::clone(&places), Arc::clone(&bound), uid.clone());
+            let (permits, bound, uid) = (Arc::clone(&permits), Arc::clone(&bound), uid.clone());
             let name = cluster.name_any();
             let task = clock::spawn("orphans", async move {
                 // The semaphore is never closed.
-                let _place = places.acquire().await;
+                let _permit = permits.acquire().await;
                 on_cluster(&members, &cluster, &bound, &uid).await
             });
             (name, task)
@@ -120,7 +120,7 @@ pub async fn find(
     all.unreadable
         .extend(unreadable.iter().map(ToString::to_string));
     let clusters = members.unreadable.iter().filter(|_| only.is_none());
-    all.unasked.extend(clusters.map(|cluster| Unasked {
+    all.unasked.extend(clusters.map(|cluster| Unchecked {
         cluster: cluster.key.name.clone(),
         error: cluster.to_string(),
     }));
@@ -138,7 +138,7 @@ pub async fn find(
                 all.idle.extend(idle(of_cluster, &found));
                 all.orphans.extend(found);
             }
-            Err(error) => all.unasked.push(Unasked { cluster, error }),
+            Err(error) => all.unasked.push(Unchecked { cluster, error }),
         }
     }
     if !all.orphans.is_empty() || !all.idle.is_empty() {
@@ -154,8 +154,8 @@ pub async fn find(
 }
 
 /// Keeps the bindings in `lost` whose placement has no orphan on the cluster.
-fn idle<'a>(lost: impl Iterator<Item = &'a Idle>, orphans: &[Orphan]) -> Vec<Idle> {
-    let has_nothing = |lost: &&Idle| {
+fn idle<'a>(lost: impl Iterator<Item = &'a StaleBinding>, orphans: &[Orphan]) -> Vec<StaleBinding> {
+    let has_nothing = |lost: &&StaleBinding| {
         let mut all = orphans.iter();
         !all.any(|orphan| candidates(&orphan.work).contains(&lost.placement))
     };
@@ -169,7 +169,7 @@ type Bound = BTreeMap<String, Vec<ObjectKey>>;
 async fn bound(
     hub: &Client,
     members: &Members,
-) -> Result<(Bound, Vec<Idle>, Vec<Unreadable>), Failure> {
+) -> Result<(Bound, Vec<StaleBinding>, Vec<Unreadable>), Failure> {
     let (mut bound, mut lost, mut unreadable) = (Bound::new(), Vec::new(), Vec::new());
     for scope in Scope::BOTH {
         let api: Api<Binding> = Api::all_with(hub.clone(), &scope);
@@ -190,7 +190,7 @@ async fn bound(
                 let of_cluster = bound.entry(binding.spec.target_cluster).or_default();
                 of_cluster.push(placement);
             } else {
-                lost.push(Idle {
+                lost.push(StaleBinding {
                     kind: binding.kind_text().to_lowercase(),
                     binding: ObjectKey::of(&binding),
                     cluster: binding.spec.target_cluster,
@@ -290,7 +290,7 @@ fn among(
 fn candidates(work: &AppliedWork) -> Vec<ObjectKey> {
     match ownership::placement_of(work) {
         Some(placement) => vec![placement],
-        None => placements_of(&master(&work.name_any())),
+        None => placements_of(&main_work_name(&work.name_any())),
     }
 }
 
@@ -300,7 +300,7 @@ fn is_bound(work: &AppliedWork, bound: &[ObjectKey]) -> bool {
 }
 
 /// The name of the main Work, given the name of an agent's Work for a snapshot part or an envelope.
-fn master(name: &str) -> String {
+fn main_work_name(name: &str) -> String {
     let part = match name.rsplit_once("-envelope-") {
         Some((part, hash)) if hash.len() == 16 => part,
         _ => name,
@@ -331,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn what_no_binding_stands_for() {
+    fn applied_work_without_a_binding_is_an_orphan() {
         let (own, of) = ("fleet-member-east", labels::PARENT_PLACEMENT);
         let bound = [
             ObjectKey::cluster("web"),

@@ -26,14 +26,14 @@ use windlass_status::defaults::EffectiveApply;
 use super::find::Orphan;
 use crate::restore::snapshots::{content, groups};
 
-pub struct Heirs {
+pub struct Successors {
     /// The placement that the orphan belonged to.
     former: ObjectKey,
     /// The latest versions of the placements that select the cluster.
     all: BTreeMap<ObjectKey, (Parent, Catalog)>,
 }
 
-impl Heirs {
+impl Successors {
     /// An empty set of placements.
     pub fn none(orphan: &Orphan) -> Self {
         let former = orphan.placement.clone();
@@ -103,7 +103,7 @@ impl Heirs {
     }
 }
 
-impl Demand for Heirs {
+impl Demand for Successors {
     fn placement(&self) -> &ObjectKey {
         &self.former
     }

@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whose_a_cluster_is() {
+    fn foreign_or_contested_claim_is_detected() {
         // The hub in the claim, who contests it, this hub's copy ID, and whether another hub manages the cluster.
         let rows = [
             (None, None, None, false),

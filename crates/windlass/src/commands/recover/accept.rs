@@ -25,7 +25,9 @@ use super::differences::work_of;
 use super::wanted::index_of;
 use super::{agent, earlier};
 use crate::restore::kept::{Kept, choose};
-use crate::restore::settle::{ClusterState, Followed, Keeper, late, mark, settle};
+use crate::restore::settle::{
+    BindingWatch, ClusterState, KeptRecord, mark, settle, timeout_message,
+};
 use crate::restore::{self, Object, refused};
 use crate::terminal::stdio::print_line;
 
@@ -34,7 +36,7 @@ const TRIES: usize = 5;
 
 /// Makes the hub deliver its version, to as many clusters at once as `maxUnavailable` allows. Waits up to `timeout` for
 /// each group. If the user has `chosen` a cluster, that cluster does not wait for the others.
-pub async fn hubs(
+pub async fn hub_version(
     hub: &Writer,
     all: &[Kept],
     chosen: bool,
@@ -42,9 +44,9 @@ pub async fn hubs(
 ) -> Result<(), Failure> {
     let mut failed = false;
     for (placement, mut kept) in by_placement(all) {
-        let followed = Followed::start(hub.client(), &placement);
-        let terms = Terms::read(hub.client(), &placement).await?;
-        if terms.type_ == RolloutStrategyType::External && !chosen {
+        let bindings = BindingWatch::start(hub.client(), &placement);
+        let settings = RolloutSettings::read(hub.client(), &placement).await?;
+        if settings.type_ == RolloutStrategyType::External && !chosen {
             let back = earlier::find(hub.client(), &placement, &kept).await;
             let back = back.map_err(|error| api_failure("reading resource snapshots", &error))?;
             for back in &back {
@@ -59,7 +61,7 @@ pub async fn hubs(
             let free = if chosen {
                 rest.len()
             } else {
-                free(&followed, rest, &terms, timeout).await?
+                free(&bindings, rest, &settings, timeout).await?
             };
             let marked = mark(hub, rest.get(..free).unwrap_or(rest)).await?;
             if marked == 0 && free > 0 && tries < TRIES {
@@ -71,10 +73,10 @@ pub async fn hubs(
             tries = 0;
             let (now, later) = rest.split_at(marked);
             let until = clock::monotonic() + timeout;
-            let clusters = in_short(now);
-            let states = available(&followed, &clusters, &terms, until).await?;
+            let clusters = records(now);
+            let states = available(&bindings, &clusters, &settings, until).await?;
             let all = states.iter().all(|state| *state == ClusterState::Known);
-            for (Keeper { cluster, .. }, state) in clusters.iter().zip(states) {
+            for (KeptRecord { cluster, .. }, state) in clusters.iter().zip(states) {
                 print_line(&reported(&placement, cluster, state));
             }
             rest = later;
@@ -97,11 +99,11 @@ fn reported(placement: &ObjectKey, cluster: &str, state: ClusterState) -> String
     let has = format!("cluster {cluster} has the hub's version of placement {placement}");
     match state {
         ClusterState::Known => has,
-        ClusterState::Coming => format!("{has}, which is not available there yet"),
+        ClusterState::NotAvailable => format!("{has}, which is not available there yet"),
         ClusterState::Failed(why) => {
             format!("cluster {cluster} gets the hub's version of placement {placement}, but: {why}")
         }
-        ClusterState::Waits => late(cluster, placement),
+        ClusterState::Pending => timeout_message(cluster, placement),
     }
 }
 
@@ -122,13 +124,13 @@ async fn live(hub: &Client, placement: &ObjectKey) -> Result<Option<Placement>, 
 }
 
 /// The rollout settings of a placement.
-struct Terms {
+struct RolloutSettings {
     type_: RolloutStrategyType,
     max_unavailable: Option<IntOrString>,
     period: SignedDuration,
 }
 
-impl Terms {
+impl RolloutSettings {
     async fn read(hub: &Client, placement: &ObjectKey) -> Result<Self, Failure> {
         let found = live(hub, placement).await;
         let found = found
@@ -179,7 +181,7 @@ pub async fn clusters(
     }
     for (placement, kept, objects) in &ready {
         restore::write(hub, objects).await?;
-        settle(hub, placement, &in_short(kept), objects, &filter, until).await?;
+        settle(hub, placement, &records(kept), objects, &filter, until).await?;
         let names: Vec<&str> = kept.iter().map(|kept| kept.cluster()).collect();
         print_line(&format!(
             "the hub now has the version of placement {placement} that runs on {}; nothing was changed there",
@@ -189,8 +191,8 @@ pub async fn clusters(
     Ok(())
 }
 
-fn in_short(all: &[&Kept]) -> Vec<Keeper> {
-    let short = |kept: &&Kept| Keeper {
+fn records(all: &[&Kept]) -> Vec<KeptRecord> {
+    let short = |kept: &&Kept| KeptRecord {
         cluster: kept.cluster().to_owned(),
         record: kept.record.clone(),
     };
@@ -271,45 +273,45 @@ async fn on_cluster(members: &Members, kept: &Kept) -> Result<Vec<Object>, Vec<S
 
 /// The states of the clusters, once their new version is available or the time is up.
 async fn available(
-    followed: &Followed,
-    clusters: &[Keeper],
-    terms: &Terms,
+    bindings: &BindingWatch,
+    clusters: &[KeptRecord],
+    settings: &RolloutSettings,
     until: Instant,
 ) -> Result<Vec<ClusterState>, Failure> {
-    let state = |of: &Keeper| {
-        let binding = followed.binding(&of.cluster);
+    let state = |of: &KeptRecord| {
+        let binding = bindings.binding(&of.cluster);
         let state = ClusterState::of(binding.as_deref(), &of.record);
-        match binding.map(|binding| terms.readiness(&binding)) {
+        match binding.map(|binding| settings.readiness(&binding)) {
             Some(Readiness::Ready) | None => state,
-            Some(_) if state == ClusterState::Known => ClusterState::Coming,
+            Some(_) if state == ClusterState::Known => ClusterState::NotAvailable,
             Some(_) => state,
         }
     };
     let check = || clusters.iter().map(state).collect::<Vec<_>>();
     let is_over = |states: &Vec<ClusterState>| {
-        !states.contains(&ClusterState::Waits) && !states.contains(&ClusterState::Coming)
+        !states.contains(&ClusterState::Pending) && !states.contains(&ClusterState::NotAvailable)
     };
-    followed.when(check, is_over, until).await
+    bindings.when(check, is_over, until).await
 }
 
 /// Waits until the unavailability budget allows changes, and returns how many clusters may change now. Returns 0 after
 /// the timeout.
 async fn free(
-    followed: &Followed,
+    bindings: &BindingWatch,
     rest: &[&Kept],
-    terms: &Terms,
+    settings: &RolloutSettings,
     timeout: Duration,
 ) -> Result<usize, Failure> {
     let check = || {
         // A binding that can't be read may be unavailable.
-        if !followed.cache.is_synced() || !followed.cache.unreadable().is_empty() {
+        if !bindings.cache.is_synced() || !bindings.cache.unreadable().is_empty() {
             return 0;
         }
         // External has no budget. Don't wait for unavailable clusters: they may need the run that these clusters block.
-        if terms.type_ == RolloutStrategyType::External {
+        if settings.type_ == RolloutStrategyType::External {
             return 1;
         }
-        let mut all = followed.cache.list();
+        let mut all = bindings.cache.list();
         all.retain(|binding| binding.metadata.deletion_timestamp.is_none());
         let keeps = |binding: &Binding| {
             rest.iter()
@@ -324,12 +326,12 @@ async fn free(
         let unavailable = all.iter().filter(|binding| {
             !keeps(binding)
                 && !binding.spec.resource_snapshot_name.is_empty()
-                && (is_next(binding) || terms.readiness(binding) != Readiness::Ready)
+                && (is_next(binding) || settings.readiness(binding) != Readiness::Ready)
         });
-        resolve(terms.max_unavailable.as_ref(), all.len())
+        resolve(settings.max_unavailable.as_ref(), all.len())
             .max(1)
             .saturating_sub(unavailable.count())
     };
     let until = clock::monotonic() + timeout;
-    followed.when(check, |free| *free > 0, until).await
+    bindings.when(check, |free| *free > 0, until).await
 }

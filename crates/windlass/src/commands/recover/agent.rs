@@ -10,7 +10,7 @@ use windlass_api::{labels, names};
 use windlass_client::objects::list;
 use windlass_render::manifest::Manifest;
 
-use super::compare::{Differences, Had, between};
+use super::compare::{Differences, LiveObject, between};
 use crate::restore::kept::Kept;
 
 /// The manifests in the Works of a placement for a cluster.
@@ -54,7 +54,7 @@ pub async fn differences(
         };
         let id = Manifest::of_snapshot(object.clone()).id;
         let applied = Some(object);
-        had.insert(id, Had { live, applied });
+        had.insert(id, LiveObject { live, applied });
     }
     let names: Vec<_> = had.keys().cloned().collect();
     let mut found = between(wanted, &names, &had);

@@ -11,11 +11,11 @@ use windlass_cluster::cache::once::{self, Found};
 use windlass_hub::caches::scoped::api_in;
 use windlass_views::table::by_key;
 
-use super::Of;
+use super::Selection;
 use crate::restore::kept::Kept;
 
 /// The bindings of the chosen placements, for all clusters.
-pub async fn bindings(hub: &Client, of: &Of) -> Result<Found<Binding>, Failure> {
+pub async fn bindings(hub: &Client, of: &Selection) -> Result<Found<Binding>, Failure> {
     let scopes: &[Scope] = match (&of.placement, of.namespace.as_str()) {
         (None, "") => &Scope::BOTH,
         (_, namespace) => &[Scope::of_namespace(Some(namespace))],
@@ -46,7 +46,7 @@ pub async fn bindings(hub: &Client, of: &Of) -> Result<Found<Binding>, Failure> 
 }
 
 /// The chosen clusters that keep a version, sorted by placement and name.
-pub fn among(bindings: Vec<Binding>, of: &Of) -> Vec<Kept> {
+pub fn among(bindings: Vec<Binding>, of: &Selection) -> Vec<Kept> {
     let mut all: Vec<Kept> = bindings.into_iter().filter_map(Kept::of).collect();
     let wanted = of.cluster.as_deref();
     all.retain(|kept| wanted.is_none_or(|name| kept.cluster() == name));

@@ -34,7 +34,7 @@ pub struct Changed {
 }
 
 /// An object that a cluster has.
-pub struct Had {
+pub struct LiveObject {
     pub live: DynamicObject,
     /// The last applied manifest, if it may have fields that the hub's version lacks.
     pub applied: Option<Value>,
@@ -44,7 +44,7 @@ pub struct Had {
 pub fn between(
     manifests: &[Arc<Manifest>],
     inventory: &[ManifestId],
-    live: &BTreeMap<ManifestId, Had>,
+    live: &BTreeMap<ManifestId, LiveObject>,
 ) -> Differences {
     let mut found = Differences::default();
     for manifest in manifests {
@@ -67,7 +67,7 @@ pub fn between(
 }
 
 /// The paths that applying the manifest would change, including the fields that it would remove.
-fn changes(manifest: &Manifest, had: &Had) -> Vec<String> {
+fn changes(manifest: &Manifest, had: &LiveObject) -> Vec<String> {
     let mut paths: BTreeSet<String> = BTreeSet::new();
     let mut add = |manifest: &Manifest, live: &DynamicObject| {
         let found = covers(manifest, live).err().into_iter().flatten();
@@ -82,7 +82,7 @@ fn changes(manifest: &Manifest, had: &Had) -> Vec<String> {
     paths.into_iter().collect()
 }
 
-impl Had {
+impl LiveObject {
     pub fn of(manifest: &Manifest, live: DynamicObject) -> Self {
         let may_differ =
             !has_hash_of(&live, manifest) && manifest.object.get("stringData").is_none();

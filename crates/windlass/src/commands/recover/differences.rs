@@ -17,29 +17,29 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::revision::text_of;
 
 use super::agent;
-use super::compare::{Differences, Had, between};
-use super::wanted::Wanted;
+use super::compare::{Differences, LiveObject, between};
+use super::wanted::DesiredManifests;
 use crate::restore::kept::Kept;
 
 /// How many clusters to query concurrently.
-pub const AT_ONCE: usize = 16;
+pub const CONCURRENCY: usize = 16;
 
 /// Returns the differences, or an error, for each cluster.
 pub async fn read(
     members: &Arc<Members>,
     all: &[Kept],
-    wanted: &Wanted,
+    wanted: &DesiredManifests,
 ) -> Vec<Result<Differences, String>> {
-    let places = Arc::new(Semaphore::new(AT_ONCE));
+    let permits = Arc::new(Semaphore::new(CONCURRENCY));
     let begin = |kept: &Kept| {
         let cluster = members.get(kept.cluster());
         let none = BTreeMap::new();
         let labels = cluster.map_or(&none, |cluster| cluster.labels());
         let manifests = wanted.of(&kept.binding, labels);
-        let (members, places, kept) = (Arc::clone(members), Arc::clone(&places), kept.clone());
+        let (members, permits, kept) = (Arc::clone(members), Arc::clone(&permits), kept.clone());
         clock::spawn("differences", async move {
             // The semaphore is never closed.
-            let _place = places.acquire().await;
+            let _permit = permits.acquire().await;
             let manifests =
                 manifests.map_err(|why| format!("can't determine the hub's version: {why}"))?;
             if members.has_agent(kept.cluster()) {
@@ -81,7 +81,7 @@ async fn on_cluster(
             }
         };
         if let Some(object) = asked.await.map_err(|error| unanswered(cluster, &error))? {
-            live.insert(id.clone(), Had::of(manifest, object));
+            live.insert(id.clone(), LiveObject::of(manifest, object));
         }
     }
     let ids: Vec<ManifestId> = inventory.iter().map(id_of).collect();
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn what_would_change() {
+    fn comparison_lists_changed_created_and_released_objects() {
         let wanted: Vec<Arc<Manifest>> = [
             map("same", &json!({"a": "1"})),
             map("changed", &json!({"a": "1", "b": "2"})),
@@ -161,7 +161,7 @@ mod tests {
             .map(|object| {
                 let id = Manifest::of_snapshot(serde_json::to_value(&object).unwrap()).id;
                 let wanted = wanted.iter().find(|manifest| manifest.id == id).unwrap();
-                (id, Had::of(wanted, object))
+                (id, LiveObject::of(wanted, object))
             })
             .collect();
         let entry = |name: &str| Manifest::of_snapshot(map(name, &json!({}))).id;

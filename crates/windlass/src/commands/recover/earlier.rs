@@ -13,7 +13,7 @@ use crate::restore::snapshots::groups;
 
 /// A cluster that would be downgraded.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Back {
+pub struct Downgrade {
     pub cluster: String,
     /// Index of the resource snapshot that the cluster would get.
     to: u64,
@@ -21,7 +21,7 @@ pub struct Back {
     latest: u64,
 }
 
-impl Back {
+impl Downgrade {
     /// The problem and its remedy, as a message for the user.
     pub fn explain(&self, placement: &ObjectKey) -> String {
         let Self {
@@ -42,17 +42,17 @@ pub async fn find(
     hub: &Client,
     placement: &ObjectKey,
     kept: &[&Kept],
-) -> Result<Vec<Back>, ApiError> {
+) -> Result<Vec<Downgrade>, ApiError> {
     let latest = groups(hub, placement).await?.newest();
     Ok(latest.map_or_else(Vec::new, |latest| earlier_than(latest.index, kept)))
 }
 
-fn earlier_than(latest: u64, kept: &[&Kept]) -> Vec<Back> {
+fn earlier_than(latest: u64, kept: &[&Kept]) -> Vec<Downgrade> {
     let back = |kept: &&Kept| {
         let to = index_of(&kept.binding)?;
         // After a restore, the hub reuses indexes that clusters have recorded. A higher index is still a later version.
         let goes_back = to < latest && kept.revision().is_some_and(|has| has.index > to);
-        goes_back.then(|| Back {
+        goes_back.then(|| Downgrade {
             cluster: kept.cluster().to_owned(),
             to,
             latest,
@@ -67,7 +67,7 @@ mod tests {
     use crate::restore::kept::tests::kept;
 
     #[test]
-    fn clusters_go_back_only_if_the_hub_has_something_later() {
+    fn downgrade_is_reported_only_if_a_later_snapshot_exists() {
         // Their bindings name version 3.
         let rows = [
             ("d/u/5/h", 5, true),
@@ -80,12 +80,12 @@ mod tests {
         for (record, latest, goes_back) in rows {
             let one = kept("east", record, "UnknownVersion");
             let found = earlier_than(latest, &[&one]);
-            let expected = Back {
+            let expected = Downgrade {
                 cluster: "east".to_owned(),
                 to: 3,
                 latest,
             };
-            let expected: Vec<Back> = goes_back.then_some(expected).into_iter().collect();
+            let expected: Vec<Downgrade> = goes_back.then_some(expected).into_iter().collect();
             assert_eq!(found, expected, "{record} with {latest}");
         }
     }

@@ -13,11 +13,11 @@ use windlass_cluster::ApiError;
 use windlass_cluster::cache::once::Found;
 use windlass_views::naming;
 
-use super::Of;
+use super::Selection;
 use crate::kubernetes::dynamic_api;
 
 /// `bindings` are those of the chosen placements.
-pub async fn check(hub: &Client, of: &Of, bindings: &Found<Binding>) -> Result<(), Failure> {
+pub async fn check(hub: &Client, of: &Selection, bindings: &Found<Binding>) -> Result<(), Failure> {
     if !bindings.unreadable.is_empty() {
         return Ok(());
     }

@@ -8,7 +8,7 @@ use super::wanted::index_of;
 use crate::restore::kept::Kept;
 
 /// The maximum number of paths that the text shows for one object.
-const PATHS: usize = 5;
+const MAX_PATHS: usize = 5;
 
 /// A cluster that keeps a version.
 #[derive(Serialize)]
@@ -88,7 +88,7 @@ pub fn of(views: &[View], command: &str) -> String {
         ]
     }));
     let mut text = table(&rows);
-    for (view, clusters) in alike(views) {
+    for (view, clusters) in group_by_differences(views) {
         text += &format!(
             "\nWhat the hub's version changes for {} on {}:\n",
             view.name(),
@@ -109,7 +109,7 @@ pub fn of(views: &[View], command: &str) -> String {
 }
 
 /// Groups the clusters on which a placement would change in the same way.
-fn alike(views: &[View]) -> Vec<(&View, Vec<&str>)> {
+fn group_by_differences(views: &[View]) -> Vec<(&View, Vec<&str>)> {
     let mut groups: Vec<(&View, Vec<&str>)> = Vec::new();
     for view in views {
         let is_alike = |(first, _): &&mut (&View, Vec<&str>)| {
@@ -128,9 +128,9 @@ fn alike(views: &[View]) -> Vec<(&View, Vec<&str>)> {
 fn list(found: &Differences) -> String {
     let mut text = String::new();
     for changed in &found.changed {
-        let mut paths = changed.paths[..changed.paths.len().min(PATHS)].join(", ");
-        if changed.paths.len() > PATHS {
-            paths += &format!(" and {} more", changed.paths.len() - PATHS);
+        let mut paths = changed.paths[..changed.paths.len().min(MAX_PATHS)].join(", ");
+        if changed.paths.len() > MAX_PATHS {
+            paths += &format!(" and {} more", changed.paths.len() - MAX_PATHS);
         }
         text += &format!("  changed   {}: {}\n", changed.object, line(&paths));
     }
@@ -156,7 +156,7 @@ mod tests {
     use crate::restore::kept::tests::kept;
 
     #[test]
-    fn what_people_see() {
+    fn output_groups_clusters_with_the_same_differences() {
         let found = Differences {
             changed: vec![Changed {
                 object: "ConfigMap web/c".into(),

@@ -22,9 +22,9 @@ use crate::restore::kept::Kept;
 use crate::restore::snapshots::{content, master_of};
 
 /// How long to wait for the overrides to be listed.
-const LONGEST: Duration = Duration::from_secs(30);
+const SYNC_TIMEOUT: Duration = Duration::from_secs(30);
 
-pub struct Wanted {
+pub struct DesiredManifests {
     /// The content of each snapshot, or the error from reading it.
     contents: BTreeMap<ObjectKey, Result<Content, String>>,
     /// `None` if no binding names an override.
@@ -33,7 +33,7 @@ pub struct Wanted {
     confinement: Confinement,
 }
 
-impl Wanted {
+impl DesiredManifests {
     /// Reads the snapshots and overrides that the bindings name.
     pub async fn read(hub: &Client, all: &[Kept], filter: &ApiFilter) -> Self {
         let mut contents = BTreeMap::new();
@@ -54,7 +54,7 @@ impl Wanted {
         tokio::select! {
             biased;
             () = caches.wait_synced() => {}
-            () = clock::sleep(LONGEST) => {}
+            () = clock::sleep(SYNC_TIMEOUT) => {}
         }
         Self {
             contents,
@@ -93,7 +93,7 @@ impl Wanted {
     }
 }
 
-impl Drop for Wanted {
+impl Drop for DesiredManifests {
     fn drop(&mut self) {
         self.caches.stop();
     }

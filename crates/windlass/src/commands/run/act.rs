@@ -65,9 +65,9 @@ pub async fn approve(of: &Which, stage: Option<&str>) -> Result<(), Failure> {
     let run = of.read(&hub).await?;
     let view = view::of(&run);
     let flags = of.at.flags();
-    let (stage, request) = match asked(&view, stage, &flags)? {
-        Asked::Already(message) => return stdio::print(&format!("{message}\n")),
-        Asked::Pending(stage, request) => (stage, request),
+    let (stage, request) = match find_approval(&view, stage, &flags)? {
+        Approval::Already(message) => return stdio::print(&format!("{message}\n")),
+        Approval::Pending(stage, request) => (stage, request),
     };
     let approval = approve_request(&hub, &run, &request, "windlass run approve").await?;
     if !approval.is_new {
@@ -96,21 +96,24 @@ fn approved(stage: &str, request: &str, by: Option<&str>) -> String {
 
 /// The approval that the command line selects.
 #[derive(Debug, PartialEq, Eq)]
-enum Asked {
+enum Approval {
     /// The names of the stage and of its approval request.
     Pending(String, String),
     /// The stage is already approved. Holds the message to print.
     Already(String),
 }
 
-fn asked(view: &View, stage: Option<&str>, flags: &str) -> Result<Asked, Failure> {
+fn find_approval(view: &View, stage: Option<&str>, flags: &str) -> Result<Approval, Failure> {
     if view.is_over() {
         return Err(over(view, "nothing to approve").into());
     }
     let pending = view::pending_approvals(view);
     let Some(stage) = stage else {
         return match pending.as_slice() {
-            [(stage, request)] => Ok(Asked::Pending((*stage).to_owned(), (*request).to_owned())),
+            [(stage, request)] => Ok(Approval::Pending(
+                (*stage).to_owned(),
+                (*request).to_owned(),
+            )),
             [] => Err(format!(
                 "{} is not waiting for an approval: {}{}",
                 view.run,
@@ -138,13 +141,16 @@ fn asked(view: &View, stage: Option<&str>, flags: &str) -> Result<Asked, Failure
         };
     };
     if let Some((stage, request)) = pending.iter().find(|(name, _)| *name == stage) {
-        return Ok(Asked::Pending((*stage).to_owned(), (*request).to_owned()));
+        return Ok(Approval::Pending(
+            (*stage).to_owned(),
+            (*request).to_owned(),
+        ));
     }
     not_pending(view, stage)
 }
 
 /// Explains why a stage has no pending approval.
-fn not_pending(view: &View, stage: &str) -> Result<Asked, Failure> {
+fn not_pending(view: &View, stage: &str) -> Result<Approval, Failure> {
     let Some(known) = view.stages.iter().find(|known| known.name == stage) else {
         let names: Vec<&str> = view
             .stages
@@ -178,7 +184,7 @@ fn not_pending(view: &View, stage: &str) -> Result<Asked, Failure> {
         .into()),
         None => {
             let messages: Vec<String> = approvals.map(|task| line(&task.message)).collect();
-            Ok(Asked::Already(format!(
+            Ok(Approval::Already(format!(
                 "stage {stage} is already approved: {}",
                 messages.join("; ")
             )))
@@ -193,11 +199,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn which_approval_is_meant() {
+    fn approve_picks_the_pending_stage_or_explains_why_not() {
         let one = view::of(&run("Run", &asks()));
-        let pending = Asked::Pending("canary".to_owned(), "web-3-after-canary".to_owned());
-        assert_eq!(asked(&one, None, "").unwrap(), pending);
-        assert_eq!(asked(&one, Some("canary"), "").unwrap(), pending);
+        let pending = Approval::Pending("canary".to_owned(), "web-3-after-canary".to_owned());
+        assert_eq!(find_approval(&one, None, "").unwrap(), pending);
+        assert_eq!(find_approval(&one, Some("canary"), "").unwrap(), pending);
         for (stage, expected) in [
             (
                 "prod",
@@ -208,7 +214,9 @@ mod tests {
                 "web-3 has no stage nowhere; its stages are: canary, prod",
             ),
         ] {
-            let error = asked(&one, Some(stage), "").unwrap_err().to_string();
+            let error = find_approval(&one, Some(stage), "")
+                .unwrap_err()
+                .to_string();
             assert!(error.contains(expected), "{error}");
         }
         let mut two = run("Run", &asks());
@@ -217,7 +225,7 @@ mod tests {
             .conditions
             .clone();
         stages[1].before_stage_task_status.as_mut().unwrap()[0].conditions = waits;
-        let error = asked(&view::of(&two), None, " -n web")
+        let error = find_approval(&view::of(&two), None, " -n web")
             .unwrap_err()
             .to_string();
         assert!(

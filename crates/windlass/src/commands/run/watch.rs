@@ -21,12 +21,12 @@ use crate::terminal::output::Output;
 use crate::terminal::screen::{Reader, Screen, Shown};
 
 /// How long the first answer may take.
-const FIRST: Duration = Duration::from_secs(30);
+const SYNC_TIMEOUT: Duration = Duration::from_secs(30);
 /// The maximum number of clusters in the table on a terminal.
 const ROWS: usize = 20;
 
 /// The run to follow.
-pub struct About {
+pub struct Target {
     pub key: ObjectKey,
     pub placement: ObjectKey,
     /// The flags that suggested commands need to reach the same hub and namespace.
@@ -37,22 +37,22 @@ pub struct About {
 pub async fn follow(
     runs: Api<UpdateRun>,
     placements: Api<Placement>,
-    about: &About,
+    target: &Target,
     output: Output,
     limit: Option<Duration>,
 ) -> Result<(), Failure> {
     let (notifier, changes) = watch::channel(());
     let also = notifier.clone();
-    let key = &about.key;
+    let key = &target.key;
     let cache = wait::watch_one("run", runs, &key.name, move |_| {
         notifier.send_replace(());
     });
     // The placement shows what clusters are waiting for. Users who can't read it still see the run's own status.
-    let name = &about.placement.name;
+    let name = &target.placement.name;
     let placement = wait::watch_one("placement", placements, name, move |_| {
         also.send_replace(());
     });
-    let followed = until_ended((&cache, &placement), about, changes, Screen::here(output));
+    let followed = until_ended((&cache, &placement), target, changes, Screen::here(output));
     let result = follow::within(limit, followed, |seconds| {
         let last = cache.get(key).map(|run| text::progress(&view::of(&run)));
         let last = last.unwrap_or_else(|| "its state is unknown".to_owned());
@@ -66,22 +66,22 @@ pub async fn follow(
 
 async fn until_ended(
     (cache, placements): (&Cache<UpdateRun>, &Cache<Placement>),
-    about: &About,
+    target: &Target,
     changes: watch::Receiver<()>,
     screen: Screen,
 ) -> Result<(), Failure> {
-    let until = clock::monotonic() + FIRST;
+    let until = clock::monotonic() + SYNC_TIMEOUT;
     wait::first_answer(cache, "watching the run", until, Some("no answer")).await?;
     let draw = |screen: &mut Screen| {
-        let run = objects::current(cache, &about.key)?
-            .ok_or_else(|| format!("{} has been deleted", run_text(&about.key)))?;
+        let run = objects::current(cache, &target.key)?
+            .ok_or_else(|| format!("{} has been deleted", run_text(&target.key)))?;
         let mut view = view::of(&run);
-        if let Some(placement) = placements.get(&about.placement) {
+        if let Some(placement) = placements.get(&target.placement) {
             view.explain(&placement);
         }
         let shown = Followed {
             view: &view,
-            flags: &about.flags,
+            flags: &target.flags,
         };
         if screen.show(&shown, clock::now())? == Reader::Gone {
             return Ok(Progress::Over);
@@ -133,7 +133,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_success_is_success() {
+    fn watch_fails_unless_the_run_succeeded() {
         for (condition, expected) in [
             (("Succeeded", "True", "UpdateRunSucceeded"), None),
             (
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_is_a_line() {
+    fn watch_prints_one_line_per_change() {
         let view = view::of(&run("Run", &asks()));
         let now = "2026-01-01T12:00:05Z".parse().unwrap();
         let shown = Followed {

@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_is_named() {
+    fn message_names_each_missing_placement() {
         let bound = BTreeMap::from([
             (ObjectKey::cluster("shop"), 3),
             (ObjectKey::cluster("web"), 2),

@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn what_words_mean() {
+    fn arguments_parse_to_placements_addons_or_objects() {
         let addon = Target::Addon("web".into());
         let runtime = object("runtimes", Some("workloads.windlass.dev"), "web");
         let rows = [
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn which_kind_is_meant() {
+    fn kind_lookup_rejects_unknown_and_ambiguous_names() {
         let all = [
             known("", "Pod", "pods"),
             known("a.example.com", "Site", "sites"),

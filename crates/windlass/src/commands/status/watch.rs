@@ -22,7 +22,7 @@ use crate::terminal::screen::{Reader, Screen, Shown};
 /// How long a placement must stay complete. It may look complete only because the hub has not seen a new change yet.
 const SETTLE: Duration = Duration::from_secs(1);
 /// How long the first answer may take.
-const FIRST: Duration = Duration::from_secs(30);
+const SYNC_TIMEOUT: Duration = Duration::from_secs(30);
 /// The maximum number of clusters in the table on a terminal.
 const ROWS: usize = 20;
 
@@ -53,7 +53,7 @@ async fn until_complete(
     changes: watch::Receiver<()>,
     screen: Screen,
 ) -> Result<(), Failure> {
-    if tokio::time::timeout(FIRST, cache.wait_synced())
+    if tokio::time::timeout(SYNC_TIMEOUT, cache.wait_synced())
         .await
         .is_err()
     {

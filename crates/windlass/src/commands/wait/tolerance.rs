@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn unreachable_clusters_count_only_within_the_limit() {
+    fn unreachable_clusters_are_tolerated_up_to_the_limit() {
         for (limit, unreachable, total, is_ready) in [
             ("0", 1, 1, false),
             ("1", 1, 1, true),

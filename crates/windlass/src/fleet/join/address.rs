@@ -30,7 +30,7 @@ use crate::terminal::stdio::print_line;
 /// Annotation of the Secret with the credentials: whether flags chose the address.
 const CHOSEN: &str = "windlass.dev/address-chosen";
 /// How long to wait for a connection, and for a server to accept a new token.
-const PATIENCE: Duration = Duration::from_secs(5);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(clap::Args)]
 pub struct AddressFlags {
@@ -152,7 +152,7 @@ impl Address {
     }
 
     /// Tests the credentials as the hub will use them, with the same parser and the same server.
-    pub(super) async fn try_out(
+    pub(super) async fn test_credentials(
         &self,
         kubeconfig: &Value,
         candidate: &Candidate,
@@ -176,11 +176,12 @@ impl Address {
             return Ok(());
         }
         let start = clock::monotonic();
-        let passes = |error: &ApiError| {
-            !matches!(error, ApiError::Unauthorized(_)) || clock::monotonic() < start + PATIENCE
+        let is_retryable = |error: &ApiError| {
+            !matches!(error, ApiError::Unauthorized(_))
+                || clock::monotonic() < start + CONNECT_TIMEOUT
         };
         let (until, period) = (start + READY_TIMEOUT, Duration::from_millis(100));
-        let works = wait::retry(until, period, passes, || served(&client)).await;
+        let works = wait::retry(until, period, is_retryable, || served(&client)).await;
         works.map_err(|error| explain(server, &error))?;
         if self.is_chosen && uid_of(&Writer::new(client, FIELD_MANAGER)).await? != candidate.uid {
             let why = "leads to another cluster than the member's kubeconfig; check --server";
@@ -253,7 +254,10 @@ async fn accepts_connections(endpoint: &Endpoint) -> bool {
     let address = first_hop(endpoint)
         .and_then(|url| Some(format!("{}:{}", url.host()?, url.port_or_known_default()?)));
     let connect = TcpStream::connect(address.unwrap_or_default());
-    matches!(tokio::time::timeout(PATIENCE, connect).await, Ok(Ok(_)))
+    matches!(
+        tokio::time::timeout(CONNECT_TIMEOUT, connect).await,
+        Ok(Ok(_))
+    )
 }
 
 #[cfg(test)]
@@ -261,7 +265,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_server_is_a_url_without_credentials() {
+    fn server_flag_accepts_only_urls_without_credentials() {
         for (text, expected) in [
             ("https://a.example:6443", Some("https://a.example:6443")),
             ("a.example:6443", Some("https://a.example:6443")),
@@ -284,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn flags_replace_what_belongs_to_the_kubeconfigs_address() {
+    fn address_flags_override_the_kubeconfig_endpoint() {
         let own = Endpoint {
             server: "https://own/".into(),
             ca_data: Some("own".into()),
@@ -314,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_authority_has_certificates_and_no_key() {
+    fn ca_file_must_contain_certificates_and_no_key() {
         let pem = |label: &str| format!("-----BEGIN {label}-----\nY2E=\n-----END {label}-----\n");
         let one = pem("CERTIFICATE");
         for (file, is_accepted) in [
@@ -330,7 +334,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_hop_decides_whether_an_address_is_loopback() {
+    fn loopback_check_uses_the_proxy_or_else_the_server() {
         for (server, proxy, expected) in [
             ("https://127.0.0.1:6443", None, true),
             ("https://127.8.0.1", None, true),

@@ -195,7 +195,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whose_cluster_may_join() {
+    fn cluster_claimed_by_another_hub_requires_take_over() {
         let joining = |take_over| Joining {
             uid: "hub".into(),
             copy: None,

@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn the_current_context_is_followed_and_credentials_are_left_behind() {
+    fn endpoint_comes_from_the_current_context_without_credentials() {
         let endpoint = of(&config(
             "server: 'https://a:6443', certificate-authority-data: Y2E=, tls-server-name: k8s, proxy-url: 'http://p'",
         ))
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn what_leads_nowhere_says_why() {
+    fn incomplete_kubeconfig_error_names_the_missing_part() {
         assert!(
             of(&config("server: ''"))
                 .unwrap_err()

@@ -5,7 +5,7 @@ use windlass_api::member::{MemberCluster, Taint};
 use windlass_api::{labels, names};
 
 /// Maximum length of a value, and of a key without its prefix.
-const LONGEST: usize = 63;
+const MAX_LENGTH: usize = 63;
 /// The syntax of keys and values, for error messages.
 const FORM: &str =
     "at most 63 characters (letters, digits, -, _ and .), and begin and end with a letter or digit";
@@ -129,7 +129,7 @@ fn edit(key: &str, value: Option<&str>) -> Result<Edit, String> {
 
 fn is_word(text: &str) -> bool {
     let is_end = |c: char| c.is_ascii_alphanumeric();
-    text.len() <= LONGEST
+    text.len() <= MAX_LENGTH
         && text.starts_with(is_end)
         && text.ends_with(is_end)
         && text.chars().all(|c| is_end(c) || "-_.".contains(c))
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_is_explained() {
+    fn invalid_label_or_taint_error_explains_the_syntax() {
         let long = format!("--label a={}", "b".repeat(64));
         for (flags, words) in [
             ("--label env", "use KEY=VALUE"),

@@ -7,7 +7,7 @@ use clap::{Args as _, CommandFactory, Parser};
 use super::*;
 
 /// Every flag of KubeFleet's hub-agent, with its default.
-const PEER: [(&str, &str); 50] = [
+const KUBEFLEET_FLAGS: [(&str, &str); 50] = [
     ("leader-elect", "false"),
     ("leader-lease-duration", "60s"),
     ("leader-renew-deadline", "45s"),
@@ -70,25 +70,25 @@ const OTHER_DEFAULT: [&str; 6] = [
     "health-probe-bind-address",
 ];
 
-const DOCUMENT: &str = include_str!("../../../../../docs/flags.md");
+const FLAGS_PAGE: &str = include_str!("../../../../../docs/flags.md");
 
 struct Entry {
-    peer: String,
+    kubefleet: String,
     ours: String,
     about: String,
 }
 
 /// The rows of the tables in docs/flags.md, by flag.
-fn document() -> BTreeMap<String, Entry> {
+fn documented_flags() -> BTreeMap<String, Entry> {
     let mut entries = BTreeMap::new();
-    for line in DOCUMENT.lines().filter(|line| line.starts_with("| `--")) {
+    for line in FLAGS_PAGE.lines().filter(|line| line.starts_with("| `--")) {
         let cells: Vec<&str> = line.trim_matches('|').split(" | ").map(str::trim).collect();
-        let [flag, peer, ours, about] = cells[..] else {
+        let [flag, kubefleet, ours, about] = cells[..] else {
             panic!("four cells: {line}");
         };
         let plain = |cell: &str| cell.trim_matches('`').to_owned();
         let entry = Entry {
-            peer: plain(peer),
+            kubefleet: plain(kubefleet),
             ours: plain(ours),
             about: about.to_owned(),
         };
@@ -106,8 +106,8 @@ fn hub() -> clap::Command {
 }
 
 #[test]
-fn the_document_has_every_flag_and_no_other() {
-    let known: BTreeSet<String> = document().into_keys().collect();
+fn flags_page_lists_exactly_the_hub_flags() {
+    let known: BTreeSet<String> = documented_flags().into_keys().collect();
     let hub = hub();
     let ours: BTreeSet<String> = hub
         .get_arguments()
@@ -129,22 +129,22 @@ fn the_document_has_every_flag_and_no_other() {
         "in one of docs/flags.md and the command line only: {differ:?}"
     );
     for flag in klog {
-        assert!(DOCUMENT.contains(&format!("`--{flag}`")), "{flag}");
+        assert!(FLAGS_PAGE.contains(&format!("`--{flag}`")), "{flag}");
     }
 }
 
 #[test]
-fn what_the_document_says_of_kubefleets_flags_is_so() {
-    let (document, hub) = (document(), hub());
-    for (flag, peer) in PEER {
-        let Some(entry) = document.get(flag) else {
+fn flags_page_shows_the_correct_defaults() {
+    let (documented_flags, hub) = (documented_flags(), hub());
+    for (flag, kubefleet) in KUBEFLEET_FLAGS {
+        let Some(entry) = documented_flags.get(flag) else {
             assert!(
                 ROWS.iter().any(|row| row.0 == flag && row.3 == NO_KLOG),
                 "{flag} is missing"
             );
             continue;
         };
-        assert_eq!(entry.peer, peer, "{flag}");
+        assert_eq!(entry.kubefleet, kubefleet, "{flag}");
         if let Some((.., why)) = ROWS.iter().find(|row| row.0 == flag) {
             assert_eq!(entry.ours, "", "{flag} has no effect");
             assert_eq!(entry.about, format!("no effect: {why}"), "{flag}");
@@ -159,20 +159,21 @@ fn what_the_document_says_of_kubefleets_flags_is_so() {
             .first()
             .map(|value| value.to_string_lossy());
         assert_eq!(entry.ours, default.unwrap_or_default(), "{flag}");
-        let same = entry.ours == entry.peer || flag == "metrics-bind-address";
+        let same = entry.ours == entry.kubefleet || flag == "metrics-bind-address";
         assert_eq!(
             same,
             !OTHER_DEFAULT.contains(&flag),
             "{flag}: {} for {}",
             entry.ours,
-            entry.peer
+            entry.kubefleet
         );
     }
 }
 
 fn parsed(args: &[&str]) -> Result<WithoutEffect, String> {
     let args = ["/windlass"].iter().chain(args).map(OsString::from);
-    let cli = crate::Cli::try_parse_from(as_ours(args)).map_err(|error| error.to_string())?;
+    let cli =
+        crate::Cli::try_parse_from(normalize_args(args)).map_err(|error| error.to_string())?;
     match cli.command {
         crate::commands::Command::Hub(args) => Ok(args.without_effect),
         _ => Err("another command".to_owned()),
@@ -181,7 +182,7 @@ fn parsed(args: &[&str]) -> Result<WithoutEffect, String> {
 
 /// Uses the arguments that KubeFleet's chart renders with its default values.
 #[test]
-fn the_arguments_of_kubefleets_chart_work() {
+fn kubefleet_chart_arguments_are_accepted_with_warnings() {
     let chart = [
         "--leader-elect=true",
         "--enable-webhook=true",
@@ -241,7 +242,7 @@ fn the_arguments_of_kubefleets_chart_work() {
 }
 
 #[test]
-fn arguments_as_go_takes_them() {
+fn hub_accepts_go_flag_syntax_and_rejects_invalid_flags() {
     for args in [
         &["hub", "-v", "3"][..],
         &["-v=3"],
@@ -286,9 +287,9 @@ fn arguments_as_go_takes_them() {
 }
 
 #[test]
-fn only_the_hubs_arguments_are_touched() {
+fn only_hub_arguments_are_rewritten() {
     let ours = |args: &[&str]| -> Vec<String> {
-        let args = as_ours(args.iter().map(OsString::from));
+        let args = normalize_args(args.iter().map(OsString::from));
         args.into_iter()
             .map(|arg| arg.into_string().unwrap())
             .collect()

@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_are_compared_by_their_meaning() {
+    fn list_flags_are_compared_by_their_effective_entries() {
         const APIS: &str = "skipped-propagating-apis";
         use super::{ALLOWED_FLAG as ALLOWED, NAMESPACES_FLAG as NAMESPACES};
         for (flag, theirs, ours, advice) in [
