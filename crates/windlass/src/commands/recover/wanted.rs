@@ -13,9 +13,10 @@ use windlass_cluster::{CacheSet, clock};
 use windlass_hub::caches::overrides::Overrides;
 use windlass_hub::{ApiFilter, Confinement};
 use windlass_plan::content::Content;
-use windlass_plan::overrides::pinned::labels_for;
+use windlass_plan::loaded::LoadedAssignment;
+use windlass_plan::overrides::missing::Missing;
 use windlass_plan::owner::{named_by, placement_of};
-use windlass_plan::render::{self, Refusal};
+use windlass_plan::render::Refusal;
 use windlass_render::manifest::Manifest;
 
 use crate::restore::kept::Kept;
@@ -43,13 +44,9 @@ impl DesiredManifests {
             }
         }
         let caches = CacheSet::default();
-        let overrides = match all
-            .iter()
-            .any(|kept| !named_by(&kept.binding.spec).is_empty())
-        {
-            true => Some(Overrides::read_only(hub, &caches)),
-            false => None,
-        };
+        let names_overrides = |kept: &Kept| !named_by(&kept.binding.spec).is_empty();
+        let is_needed = all.iter().any(names_overrides);
+        let overrides = is_needed.then(|| Overrides::read_only(hub, &caches));
         // Overrides that are not listed by then are reported as missing.
         tokio::select! {
             biased;
@@ -78,18 +75,16 @@ impl DesiredManifests {
             Some(Err(why)) => return Err(why.clone()),
             None => return Err("its snapshot was not read".to_owned()),
         };
-        let versions = self
-            .overrides
-            .as_ref()
-            .map(|overrides| overrides.versions_for(binding))
-            .unwrap_or_default();
-        let cluster = &binding.spec.target_cluster;
-        let labels = &labels_for(binding, labels);
-        render::manifests(content, &versions, cluster, labels, &self.confinement).map_err(
-            |refusal| match refusal {
+        let find = |key| match &self.overrides {
+            Some(overrides) => overrides.version_for(binding, key),
+            None => Err(Missing { key, why: None }),
+        };
+        let loaded = LoadedAssignment::of(binding, content, labels, &find);
+        loaded
+            .manifests(&self.confinement)
+            .map_err(|refusal| match refusal {
                 Refusal::Override(why) | Refusal::Content(why) => why,
-            },
-        )
+            })
     }
 }
 
