@@ -8,6 +8,8 @@ use std::ffi::OsString;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Command, FromArgMatches};
 
+use self::Form::{Switch, Value};
+
 /// Whether a flag needs a value.
 #[derive(Clone, Copy, PartialEq)]
 enum Form {
@@ -23,154 +25,106 @@ type Row = (&'static str, Form, &'static [&'static str], &'static str);
 const NO_WEBHOOK: &str = "there is no webhook; CRD schemas and admission policies validate instead";
 const NO_KLOG: &str = "use --log-level and --log-format for the log";
 const OWN_BACKOFF: &str = "the hub retries failures with its own backoff of up to a minute";
+const OWN_CLIENT: &str =
+    "leader election has its own connection, with one request per retry period";
+const NO_PPROF: &str = "there is no pprof; /metrics shows memory, tasks and requests";
+const APIS_ON: &str =
+    "flags don't turn off APIs; to prevent use, remove the users' rights on the kind";
+const NO_DELAY: &str =
+    "there is no fixed delay; the hub collects changes while they keep coming, for 10 s at most";
 const RAILS: &str = "guard rails are manifests; apply deploy/guard-rails (docs/security.md)";
 const ROWS: [Row; 44] = [
-    (
-        "leader-election-qps",
-        Form::Value,
-        &[],
-        "leader election has its own connection, with one request per retry period",
-    ),
-    (
-        "leader-election-burst",
-        Form::Value,
-        &[],
-        "leader election has its own connection, with one request per retry period",
-    ),
-    (
-        "enable-pprof",
-        Form::Switch,
-        &["false"],
-        "there is no pprof; /metrics shows memory, tasks and requests",
-    ),
-    (
-        "pprof-port",
-        Form::Value,
-        &[],
-        "there is no pprof; /metrics shows memory, tasks and requests",
-    ),
+    ("leader-election-qps", Value, &[], OWN_CLIENT),
+    ("leader-election-burst", Value, &[], OWN_CLIENT),
+    ("enable-pprof", Switch, &["false"], NO_PPROF),
+    ("pprof-port", Value, &[], NO_PPROF),
     (
         "resync-period",
-        Form::Value,
+        Value,
         &[],
         "there is no periodic resync; watches report every change",
     ),
-    ("enable-webhook", Form::Switch, &["false"], NO_WEBHOOK),
-    (
-        "webhook-client-connection-type",
-        Form::Value,
-        &[],
-        NO_WEBHOOK,
-    ),
-    ("webhook-service-name", Form::Value, &[], NO_WEBHOOK),
-    ("use-cert-manager", Form::Switch, &["false"], NO_WEBHOOK),
-    ("enable-guard-rail", Form::Switch, &["false"], RAILS),
-    ("whitelisted-users", Form::Value, &[""], RAILS),
+    ("enable-webhook", Switch, &["false"], NO_WEBHOOK),
+    ("webhook-client-connection-type", Value, &[], NO_WEBHOOK),
+    ("webhook-service-name", Value, &[], NO_WEBHOOK),
+    ("use-cert-manager", Switch, &["false"], NO_WEBHOOK),
+    ("enable-guard-rail", Switch, &["false"], RAILS),
+    ("whitelisted-users", Value, &[""], RAILS),
     (
         "deny-modify-member-cluster-labels",
-        Form::Switch,
+        Switch,
         &["false"],
         RAILS,
     ),
     (
         "enable-pdbs",
-        Form::Switch,
+        Switch,
         &["true"],
         "PodDisruptionBudgets can always be created on the hub",
     ),
-    (
-        "enable-admission-policy-manager",
-        Form::Switch,
-        &["false"],
-        RAILS,
-    ),
-    ("admission-policy-manager-config", Form::Value, &[""], RAILS),
+    ("enable-admission-policy-manager", Switch, &["false"], RAILS),
+    ("admission-policy-manager-config", Value, &[""], RAILS),
     (
         "enable-v1alpha1-apis",
-        Form::Switch,
+        Switch,
         &["false"],
         "v1alpha1 is not served; use v1beta1 or v1",
     ),
-    (
-        "enable-staged-update-run-apis",
-        Form::Switch,
-        &["true"],
-        "flags don't turn off APIs; to prevent use, remove the users' rights on the kind",
-    ),
-    (
-        "enable-eviction-apis",
-        Form::Switch,
-        &["true"],
-        "flags don't turn off APIs; to prevent use, remove the users' rights on the kind",
-    ),
-    (
-        "enable-resource-placement",
-        Form::Switch,
-        &["true"],
-        "flags don't turn off APIs; to prevent use, remove the users' rights on the kind",
-    ),
+    ("enable-staged-update-run-apis", Switch, &["true"], APIS_ON),
+    ("enable-eviction-apis", Switch, &["true"], APIS_ON),
+    ("enable-resource-placement", Switch, &["true"], APIS_ON),
     (
         "networking-agents-enabled",
-        Form::Switch,
+        Switch,
         &["false"],
         "the hub does not wait for networking agents when a cluster joins or leaves",
     ),
     (
         "work-pending-grace-period",
-        Form::Value,
+        Value,
         &[],
         "KubeFleet does not use it either",
     ),
     (
         "concurrent-resource-change-syncs",
-        Form::Value,
+        Value,
         &[],
         "changes reach the placements that select them immediately, without workers",
     ),
-    (
-        "max-fleet-size",
-        Form::Value,
-        &[],
-        "the fleet has no size limit",
-    ),
-    ("rate-limiter-base-delay", Form::Value, &[], OWN_BACKOFF),
-    ("rate-limiter-max-delay", Form::Value, &[], OWN_BACKOFF),
-    ("rate-limiter-qps", Form::Value, &[], OWN_BACKOFF),
-    ("rate-limiter-bucket-size", Form::Value, &[], OWN_BACKOFF),
+    ("max-fleet-size", Value, &[], "the fleet has no size limit"),
+    ("rate-limiter-base-delay", Value, &[], OWN_BACKOFF),
+    ("rate-limiter-max-delay", Value, &[], OWN_BACKOFF),
+    ("rate-limiter-qps", Value, &[], OWN_BACKOFF),
+    ("rate-limiter-bucket-size", Value, &[], OWN_BACKOFF),
     (
         "resource-snapshot-creation-minimum-interval",
-        Form::Value,
+        Value,
         &["0", "0s"],
-        "there is no fixed delay; the hub collects changes while they keep coming, for 10 s at most",
+        NO_DELAY,
     ),
     (
         "resource-changes-collection-duration",
-        Form::Value,
+        Value,
         &["0", "0s"],
-        "there is no fixed delay; the hub collects changes while they keep coming, for 10 s at most",
+        NO_DELAY,
     ),
-    ("v", Form::Value, &[], NO_KLOG),
-    ("vmodule", Form::Value, &[], NO_KLOG),
-    ("logtostderr", Form::Switch, &["true"], NO_KLOG),
-    ("alsologtostderr", Form::Switch, &["true"], NO_KLOG),
-    ("stderrthreshold", Form::Value, &[], NO_KLOG),
-    ("log_dir", Form::Value, &[""], NO_KLOG),
-    ("log_file", Form::Value, &[""], NO_KLOG),
-    ("log_file_max_size", Form::Value, &[], NO_KLOG),
-    ("log_backtrace_at", Form::Value, &[""], NO_KLOG),
-    ("add_dir_header", Form::Switch, &["false"], NO_KLOG),
-    ("skip_headers", Form::Switch, &["false"], NO_KLOG),
-    ("skip_log_headers", Form::Switch, &["false"], NO_KLOG),
-    ("one_output", Form::Switch, &["false"], NO_KLOG),
-    (
-        "legacy_stderr_threshold_behavior",
-        Form::Switch,
-        &[],
-        NO_KLOG,
-    ),
+    ("v", Value, &[], NO_KLOG),
+    ("vmodule", Value, &[], NO_KLOG),
+    ("logtostderr", Switch, &["true"], NO_KLOG),
+    ("alsologtostderr", Switch, &["true"], NO_KLOG),
+    ("stderrthreshold", Value, &[], NO_KLOG),
+    ("log_dir", Value, &[""], NO_KLOG),
+    ("log_file", Value, &[""], NO_KLOG),
+    ("log_file_max_size", Value, &[], NO_KLOG),
+    ("log_backtrace_at", Value, &[""], NO_KLOG),
+    ("add_dir_header", Switch, &["false"], NO_KLOG),
+    ("skip_headers", Switch, &["false"], NO_KLOG),
+    ("skip_log_headers", Switch, &["false"], NO_KLOG),
+    ("one_output", Switch, &["false"], NO_KLOG),
+    ("legacy_stderr_threshold_behavior", Switch, &[], NO_KLOG),
     (
         "enable-v1beta1-apis",
-        Form::Switch,
+        Switch,
         &["true"],
         "v1beta1 is always served",
     ),
@@ -202,8 +156,8 @@ impl clap::Args for WithoutEffect {
                 .hide(true)
                 .action(ArgAction::Append);
             match form {
-                Form::Value => arg.num_args(1).allow_hyphen_values(true),
-                Form::Switch => arg
+                Value => arg.num_args(1).allow_hyphen_values(true),
+                Switch => arg
                     .num_args(0..=1)
                     .require_equals(true)
                     .default_missing_value("true"),
@@ -228,10 +182,10 @@ impl FromArgMatches for WithoutEffect {
                 continue;
             };
             let value = match form {
-                Form::Switch => crate::flags::values::yes(value)
+                Switch => crate::flags::values::yes(value)
                     .map_err(|error| invalid(name, &error))?
                     .to_string(),
-                Form::Value => value.clone(),
+                Value => value.clone(),
             };
             given.push((name, value));
         }
