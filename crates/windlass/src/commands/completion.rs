@@ -8,8 +8,8 @@ use clap::{Arg, Command};
 use clap_complete::env::{EnvCompleter, Fish, Zsh};
 use clap_complete::{ArgValueCandidates, CompleteEnv, CompletionCandidate};
 use k8s_openapi::api::core::v1::Namespace;
-use kube::api::{ApiResource, DynamicObject};
-use kube::{Api, ResourceExt};
+use kube::ResourceExt;
+use kube::api::ApiResource;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Placement, Scope, UpdateRun, UpdateStrategy};
 use windlass_client::{Failure, objects};
@@ -17,6 +17,7 @@ use windlass_cluster::clock;
 use windlass_views::reference::{PLACEMENTS, RUNS, Reference};
 
 use crate::flags::connection;
+use crate::kubernetes::dynamic_api;
 use crate::terminal::stdio;
 
 /// The script sets this variable to the name of its shell.
@@ -213,10 +214,7 @@ impl Names {
             .read()?;
         let list = async move {
             let client = windlass_client::connect(config).await?;
-            let api: Api<DynamicObject> = match namespace {
-                Some(namespace) => Api::namespaced_with(client, &namespace, &kind),
-                None => Api::all_with(client, &kind),
-            };
+            let api = dynamic_api(&client, &kind, &namespace.unwrap_or_default());
             Ok(objects::list_metadata(&api)
                 .await?
                 .iter()

@@ -43,7 +43,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     }
     let end = shutdown_signal()?;
     let files = args.connection.files();
-    let client = windlass_client::connect(files.read()?).await?;
+    let client = args.connection.client().await?;
     // Users with rights in one namespace can't list the hub's kinds. The pages explain what they can't see.
     match connect::lists_hub_kinds(&client).await {
         Ok(()) | Err((_, ApiError::Rejected(_))) => {}

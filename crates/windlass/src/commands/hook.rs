@@ -54,10 +54,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let (Command::TakeOver { connection, .. }
     | Command::Test(connection)
     | Command::Uninstall(connection)) = &args.command;
-    let hub = Writer::new(
-        windlass_client::connect(connection.files().read()?).await?,
-        "windlass-hook",
-    );
+    let hub = connection.writer("windlass-hook").await?;
     match args.command {
         Command::TakeOver {
             deployment, flags, ..

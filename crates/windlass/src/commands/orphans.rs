@@ -19,7 +19,6 @@ use windlass_views::table::{age, cells, line, table};
 
 use self::find::{Found, Orphan, StaleBinding, Unchecked, find};
 use crate::flags::connection::Connection;
-use crate::flags::namespace::At;
 use crate::flags::selection::SelectionFlags;
 use crate::flags::values;
 use crate::terminal::output::Output;
@@ -123,13 +122,6 @@ impl Which {
     }
 }
 
-fn at(connection: Connection) -> At {
-    At {
-        namespace: String::new(),
-        connection,
-    }
-}
-
 pub async fn run(args: Args) -> Result<(), Failure> {
     match args.command {
         None => list(args.list).await,
@@ -174,7 +166,7 @@ struct View<'a> {
 }
 
 async fn list(args: List) -> Result<(), Failure> {
-    let hub = at(args.connection).hub(FIELD_MANAGER).await?;
+    let hub = args.connection.writer(FIELD_MANAGER).await?;
     let members = Members::of(hub.client()).await?;
     let found = find(&hub, members.into(), args.cluster.as_deref()).await?;
     let listed = Listed {

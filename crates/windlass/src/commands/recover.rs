@@ -23,9 +23,8 @@ use windlass_views::naming::fleet_name;
 
 use self::wanted::DesiredManifests;
 use crate::flags::connection::Connection;
-use crate::flags::namespace::At;
 use crate::flags::selection::SelectionFlags;
-use crate::flags::{reference, values};
+use crate::flags::{namespace, reference, values};
 use crate::restore::kept::Kept;
 use crate::terminal::output::Output;
 use crate::terminal::stdio::print_line;
@@ -109,20 +108,13 @@ impl Args {
         if let Some(cluster) = &self.cluster {
             command += &format!(" --cluster {cluster}");
         }
-        command + &self.at().flags()
-    }
-
-    fn at(&self) -> At {
-        At {
-            namespace: self.namespace.clone(),
-            connection: self.connection.clone(),
-        }
+        command + &namespace::flags(&self.namespace)
     }
 }
 
 pub async fn run(args: Args) -> Result<(), Failure> {
     let of = args.of()?;
-    let hub = args.at().hub(FIELD_MANAGER).await?;
+    let hub = args.connection.writer(FIELD_MANAGER).await?;
     let until = clock::monotonic() + args.timeout;
     let bindings = bindings::bindings(hub.client(), &of).await?;
     names::check(hub.client(), &of, &bindings).await?;

@@ -30,7 +30,7 @@ pub struct Args {
 
 pub async fn run(mut args: Args) -> Result<(), Failure> {
     let placement = args.at.enter(&args.placement, &PLACEMENTS)?;
-    let hub = args.at.hub(FIELD_MANAGER).await?;
+    let hub = args.at.connection.writer(FIELD_MANAGER).await?;
     let mut request = Request::new(placement);
     (request.to, request.strategy) = (args.to, args.strategy);
     request.current_overrides = args.current_overrides;

@@ -145,7 +145,7 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
             watch: true,
         } => follow(&of, output, None).await,
         Command::Show { of, output, .. } => {
-            let hub = of.at.hub(FIELD_MANAGER).await?;
+            let hub = of.at.connection.writer(FIELD_MANAGER).await?;
             let mut view = view::of(&of.read(&hub).await?);
             let placements: Api<Placement> = api_in(hub.client().clone(), &of.at.namespace);
             // Users who can't read the placement still see the run's own status.
@@ -167,7 +167,7 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
 }
 
 async fn follow(of: &Which, output: Output, timeout: Option<Duration>) -> Result<(), Failure> {
-    let hub = of.at.hub(FIELD_MANAGER).await?;
+    let hub = of.at.connection.writer(FIELD_MANAGER).await?;
     let name = of.read(&hub).await?.spec.placement_name;
     let placements = api_in(hub.client().clone(), &of.at.namespace);
     let about = watch::About {

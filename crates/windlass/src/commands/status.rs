@@ -96,7 +96,7 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
         args.namespace.clear();
     }
     let kubeconfig = args.connection.files();
-    let client = &windlass_client::connect(kubeconfig.read()?).await?;
+    let client = &args.connection.client().await?;
     let target = disambiguate(client, target, &args).await?;
     // Objects of other kinds may be on any cluster, and a tenant may not list cluster-scoped kinds.
     if args.namespace.is_empty()

@@ -82,7 +82,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         .map(|what| reference::placement(what, namespace, &args.connection));
     let keys = keys.collect::<Result<Vec<_>, _>>()?;
     let filter = Some(args.selection.filter()?).filter(|_| !args.status_only);
-    let hub = windlass_client::connect(args.connection.files().read()?).await?;
+    let hub = args.connection.client().await?;
     let until = clock::monotonic() + args.timeout;
     let criteria = Criteria {
         filter: filter.as_ref(),

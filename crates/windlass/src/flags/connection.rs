@@ -3,7 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use clap::builder::NonEmptyStringValueParser;
+use kube::Client;
 use windlass_client::Failure;
+use windlass_cluster::Writer;
 use windlass_cluster::kubeconfig::Files;
 
 use crate::exit::Exit;
@@ -22,6 +24,15 @@ pub struct Connection {
 impl Connection {
     pub fn files(&self) -> Files {
         files(self.kubeconfig.as_deref(), self.context.as_deref())
+    }
+
+    pub async fn client(&self) -> Result<Client, Failure> {
+        windlass_client::connect(self.files().read()?).await
+    }
+
+    /// Connects without checking that the server is a hub, because the user may lack the rights for that check.
+    pub async fn writer(&self, field_manager: &'static str) -> Result<Writer, Failure> {
+        Ok(Writer::new(self.client().await?, field_manager))
     }
 
     /// The namespace that the context sets, if it sets one.

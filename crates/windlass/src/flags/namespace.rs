@@ -2,7 +2,6 @@
 
 use windlass_api::ObjectKey;
 use windlass_client::{Failure, suggest};
-use windlass_cluster::Writer;
 use windlass_views::reference::Kinds;
 
 use super::connection::Connection;
@@ -25,13 +24,6 @@ pub struct At {
 }
 
 impl At {
-    /// Connects without checking that the server is a hub, because users who control runs may have no other rights.
-    pub async fn hub(&self, field_manager: &'static str) -> Result<Writer, Failure> {
-        let kubeconfig = self.connection.files().read()?;
-        let client = windlass_client::connect(kubeconfig).await?;
-        Ok(Writer::new(client, field_manager))
-    }
-
     /// Resolves an object's name, and makes its namespace the namespace of the command.
     pub fn enter(&mut self, word: &str, kinds: &'static Kinds) -> Result<ObjectKey, Failure> {
         let key = reference::key(
@@ -45,12 +37,16 @@ impl At {
 
     /// The flags that a suggested command needs to reach the same hub and namespace.
     pub fn flags(&self) -> String {
-        let mut flags = String::new();
-        if !self.namespace.is_empty() {
-            flags += &format!(" -n {}", self.namespace);
-        } else if std::env::var_os("WINDLASS_NAMESPACE").is_some_and(|name| !name.is_empty()) {
-            flags += " --namespace=";
-        }
-        flags + suggest::flags()
+        flags(&self.namespace)
+    }
+}
+
+/// Like [`At::flags`], for commands that have their own namespace flag.
+pub fn flags(namespace: &str) -> String {
+    let has_default = std::env::var_os("WINDLASS_NAMESPACE").is_some_and(|name| !name.is_empty());
+    match namespace {
+        "" if has_default => format!(" --namespace={}", suggest::flags()),
+        "" => suggest::flags().to_owned(),
+        namespace => format!(" -n {namespace}{}", suggest::flags()),
     }
 }

@@ -13,9 +13,9 @@ use std::time::Duration;
 
 use k8s_openapi::api::core::v1::{Secret, ServiceAccount};
 use k8s_openapi::api::rbac::v1::ClusterRole;
-use kube::api::{Api, DynamicObject, ListParams};
+use kube::ResourceExt;
+use kube::api::DynamicObject;
 use kube::core::{ApiResource, GroupVersionKind};
-use kube::{Client, ResourceExt};
 use serde_json::Value;
 use windlass_api::member::MemberCluster;
 use windlass_api::work::AppliedWork;
@@ -390,7 +390,7 @@ async fn install_on_member(
         for object in install::objects(rules) {
             role = apply(member, object).await?.uid().unwrap_or_default();
         }
-        let served = wait_for(|| served(member.client())).await;
+        let served = wait_for(|| connect::lists::<AppliedWork>(member.client())).await;
         served
             .map_err(|error| api_failure("waiting for the member to serve AppliedWork", &error))?;
         match joining.put(hub, member, &role).await {
@@ -474,15 +474,6 @@ async fn apply(writer: &Writer, object: Value) -> Result<DynamicObject, Failure>
     let object: DynamicObject = serde_json::from_value(object)?;
     let applied = writer.apply_dyn(&resource, &object, true).await;
     applied.map_err(|error| api_failure(&format!("applying {kind} {name} to the member"), &error))
-}
-
-/// Whether AppliedWork can be used with these credentials.
-async fn served(member: &Client) -> Result<(), ApiError> {
-    let api: Api<AppliedWork> = Api::all(member.clone());
-    api.list_metadata(&ListParams::default().limit(1))
-        .await
-        .map(drop)
-        .map_err(ApiError::from_kube)
 }
 
 /// Retries after any error, because new rights and kinds take a moment to propagate.

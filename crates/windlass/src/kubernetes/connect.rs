@@ -10,11 +10,7 @@ use windlass_cluster::kubeconfig::{Files, server};
 use windlass_cluster::{ApiError, ConnectOptions, RequestCounter, Writer};
 
 /// Connects, and checks that the server is a hub.
-pub async fn hub(
-    kubeconfig: impl Into<Files>,
-    field_manager: &'static str,
-) -> Result<Writer, Failure> {
-    let files = kubeconfig.into();
+pub async fn hub(files: Files, field_manager: &'static str) -> Result<Writer, Failure> {
     let client = connect(files.read()?).await?;
     let listed = lists_hub_kinds(&client).await;
     listed.map_err(|(kind, error)| no_hub(&files, kind, &error))?;
@@ -59,7 +55,8 @@ pub fn no_hub(kubeconfig: &Files, kind: &str, error: &ApiError) -> Failure {
     }
 }
 
-async fn lists<K>(client: &Client) -> Result<(), ApiError>
+/// Checks that the client can list a kind.
+pub async fn lists<K>(client: &Client) -> Result<(), ApiError>
 where
     K: Resource<DynamicType = ()> + Clone + DeserializeOwned + std::fmt::Debug,
 {

@@ -18,13 +18,13 @@ use windlass_hub::caches::scoped::api_in;
 use windlass_render::revision::Record;
 
 use super::find::{Orphan, find};
-use super::{FIELD_MANAGER, Which, at};
+use super::{FIELD_MANAGER, Which};
 use crate::restore::settle::{KeptRecord, settle};
 use crate::restore::{self, Object, refused};
 use crate::terminal::stdio::print_line;
 
 pub async fn run(which: &Which, filter: ApiFilter) -> Result<(), Failure> {
-    let hub = at(which.connection.clone()).hub(FIELD_MANAGER).await?;
+    let hub = which.connection.writer(FIELD_MANAGER).await?;
     let members = Arc::new(Members::of(hub.client()).await?);
     let found = find(&hub, Arc::clone(&members), None).await?;
     let orphan = which.among(&found)?;

@@ -28,7 +28,7 @@ use windlass_render::manifest::{Manifest, ManifestId};
 
 use super::find::{Orphan, find};
 use super::heirs::Successors;
-use super::{FIELD_MANAGER, Which, at};
+use super::{FIELD_MANAGER, Which};
 use crate::terminal::stdio::print_line;
 
 /// The maximum number of concurrent requests.
@@ -37,7 +37,7 @@ const CONCURRENCY: usize = 8;
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 pub async fn run(which: &Which, yes: bool) -> Result<(), Failure> {
-    let hub = at(which.connection.clone()).hub(FIELD_MANAGER).await?;
+    let hub = which.connection.writer(FIELD_MANAGER).await?;
     let members = Arc::new(Members::of(hub.client()).await?);
     let found = find(&hub, Arc::clone(&members), Some(&which.cluster)).await?;
     let orphan = which.among(&found)?;

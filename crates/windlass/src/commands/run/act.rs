@@ -13,7 +13,7 @@ use super::{FIELD_MANAGER, Which};
 use crate::terminal::stdio::{self, print_line};
 
 pub async fn stop(of: &Which) -> Result<(), Failure> {
-    let hub = of.at.hub(FIELD_MANAGER).await?;
+    let hub = of.at.connection.writer(FIELD_MANAGER).await?;
     let flags = of.at.flags();
     let run = of.read(&hub).await?;
     match stopping(&run)?.into_state() {
@@ -32,7 +32,7 @@ pub async fn stop(of: &Which) -> Result<(), Failure> {
 }
 
 pub async fn resume(of: &Which) -> Result<(), Failure> {
-    let hub = of.at.hub(FIELD_MANAGER).await?;
+    let hub = of.at.connection.writer(FIELD_MANAGER).await?;
     let flags = of.at.flags();
     let run = of.read(&hub).await?;
     match resuming(&run)?.into_state() {
@@ -61,7 +61,7 @@ pub async fn resume(of: &Which) -> Result<(), Failure> {
 }
 
 pub async fn approve(of: &Which, stage: Option<&str>) -> Result<(), Failure> {
-    let hub = of.at.hub(FIELD_MANAGER).await?;
+    let hub = of.at.connection.writer(FIELD_MANAGER).await?;
     let run = of.read(&hub).await?;
     let view = view::of(&run);
     let flags = of.at.flags();

@@ -27,7 +27,7 @@ pub async fn run(
     output: Output,
     watch: bool,
 ) -> Result<(), Failure> {
-    let hub = at.hub(FIELD_MANAGER).await?;
+    let hub = at.connection.writer(FIELD_MANAGER).await?;
     let is_listed = |run: &UpdateRun| placement.is_none_or(|of| of.matches(&placement_of_run(run)));
     let mut found = match watch && placement.is_none() {
         true => Found::default(),

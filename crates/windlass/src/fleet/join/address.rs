@@ -15,6 +15,7 @@ use rustls::pki_types::pem::PemObject;
 use serde_json::Value;
 use tokio::net::TcpStream;
 use url::{Host, Url};
+use windlass_api::work::AppliedWork;
 use windlass_api::{labels, names};
 use windlass_client::Failure;
 use windlass_cluster::kubeconfig::is_insecure;
@@ -23,8 +24,8 @@ use windlass_member::credentials::Endpoint;
 use windlass_member::install::SERVICE_ACCOUNT;
 
 use super::identity::{Candidate, stored_kubeconfig, stored_secret, uid_of};
-use super::{FIELD_MANAGER, READY_TIMEOUT, endpoint, served};
-use crate::kubernetes::{update, wait};
+use super::{FIELD_MANAGER, READY_TIMEOUT, endpoint};
+use crate::kubernetes::{connect, update, wait};
 use crate::terminal::stdio::print_line;
 
 /// Annotation of the Secret with the credentials: whether flags chose the address.
@@ -181,7 +182,8 @@ impl Address {
                 || clock::monotonic() < start + CONNECT_TIMEOUT
         };
         let (until, period) = (start + READY_TIMEOUT, Duration::from_millis(100));
-        let works = wait::retry(until, period, is_retryable, || served(&client)).await;
+        let attempt = || connect::lists::<AppliedWork>(&client);
+        let works = wait::retry(until, period, is_retryable, attempt).await;
         works.map_err(|error| explain(server, &error))?;
         if self.is_chosen && uid_of(&Writer::new(client, FIELD_MANAGER)).await? != candidate.uid {
             let why = "leads to another cluster than the member's kubeconfig; check --server";
