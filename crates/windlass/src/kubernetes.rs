@@ -6,7 +6,12 @@ pub mod update;
 pub mod wait;
 
 use kube::Client;
-use kube::api::{Api, ApiResource, DynamicObject};
+use kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind};
+use windlass_api::labels;
+use windlass_api::scoped::Scope;
+use windlass_cluster::{ApiError, Discovery, Writer};
+use windlass_hub::caches::scoped::{Scoped, api_in};
+use windlass_render::manifest::ManifestId;
 
 /// The API of any kind. An empty namespace means all of them, or a cluster-scoped kind.
 pub fn dynamic_api(client: &Client, kind: &ApiResource, namespace: &str) -> Api<DynamicObject> {
@@ -14,4 +19,35 @@ pub fn dynamic_api(client: &Client, kind: &ApiResource, namespace: &str) -> Api<
         "" => Api::all_with(client.clone(), kind),
         namespace => Api::namespaced_with(client.clone(), namespace, kind),
     }
+}
+
+/// The APIs of a type that exists in both scopes: the namespaced kind in a namespace, or both kinds without one.
+pub fn scoped_apis<K: Scoped>(client: &Client, namespace: &str) -> Vec<(Scope, Api<K>)> {
+    let all = |scope| (scope, Api::all_with(client.clone(), &scope));
+    match namespace {
+        "" => Scope::BOTH.map(all).into(),
+        namespace => vec![(Scope::Namespaced, api_in(client.clone(), namespace))],
+    }
+}
+
+/// The label selector for the objects of a placement, such as its bindings and snapshots.
+pub fn placement_selector(name: &str) -> String {
+    format!("{}={name}", labels::PARENT_PLACEMENT)
+}
+
+pub fn gvk_of(id: &ManifestId) -> GroupVersionKind {
+    GroupVersionKind::gvk(&id.group, &id.version, &id.kind)
+}
+
+/// Reads an object of any kind. Returns `None` if the object or its kind does not exist.
+pub async fn get_object(
+    discovery: &Discovery,
+    server: &Writer,
+    id: &ManifestId,
+) -> Result<Option<DynamicObject>, ApiError> {
+    let Some(kind) = discovery.kind(&gvk_of(id)).await? else {
+        return Ok(None);
+    };
+    let namespace = id.namespace.as_deref();
+    server.get_dyn(&kind.resource, namespace, &id.name).await
 }

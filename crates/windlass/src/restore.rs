@@ -12,6 +12,7 @@ pub mod snapshots;
 mod write;
 
 use serde_json::Value;
+use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_plan::selection::authored;
 use windlass_render::manifest::{Manifest, ManifestId};
 
@@ -55,4 +56,11 @@ pub fn is_same<'a>(
 /// The error message for problems that were found before anything was written.
 pub fn refused(problems: &[String]) -> String {
     format!("nothing was changed:\n  {}", problems.join("\n  "))
+}
+
+/// The objects that an AppliedWork lists.
+pub fn entries(work: &AppliedWork) -> &[AppliedResourceMeta] {
+    let status = work.status.as_ref();
+    let entries = status.and_then(|status| status.applied_resources.as_deref());
+    entries.unwrap_or_default()
 }

@@ -35,7 +35,7 @@ use crate::exit::Exit;
 use crate::flags::connection::Connection;
 use crate::flags::selection::SelectionFlags;
 use crate::flags::{reference, values};
-use crate::kubernetes::connect;
+use crate::kubernetes::{connect, scoped_apis};
 use crate::terminal::list::{Entry, print_list};
 use crate::terminal::list_watch::{self, Listing, Row};
 use crate::terminal::output::Output;
@@ -338,12 +338,7 @@ async fn of_named(client: &Client, key: &ObjectKey, args: &Args) -> Result<(), F
 /// none.
 async fn list(client: &Client, namespace: &str) -> Result<Found<Placement>, Failure> {
     let mut all = Found::default();
-    for scope in Scope::BOTH {
-        let api: Api<Placement> = match (scope, namespace) {
-            (Scope::Cluster, "") | (Scope::Namespaced, "") => Api::all_with(client.clone(), &scope),
-            (Scope::Cluster, _) => continue,
-            (Scope::Namespaced, namespace) => api_in(client.clone(), namespace),
-        };
+    for (scope, api) in scoped_apis::<Placement>(client, namespace) {
         match once::list(&api, None).await {
             Ok(found) => all.extend(found),
             Err(ApiError::NotFound(_)) if scope == Scope::Namespaced => {}

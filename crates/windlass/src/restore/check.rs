@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kube::core::GroupVersionKind;
 use kube::{Client, ResourceExt};
 use serde_json::Value;
 use windlass_api::collections::CollectMap;
@@ -17,6 +16,7 @@ use windlass_plan::selection::matcher;
 use windlass_render::manifest::ManifestId;
 
 use super::Object;
+use crate::kubernetes::gvk_of;
 
 /// Compares the objects with the placement's current and future selection. `then` is the next step to suggest after a
 /// manual fix.
@@ -112,9 +112,9 @@ fn problems(
     }
     for object in objects {
         let id = &object.id;
-        let kind = GroupVersionKind::gvk(&id.group, &id.version, &id.kind);
+
         let is_selected = interest.selects(Candidate {
-            kind: &kind,
+            kind: &gvk_of(id),
             namespace: id.namespace.as_deref(),
             name: &id.name,
             labels: &labels_of(&object.manifest),

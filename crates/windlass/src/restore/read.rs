@@ -1,20 +1,20 @@
 //! Reconstructs manifests from the live objects of an AppliedWork.
 
-use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
+use kube::core::{ApiResource, DynamicObject};
 use kube::{Client, ResourceExt};
 use serde_json::Value;
 use windlass_api::collections::StableSort;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_client::member_clusters::unanswered;
-use windlass_cluster::{Discovery, Writer};
+use windlass_cluster::{ApiError, Discovery, Writer};
 use windlass_member::extract::manifest_of;
 use windlass_member::inventory::{digest_of, id_of};
 use windlass_member::object::{FIELD_MANAGER, is_owned_by};
 use windlass_plan::selection::order;
-use windlass_render::manifest::ManifestId;
 use windlass_status::digest::Digest;
 
-use super::Object;
+use super::{Object, entries};
+use crate::kubernetes::{get_object, gvk_of};
 
 /// Reads an AppliedWork's objects in the form that they had on the hub, in creation order.
 ///
@@ -28,19 +28,9 @@ pub async fn read(
     let member = Writer::new(client.clone(), FIELD_MANAGER);
     let discovery = Discovery::new(client.clone());
     let (mut objects, mut problems) = (Vec::new(), Vec::new());
-    let status = work.status.as_ref();
-    let entries = status.and_then(|status| status.applied_resources.as_deref());
-    for entry in entries.unwrap_or_default() {
+    for entry in entries(work) {
         let id = id_of(entry);
-        let live = match kind_of(&discovery, entry, &id).await {
-            Ok(Some(kind)) => {
-                member
-                    .get_dyn(&kind, id.namespace.as_deref(), &id.name)
-                    .await
-            }
-            Ok(None) => Ok(None),
-            Err(error) => Err(error),
-        };
+        let live = read_live(&discovery, &member, entry).await;
         let live = live.map_err(|error| vec![unanswered(cluster, &error)])?;
         match object_of(work, entry, live.as_ref()) {
             Ok(object) => objects.push(object),
@@ -63,21 +53,19 @@ fn in_order(mut objects: Vec<Object>) -> Vec<Object> {
     objects
 }
 
-/// The API resource of an entry. Uses discovery only if the entry has no plural.
-async fn kind_of(
+/// Reads an entry's object. Uses discovery only if the entry has no plural.
+async fn read_live(
     discovery: &Discovery,
+    member: &Writer,
     entry: &AppliedResourceMeta,
-    id: &ManifestId,
-) -> Result<Option<ApiResource>, windlass_cluster::ApiError> {
-    let gvk = GroupVersionKind::gvk(&id.group, &id.version, &id.kind);
-    match entry
-        .resource
-        .as_deref()
-        .filter(|plural| !plural.is_empty())
-    {
-        Some(plural) => Ok(Some(ApiResource::from_gvk_with_plural(&gvk, plural))),
-        None => Ok(discovery.kind(&gvk).await?.map(|known| known.resource)),
-    }
+) -> Result<Option<DynamicObject>, ApiError> {
+    let id = id_of(entry);
+    let Some(plural) = entry.resource.as_ref().filter(|plural| !plural.is_empty()) else {
+        return get_object(discovery, member, &id).await;
+    };
+    let kind = ApiResource::from_gvk_with_plural(&gvk_of(&id), plural);
+    let namespace = id.namespace.as_deref();
+    member.get_dyn(&kind, namespace, &id.name).await
 }
 
 /// Reconstructs the hub's object from the live one. The error says why that is impossible.

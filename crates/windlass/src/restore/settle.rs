@@ -20,7 +20,7 @@ use windlass_status::conditions::find;
 use super::Object;
 use super::kept::{Kept, name_of};
 use super::snapshots::content;
-use crate::kubernetes::update;
+use crate::kubernetes::{placement_selector, update};
 use crate::restore;
 
 /// How long the hub may take to detect that it has the same version as a cluster.
@@ -157,7 +157,7 @@ impl BindingWatch {
             on_change: Arc::new(move |_| notifier.notify_one()),
             ..Default::default()
         };
-        let label = format!("{}={}", labels::PARENT_PLACEMENT, placement.name);
+        let label = placement_selector(&placement.name);
         let only = watcher::Config::default().labels(&label);
         let api = api_in(hub.clone(), &placement.namespace);
         Self {

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt};
+use windlass_api::ObjectKey;
 use windlass_api::scoped::{Binding, Snapshot};
-use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
@@ -14,6 +14,8 @@ use windlass_plan::owner::placement_of;
 use windlass_plan::render::{self, Origin};
 use windlass_plan::snapshots::{Groups, meta_of};
 use windlass_status::kubefleet::ResourceHashes;
+
+use crate::kubernetes::placement_selector;
 
 /// The snapshot that a binding names.
 pub fn master_of(binding: &Binding) -> ObjectKey {
@@ -26,7 +28,7 @@ pub fn master_of(binding: &Binding) -> ObjectKey {
 /// Lists the metadata of a placement's resource snapshots.
 pub async fn groups(hub: &Client, placement: &ObjectKey) -> Result<Groups, ApiError> {
     let api: Api<Snapshot> = api_in(hub.clone(), &placement.namespace);
-    let label = format!("{}={}", labels::PARENT_PLACEMENT, placement.name);
+    let label = placement_selector(&placement.name);
     let of_it = ListParams::default().labels(&label);
     let found = api.list_metadata(&of_it).await;
     let found = found.map_err(ApiError::from_kube)?.items.into_iter();

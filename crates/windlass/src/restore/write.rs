@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use kube::core::{DynamicObject, GroupVersionKind};
+use kube::core::DynamicObject;
 use serde_json::Value;
 use windlass_client::{Failure, api_failure};
 use windlass_cluster::discovery::KnownKind;
@@ -12,7 +12,7 @@ use windlass_plan::selection::sanitise::sanitise;
 use windlass_plan::selection::written::Written;
 
 use super::Object;
-use crate::kubernetes::wait;
+use crate::kubernetes::{gvk_of, wait};
 use crate::terminal::stdio::print_line;
 
 /// The maximum number of attempts if writes conflict.
@@ -72,7 +72,7 @@ async fn kind_of(
     may_be_new: bool,
 ) -> Result<KnownKind, Failure> {
     let id = &object.id;
-    let gvk = GroupVersionKind::gvk(&id.group, &id.version, &id.kind);
+    let gvk = gvk_of(id);
     let timeout = if may_be_new {
         CRD_TIMEOUT
     } else {

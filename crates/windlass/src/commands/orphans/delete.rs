@@ -5,7 +5,6 @@ use std::io::{BufRead, IsTerminal};
 use std::sync::Arc;
 use std::time::Duration;
 
-use kube::core::GroupVersionKind;
 use kube::{Api, Client};
 use serde_json::Value;
 use tokio::sync::Notify;
@@ -29,6 +28,7 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use super::find::{Orphan, find};
 use super::heirs::Successors;
 use super::{FIELD_MANAGER, Which};
+use crate::kubernetes::{get_object, placement_selector};
 use crate::terminal::stdio::print_line;
 
 /// The maximum number of concurrent requests.
@@ -79,7 +79,7 @@ async fn delete_bindings(hub: &Writer, orphan: &Orphan) -> Result<(), Failure> {
     };
     let failed = |error: &ApiError| api_failure("deleting the remaining binding", error);
     let api: Api<Binding> = api_in(hub.client().clone(), &placement.namespace);
-    let label = format!("{}={}", labels::PARENT_PLACEMENT, placement.name);
+    let label = placement_selector(&placement.name);
     let bindings = list(&api, Some(&label)).await;
     for binding in bindings.map_err(|error| failed(&error))? {
         if binding.spec.target_cluster == orphan.cluster {
@@ -95,14 +95,8 @@ async fn read_objects(client: Client, orphan: &Orphan) -> Result<Objects, ApiErr
     let member = Writer::new(client, FIELD_MANAGER);
     let mut objects = Objects::new();
     for id in orphan.entries().iter().map(id_of) {
-        let gvk = GroupVersionKind::gvk(&id.group, &id.version, &id.kind);
-        let Some(kind) = discovery.kind(&gvk).await? else {
-            continue;
-        };
-        let live = member.get_dyn(&kind.resource, id.namespace.as_deref(), &id.name);
-        let live = live
-            .await?
-            .map(|live| Manifest::of_snapshot(as_json(&live)));
+        let live = get_object(&discovery, &member, &id).await?;
+        let live = live.map(|live| Manifest::of_snapshot(as_json(&live)));
         objects.extend(live.map(|live| (id, live)));
     }
     Ok(objects)

@@ -22,6 +22,7 @@ use windlass_plan::works::names::placements_of;
 use windlass_render::revision::text_of;
 
 use super::ownership::{self, claimed_by_another};
+use crate::restore;
 
 /// How many clusters to query concurrently.
 const CONCURRENCY: usize = 16;
@@ -39,10 +40,7 @@ pub struct Orphan {
 
 impl Orphan {
     pub fn entries(&self) -> &[AppliedResourceMeta] {
-        let status = self.work.status.as_ref();
-        status
-            .and_then(|status| status.applied_resources.as_deref())
-            .unwrap_or_default()
+        restore::entries(&self.work)
     }
 
     /// The version record of the AppliedWork.

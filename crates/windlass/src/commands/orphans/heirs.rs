@@ -47,16 +47,10 @@ impl Successors {
         let failed = |error| api_failure("reading what other placements want", &error);
         let (mut placements, mut bindings) = (Vec::<Placement>::new(), Vec::<Binding>::new());
         for scope in Scope::BOTH {
-            placements.extend(
-                list(&Api::all_with(hub.clone(), &scope), None)
-                    .await
-                    .map_err(failed)?,
-            );
-            bindings.extend(
-                list(&Api::all_with(hub.clone(), &scope), None)
-                    .await
-                    .map_err(failed)?,
-            );
+            let api = Api::all_with(hub.clone(), &scope);
+            placements.extend(list(&api, None).await.map_err(failed)?);
+            let api = Api::all_with(hub.clone(), &scope);
+            bindings.extend(list(&api, None).await.map_err(failed)?);
         }
         bindings.retain(|binding| {
             binding.spec.target_cluster == orphan.cluster

@@ -11,6 +11,7 @@ use windlass_client::objects::list;
 use windlass_render::manifest::Manifest;
 
 use super::compare::{Differences, LiveObject, between};
+use crate::kubernetes::placement_selector;
 use crate::restore::kept::Kept;
 
 /// The manifests in the Works of a placement for a cluster.
@@ -20,7 +21,7 @@ use crate::restore::kept::Kept;
 pub async fn manifests(hub: &Client, kept: &Kept) -> Result<Vec<Value>, String> {
     let namespace = names::member_namespace(kept.cluster());
     let api: Api<Work> = Api::namespaced(hub.clone(), &namespace);
-    let label = format!("{}={}", labels::PARENT_PLACEMENT, kept.placement.name);
+    let label = placement_selector(&kept.placement.name);
     let works = list(&api, Some(&label)).await.map_err(|error| {
         format!(
             "reading the Works in namespace {namespace} failed: {}",

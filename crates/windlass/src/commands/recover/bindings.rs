@@ -1,33 +1,29 @@
 //! Lists the bindings that the command line chooses.
 
-use kube::{Api, Client};
+use kube::Client;
 use windlass_api::collections::StableSort;
-use windlass_api::labels;
-use windlass_api::scoped::{Binding, Scope};
+use windlass_api::scoped::Binding;
 use windlass_api::text::natural;
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once::{self, Found};
-use windlass_hub::caches::scoped::api_in;
 use windlass_views::table::by_key;
 
 use super::Selection;
+use crate::kubernetes::{placement_selector, scoped_apis};
 use crate::restore::kept::Kept;
 
 /// The bindings of the chosen placements, for all clusters.
 pub async fn bindings(hub: &Client, of: &Selection) -> Result<Found<Binding>, Failure> {
-    let scopes: &[Scope] = match (&of.placement, of.namespace.as_str()) {
-        (None, "") => &Scope::BOTH,
-        (_, namespace) => &[Scope::of_namespace(Some(namespace))],
-    };
+    let mut apis = scoped_apis::<Binding>(hub, &of.namespace);
+    if of.placement.is_some() {
+        // A placement without a namespace is cluster-scoped, and that API comes first.
+        apis.truncate(1);
+    }
     let label = of.placement.as_ref();
-    let label = label.map(|placement| format!("{}={}", labels::PARENT_PLACEMENT, placement.name));
+    let label = label.map(|placement| placement_selector(&placement.name));
     let mut all = Found::default();
-    for scope in scopes {
-        let api: Api<Binding> = match of.namespace.as_str() {
-            "" => Api::all_with(hub.clone(), scope),
-            namespace => api_in(hub.clone(), namespace),
-        };
+    for (_, api) in apis {
         let found = once::list(&api, label.as_deref())
             .await
             .map_err(|error| match error {

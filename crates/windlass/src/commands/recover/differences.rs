@@ -3,11 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use kube::core::GroupVersionKind;
 use kube::{Client, ResourceExt};
 use tokio::sync::Semaphore;
 use windlass_api::ObjectKey;
-use windlass_api::work::{AppliedResourceMeta, AppliedWork};
+use windlass_api::work::AppliedWork;
 use windlass_client::member_clusters::{Members, Use, unanswered};
 use windlass_cluster::{Discovery, Writer, clock};
 use windlass_member::inventory::id_of;
@@ -19,6 +18,8 @@ use windlass_render::revision::text_of;
 use super::agent;
 use super::compare::{Differences, LiveObject, between};
 use super::wanted::DesiredManifests;
+use crate::kubernetes::get_object;
+use crate::restore::entries;
 use crate::restore::kept::Kept;
 
 /// How many clusters to query concurrently.
@@ -65,26 +66,17 @@ async fn on_cluster(
     let cluster = kept.cluster();
     let member = Writer::new(client.clone(), FIELD_MANAGER);
     let work = work_of(&member, kept).await?;
-    let inventory = inventory_of(&work);
+
     let discovery = Discovery::new(client.clone());
     let mut live = BTreeMap::new();
     for manifest in manifests {
         let id = &manifest.id;
-        let gvk = GroupVersionKind::gvk(&id.group, &id.version, &id.kind);
-        let asked = async {
-            match discovery.kind(&gvk).await? {
-                Some(kind) => {
-                    let namespace = id.namespace.as_deref();
-                    member.get_dyn(&kind.resource, namespace, &id.name).await
-                }
-                None => Ok(None),
-            }
-        };
-        if let Some(object) = asked.await.map_err(|error| unanswered(cluster, &error))? {
+        let found = get_object(&discovery, &member, id).await;
+        if let Some(object) = found.map_err(|error| unanswered(cluster, &error))? {
             live.insert(id.clone(), LiveObject::of(manifest, object));
         }
     }
-    let ids: Vec<ManifestId> = inventory.iter().map(id_of).collect();
+    let ids: Vec<ManifestId> = entries(&work).iter().map(id_of).collect();
     Ok(between(manifests, &ids, &live))
 }
 
@@ -106,14 +98,6 @@ pub async fn work_of(member: &Writer, kept: &Kept) -> Result<AppliedWork, String
         kept.cluster(),
         kept.placement
     ))
-}
-
-/// What an AppliedWork lists.
-pub fn inventory_of(work: &AppliedWork) -> &[AppliedResourceMeta] {
-    let status = work.status.as_ref();
-    status
-        .and_then(|status| status.applied_resources.as_deref())
-        .unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -55,13 +55,8 @@ async fn check_placement(hub: &Client, key: &ObjectKey) -> Result<(), Failure> {
 }
 
 async fn check_namespace(hub: &Client, name: &str) -> Result<(), Failure> {
-    match exists(
-        hub,
-        &ApiResource::erase::<Namespace>(&()),
-        &ObjectKey::cluster(name),
-    )
-    .await
-    {
+    let kind = ApiResource::erase::<Namespace>(&());
+    match exists(hub, &kind, &ObjectKey::cluster(name)).await {
         // The user was allowed to list its bindings.
         Ok(true) | Err(ApiError::Rejected(_)) => Ok(()),
         Ok(false) => Err(format!("there is no namespace {name}").into()),
@@ -75,12 +70,8 @@ async fn check_cluster(
     name: &str,
     placement: Option<&ObjectKey>,
 ) -> Result<(), Failure> {
-    let found = exists(
-        hub,
-        &ApiResource::erase::<MemberCluster>(&()),
-        &ObjectKey::cluster(name),
-    )
-    .await;
+    let kind = ApiResource::erase::<MemberCluster>(&());
+    let found = exists(hub, &kind, &ObjectKey::cluster(name)).await;
     match (found, placement) {
         (Ok(false), _) => Err(no_cluster(name).into()),
         (_, Some(placement)) => {

@@ -1,6 +1,6 @@
 //! `windlass run list`.
 
-use kube::{Api, Client};
+use kube::Client;
 use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
 use windlass_api::scoped::{Placement, Scope, UpdateRun};
@@ -9,13 +9,13 @@ use windlass_client::runs::refused;
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::cache::once::{self, Found};
 use windlass_cluster::{ApiError, clock};
-use windlass_hub::caches::scoped::{Scoped, api_in};
 use windlass_plan::owner::placement_of_run;
 use windlass_views::reference::Reference;
 use windlass_views::run::{text, view};
 
 use super::FIELD_MANAGER;
 use crate::flags::namespace::At;
+use crate::kubernetes::scoped_apis;
 use crate::terminal::list::{Entry, print_list};
 use crate::terminal::list_watch::{self, Listing, Row};
 use crate::terminal::output::Output;
@@ -69,24 +69,13 @@ pub async fn run(
     listing.watch(hub.client(), None).await
 }
 
-/// The namespaced kind in a namespace; without one, both kinds.
-fn apis<K: Scoped>(hub: &Client, namespace: &str) -> Vec<Api<K>> {
-    match namespace {
-        "" => Scope::BOTH
-            .iter()
-            .map(|scope| Api::all_with(hub.clone(), scope))
-            .collect(),
-        namespace => vec![api_in(hub.clone(), namespace)],
-    }
-}
-
 async fn require_placement(
     hub: &Client,
     namespace: &str,
     placement: &Reference,
 ) -> Result<(), Failure> {
     let (name, mut denied) = (&placement.name, None);
-    for api in apis::<Placement>(hub, namespace) {
+    for (_, api) in scoped_apis::<Placement>(hub, namespace) {
         match list_metadata(&api).await {
             Ok(all) if all.iter().any(|one| placement.matches(&ObjectKey::of(one))) => {
                 return Ok(());
@@ -106,9 +95,9 @@ async fn require_placement(
 
 /// The runs that the user may see. The newest comes last.
 async fn runs(hub: &Client, namespace: &str) -> Result<Found<UpdateRun>, Failure> {
-    let apis = apis::<UpdateRun>(hub, namespace);
+    let apis = scoped_apis::<UpdateRun>(hub, namespace);
     let (mut all, mut denied) = (Found::default(), Vec::new());
-    for api in &apis {
+    for (_, api) in &apis {
         match once::list(api, None).await {
             Ok(found) => all.extend(found),
             Err(error @ ApiError::Rejected(_)) => denied.push(error),

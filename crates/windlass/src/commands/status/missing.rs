@@ -2,15 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use kube::{Api, Client};
-use windlass_api::scoped::{Binding, Placement, Scope};
+use kube::Client;
+use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, text};
 use windlass_client::objects::list_metadata;
 use windlass_client::{Failure, api_failure};
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once::Found;
-use windlass_hub::caches::scoped::api_in;
 use windlass_plan::owner::placement_of;
+
+use crate::kubernetes::scoped_apis;
 
 /// Counts the clusters on which each placement that does not exist has a binding. `placements` are those of the namespace;
 /// an empty namespace means both scopes.
@@ -43,12 +44,7 @@ fn without(
 /// Counts the bindings of each placement.
 async fn bound(client: &Client, namespace: &str) -> Result<BTreeMap<ObjectKey, usize>, Failure> {
     let mut bound = BTreeMap::new();
-    for scope in Scope::BOTH {
-        let api: Api<Binding> = match (scope, namespace) {
-            (_, "") => Api::all_with(client.clone(), &scope),
-            (Scope::Cluster, _) => continue,
-            (Scope::Namespaced, namespace) => api_in(client.clone(), namespace),
-        };
+    for (_, api) in scoped_apis::<Binding>(client, namespace) {
         match list_metadata(&api).await {
             Ok(bindings) => {
                 for placement in bindings.iter().filter_map(placement_of) {

@@ -3,12 +3,12 @@
 use kube::api::{Api, ApiResource};
 use kube::{Client, ResourceExt};
 use serde_json::Value;
+use windlass_api::ObjectKey;
 use windlass_api::addon::Addon;
 use windlass_api::collections::StableSort;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::text::natural;
-use windlass_api::{ObjectKey, labels};
 use windlass_client::{Failure, api_failure, objects};
 use windlass_cluster::cache::once::{self, Found};
 use windlass_cluster::discovery::KnownKind;
@@ -17,7 +17,7 @@ use windlass_hub::caches::scoped::api_in;
 use windlass_views::timeouts::{self, Clocks};
 
 use super::target::KindNames;
-use crate::kubernetes::dynamic_api;
+use crate::kubernetes::{dynamic_api, placement_selector};
 
 /// Lists the Addons, sorted by name.
 ///
@@ -53,7 +53,7 @@ pub async fn addon(client: &Client, name: &str) -> Result<Addon, Failure> {
 pub async fn clocks(client: &Client, placement: &Placement) -> Result<Clocks, ApiError> {
     let namespace = placement.namespace().unwrap_or_default();
     let bindings: Api<Binding> = api_in(client.clone(), &namespace);
-    let label = format!("{}={}", labels::PARENT_PLACEMENT, placement.name_any());
+    let label = placement_selector(&placement.name_any());
     let found = once::list(&bindings, Some(&label)).await?;
     objects::warn_unreadable(&found.unreadable);
     let mut bindings = found.objects;
