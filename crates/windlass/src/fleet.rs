@@ -5,12 +5,37 @@ pub mod join;
 pub mod simulated;
 pub mod taint;
 
+use windlass_api::Condition;
 use windlass_api::member::MemberCluster;
 use windlass_client::{Failure, api_failure};
 use windlass_cluster::Writer;
+use windlass_hub::members::claims;
+use windlass_status::conditions;
+
+use crate::kubernetes::update;
 
 /// The MemberCluster with that name, if it exists.
 pub async fn cluster(hub: &Writer, name: &str) -> Result<Option<MemberCluster>, Failure> {
     let found = hub.get(None, name).await;
     found.map_err(|error| api_failure("reading the MemberCluster", &error))
+}
+
+/// Edits a MemberCluster as [`update::change`] does. Returns `None` if it does not exist.
+pub async fn edit(
+    hub: &Writer,
+    name: &str,
+    edit: impl Fn(&mut MemberCluster) -> bool,
+) -> Result<Option<MemberCluster>, Failure> {
+    let changed = update::change(hub, None, name, edit).await;
+    changed.map_err(|error| api_failure("updating the MemberCluster", &error))
+}
+
+pub fn condition<'a>(cluster: &'a MemberCluster, type_: &str) -> Option<&'a Condition> {
+    conditions::find(cluster.status.as_ref()?.conditions.as_deref()?, type_)
+}
+
+/// The UID that identifies the hub in the claims on its clusters.
+pub async fn hub_uid(hub: &Writer) -> Result<String, Failure> {
+    let uid = claims::hub_uid(hub).await;
+    uid.map_err(|error| api_failure("reading the hub's namespace kube-system", &error))
 }

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use kube::api::ListParams;
-use kube::runtime::watcher;
+use kube::runtime::watcher::Config;
 use kube::{Api, ResourceExt};
 use windlass_api::conditions::EvictionCondition;
 use windlass_api::eviction::{
@@ -114,12 +114,7 @@ async fn cordon(hub: &Writer, name: &str) -> Result<(), Failure> {
 
 async fn watch(hub: &Writer, until: Instant) -> Result<Cache<Eviction>, Failure> {
     let api: Api<Eviction> = Api::all(hub.client().clone());
-    let cache = Cache::start(
-        "drain",
-        api,
-        watcher::Config::default(),
-        CacheOptions::default(),
-    );
+    let cache = Cache::start("drain", api, Config::default(), CacheOptions::default());
     let silence = Some("no answer in time");
     wait::first_answer(&cache, "watching evictions", until, silence).await?;
     Ok(cache)
@@ -139,6 +134,12 @@ enum Step {
     Gone,
     /// The eviction failed, for this reason.
     Failed(String),
+}
+
+impl Step {
+    const fn is_final(&self) -> bool {
+        matches!(self, Self::Gone | Self::Failed(_))
+    }
 }
 
 struct Drain {
@@ -219,10 +220,8 @@ impl Drain {
         loop {
             let mut has_changed = false;
             for item in items {
-                if matches!(
-                    reported.get(item.placement.as_str()),
-                    Some(Step::Gone | Step::Failed(_))
-                ) {
+                let last = reported.get(item.placement.as_str());
+                if last.is_some_and(Step::is_final) {
                     continue;
                 }
                 let step = match self.step(item).await {
@@ -231,7 +230,7 @@ impl Drain {
                     Err(error) if error.is_outage() => continue,
                     Err(error) => return Err(api_failure("reading a binding", &error)),
                 };
-                if reported.get(item.placement.as_str()) != Some(&step) {
+                if last != Some(&step) {
                     // A pending eviction is not worth a line.
                     if step != Step::Pending {
                         print_line(&format!("{}: {}", item.placement, describe(&step)));
@@ -240,13 +239,9 @@ impl Drain {
                     has_changed = true;
                 }
             }
-            let over = |item: &&Item| {
-                matches!(
-                    reported.get(item.placement.as_str()),
-                    Some(Step::Gone | Step::Failed(_))
-                )
-            };
-            let left: Vec<&Item> = items.iter().filter(|item| !over(item)).collect();
+            let last = |item: &Item| reported.get(item.placement.as_str());
+            let is_open = |item: &&Item| !last(item).is_some_and(Step::is_final);
+            let left: Vec<&Item> = items.iter().filter(is_open).collect();
             if left.is_empty() {
                 break;
             }
@@ -354,7 +349,7 @@ impl Drain {
     fn print_summary(&self, evicted: usize, remaining: &[Remaining]) -> Result<(), Failure> {
         let cluster = &self.cluster;
         let evicted = text::count(evicted, "placement");
-        let is_relevant = |remaining: &&Remaining| !remaining.is_ignored(&self.args);
+
         if remaining.is_empty() {
             print_line(&format!(
                 "{cluster} is drained: {evicted} evicted, nothing is left. To use it again: windlass \
@@ -370,7 +365,7 @@ impl Drain {
             "\nIf a placement no longer selects {cluster}, the hub deletes its objects there, including claims and \
              their data."
         ));
-        if remaining.iter().any(|remaining| is_relevant(&remaining)) {
+        if remaining.iter().any(|one| !one.is_ignored(&self.args)) {
             return Err(text.into());
         }
         print_line(&text);

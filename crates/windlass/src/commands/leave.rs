@@ -13,6 +13,7 @@ use windlass_hub::members::claims::{CLAIMED, RELEASED, is_the_hub};
 
 use crate::flags::connection::HubConnection;
 use crate::flags::values;
+use crate::fleet;
 use crate::fleet::cleanup::clean_up;
 use crate::kubernetes::{connect, update, wait};
 use crate::terminal::stdio::print_line;
@@ -52,10 +53,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         let force = args.force && update::annotate(cluster, labels::FORCE_LEAVE, "true");
         purge || force
     };
-    let cluster = update::change(&hub, None, &args.name, marks)
-        .await
-        .map_err(|e| api_failure("updating the MemberCluster", &e))?;
-    let Some(cluster) = cluster else {
+    let Some(cluster) = fleet::edit(&hub, &args.name, marks).await? else {
         let absent = format!("{} is not in the fleet", args.name);
         if !args.ignore_not_found {
             return Err(absent.into());
@@ -113,14 +111,7 @@ struct FinalReport {
 
 impl FinalReport {
     fn of(cluster: &MemberCluster) -> Self {
-        let conditions = cluster
-            .status
-            .as_ref()
-            .and_then(|s| s.conditions.as_deref());
-        let find = |type_: &str| {
-            let mut all = conditions.unwrap_or_default().iter();
-            all.find(|condition| condition.type_ == type_)
-        };
+        let find = |type_| fleet::condition(cluster, type_);
         let kept =
             find(RELEASED).map(|reported| (reported.status == "True", reported.message.clone()));
         Self {
@@ -220,10 +211,7 @@ impl LeaveWatch {
 
 /// The state and message of a leaving cluster; none until the hub reports them.
 fn leave_status(cluster: &MemberCluster) -> Option<(Leaving, String)> {
-    let conditions = cluster.status.as_ref()?.conditions.as_deref()?;
-    let joined = conditions
-        .iter()
-        .find(|condition| condition.type_ == "Joined")?;
+    let joined = fleet::condition(cluster, "Joined")?;
     let how = Leaving::of(&joined.reason).filter(|_| joined.status == "False")?;
     Some((how, joined.message.clone()))
 }

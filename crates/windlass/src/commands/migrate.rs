@@ -156,10 +156,7 @@ async fn mark(hub: &Writer, args: &Args) -> Result<(), Failure> {
         }
         marked || !is_match
     };
-    let marked = update::change(hub, None, &args.name, mark).await;
-    marked
-        .map(drop)
-        .map_err(|error| api_failure("updating the MemberCluster", &error))
+    fleet::edit(hub, &args.name, mark).await.map(drop)
 }
 
 /// Checks the cluster's identity, asks for the change, and gives the hub credentials.
@@ -201,11 +198,11 @@ async fn wait(hub: &Writer, args: &Args) -> Result<(), Failure> {
         if !is_migrating(&cluster) && Mode::of(&cluster) == args.to {
             return Ok(Some(cluster));
         }
-        if let Some(message) = waits_for(&cluster)
-            && message != last
+        if let Some(migrating) = fleet::condition(&cluster, MIGRATING)
+            && migrating.message != last
         {
-            print_line(&message);
-            last = message;
+            print_line(&migrating.message);
+            last.clone_from(&migrating.message);
         }
         Ok(None)
     });
@@ -233,27 +230,11 @@ fn is_migrating(cluster: &MemberCluster) -> bool {
     cluster.annotations().contains_key(labels::MIGRATE_TO)
 }
 
-fn waits_for(cluster: &MemberCluster) -> Option<String> {
-    let conditions = cluster.status.as_ref()?.conditions.as_deref()?;
-    let migrating = conditions
-        .iter()
-        .find(|condition| condition.type_ == MIGRATING)?;
-    Some(migrating.message.clone())
-}
-
-/// The hub's message about leftovers of the previous mode on the cluster.
-fn left_behind(cluster: &MemberCluster) -> Option<&str> {
-    let conditions = cluster.status.as_ref()?.conditions.as_deref()?;
-    let migrated = conditions
-        .iter()
-        .find(|condition| condition.type_ == MIGRATING && condition.status == "False")?;
-    Some(&migrated.message)
-}
-
 fn summary(name: &str, to: Mode, cluster: &MemberCluster) -> String {
     let text = describe(name, to);
-    match left_behind(cluster) {
-        Some(left) => format!("{text}\nBut {left}\nDelete them there by hand"),
+    // After the migration, the condition lists the leftovers of the previous mode.
+    match fleet::condition(cluster, MIGRATING).filter(|found| found.status == "False") {
+        Some(left) => format!("{text}\nBut {}\nDelete them there by hand", left.message),
         None => text,
     }
 }

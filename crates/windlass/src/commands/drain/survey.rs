@@ -30,13 +30,7 @@ impl Survey {
         let namespace = binding.namespace().unwrap_or_default();
         let placement = format!("{namespace}/{}", placement_of(binding));
         match binding.metadata.deletion_timestamp {
-            Some(_) => self.items.push(Item {
-                placement,
-                binding: ObjectKey::of(binding),
-                uid: binding.uid().unwrap_or_default(),
-                evict: false,
-                tolerates: false,
-            }),
+            Some(_) => self.items.push(Item::new(placement, binding)),
             None => self.remaining.push(Remaining {
                 what: format!("ResourcePlacement {placement}"),
                 why: Reason::Namespaced,
@@ -57,6 +51,19 @@ pub struct Item {
     pub evict: bool,
     /// Whether the placement tolerates the cordon taint, and so may return.
     pub tolerates: bool,
+}
+
+impl Item {
+    /// An item that needs no eviction.
+    fn new(placement: String, binding: &Binding) -> Self {
+        Self {
+            placement,
+            binding: ObjectKey::of(binding),
+            uid: binding.uid().unwrap_or_default(),
+            evict: false,
+            tolerates: false,
+        }
+    }
 }
 
 /// A placement that stays, and why.
@@ -207,13 +214,7 @@ fn classify(
     policy: Option<Option<&PlacementPolicy>>,
     taint: &Taint,
 ) -> Result<Item, Reason> {
-    let mut item = Item {
-        placement: placement_of(binding),
-        binding: ObjectKey::of(binding),
-        uid: binding.uid().unwrap_or_default(),
-        evict: false,
-        tolerates: false,
-    };
+    let mut item = Item::new(placement_of(binding), binding);
     let (Some(policy), None) = (policy, &binding.metadata.deletion_timestamp) else {
         return Ok(item);
     };

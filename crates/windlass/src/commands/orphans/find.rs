@@ -15,13 +15,14 @@ use windlass_client::member_clusters::{Members, Use, unanswered};
 use windlass_client::{Failure, api_failure, objects};
 use windlass_cluster::cache::once;
 use windlass_cluster::{Unreadable, Writer, clock};
-use windlass_hub::members::claims::hub_uid;
+
 use windlass_member::claim;
 use windlass_plan::cluster::is_push;
 use windlass_plan::works::names::placements_of;
 use windlass_render::revision::text_of;
 
 use super::ownership::{self, claimed_by_another};
+use crate::fleet::hub_uid;
 use crate::restore;
 
 /// How many clusters to query concurrently.
@@ -91,9 +92,7 @@ pub async fn find(
         )
         .into());
     }
-    let uid = hub_uid(hub).await;
-    let uid =
-        uid.map_err(|error| api_failure("reading the hub's namespace kube-system", &error))?;
+    let uid = hub_uid(hub).await?;
     let (bound, lost, unreadable) = bound(hub.client(), &members).await?;
     let bound = Arc::new(bound);
     let permits = Arc::new(Semaphore::new(CONCURRENCY));

@@ -3,13 +3,14 @@
 use kube::ResourceExt;
 use windlass_api::member::MemberCluster;
 use windlass_api::work::AppliedWork;
-use windlass_client::{Failure, api_failure};
+use windlass_client::Failure;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, Writer, clock};
-use windlass_hub::members::claims::hub_uid;
+
 use windlass_member::claim::{self, COPY, Claim};
 
 use super::endpoint;
+use crate::fleet;
 use crate::kubernetes::update;
 use crate::terminal::stdio::print_line;
 
@@ -54,11 +55,10 @@ impl Joining {
         cluster: &str,
         take_over: bool,
     ) -> Result<Self, Failure> {
-        let uid = hub_uid(hub).await;
-        let known = crate::fleet::cluster(hub, cluster).await?;
+        let uid = fleet::hub_uid(hub).await?;
+        let known = fleet::cluster(hub, cluster).await?;
         Ok(Self {
-            uid: uid
-                .map_err(|error| api_failure("reading the hub's namespace kube-system", &error))?,
+            uid,
             copy: known.and_then(|known| known.annotations().get(COPY).cloned()),
             server: endpoint::of(&kubeconfig.read()?)?.server,
             cluster: cluster.to_owned(),

@@ -11,12 +11,13 @@ use windlass_api::{labels, names};
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, Writer, parse_stored_kubeconfig};
-use windlass_hub::members::claims::hub_uid;
+
 use windlass_hub::members::status::Endpoint as Stored;
 use windlass_member::claim::{self, Claim};
 use windlass_member::credentials::{Endpoint, KUBECONFIG_KEY};
 
 use super::{FIELD_MANAGER, endpoint};
+use crate::fleet::hub_uid;
 
 /// A cluster that has passed the checks for its name.
 pub struct Candidate {
@@ -64,10 +65,7 @@ impl Candidate {
     }
 
     async fn refuse_the_hub(&self, hub: &Writer, name: &str) -> Result<(), Failure> {
-        let own = hub_uid(hub).await;
-        let own =
-            own.map_err(|error| api_failure("reading the hub's namespace kube-system", &error))?;
-        if own != self.uid {
+        if hub_uid(hub).await? != self.uid {
             return Ok(());
         }
         Err(format!(

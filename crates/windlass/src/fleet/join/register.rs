@@ -13,6 +13,7 @@ use windlass_member::install;
 use super::Args;
 use super::identity::Candidate;
 use super::marks::as_flags;
+use crate::fleet;
 use crate::kubernetes::update;
 use crate::terminal::stdio::print_line;
 
@@ -61,10 +62,7 @@ pub async fn register(
         args.marks.apply(cluster);
         *cluster != before
     };
-    let update = async || {
-        let updated = update::change(hub, None, &args.name, edit).await;
-        updated.map_err(|error| api_failure("updating the MemberCluster", &error))
-    };
+    let update = || fleet::edit(hub, &args.name, edit);
     if candidate.replaces.is_some() {
         // The credentials come first, so that the old cluster gets nothing for the new labels.
         store(hub, secret).await?;
