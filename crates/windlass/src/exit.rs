@@ -11,6 +11,10 @@ pub struct Exit {
 }
 
 impl Exit {
+    pub fn failure(code: u8, cause: Option<Failure>) -> Failure {
+        Self { code, cause }.into()
+    }
+
     /// A usage error that clap can't detect. It has the same exit code as clap's errors.
     pub fn usage(message: &str) -> Self {
         Self {

@@ -63,16 +63,8 @@ pub struct Args {
 pub async fn run(args: Args) -> Result<(), Failure> {
     match print_differences(&args).await {
         Ok(false) => Ok(()),
-        Ok(true) => Err(Exit {
-            code: 1,
-            cause: None,
-        }
-        .into()),
-        Err(cause) => Err(Exit {
-            code: 2,
-            cause: Some(cause),
-        }
-        .into()),
+        Ok(true) => Err(Exit::failure(1, None)),
+        Err(cause) => Err(Exit::failure(2, Some(cause))),
     }
 }
 
@@ -80,20 +72,14 @@ pub async fn run(args: Args) -> Result<(), Failure> {
 async fn print_differences(args: &Args) -> Result<bool, Failure> {
     let namespace = args.namespace.as_deref().unwrap_or_default();
     let key = reference::placement(&args.placement, namespace, &args.connection)?;
-    let hub = reader(
-        &args.connection.files(),
-        &Registry::new(),
-        !key.namespace.is_empty(),
-    )
-    .await?;
+    let files = args.connection.files();
+    let hub = reader(&files, &Registry::new(), !key.namespace.is_empty()).await?;
     let visible = read(&hub, &key, args).await?;
     let state = &visible.state;
     let targets = targets(&visible, args.cluster.as_deref())?;
-    let (file, context) = (
-        args.member_kubeconfig.as_deref(),
-        args.member_context.as_deref(),
-    );
-    let member = match connection::member(&args.connection.files(), file, context) {
+    let file = args.member_kubeconfig.as_deref();
+    let context = args.member_context.as_deref();
+    let member = match connection::member(&files, file, context) {
         Some(files) => {
             let options = ConnectOptions::new("member").reading();
             let requests = RequestCounter::new(&Registry::new())?;
@@ -109,12 +95,10 @@ async fn print_differences(args: &Args) -> Result<bool, Failure> {
         Members::new(&hub, state.picture.clusters.clone())?,
         member,
     );
-    let Some(refusal) = &visible.refusal else {
+    let can_compare = has_own_client && !tenant::may_be_overridden(state);
+    let Some(refusal) = visible.refusal.as_ref().filter(|_| !can_compare) else {
         return print(comparison.all(targets).boxed()).await;
     };
-    if has_own_client && !tenant::may_be_overridden(state) {
-        return print(comparison.all(targets).boxed()).await;
-    }
     eprintln!(
         "windlass: this is the last report of each cluster: {}",
         line(refusal)

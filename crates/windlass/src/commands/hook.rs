@@ -67,9 +67,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
 async fn uninstall(hub: &Writer) -> Result<(), Failure> {
     // A running hub would add its finalizers again. Only its Lease shows a hub outside the cluster.
     wait_for_end_of_pods(hub, "app.kubernetes.io/name=windlass-hub").await?;
-    let expired = wait::poll(clock::monotonic() + TIMEOUT, POLL_INTERVAL, async || {
-        Ok((!is_held(hub, HUB).await?).then_some(()))
-    });
+    let expired = poll(async || Ok((!is_held(hub, HUB).await?).then_some(())));
     expired
         .await?
         .ok_or("a hub still holds the Lease fleet-system/windlass-hub; stop it first")?;
@@ -107,7 +105,7 @@ async fn test(hub: &Writer) -> Result<(), Failure> {
     installed::check(hub).await?;
     // Compare two renewals, because the clocks of two nodes may differ.
     let first = lease(hub, HUB).await?.renew_time;
-    let leader = wait::poll(clock::monotonic() + TIMEOUT, POLL_INTERVAL, async || {
+    let leader = poll(async || {
         let lease = lease(hub, HUB).await?;
         Ok(lease
             .holder_identity
@@ -129,7 +127,7 @@ async fn wait_for_end_of_pods(hub: &Writer, selector: &str) -> Result<(), Failur
             Some("Succeeded" | "Failed")
         )
     };
-    let ended = wait::poll(clock::monotonic() + TIMEOUT, POLL_INTERVAL, async || {
+    let ended = poll(async || {
         let pods = objects::list(&api, Some(selector)).await;
         let pods = pods.map_err(|error| api_failure("listing Pods", &error))?;
         Ok(pods.iter().all(has_ended).then_some(()))
@@ -139,4 +137,10 @@ async fn wait_for_end_of_pods(hub: &Writer, selector: &str) -> Result<(), Failur
             .into()
     };
     ended.await?.ok_or_else(late)
+}
+
+async fn poll<T>(
+    check: impl AsyncFnMut() -> Result<Option<T>, Failure>,
+) -> Result<Option<T>, Failure> {
+    wait::poll(clock::monotonic() + TIMEOUT, POLL_INTERVAL, check).await
 }

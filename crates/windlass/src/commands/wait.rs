@@ -105,11 +105,8 @@ pub async fn run(args: Args) -> Result<(), Failure> {
                 format!("is not ready after {} s", args.timeout.as_secs()),
             ),
         };
-        Err(Exit {
-            code,
-            cause: Some(format!("{name} {problem}: {why}").into()),
-        }
-        .into())
+        let cause = Some(format!("{name} {problem}: {why}").into());
+        Err(Exit::failure(code, cause))
     };
     let all: FuturesUnordered<_> = keys.into_iter().map(wait_for).collect();
     all.try_collect().await
@@ -131,21 +128,10 @@ async fn until_settled(
     last: &mut Readiness,
 ) -> Result<(), Failure> {
     let (notifier, mut changes) = watch::channel(());
-    let cache = wait::watch_one(
-        "placement",
-        api_in::<Placement>(hub.clone(), &key.namespace),
-        &key.name,
-        move |_| {
-            notifier.send_replace(());
-        },
-    );
-    wait::first_answer(
-        &cache,
-        "watching the placement",
-        clock::monotonic() + SYNC_TIMEOUT,
-        None,
-    )
-    .await?;
+    let api = api_in::<Placement>(hub.clone(), &key.namespace);
+    let cache = wait::watch_one("placement", api, &key.name, wait::notify(&notifier));
+    let until = clock::monotonic() + SYNC_TIMEOUT;
+    wait::first_answer(&cache, "watching the placement", until, None).await?;
     let mut rechecks = 0;
     loop {
         changes.mark_unchanged();

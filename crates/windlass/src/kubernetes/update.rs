@@ -8,7 +8,12 @@ use serde::de::DeserializeOwned;
 use windlass_cluster::{ApiError, Writer, clock};
 
 /// The maximum number of attempts if writes conflict.
-const TRIES: usize = 5;
+pub const TRIES: usize = 5;
+
+/// Waits a short, random time before the next attempt.
+pub async fn conflict_delay() {
+    clock::sleep(clock::jitter(Duration::from_millis(100), 0.5)).await;
+}
 
 /// Reads, edits and replaces an object, and retries after a conflict. `edit` returns whether it changed anything.
 /// Returns `None` if the object does not exist.
@@ -33,7 +38,7 @@ where
             Err(error @ ApiError::Conflict(_)) => conflict = error,
             other => return other.map(Some),
         }
-        clock::sleep(clock::jitter(Duration::from_millis(100), 0.5)).await;
+        conflict_delay().await;
     }
     Err(conflict)
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use kube::runtime::watcher;
 use kube::{Api, Resource};
 use serde::de::DeserializeOwned;
+use tokio::sync::watch;
 use windlass_client::{Failure, api_failure};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{Cache, CacheOptions, Change, KindOf};
@@ -30,6 +31,12 @@ where
     };
     let only = watcher::Config::default().fields(&format!("metadata.name={name}"));
     Cache::start(cache, api, only, options)
+}
+
+/// An `on_change` callback that wakes the receivers of a channel.
+pub fn notify<K>(sender: &watch::Sender<()>) -> impl Fn(&Change<K>) + Send + Sync + use<K> {
+    let sender = sender.clone();
+    move |_| sender.send_replace(())
 }
 
 /// Waits for the first answer to a watch. A rejection ends the wait at once, and an outage ends it at `until`.

@@ -12,11 +12,9 @@ use windlass_plan::selection::sanitise::sanitise;
 use windlass_plan::selection::written::Written;
 
 use super::Object;
-use crate::kubernetes::{gvk_of, wait};
+use crate::kubernetes::{gvk_of, update, wait};
 use crate::terminal::stdio::print_line;
 
-/// The maximum number of attempts if writes conflict.
-const TRIES: usize = 5;
 /// How long to wait for a new CustomResourceDefinition to be established.
 const CRD_TIMEOUT: Duration = Duration::from_secs(15);
 
@@ -97,7 +95,7 @@ async fn put(hub: &Writer, kind: &KnownKind, object: &Object) -> Result<Outcome,
     let id = &object.id;
     let unreadable = |_| ApiError::Rejected("its metadata is malformed".to_owned());
     let mut conflict = ApiError::transient("it keeps changing");
-    for _ in 0..TRIES {
+    for _ in 0..update::TRIES {
         let live = hub
             .get_dyn(&kind.resource, id.namespace.as_deref(), &id.name)
             .await?;
@@ -123,7 +121,7 @@ async fn put(hub: &Writer, kind: &KnownKind, object: &Object) -> Result<Outcome,
             Err(error @ (ApiError::Conflict(_) | ApiError::AlreadyExists(_))) => conflict = error,
             other => return other,
         }
-        clock::sleep(clock::jitter(Duration::from_millis(100), 0.5)).await;
+        update::conflict_delay().await;
     }
     Err(conflict)
 }

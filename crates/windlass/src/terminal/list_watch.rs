@@ -1,7 +1,7 @@
 //! `--watch` for lists, as in `kubectl get`: prints all objects, and then each one that changes.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{ErrorKind, Write};
+
 use std::time::Duration;
 
 use futures::StreamExt;
@@ -23,6 +23,7 @@ use windlass_views::table::{cells, table};
 use super::follow;
 use super::list::Entry;
 use super::output::{self, Output};
+use super::stdio::{self, Reader};
 use crate::kubernetes::dynamic_api;
 
 /// One object in every format.
@@ -108,9 +109,8 @@ impl Listing<'_> {
                 Ok(event) => printer.note(source, event, clock::now())?,
                 Err(error) => eprintln!("windlass: {error}; retrying"),
             }
-            match std::io::stdout().write_all(printer.take()?.as_bytes()) {
-                Err(error) if error.kind() == ErrorKind::BrokenPipe => break,
-                written => written?,
+            if stdio::write(&printer.take()?)? == Reader::Gone {
+                break;
             }
         }
         Ok(())

@@ -1,12 +1,13 @@
 //! Shows a watched object: redraws it on a terminal, and prints one line per change elsewhere.
 
-use std::io::{ErrorKind, IsTerminal, Write};
+use std::io::IsTerminal;
 
 use jiff::Timestamp;
 use windlass_api::text;
 use windlass_client::Failure;
 
 use super::output::{self, Output};
+use super::stdio::{self, Reader};
 
 /// The default height, if the terminal does not report one.
 const HEIGHT: usize = 24;
@@ -24,13 +25,6 @@ pub trait Shown {
     /// # Errors
     /// Serialization fails.
     fn json(&self) -> Result<String, Failure>;
-}
-
-/// Whether the output is still open.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Reader {
-    Present,
-    Gone,
 }
 
 pub struct Screen {
@@ -66,12 +60,7 @@ impl Screen {
         let Some(text) = self.next(shown, now)? else {
             return Ok(Reader::Present);
         };
-        let mut out = std::io::stdout().lock();
-        match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
-            Ok(()) => Ok(Reader::Present),
-            Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(Reader::Gone),
-            Err(error) => Err(error.into()),
-        }
+        stdio::write(&text)
     }
 
     /// The text to write, or `None` if nothing has changed.

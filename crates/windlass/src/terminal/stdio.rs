@@ -27,9 +27,22 @@ pub fn print_line(line: &str) {
 
 /// Prints a command's result. A closed pipe, as with `| head`, is not an error.
 pub fn print(text: &str) -> Result<(), Failure> {
+    write(text).map(drop)
+}
+
+/// Whether the output is still open.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Reader {
+    Present,
+    Gone,
+}
+
+/// Like [`print()`], but tells whether the pipe is closed.
+pub fn write(text: &str) -> Result<Reader, Failure> {
     let mut out = std::io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
-        Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(error.into()),
-        _ => Ok(()),
+        Ok(()) => Ok(Reader::Present),
+        Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(Reader::Gone),
+        Err(error) => Err(error.into()),
     }
 }

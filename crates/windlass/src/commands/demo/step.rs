@@ -44,21 +44,15 @@ pub struct Steps {
 impl Steps {
     pub fn watch(hub: &Client, clusters: usize) -> Self {
         let (notifier, changes) = watch::channel(());
-        let other = notifier.clone();
+
         let options = CacheOptions {
-            on_change: Arc::new(move |_| other.send_replace(())),
+            on_change: Arc::new(wait::notify(&notifier)),
             ..CacheOptions::default()
         };
-        let members = Cache::start(
-            "clusters",
-            Api::all(hub.clone()),
-            Config::default(),
-            options,
-        );
-        let placement =
-            wait::watch_one("placement", api_in(hub.clone(), ""), PLACEMENT, move |_| {
-                notifier.send_replace(());
-            });
+        let clusters_api = Api::all(hub.clone());
+        let members = Cache::start("clusters", clusters_api, Config::default(), options);
+        let api = api_in(hub.clone(), "");
+        let placement = wait::watch_one("placement", api, PLACEMENT, wait::notify(&notifier));
         Self {
             members,
             placement,

@@ -44,14 +44,9 @@ pub enum Successor {
 pub async fn remove(hub: &Writer, successor: Successor) -> Result<(), Failure> {
     let mut kinds = vec![ApiResource::erase::<Addon>(&())];
     if successor == Successor::None {
-        kinds.extend(
-            [
-                scopes::<UpdateRun>(""),
-                scopes::<Placement>(""),
-                scopes::<Binding>(""),
-            ]
-            .concat(),
-        );
+        kinds.extend(scopes::<UpdateRun>(""));
+        kinds.extend(scopes::<Placement>(""));
+        kinds.extend(scopes::<Binding>(""));
         kinds.push(ApiResource::erase::<ClusterResourceOverride>(&()));
         kinds.push(ApiResource::erase::<ResourceOverride>(&()));
         kinds.push(ApiResource::erase::<MemberCluster>(&()));

@@ -15,11 +15,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_client::{Failure, api_failure, objects};
-use windlass_cluster::{ApiError, Propagation, Writer, clock};
+use windlass_cluster::{ApiError, Propagation, Writer};
 use windlass_hub::run::KUBEFLEET_LEASE;
 
-use super::{HUB, POLL_INTERVAL, TIMEOUT, wait_for_end_of_pods};
-use crate::kubernetes::{update, wait};
+use super::{HUB, poll, wait_for_end_of_pods};
+use crate::kubernetes::update;
 use crate::terminal::stdio::print_line;
 
 /// Annotation of KubeFleet's Deployment with its replicas before it was stopped.
@@ -88,18 +88,10 @@ pub async fn stop(hub: &Writer, name: &str, flags: &[String]) -> Result<(), Fail
 /// Without this, Windlass's hub would wait until the Lease expires. So a failure only costs time.
 async fn delete_lease(hub: &Writer) {
     let kind = ApiResource::erase::<Lease>(&());
-    let deleted = hub.delete_dyn(
-        &kind,
-        Some(HUB_NAMESPACE),
-        KUBEFLEET_LEASE,
-        None,
-        Propagation::Background,
-    );
-    match deleted.await {
-        Ok(()) | Err(ApiError::NotFound(_)) => {}
-        Err(error) => print_line(&format!(
+    if let Err(error) = delete(hub, &kind, Some(HUB_NAMESPACE), KUBEFLEET_LEASE).await {
+        print_line(&format!(
             "the hub will wait until KubeFleet's Lease expires, because it can't be deleted: {error}"
-        )),
+        ));
     }
 }
 
@@ -127,7 +119,7 @@ pub async fn start(hub: &Writer, name: &str) -> Result<(), Failure> {
             .insert("replicas".to_owned(), before.unwrap_or(1).into());
     })
     .await?;
-    let ready = wait::poll(clock::monotonic() + TIMEOUT, POLL_INTERVAL, async || {
+    let ready = poll(async || {
         Ok(read(hub, name)
             .await?
             .and_then(|found| found.status["readyReplicas"].as_i64())
@@ -162,13 +154,22 @@ async fn delete_webhooks(hub: &Writer) -> Result<(), Failure> {
         (&mutating, "mutating"),
     ] {
         let name = format!("fleet-{purpose}-webhook-configuration");
-        match hub
-            .delete_dyn(kind, None, &name, None, Propagation::Background)
-            .await
-        {
-            Ok(()) | Err(ApiError::NotFound(_)) => {}
-            Err(error) => return Err(api_failure(&format!("deleting {name}"), &error)),
-        }
+        let deleted = delete(hub, kind, None, &name).await;
+        deleted.map_err(|error| api_failure(&format!("deleting {name}"), &error))?;
     }
     Ok(())
+}
+
+/// Deletes an object if it exists.
+async fn delete(
+    hub: &Writer,
+    kind: &ApiResource,
+    namespace: Option<&str>,
+    name: &str,
+) -> Result<(), ApiError> {
+    let deleted = hub.delete_dyn(kind, namespace, name, None, Propagation::Background);
+    match deleted.await {
+        Err(ApiError::NotFound(_)) => Ok(()),
+        result => result,
+    }
 }

@@ -24,15 +24,13 @@ use windlass_status::ready::{Facts, Readiness, classify};
 use super::differences::work_of;
 use super::wanted::index_of;
 use super::{agent, earlier};
+use crate::kubernetes::update;
 use crate::restore::kept::{Kept, choose};
 use crate::restore::settle::{
     BindingWatch, ClusterState, KeptRecord, mark, settle, timeout_message,
 };
 use crate::restore::{self, Object, refused};
 use crate::terminal::stdio::print_line;
-
-/// How often to retry after a conflict.
-const TRIES: usize = 5;
 
 /// Makes the hub deliver its version, to as many clusters at once as `maxUnavailable` allows. Waits up to `timeout` for
 /// each group. If the user has `chosen` a cluster, that cluster does not wait for the others.
@@ -64,10 +62,10 @@ pub async fn hub_version(
                 free(&bindings, rest, &settings, timeout).await?
             };
             let marked = mark(hub, rest.get(..free).unwrap_or(rest)).await?;
-            if marked == 0 && free > 0 && tries < TRIES {
+            if marked == 0 && free > 0 && tries < update::TRIES {
                 // The hub has changed the binding: another cluster may have been given a new version meanwhile.
                 tries += 1;
-                clock::sleep(clock::jitter(Duration::from_millis(100), 0.5)).await;
+                update::conflict_delay().await;
                 continue;
             }
             tries = 0;

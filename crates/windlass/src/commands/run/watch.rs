@@ -18,7 +18,8 @@ use windlass_views::table::line;
 use crate::kubernetes::wait;
 use crate::terminal::follow::{self, Progress};
 use crate::terminal::output::Output;
-use crate::terminal::screen::{Reader, Screen, Shown};
+use crate::terminal::screen::{Screen, Shown};
+use crate::terminal::stdio::Reader;
 
 /// How long the first answer may take.
 const SYNC_TIMEOUT: Duration = Duration::from_secs(30);
@@ -42,16 +43,12 @@ pub async fn follow(
     limit: Option<Duration>,
 ) -> Result<(), Failure> {
     let (notifier, changes) = watch::channel(());
-    let also = notifier.clone();
+
     let key = &target.key;
-    let cache = wait::watch_one("run", runs, &key.name, move |_| {
-        notifier.send_replace(());
-    });
+    let cache = wait::watch_one("run", runs, &key.name, wait::notify(&notifier));
     // The placement shows what clusters are waiting for. Users who can't read it still see the run's own status.
     let name = &target.placement.name;
-    let placement = wait::watch_one("placement", placements, name, move |_| {
-        also.send_replace(());
-    });
+    let placement = wait::watch_one("placement", placements, name, wait::notify(&notifier));
     let followed = until_ended((&cache, &placement), target, changes, Screen::here(output));
     let result = follow::within(limit, followed, |seconds| {
         let last = cache.get(key).map(|run| text::progress(&view::of(&run)));

@@ -17,7 +17,8 @@ use windlass_views::placement::{self, of_clusters};
 use crate::kubernetes::wait;
 use crate::terminal::follow::{self, Progress};
 use crate::terminal::output::Output;
-use crate::terminal::screen::{Reader, Screen, Shown};
+use crate::terminal::screen::{Screen, Shown};
+use crate::terminal::stdio::Reader;
 
 /// How long a placement must stay complete. It may look complete only because the hub has not seen a new change yet.
 const SETTLE: Duration = Duration::from_secs(1);
@@ -33,9 +34,7 @@ pub async fn follow(
     limit: Option<Duration>,
 ) -> Result<(), Failure> {
     let (notifier, changes) = watch::channel(());
-    let cache = wait::watch_one("placement", api, &key.name, move |_| {
-        notifier.send_replace(());
-    });
+    let cache = wait::watch_one("placement", api, &key.name, wait::notify(&notifier));
     let followed = until_complete(&cache, key, changes, Screen::here(output));
     let result = follow::within(limit, followed, |seconds| {
         let last = cache.get(key).map(|placement| progress(&placement));
