@@ -7,17 +7,17 @@ pub mod taint;
 
 use windlass_api::Condition;
 use windlass_api::member::MemberCluster;
-use windlass_client::{Failure, api_failure};
+use windlass_client::Failure;
 use windlass_cluster::Writer;
 use windlass_hub::members::claims;
 use windlass_status::conditions;
 
-use crate::kubernetes::update;
+use crate::kubernetes::{Context, update};
 
 /// The MemberCluster with that name, if it exists.
 pub async fn cluster(hub: &Writer, name: &str) -> Result<Option<MemberCluster>, Failure> {
     let found = hub.get(None, name).await;
-    found.map_err(|error| api_failure("reading the MemberCluster", &error))
+    found.context("reading the MemberCluster")
 }
 
 /// Edits a MemberCluster as [`update::change`] does. Returns `None` if it does not exist.
@@ -27,7 +27,7 @@ pub async fn edit(
     edit: impl Fn(&mut MemberCluster) -> bool,
 ) -> Result<Option<MemberCluster>, Failure> {
     let changed = update::change(hub, None, name, edit).await;
-    changed.map_err(|error| api_failure("updating the MemberCluster", &error))
+    changed.context("updating the MemberCluster")
 }
 
 pub fn condition<'a>(cluster: &'a MemberCluster, type_: &str) -> Option<&'a Condition> {
@@ -37,5 +37,5 @@ pub fn condition<'a>(cluster: &'a MemberCluster, type_: &str) -> Option<&'a Cond
 /// The UID that identifies the hub in the claims on its clusters.
 pub async fn hub_uid(hub: &Writer) -> Result<String, Failure> {
     let uid = claims::hub_uid(hub).await;
-    uid.map_err(|error| api_failure("reading the hub's namespace kube-system", &error))
+    uid.context("reading the hub's namespace kube-system")
 }

@@ -9,6 +9,7 @@ use kube::Client;
 use kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind};
 use windlass_api::labels;
 use windlass_api::scoped::Scope;
+use windlass_client::{Failure, api_failure};
 use windlass_cluster::{ApiError, Discovery, Writer};
 use windlass_hub::caches::scoped::{Scoped, api_in};
 use windlass_render::manifest::ManifestId;
@@ -50,4 +51,16 @@ pub async fn get_object(
     };
     let namespace = id.namespace.as_deref();
     server.get_dyn(&kind.resource, namespace, &id.name).await
+}
+
+/// Turns the error of a request into a message for the user.
+pub trait Context<T> {
+    /// `doing` names the request, such as "reading the placement". See [`api_failure`].
+    fn context(self, doing: &str) -> Result<T, Failure>;
+}
+
+impl<T> Context<T> for Result<T, ApiError> {
+    fn context(self, doing: &str) -> Result<T, Failure> {
+        self.map_err(|error| api_failure(doing, &error))
+    }
 }

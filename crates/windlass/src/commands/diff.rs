@@ -15,7 +15,7 @@ use windlass_api::text::count;
 use windlass_client::comparison::{Compared, Comparison, Objects, own_credentials, reported};
 use windlass_client::member_clusters::{Members, no_cluster};
 use windlass_client::objects::existing;
-use windlass_client::{Failure, api_failure, suggest};
+use windlass_client::{Failure, suggest};
 use windlass_cluster::{ConnectOptions, RequestCounter, connect};
 use windlass_hub::preview::tenant::{self, Visible};
 use windlass_hub::preview::{self, HubState, Proposal, Target};
@@ -27,6 +27,7 @@ use crate::exit::Exit;
 use crate::flags::connection::{self, Connection};
 use crate::flags::reference;
 use crate::flags::selection::SelectionFlags;
+use crate::kubernetes::Context;
 use crate::kubernetes::connect::reader;
 use crate::terminal::stdio;
 
@@ -209,5 +210,5 @@ async fn read(hub: &kube::Client, key: &ObjectKey, args: &Args) -> Result<Visibl
         filter: args.selection.filter()?,
     };
     let state = tenant::read(hub, proposal).await;
-    state.map_err(|error| api_failure("reading the hub", &error))
+    state.context("reading the hub")
 }

@@ -31,7 +31,7 @@ use self::survey::{Item, Remaining, Survey};
 use crate::flags::connection::HubConnection;
 use crate::flags::values;
 use crate::fleet::taint::cordon_taint;
-use crate::kubernetes::{connect, update, wait};
+use crate::kubernetes::{Context, connect, update, wait};
 use crate::terminal::stdio::print_line;
 
 const FIELD_MANAGER: &str = "windlass-drain";
@@ -99,7 +99,7 @@ async fn cordon(hub: &Writer, name: &str) -> Result<(), Failure> {
     };
     let cluster = update::change(hub, None, name, mark)
         .await
-        .map_err(|error| api_failure("tainting the MemberCluster", &error))?;
+        .context("tainting the MemberCluster")?;
     let cluster = cluster.ok_or_else(|| format!("{name} is not in the fleet"))?;
     if cluster.metadata.deletion_timestamp.is_some() {
         return Err(format!("{name} is leaving the fleet, so it can't be drained").into());
@@ -195,7 +195,7 @@ impl Drain {
         let is_retryable = |error: &ApiError| matches!(error, ApiError::Transient { .. });
         let done = wait::retry(self.until, POLL_INTERVAL, is_retryable, act);
         match tokio::time::timeout_at(self.until, done).await {
-            Ok(done) => done.map_err(|error| api_failure(doing, &error)),
+            Ok(done) => done.context(doing),
             Err(_) => {
                 let limit = self.args.timeout.as_secs();
                 Err(format!("{doing} took longer than {limit} s").into())

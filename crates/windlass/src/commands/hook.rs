@@ -10,13 +10,13 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::Api;
 use kube::api::{ApiResource, DynamicObject};
 use windlass_api::names::HUB_NAMESPACE;
-use windlass_client::{Failure, api_failure, objects};
+use windlass_client::{Failure, objects};
 use windlass_cluster::{Writer, clock};
 use windlass_hub::installed;
 
 use self::finalizers::Successor;
 use crate::flags::connection::Connection;
-use crate::kubernetes::wait;
+use crate::kubernetes::{Context, wait};
 use crate::terminal::stdio::print_line;
 
 /// The name of the hub's Deployment and Lease.
@@ -86,7 +86,7 @@ async fn uninstall(hub: &Writer) -> Result<(), Failure> {
 
 async fn lease(hub: &Writer, name: &str) -> Result<LeaseSpec, Failure> {
     let lease = hub.get::<Lease>(Some(HUB_NAMESPACE), name).await;
-    let lease = lease.map_err(|error| api_failure(&format!("reading Lease {name}"), &error))?;
+    let lease = lease.context(&format!("reading Lease {name}"))?;
     Ok(lease.and_then(|lease| lease.spec).unwrap_or_default())
 }
 
@@ -129,7 +129,7 @@ async fn wait_for_end_of_pods(hub: &Writer, selector: &str) -> Result<(), Failur
     };
     let ended = poll(async || {
         let pods = objects::list(&api, Some(selector)).await;
-        let pods = pods.map_err(|error| api_failure("listing Pods", &error))?;
+        let pods = pods.context("listing Pods")?;
         Ok(pods.iter().all(has_ended).then_some(()))
     });
     let late = || {

@@ -15,7 +15,7 @@ use crate::flags::connection::HubConnection;
 use crate::flags::values;
 use crate::fleet;
 use crate::fleet::cleanup::clean_up;
-use crate::kubernetes::{connect, update, wait};
+use crate::kubernetes::{Context, connect, update, wait};
 use crate::terminal::stdio::print_line;
 
 /// How often to check for new messages from the hub.
@@ -64,7 +64,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let watch = LeaveWatch::start(&hub, &cluster).await?;
     hub.delete(&cluster)
         .await
-        .map_err(|error| api_failure("deleting the MemberCluster", &error))?;
+        .context("deleting the MemberCluster")?;
     let clean = watch.until_gone(&args.name, args.timeout).await?;
     let found = watch.found();
     if found.is_the_hub {

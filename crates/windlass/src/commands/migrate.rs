@@ -7,7 +7,7 @@ use kube::ResourceExt;
 use windlass_api::labels;
 use windlass_api::member::{Identity, MemberCluster};
 use windlass_api::names::member_namespace;
-use windlass_client::{Failure, api_failure, suggest};
+use windlass_client::{Failure, suggest};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{Writer, clock};
 
@@ -18,7 +18,7 @@ use crate::fleet::join::address::AddressFlags;
 use crate::fleet::join::claim::Joining;
 use crate::fleet::join::identity::Candidate;
 use crate::fleet::join::{self, register};
-use crate::kubernetes::{connect, update, wait};
+use crate::kubernetes::{Context, connect, update, wait};
 use crate::terminal::stdio::print_line;
 
 const FIELD_MANAGER: &str = "windlass-migrate";
@@ -182,7 +182,7 @@ async fn start_push(
     };
     update::change(hub, None, name, known)
         .await
-        .map_err(|error| api_failure("storing the cluster's identity", &error))?;
+        .context("storing the cluster's identity")?;
     join::warn_if_replaced(name, &candidate);
     Ok(())
 }

@@ -170,10 +170,10 @@ async fn follow(of: &Which, output: Output, timeout: Option<Duration>) -> Result
     let hub = of.at.connection.writer(FIELD_MANAGER).await?;
     let name = of.read(&hub).await?.spec.placement_name;
     let placements = api_in(hub.client().clone(), &of.at.namespace);
-    let about = watch::About {
+    let target = watch::Target {
         key: of.key(),
         placement: ObjectKey::namespaced(&of.at.namespace, &name),
         flags: of.at.flags(),
     };
-    watch::follow(of.api(&hub), placements, &about, output, timeout).await
+    watch::follow(of.api(&hub), placements, &target, output, timeout).await
 }

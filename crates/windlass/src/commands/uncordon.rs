@@ -10,7 +10,7 @@ use windlass_rollout::is_over;
 
 use crate::flags::connection::HubConnection;
 use crate::fleet::taint::cordon_taint;
-use crate::kubernetes::{connect, update};
+use crate::kubernetes::{Context, connect, update};
 use crate::terminal::stdio::print_line;
 
 #[derive(clap::Args)]
@@ -38,7 +38,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     };
     update::change(&hub, None, name, clear)
         .await
-        .map_err(|error| api_failure("removing the taint from the MemberCluster", &error))?
+        .context("removing the taint from the MemberCluster")?
         .ok_or_else(|| format!("{name} is not in the fleet"))?;
     print_line(&format!(
         "{name} is not cordoned and accepts placements. Evicted placements return only if they select every cluster \

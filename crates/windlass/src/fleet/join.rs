@@ -32,7 +32,7 @@ use self::marks::Marks;
 use super::cleanup;
 use crate::flags::connection::{HubConnection, MemberConnection};
 use crate::flags::values;
-use crate::kubernetes::{connect, wait};
+use crate::kubernetes::{Context, connect, wait};
 use crate::terminal::stdio::print_line;
 
 const FIELD_MANAGER: &str = "windlass-join";
@@ -236,7 +236,7 @@ async fn grant(
     let now = clock::now();
     let mut token = credentials::request_token(member.client(), now)
         .await
-        .map_err(|error| api_failure("requesting a token from the member", &error))?;
+        .context("requesting a token from the member")?;
     let lasting = match credentials::is_lasting(&token, now) {
         true => None,
         false => lasting_token(member).await,
@@ -379,20 +379,14 @@ async fn install_on_member(
     let role = loop {
         may_join(member, joining).await?;
         let gone = wait_for(|| earlier_rights_are_gone(member)).await;
-        gone.map_err(|error| {
-            api_failure(
-                "waiting for the deletion of the hub's earlier rights",
-                &error,
-            )
-        })?;
+        gone.context("waiting for the deletion of the hub's earlier rights")?;
         apply(member, windlass_api::crd::applied_work()?).await?;
         let mut role = String::new();
         for object in install::objects(rules) {
             role = apply(member, object).await?.uid().unwrap_or_default();
         }
         let served = wait_for(|| connect::lists::<AppliedWork>(member.client())).await;
-        served
-            .map_err(|error| api_failure("waiting for the member to serve AppliedWork", &error))?;
+        served.context("waiting for the member to serve AppliedWork")?;
         match joining.put(hub, member, &role).await {
             Ok(()) => break role,
             Err(error) if clock::monotonic() > until || !is_conflict_or_outage(&error) => {
@@ -473,7 +467,7 @@ async fn apply(writer: &Writer, object: Value) -> Result<DynamicObject, Failure>
     let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(group, version, &kind));
     let object: DynamicObject = serde_json::from_value(object)?;
     let applied = writer.apply_dyn(&resource, &object, true).await;
-    applied.map_err(|error| api_failure(&format!("applying {kind} {name} to the member"), &error))
+    applied.context(&format!("applying {kind} {name} to the member"))
 }
 
 /// Retries after any error, because new rights and kinds take a moment to propagate.

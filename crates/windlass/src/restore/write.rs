@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use kube::core::DynamicObject;
 use serde_json::Value;
-use windlass_client::{Failure, api_failure};
+use windlass_client::Failure;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Discovery, Writer, clock};
 use windlass_plan::selection::authored;
@@ -12,7 +12,7 @@ use windlass_plan::selection::sanitise::sanitise;
 use windlass_plan::selection::written::Written;
 
 use super::Object;
-use crate::kubernetes::{gvk_of, update, wait};
+use crate::kubernetes::{Context, gvk_of, update, wait};
 use crate::terminal::stdio::print_line;
 
 /// How long to wait for a new CustomResourceDefinition to be established.
@@ -40,8 +40,7 @@ pub async fn write(hub: &Writer, objects: &[Object]) -> Result<(), Failure> {
     for object in objects {
         let kind = kind_of(&discovery, object, true).await?;
         let done = put(hub, &kind, object).await;
-        let done = done
-            .map_err(|error| api_failure(&format!("writing {} on the hub", object.id), &error))?;
+        let done = done.context(&format!("writing {} on the hub", object.id))?;
         match done {
             Outcome::Created => print_line(&format!("created {} on the hub", object.id)),
             Outcome::Replaced => print_line(&format!("replaced {} on the hub", object.id)),
@@ -79,7 +78,7 @@ async fn kind_of(
     let until = clock::monotonic() + timeout;
     let found = wait::poll(until, Duration::from_millis(200), async || {
         let found = discovery.kind(&gvk).await;
-        found.map_err(|error| api_failure("listing the hub's kinds", &error))
+        found.context("listing the hub's kinds")
     });
     found.await?.ok_or_else(|| {
         format!(

@@ -15,7 +15,7 @@ use serde_json::Value;
 use windlass_api::collections::StableSort;
 use windlass_api::scoped::Scope;
 use windlass_api::{ObjectKey, text};
-use windlass_client::{Failure, api_failure};
+use windlass_client::Failure;
 use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, clock};
 use windlass_views::table::{cells, table};
@@ -24,7 +24,7 @@ use super::follow;
 use super::list::Entry;
 use super::output::{self, Output};
 use super::stdio::{self, Reader};
-use crate::kubernetes::dynamic_api;
+use crate::kubernetes::{Context, dynamic_api};
 
 /// One object in every format.
 #[derive(Clone, PartialEq)]
@@ -94,7 +94,7 @@ impl Listing<'_> {
                 ..ListParams::default().limit(1)
             };
             let listed = api.list_metadata(&first).await.map_err(ApiError::from_kube);
-            listed.map_err(|error| api_failure(&format!("listing {}", kind.plural), &error))?;
+            listed.context(&format!("listing {}", kind.plural))?;
             let config = watcher::Config {
                 field_selector: field_selector.clone(),
                 ..watcher::Config::default()

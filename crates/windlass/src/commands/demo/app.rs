@@ -2,8 +2,10 @@
 
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use serde_json::json;
-use windlass_client::{Failure, api_failure};
-use windlass_cluster::{ApiError, Writer, files};
+use windlass_client::Failure;
+use windlass_cluster::{Writer, files};
+
+use crate::kubernetes::Context;
 
 const APP: &str = include_str!("../../../../../docs/examples/app.yaml");
 const PLACEMENT: &str = include_str!("../../../../../docs/examples/placement.yaml");
@@ -36,8 +38,7 @@ pub async fn place(hub: &Writer, image: &str) -> Result<(), Failure> {
         let applied = hub
             .apply_dyn(&ApiResource::from_gvk(&kind), &object, true)
             .await;
-        applied
-            .map_err(|error: ApiError| api_failure(&format!("applying {}", types.kind), &error))?;
+        applied.context(&format!("applying {}", types.kind))?;
     }
     Ok(())
 }

@@ -9,12 +9,12 @@ use windlass_api::member::MemberCluster;
 use windlass_api::overrides::{ClusterResourceOverride, ResourceOverride};
 use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
 use windlass_api::{ObjectKey, finalizers, labels};
-use windlass_client::{Failure, api_failure, objects};
+use windlass_client::{Failure, objects};
 use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, Propagation, Writer, clock};
 
 use super::{POLL_INTERVAL, TIMEOUT};
-use crate::kubernetes::wait;
+use crate::kubernetes::{Context, wait};
 use crate::terminal::list_watch::scopes;
 use crate::terminal::stdio::print_line;
 
@@ -53,16 +53,11 @@ pub async fn remove(hub: &Writer, successor: Successor) -> Result<(), Failure> {
     }
     for kind in &kinds {
         let removed = remove_of_kind(hub, kind).await;
-        removed.map_err(|error| {
-            api_failure(
-                &format!("removing the finalizers of {}", kind.plural),
-                &error,
-            )
-        })?;
+        removed.context(&format!("removing the finalizers of {}", kind.plural))?;
     }
     for scope in Scope::BOTH {
         let cleared = with_retries(async || clear_readiness(hub, scope).await).await;
-        cleared.map_err(|error| api_failure("removing the condition Ready", &error))?;
+        cleared.context("removing the condition Ready")?;
     }
     Ok(())
 }

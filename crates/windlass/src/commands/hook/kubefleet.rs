@@ -14,12 +14,12 @@ use kube::{Api, ResourceExt};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use windlass_api::names::HUB_NAMESPACE;
-use windlass_client::{Failure, api_failure, objects};
+use windlass_client::{Failure, objects};
 use windlass_cluster::{ApiError, Propagation, Writer};
 use windlass_hub::run::KUBEFLEET_LEASE;
 
 use super::{HUB, poll, wait_for_end_of_pods};
-use crate::kubernetes::update;
+use crate::kubernetes::{Context, update};
 use crate::terminal::stdio::print_line;
 
 /// Annotation of KubeFleet's Deployment with its replicas before it was stopped.
@@ -37,7 +37,7 @@ struct Deployment {
 
 async fn read(hub: &Writer, name: &str) -> Result<Option<Deployment>, Failure> {
     let found = hub.get(Some(HUB_NAMESPACE), name).await;
-    found.map_err(|error| api_failure(&format!("reading Deployment {name}"), &error))
+    found.context(&format!("reading Deployment {name}"))
 }
 
 /// `flags` are those of the hub that takes over.
@@ -100,7 +100,7 @@ pub async fn stopped(hub: &Writer) -> Result<Option<String>, Failure> {
     let api: Api<Deployment> = Api::namespaced(hub.client().clone(), HUB_NAMESPACE);
     let all = objects::list_metadata(&api)
         .await
-        .map_err(|error| api_failure("listing Deployments", &error))?;
+        .context("listing Deployments")?;
     Ok(all
         .iter()
         .find(|found| found.annotations().contains_key(REPLICAS))
@@ -142,7 +142,7 @@ async fn edit(hub: &Writer, name: &str, change: impl Fn(&mut Deployment)) -> Res
     .await;
     changed
         .map(drop)
-        .map_err(|error| api_failure(&format!("scaling Deployment {name}"), &error))
+        .context(&format!("scaling Deployment {name}"))
 }
 
 async fn delete_webhooks(hub: &Writer) -> Result<(), Failure> {
@@ -155,7 +155,7 @@ async fn delete_webhooks(hub: &Writer) -> Result<(), Failure> {
     ] {
         let name = format!("fleet-{purpose}-webhook-configuration");
         let deleted = delete(hub, kind, None, &name).await;
-        deleted.map_err(|error| api_failure(&format!("deleting {name}"), &error))?;
+        deleted.context(&format!("deleting {name}"))?;
     }
     Ok(())
 }

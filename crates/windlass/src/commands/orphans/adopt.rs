@@ -11,7 +11,7 @@ use windlass_api::placement::{
 };
 use windlass_api::scoped::Placement;
 use windlass_client::member_clusters::{Members, Use};
-use windlass_client::{Failure, api_failure, suggest};
+use windlass_client::{Failure, suggest};
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
@@ -19,6 +19,7 @@ use windlass_render::revision::Record;
 
 use super::find::{Orphan, find};
 use super::{FIELD_MANAGER, Which};
+use crate::kubernetes::Context;
 use crate::restore::settle::{KeptRecord, settle};
 use crate::restore::{self, Object, refused};
 use crate::terminal::stdio::print_line;
@@ -57,7 +58,7 @@ pub async fn run(which: &Which, filter: ApiFilter) -> Result<(), Failure> {
     .map_err(|problems| refused(&problems))?;
     restore::write(&hub, &objects).await?;
     let created = hub.create(&placement).await;
-    created.map_err(|error| api_failure(&format!("creating placement {key}"), &error))?;
+    created.context(&format!("creating placement {key}"))?;
     print_line(&format!(
         "created {} {key} on the hub",
         placement.kind_text()
@@ -94,7 +95,7 @@ pub async fn run(which: &Which, filter: ApiFilter) -> Result<(), Failure> {
 async fn require_new(hub: &Writer, key: &ObjectKey, cluster: &str) -> Result<(), Failure> {
     let api = api_in::<Placement>(hub.client().clone(), &key.namespace);
     let found = api.get_opt(&key.name).await.map_err(ApiError::from_kube);
-    let found = found.map_err(|error| api_failure("reading the placement", &error))?;
+    let found = found.context("reading the placement")?;
     if found.is_some() {
         return Err(format!(
             "placement {key} exists, but does not select cluster {cluster}; change it to select the cluster: the hub \
@@ -107,7 +108,7 @@ async fn require_new(hub: &Writer, key: &ObjectKey, cluster: &str) -> Result<(),
         return Ok(());
     }
     let namespace = hub.get::<Namespace>(None, &key.namespace).await;
-    match namespace.map_err(|error| api_failure("reading the placement's namespace", &error))? {
+    match namespace.context("reading the placement's namespace")? {
         Some(_) => Ok(()),
         None => Err(format!(
             "the namespace of placement {key} does not exist on the hub; to create it: kubectl create namespace {}{}",

@@ -8,7 +8,6 @@ use std::time::Duration;
 use kube::{Api, Client};
 use serde_json::Value;
 use tokio::sync::Notify;
-use windlass_api::labels;
 use windlass_api::scoped::Binding;
 use windlass_api::work::{Origin, RemovalMode};
 use windlass_client::member_clusters::{Members, Use, unanswered};
@@ -182,6 +181,7 @@ async fn remove(
 #[cfg(test)]
 mod tests {
     use serde_json::json;
+    use windlass_api::labels;
     use windlass_api::work::{AppliedResourceMeta, AppliedWork, AppliedWorkStatus};
 
     use super::*;

@@ -12,7 +12,7 @@ use windlass_api::names::member_namespace;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_client::member_clusters::{Members, Use, unanswered};
-use windlass_client::{Failure, api_failure, objects};
+use windlass_client::{Failure, objects};
 use windlass_cluster::cache::once;
 use windlass_cluster::{Unreadable, Writer, clock};
 
@@ -23,6 +23,7 @@ use windlass_render::revision::text_of;
 
 use super::ownership::{self, claimed_by_another};
 use crate::fleet::hub_uid;
+use crate::kubernetes::Context;
 use crate::restore;
 
 /// How many clusters to query concurrently.
@@ -171,12 +172,11 @@ async fn bound(
     for scope in Scope::BOTH {
         let api: Api<Binding> = Api::all_with(hub.clone(), &scope);
         let all = once::list(&api, None).await;
-        let all = all.map_err(|error| api_failure("reading the bindings", &error))?;
+        let all = all.context("reading the bindings")?;
         // Read after the bindings: a placement is created before them.
         let placements: Api<Placement> = Api::all_with(hub.clone(), &scope);
         let placements = objects::list_metadata(&placements).await;
-        let placements =
-            placements.map_err(|error| api_failure("reading the placements", &error))?;
+        let placements = placements.context("reading the placements")?;
         let known: BTreeSet<ObjectKey> = placements.iter().map(ObjectKey::of).collect();
         unreadable.extend(all.unreadable);
         for binding in all.objects {

@@ -11,7 +11,7 @@ use windlass_api::binding::BindingState;
 use windlass_api::placement::RolloutStrategyType;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_client::member_clusters::{Members, Use};
-use windlass_client::{Failure, api_failure, suggest};
+use windlass_client::{Failure, suggest};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Writer};
 use windlass_hub::ApiFilter;
@@ -24,7 +24,7 @@ use windlass_status::ready::{Facts, Readiness, classify};
 use super::differences::work_of;
 use super::wanted::index_of;
 use super::{agent, earlier};
-use crate::kubernetes::update;
+use crate::kubernetes::{Context, update};
 use crate::restore::kept::{Kept, choose};
 use crate::restore::settle::{
     BindingWatch, ClusterState, KeptRecord, mark, settle, timeout_message,
@@ -46,7 +46,7 @@ pub async fn hub_version(
         let settings = RolloutSettings::read(hub.client(), &placement).await?;
         if settings.type_ == RolloutStrategyType::External && !chosen {
             let back = earlier::find(hub.client(), &placement, &kept).await;
-            let back = back.map_err(|error| api_failure("reading resource snapshots", &error))?;
+            let back = back.context("reading resource snapshots")?;
             for back in &back {
                 print_line(&back.explain(&placement));
             }
@@ -131,8 +131,7 @@ struct RolloutSettings {
 impl RolloutSettings {
     async fn read(hub: &Client, placement: &ObjectKey) -> Result<Self, Failure> {
         let found = live(hub, placement).await;
-        let found = found
-            .map_err(|error| api_failure(&format!("reading placement {placement}"), &error))?;
+        let found = found.context(&format!("reading placement {placement}"))?;
         let strategy = found.and_then(|placement| placement.spec.strategy);
         let type_ = rollout_type(strategy.as_ref());
         let rolling = strategy.and_then(|strategy| strategy.rolling_update);

@@ -9,7 +9,7 @@ use windlass_api::collections::StableSort;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::text::natural;
-use windlass_client::{Failure, api_failure, objects};
+use windlass_client::{Failure, objects};
 use windlass_cluster::cache::once::{self, Found};
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Discovery};
@@ -17,7 +17,7 @@ use windlass_hub::caches::scoped::api_in;
 use windlass_views::timeouts::{self, Clocks};
 
 use super::target::KindNames;
-use crate::kubernetes::{dynamic_api, placement_selector};
+use crate::kubernetes::{Context, dynamic_api, placement_selector};
 
 /// Lists the Addons, sorted by name.
 ///
@@ -25,7 +25,7 @@ use crate::kubernetes::{dynamic_api, placement_selector};
 /// The request failed, or the kind or object does not exist.
 pub async fn addons(client: &Client) -> Result<Found<Addon>, Failure> {
     let found = once::list::<Addon>(&Api::all(client.clone()), None).await;
-    let mut found = found.map_err(|error| api_failure("reading the Addons", &error))?;
+    let mut found = found.context("reading the Addons")?;
     found
         .objects
         .stable_sort_by_key(|addon| addon.metadata.name.as_deref().map(natural));
@@ -40,7 +40,7 @@ pub async fn addon(client: &Client, name: &str) -> Result<Addon, Failure> {
     let api: Api<Addon> = Api::all(client.clone());
     let found = objects::get(&api, name)
         .await
-        .map_err(|error| api_failure("reading the Addon", &error))?;
+        .context("reading the Addon")?;
     found.ok_or_else(|| {
         format!("there is no Addon {name}; to list all Addons: windlass status addons").into()
     })
@@ -98,7 +98,7 @@ pub async fn object(
         .get_opt(name)
         .await
         .map_err(ApiError::from_kube)
-        .map_err(|error| api_failure(&format!("reading {} {key}", resource.kind), &error))?;
+        .context(&format!("reading {} {key}", resource.kind))?;
     match found {
         Some(found) => {
             let mut found = serde_json::to_value(found)?;
@@ -122,5 +122,5 @@ pub async fn object(
 /// The kinds that the API server has.
 pub async fn kinds(client: &Client) -> Result<Vec<KnownKind>, Failure> {
     let kinds = Discovery::new(client.clone()).preferred().await;
-    kinds.map_err(|error| api_failure("listing the API server's kinds", &error))
+    kinds.context("listing the API server's kinds")
 }

@@ -7,12 +7,13 @@ use kube::ResourceExt;
 use kube::core::ApiResource;
 use windlass_api::member::MemberCluster;
 use windlass_api::names::{HUB_NAMESPACE, SERVICE_ACCOUNT};
-use windlass_client::{Failure, api_failure};
+use windlass_client::Failure;
 use windlass_cluster::{ApiError, Propagation, Writer};
 
 use super::claim::Joining;
 use super::identity::stored_secret;
 use super::{earlier_rights_are_gone, wait_for};
+use crate::kubernetes::Context;
 
 /// The hub's account on a member.
 pub struct Account {
@@ -27,8 +28,7 @@ impl Account {
         let is_new = is_absent(member).await;
         Ok(Self {
             member: member.clone(),
-            is_new: is_new
-                .map_err(|error| api_failure("reading the hub's account on the member", &error))?,
+            is_new: is_new.context("reading the hub's account on the member")?,
         })
     }
 

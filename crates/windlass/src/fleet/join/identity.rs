@@ -8,7 +8,7 @@ use kube::core::PartialObjectMeta;
 use windlass_api::member::MemberCluster;
 use windlass_api::work::AppliedWork;
 use windlass_api::{labels, names};
-use windlass_client::{Failure, api_failure, suggest};
+use windlass_client::{Failure, suggest};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, Writer, parse_stored_kubeconfig};
 
@@ -18,6 +18,7 @@ use windlass_member::credentials::{Endpoint, KUBECONFIG_KEY};
 
 use super::{FIELD_MANAGER, endpoint};
 use crate::fleet::hub_uid;
+use crate::kubernetes::Context;
 
 /// A cluster that has passed the checks for its name.
 pub struct Candidate {
@@ -97,8 +98,7 @@ impl Candidate {
 
     async fn is_claimed_as(&self, name: &str) -> Result<bool, Failure> {
         let work = self.member.get::<AppliedWork>(None, claim::NAME).await;
-        let work =
-            work.map_err(|error| api_failure("checking which hub manages the cluster", &error))?;
+        let work = work.context("checking which hub manages the cluster")?;
         let claim = work.as_ref().and_then(Claim::of);
         Ok(claim.is_some_and(|claim| claim.cluster == name))
     }
@@ -124,7 +124,7 @@ async fn stored_server(hub: &Writer, name: &str) -> Result<Option<String>, Failu
 pub async fn stored_secret(hub: &Writer, name: &str) -> Result<Option<Secret>, Failure> {
     hub.get(Some(names::HUB_NAMESPACE), &names::credentials_secret(name))
         .await
-        .map_err(|error| api_failure("reading the credentials on the hub", &error))
+        .context("reading the credentials on the hub")
 }
 
 pub fn stored_kubeconfig(secret: &Secret) -> Option<Kubeconfig> {
@@ -135,7 +135,7 @@ pub async fn uid_of(member: &Writer) -> Result<String, Failure> {
     let namespace: Option<Namespace> = member
         .get(None, "kube-system")
         .await
-        .map_err(|error| api_failure("reading the member's namespace kube-system", &error))?;
+        .context("reading the member's namespace kube-system")?;
     namespace
         .and_then(|namespace| namespace.metadata.uid)
         .ok_or_else(|| "the member has no namespace kube-system".into())
@@ -147,7 +147,7 @@ async fn refuse_second_name(hub: &Writer, name: &str, uid: &str) -> Result<(), F
     let list = clusters.list_metadata(&ListParams::default()).await;
     let list = list
         .map_err(ApiError::from_kube)
-        .map_err(|error| api_failure("reading the MemberClusters", &error))?;
+        .context("reading the MemberClusters")?;
     let known = |cluster: &&PartialObjectMeta<MemberCluster>| {
         let annotation = cluster.annotations().get(labels::CLUSTER_UID);
         annotation.is_some_and(|known| known == uid) && cluster.name_any() != name

@@ -14,7 +14,7 @@ use super::Args;
 use super::identity::Candidate;
 use super::marks::as_flags;
 use crate::fleet;
-use crate::kubernetes::update;
+use crate::kubernetes::{Context, update};
 use crate::terminal::stdio::print_line;
 
 /// The labels and taints that a cluster gets back. A different cluster under the same name gets them only with
@@ -31,7 +31,7 @@ pub async fn former(
     }
     let former = Former::read(hub, name)
         .await
-        .map_err(|error| api_failure("reading the cluster's earlier labels and taints", &error))?;
+        .context("reading the cluster's earlier labels and taints")?;
     match former {
         Some(other) if !args.replace && other.cluster_uid.as_ref().is_some_and(|u| u != uid) => {
             print_line(&format!(
@@ -82,7 +82,7 @@ pub async fn register(
     }
     if former.is_some() {
         let forgotten = Former::forget(hub, &args.name).await;
-        forgotten.map_err(|error| api_failure("deleting the record of the labels", &error))?;
+        forgotten.context("deleting the record of the labels")?;
     }
     Ok(())
 }
@@ -98,7 +98,7 @@ pub async fn store(hub: &Writer, secret: &Secret) -> Result<(), Failure> {
         Err(ApiError::AlreadyExists(_)) => renew(hub, secret).await,
         other => other.map(drop),
     };
-    result.map_err(|error| api_failure("storing the credentials on the hub", &error))
+    result.context("storing the credentials on the hub")
 }
 
 /// Updates the credentials in an existing Secret, and keeps its other labels and annotations.
