@@ -9,7 +9,7 @@ use crate::serve::hub::options;
 use crate::serve::{log, otlp};
 
 pub async fn run(args: Args) -> Result<(), Failure> {
-    log::start(args.log_format, &args.log_level)?;
+    log::start(args.log.log_format, &args.log.log_level)?;
     for warning in args.without_effect.warnings() {
         tracing::warn!("{warning}");
     }

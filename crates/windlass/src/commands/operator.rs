@@ -8,7 +8,7 @@ use windlass_operator::OperatorOptions;
 
 use crate::serve::election;
 use crate::serve::listen::{self, Listen};
-use crate::serve::log::{self, LogFormat};
+use crate::serve::log::{self, LogFlags};
 
 /// Namespace of the lease, as in deploy/operator.
 const NAMESPACE: &str = "runtime-operator";
@@ -33,26 +33,21 @@ pub struct Args {
     /// Namespace of the Lease windlass-operator. Default: the namespace in --namespace, or runtime-operator.
     #[arg(long, env = "WINDLASS_LEADER_ELECTION_NAMESPACE")]
     leader_election_namespace: Option<String>,
-    /// Format of the log.
-    #[arg(long, env = "WINDLASS_LOG_FORMAT", default_value = "text")]
-    log_format: LogFormat,
-    /// What to log: error, warn, info, debug, trace, or directives.
-    #[arg(long, env = "WINDLASS_LOG_LEVEL", default_value = "info")]
-    log_level: String,
+    #[command(flatten)]
+    log: LogFlags,
 }
 
 pub async fn run(args: Args) -> Result<(), Failure> {
-    log::start(args.log_format, &args.log_level)?;
+    log::start(args.log.log_format, &args.log.log_level)?;
     let lease_in = args
         .leader_election_namespace
         .or_else(|| args.namespace.clone())
         .unwrap_or_else(|| NAMESPACE.to_owned());
-    let in_pod = listen::is_in_pod();
     let options = OperatorOptions {
         leader_election: args.election.timing()?,
         kubeconfig: args.kubeconfig,
         namespace: args.namespace,
-        metrics_bind_address: listen::on(args.metrics_bind_address, in_pod, 8080, Some(8080)),
+        metrics_bind_address: listen::on(args.metrics_bind_address, 8080, Some(8080)),
         leader_election_namespace: lease_in,
     };
     Ok(

@@ -41,12 +41,7 @@ impl HubFlags {
         hub: &Files,
         filter: ApiFilter,
     ) -> Result<BoxFuture<'static, Infallible>, Failure> {
-        let address = listen::on(
-            self.dashboard_bind_address,
-            listen::is_in_pod(),
-            PORT,
-            Some(PORT),
-        );
+        let address = listen::on(self.dashboard_bind_address, PORT, Some(PORT));
         let Some(address) = address.filter(|_| self.dashboard) else {
             return Ok(std::future::pending().boxed());
         };

@@ -11,7 +11,7 @@ use windlass_hub::{ExternalUnset, HubOptions, StatusForm};
 
 use super::kubefleet_flags::{self, WithoutEffect};
 use super::listen::{self, Listen};
-use super::log::LogFormat;
+use super::log::LogFlags;
 use super::{dashboard, election, otlp};
 use crate::flags::selection::SelectionFlags;
 use crate::flags::values;
@@ -83,12 +83,8 @@ pub struct Args {
     /// Namespace of the Lease windlass-hub. The hub needs rights on Leases there.
     #[arg(long, env = "WINDLASS_LEADER_ELECTION_NAMESPACE", default_value = HUB_NAMESPACE)]
     leader_election_namespace: String,
-    /// Format of the log.
-    #[arg(long, env = "WINDLASS_LOG_FORMAT", default_value = "text")]
-    pub log_format: LogFormat,
-    /// What to log: error, warn, info, debug, trace, or directives.
-    #[arg(long, env = "WINDLASS_LOG_LEVEL", default_value = "info")]
-    pub log_level: String,
+    #[command(flatten)]
+    pub log: LogFlags,
     /// Send traces of rollouts to this OTLP/HTTP receiver, such as http://collector:4318. Default: no traces.
     #[arg(long, env = "WINDLASS_OTLP_ENDPOINT", value_name = "URL", value_parser = otlp::endpoint)]
     pub otlp_endpoint: Option<url::Url>,
@@ -131,7 +127,6 @@ pub fn check(flags: &[String]) -> Result<(), Failure> {
 }
 
 pub fn options(args: Args) -> Result<HubOptions, Failure> {
-    let in_pod = listen::is_in_pod();
     let rate = (args.hub_api_qps > 0.0).then(|| Rate::new(args.hub_api_qps, args.hub_api_burst));
     let rate = rate
         .transpose()
@@ -140,8 +135,8 @@ pub fn options(args: Args) -> Result<HubOptions, Failure> {
         leader_election: args.election.timing()?,
         kubeconfig: args.kubeconfig,
         leader_election_namespace: args.leader_election_namespace,
-        metrics_bind_address: listen::on(args.metrics_bind_address, in_pod, 8080, Some(8080)),
-        health_probe_bind_address: listen::on(args.health_probe_bind_address, in_pod, 8081, None),
+        metrics_bind_address: listen::on(args.metrics_bind_address, 8080, Some(8080)),
+        health_probe_bind_address: listen::on(args.health_probe_bind_address, 8081, None),
         hub_rate: rate,
         placement_workers: args.max_concurrent_cluster_placement.div_ceil(10) as usize,
         cluster_profiles: args.enable_cluster_inventory_apis,

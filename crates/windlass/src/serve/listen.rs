@@ -16,20 +16,14 @@ impl Listen {
 
 /// The given address, or the default. In a Pod, the default is every interface, as in KubeFleet, so that Services and
 /// probes can reach it.
-pub fn on(
-    asked: Option<Listen>,
-    in_pod: bool,
-    pod: u16,
-    outside: Option<u16>,
-) -> Option<SocketAddr> {
+pub fn on(asked: Option<Listen>, pod: u16, outside: Option<u16>) -> Option<SocketAddr> {
     match asked {
         Some(Listen(address)) => address,
-        None if in_pod => Some((Ipv4Addr::UNSPECIFIED, pod).into()),
+        None if is_in_pod() => Some((Ipv4Addr::UNSPECIFIED, pod).into()),
         None => outside.map(|port| (Ipv4Addr::LOCALHOST, port).into()),
     }
 }
 
-/// Whether this process runs in a Pod.
-pub fn is_in_pod() -> bool {
+fn is_in_pod() -> bool {
     std::env::var_os("KUBERNETES_SERVICE_HOST").is_some()
 }

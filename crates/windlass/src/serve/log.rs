@@ -35,6 +35,16 @@ pub enum LogFormat {
     Json,
 }
 
+#[derive(clap::Args)]
+pub struct LogFlags {
+    /// Format of the log.
+    #[arg(long, env = "WINDLASS_LOG_FORMAT", default_value = "text")]
+    pub log_format: LogFormat,
+    /// What to log: error, warn, info, debug, trace, or directives.
+    #[arg(long, env = "WINDLASS_LOG_LEVEL", default_value = "info")]
+    pub log_level: String,
+}
+
 /// Starts logging to stderr.
 pub fn start(format: LogFormat, level: &str) -> Result<(), Failure> {
     let filter = EnvFilter::try_new(directives(level))
