@@ -64,3 +64,9 @@ impl<T> Context<T> for Result<T, ApiError> {
         self.map_err(|error| api_failure(doing, &error))
     }
 }
+
+/// The API resource of an object, with a plural that is guessed from its kind.
+pub fn resource_of(object: &DynamicObject) -> Result<ApiResource, Failure> {
+    let gvk = GroupVersionKind::try_from(object.types.clone().unwrap_or_default())?;
+    Ok(ApiResource::from_gvk(&gvk))
+}

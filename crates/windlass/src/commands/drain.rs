@@ -27,7 +27,7 @@ use windlass_status::conditions::find;
 use windlass_status::digest::Digest;
 use windlass_views::table::line;
 
-use self::survey::{Item, Remaining, Survey};
+use self::survey::{Item, Reason, Remaining, Survey};
 use crate::flags::connection::HubConnection;
 use crate::flags::values;
 use crate::fleet::taint::cordon_taint;
@@ -161,11 +161,8 @@ impl Drain {
                 .items
                 .into_iter()
                 .partition(|item| evicted.contains(&item.placement));
-            remaining.extend(
-                returned
-                    .iter()
-                    .map(|item| Remaining::returned(&item.placement)),
-            );
+            let has_returned = |item: &Item| Remaining::of(&item.placement, Reason::Returned);
+            remaining.extend(returned.iter().map(has_returned));
             if new.is_empty() {
                 break;
             }
@@ -253,7 +250,9 @@ impl Drain {
             clock::sleep_until(self.until.min(clock::monotonic() + pause)).await;
         }
         let failed = |item: &Item| match reported.get(item.placement.as_str()) {
-            Some(Step::Failed(why)) => Some(Remaining::failed(&item.placement, why)),
+            Some(Step::Failed(why)) => {
+                Some(Remaining::of(&item.placement, Reason::Failed(why.clone())))
+            }
             _ => None,
         };
         Ok(items.iter().filter_map(failed).collect())

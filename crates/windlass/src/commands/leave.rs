@@ -20,8 +20,6 @@ use crate::terminal::stdio::print_line;
 
 /// How often to check for new messages from the hub.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// How long the hub's API server may take to answer the watch.
-const WATCH_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(clap::Args)]
 pub struct Args {
@@ -159,7 +157,7 @@ impl LeaveWatch {
             messages,
             found,
         };
-        let until = clock::monotonic() + WATCH_TIMEOUT;
+        let until = clock::monotonic() + wait::SYNC_TIMEOUT;
         wait::first_answer(&watch.cache, "watching the MemberCluster", until, None).await?;
         Ok(watch)
     }

@@ -35,8 +35,6 @@ use crate::terminal::stdio;
 
 const TIMED_OUT: u8 = 3;
 const STALLED: u8 = 4;
-/// How long the first answer may take.
-const SYNC_TIMEOUT: Duration = Duration::from_secs(30);
 /// The hub can catch up without changing the status, for example with an override that affects no cluster. So a
 /// comparison is repeated, after a delay that doubles from the first value to the second.
 const RECHECK: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
@@ -130,7 +128,7 @@ async fn until_settled(
     let (notifier, mut changes) = watch::channel(());
     let api = api_in::<Placement>(hub.clone(), &key.namespace);
     let cache = wait::watch_one("placement", api, &key.name, wait::notify(&notifier));
-    let until = clock::monotonic() + SYNC_TIMEOUT;
+    let until = clock::monotonic() + wait::SYNC_TIMEOUT;
     wait::first_answer(&cache, "watching the placement", until, None).await?;
     let mut rechecks = 0;
     loop {

@@ -15,7 +15,6 @@ use k8s_openapi::api::core::v1::{Secret, ServiceAccount};
 use k8s_openapi::api::rbac::v1::ClusterRole;
 use kube::ResourceExt;
 use kube::api::DynamicObject;
-use kube::core::{ApiResource, GroupVersionKind};
 use serde_json::Value;
 use windlass_api::member::MemberCluster;
 use windlass_api::work::AppliedWork;
@@ -32,7 +31,7 @@ use self::marks::Marks;
 use super::cleanup;
 use crate::flags::connection::{HubConnection, MemberConnection};
 use crate::flags::values;
-use crate::kubernetes::{Context, connect, wait};
+use crate::kubernetes::{Context, connect, resource_of, wait};
 use crate::terminal::stdio::print_line;
 
 const FIELD_MANAGER: &str = "windlass-join";
@@ -455,17 +454,9 @@ async fn earlier_rights_are_gone(member: &Writer) -> Result<(), ApiError> {
 }
 
 async fn apply(writer: &Writer, object: Value) -> Result<DynamicObject, Failure> {
-    let text = |pointer: &str| {
-        object
-            .pointer(pointer)
-            .and_then(Value::as_str)
-            .unwrap_or_default()
-            .to_owned()
-    };
-    let (api_version, kind, name) = (text("/apiVersion"), text("/kind"), text("/metadata/name"));
-    let (group, version) = api_version.split_once('/').unwrap_or(("", &api_version));
-    let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(group, version, &kind));
     let object: DynamicObject = serde_json::from_value(object)?;
+    let resource = resource_of(&object)?;
+    let (kind, name) = (&resource.kind, object.name_any());
     let applied = writer.apply_dyn(&resource, &object, true).await;
     applied.context(&format!("applying {kind} {name} to the member"))
 }

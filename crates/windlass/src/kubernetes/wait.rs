@@ -12,6 +12,8 @@ use windlass_client::{Failure, api_failure};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{Cache, CacheOptions, Change, KindOf};
 
+/// How long the first answer to a watch may take.
+pub const SYNC_TIMEOUT: Duration = Duration::from_secs(30);
 /// How often to check whether the first answer is in.
 const SYNC_POLL_INTERVAL: Duration = Duration::from_millis(25);
 

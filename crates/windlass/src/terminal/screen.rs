@@ -11,6 +11,8 @@ use super::stdio::{self, Reader};
 
 /// The default height, if the terminal does not report one.
 const HEIGHT: usize = 24;
+/// The maximum number of clusters in a table that is redrawn.
+pub const ROWS: usize = 20;
 
 /// The current state of a watched object.
 pub trait Shown {

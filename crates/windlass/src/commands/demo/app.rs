@@ -1,11 +1,11 @@
 //! The app that the demo places, and the labels of its clusters.
 
-use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
+use kube::core::DynamicObject;
 use serde_json::json;
 use windlass_client::Failure;
 use windlass_cluster::{Writer, files};
 
-use crate::kubernetes::Context;
+use crate::kubernetes::{Context, resource_of};
 
 const APP: &str = include_str!("../../../../../docs/examples/app.yaml");
 const PLACEMENT: &str = include_str!("../../../../../docs/examples/placement.yaml");
@@ -33,12 +33,9 @@ pub async fn place(hub: &Writer, image: &str) -> Result<(), Failure> {
             container["image"] = json!(image);
         }
         let object: DynamicObject = serde_json::from_value(object)?;
-        let types = object.types.clone().unwrap_or_default();
-        let kind = GroupVersionKind::try_from(&types)?;
-        let applied = hub
-            .apply_dyn(&ApiResource::from_gvk(&kind), &object, true)
-            .await;
-        applied.context(&format!("applying {}", types.kind))?;
+        let resource = resource_of(&object)?;
+        let applied = hub.apply_dyn(&resource, &object, true).await;
+        applied.context(&format!("applying {}", resource.kind))?;
     }
     Ok(())
 }

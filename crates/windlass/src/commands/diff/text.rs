@@ -32,7 +32,8 @@ fn of_object(cluster: &str, object: &ObjectPreview) -> String {
         return String::new();
     }
     let [before, after] = versions(id, member, hub);
-    unified((cluster, "live"), id, &before, &after)
+    let diff = TextDiff::from_lines(&before, &after);
+    header((cluster, "live"), id) + &diff.unified_diff().to_string()
 }
 
 /// A status has only the fields that differ, so each is a line.
@@ -55,13 +56,6 @@ fn of_report(cluster: &str, id: &ManifestId, fields: &[PatchDetail]) -> String {
         text.extend(side.lines().flat_map(|line| [sign, line, "\n"]));
     }
     text
-}
-
-fn unified(source: (&str, &str), id: &ManifestId, before: &str, after: &str) -> String {
-    header(source, id)
-        + &TextDiff::from_lines(before, after)
-            .unified_diff()
-            .to_string()
 }
 
 /// Names an object as `kubectl diff` does.

@@ -74,7 +74,7 @@ pub struct Remaining {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Reason {
+pub enum Reason {
     /// The placement is PickFixed.
     Fixed,
     /// ResourcePlacements can't be evicted.
@@ -91,14 +91,6 @@ enum Reason {
 }
 
 impl Remaining {
-    pub fn returned(placement: &str) -> Self {
-        Self::of(placement, Reason::Returned)
-    }
-
-    pub fn failed(placement: &str, why: &str) -> Self {
-        Self::of(placement, Reason::Failed(why.to_owned()))
-    }
-
     fn unreadable(object: &Unreadable) -> Self {
         Self {
             what: format!("{} {}", object.resource, object.key),
@@ -106,7 +98,7 @@ impl Remaining {
         }
     }
 
-    fn of(placement: &str, why: Reason) -> Self {
+    pub fn of(placement: &str, why: Reason) -> Self {
         Self {
             what: format!("ClusterResourcePlacement {placement}"),
             why,

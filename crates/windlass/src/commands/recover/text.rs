@@ -34,10 +34,6 @@ pub struct View {
 
 impl View {
     pub fn of(kept: &Kept, found: Result<Differences, String>) -> Self {
-        let (differences, error) = match found {
-            Ok(differences) => (Some(differences), None),
-            Err(why) => (None, Some(why)),
-        };
         let namespace = Some(&kept.placement.namespace).filter(|namespace| !namespace.is_empty());
         Self {
             placement: kept.placement.name.clone(),
@@ -46,8 +42,8 @@ impl View {
             hub_version: index_of(&kept.binding),
             cluster_version: kept.revision().map(|revision| revision.index),
             reason: kept.reason().to_owned(),
-            differences,
-            error,
+            error: found.as_ref().err().cloned(),
+            differences: found.ok(),
         }
     }
 

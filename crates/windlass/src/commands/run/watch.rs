@@ -18,13 +18,8 @@ use windlass_views::table::line;
 use crate::kubernetes::wait;
 use crate::terminal::follow::{self, Progress};
 use crate::terminal::output::Output;
-use crate::terminal::screen::{Screen, Shown};
+use crate::terminal::screen::{ROWS, Screen, Shown};
 use crate::terminal::stdio::Reader;
-
-/// How long the first answer may take.
-const SYNC_TIMEOUT: Duration = Duration::from_secs(30);
-/// The maximum number of clusters in the table on a terminal.
-const ROWS: usize = 20;
 
 /// The run to follow.
 pub struct Target {
@@ -67,7 +62,7 @@ async fn until_ended(
     changes: watch::Receiver<()>,
     screen: Screen,
 ) -> Result<(), Failure> {
-    let until = clock::monotonic() + SYNC_TIMEOUT;
+    let until = clock::monotonic() + wait::SYNC_TIMEOUT;
     wait::first_answer(cache, "watching the run", until, Some("no answer")).await?;
     let draw = |screen: &mut Screen| {
         let run = objects::current(cache, &target.key)?

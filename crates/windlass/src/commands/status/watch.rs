@@ -17,15 +17,11 @@ use windlass_views::placement::{self, of_clusters};
 use crate::kubernetes::wait;
 use crate::terminal::follow::{self, Progress};
 use crate::terminal::output::Output;
-use crate::terminal::screen::{Screen, Shown};
+use crate::terminal::screen::{ROWS, Screen, Shown};
 use crate::terminal::stdio::Reader;
 
 /// How long a placement must stay complete. It may look complete only because the hub has not seen a new change yet.
 const SETTLE: Duration = Duration::from_secs(1);
-/// How long the first answer may take.
-const SYNC_TIMEOUT: Duration = Duration::from_secs(30);
-/// The maximum number of clusters in the table on a terminal.
-const ROWS: usize = 20;
 
 pub async fn follow(
     api: Api<Placement>,
@@ -52,7 +48,7 @@ async fn until_complete(
     changes: watch::Receiver<()>,
     screen: Screen,
 ) -> Result<(), Failure> {
-    if tokio::time::timeout(SYNC_TIMEOUT, cache.wait_synced())
+    if tokio::time::timeout(wait::SYNC_TIMEOUT, cache.wait_synced())
         .await
         .is_err()
     {
