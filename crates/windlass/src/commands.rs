@@ -24,7 +24,6 @@ mod uncordon;
 mod wait;
 
 use clap::Subcommand;
-
 use windlass_client::Failure;
 
 #[derive(Subcommand)]

@@ -348,7 +348,6 @@ impl Drain {
     fn print_summary(&self, evicted: usize, remaining: &[Remaining]) -> Result<(), Failure> {
         let cluster = &self.cluster;
         let evicted = text::count(evicted, "placement");
-
         if remaining.is_empty() {
             print_line(&format!(
                 "{cluster} is drained: {evicted} evicted, nothing is left. To use it again: windlass \

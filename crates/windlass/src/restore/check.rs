@@ -112,7 +112,6 @@ fn problems(
     }
     for object in objects {
         let id = &object.id;
-
         let is_selected = interest.selects(Candidate {
             kind: &gvk_of(id),
             namespace: id.namespace.as_deref(),

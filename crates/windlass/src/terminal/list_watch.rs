@@ -1,7 +1,6 @@
 //! `--watch` for lists, as in `kubectl get`: prints all objects, and then each one that changes.
 
 use std::collections::{BTreeMap, BTreeSet};
-
 use std::time::Duration;
 
 use futures::StreamExt;

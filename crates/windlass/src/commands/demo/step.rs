@@ -44,7 +44,6 @@ pub struct Steps {
 impl Steps {
     pub fn watch(hub: &Client, clusters: usize) -> Self {
         let (notifier, changes) = watch::channel(());
-
         let options = CacheOptions {
             on_change: Arc::new(wait::notify(&notifier)),
             ..CacheOptions::default()

@@ -15,7 +15,6 @@ use windlass_client::member_clusters::{Members, Use, unanswered};
 use windlass_client::{Failure, objects};
 use windlass_cluster::cache::once;
 use windlass_cluster::{Unreadable, Writer, clock};
-
 use windlass_member::claim;
 use windlass_plan::cluster::is_push;
 use windlass_plan::works::names::placements_of;

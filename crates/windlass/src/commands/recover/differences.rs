@@ -66,7 +66,6 @@ async fn on_cluster(
     let cluster = kept.cluster();
     let member = Writer::new(client.clone(), FIELD_MANAGER);
     let work = work_of(&member, kept).await?;
-
     let discovery = Discovery::new(client.clone());
     let mut live = BTreeMap::new();
     for manifest in manifests {

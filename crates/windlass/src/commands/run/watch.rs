@@ -38,7 +38,6 @@ pub async fn follow(
     limit: Option<Duration>,
 ) -> Result<(), Failure> {
     let (notifier, changes) = watch::channel(());
-
     let key = &target.key;
     let cache = wait::watch_one("run", runs, &key.name, wait::notify(&notifier));
     // The placement shows what clusters are waiting for. Users who can't read it still see the run's own status.

@@ -13,8 +13,8 @@ use windlass_plan::owner::placement_of;
 
 use crate::kubernetes::scoped_apis;
 
-/// Counts the clusters on which each placement that does not exist has a binding. `placements` are those of the namespace;
-/// an empty namespace means both scopes.
+/// Counts the bindings of each missing placement. `placements` are those of the namespace; an empty namespace means
+/// both scopes.
 pub async fn read(
     client: &Client,
     namespace: &str,

@@ -6,7 +6,6 @@ use windlass_api::work::AppliedWork;
 use windlass_client::Failure;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, Writer, clock};
-
 use windlass_member::claim::{self, COPY, Claim};
 
 use super::endpoint;

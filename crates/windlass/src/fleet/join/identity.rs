@@ -11,7 +11,6 @@ use windlass_api::{labels, names};
 use windlass_client::{Failure, suggest};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, Writer, parse_stored_kubeconfig};
-
 use windlass_hub::members::status::Endpoint as Stored;
 use windlass_member::claim::{self, Claim};
 use windlass_member::credentials::{Endpoint, KUBECONFIG_KEY};
