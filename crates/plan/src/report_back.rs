@@ -16,13 +16,12 @@ use windlass_api::conditions::{Stage, Status};
 use windlass_api::placement::{
     PlacementPolicy, PlacementType, ReportBackDestination, ReportBackStrategyType, RolloutStrategy,
 };
-use windlass_api::pull::WorkResourceIdentifier;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::report::ManifestOutcome;
 use windlass_status::conditions::{NewCondition, find};
 
-use crate::works::meta::WorkMeta;
+use crate::works::meta::{WorkMeta, named};
 use crate::works::plan::envelope_of;
 
 /// What a placement requests.
@@ -240,21 +239,6 @@ pub fn of_works(works: &[Arc<WorkMeta>], placed: &[Arc<Manifest>]) -> Vec<Report
             })
         })
         .collect()
-}
-
-/// The object that an agent refers to, in any version.
-pub(crate) fn named(id: &WorkResourceIdentifier) -> ManifestId {
-    let text = |field: &Option<String>| field.clone().unwrap_or_default();
-    ManifestId {
-        group: text(&id.group),
-        version: String::new(),
-        kind: text(&id.kind),
-        namespace: id
-            .namespace
-            .clone()
-            .filter(|namespace| !namespace.is_empty()),
-        name: text(&id.name),
-    }
 }
 
 #[cfg(test)]

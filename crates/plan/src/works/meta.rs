@@ -8,8 +8,9 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube_core::{Resource, ResourceExt};
 use serde::Deserialize;
 use windlass_api::conditions::Status;
-use windlass_api::pull::{ManifestCondition, Work, WorkStatus};
+use windlass_api::pull::{ManifestCondition, Work, WorkResourceIdentifier, WorkStatus};
 use windlass_api::{ObjectKey, labels};
+use windlass_render::manifest::ManifestId;
 use windlass_status::conditions::status;
 use windlass_status::digest::Digest;
 
@@ -178,6 +179,21 @@ pub fn is_untouched(work: &WorkMeta) -> bool {
         generation.parse::<i64>().ok()
     });
     generation.is_some() && generation == work.metadata.generation
+}
+
+/// The object that an agent refers to, in any version.
+pub(crate) fn named(id: &WorkResourceIdentifier) -> ManifestId {
+    let text = |field: &Option<String>| field.clone().unwrap_or_default();
+    ManifestId {
+        group: text(&id.group),
+        version: String::new(),
+        kind: text(&id.kind),
+        namespace: id
+            .namespace
+            .clone()
+            .filter(|namespace| !namespace.is_empty()),
+        name: text(&id.name),
+    }
 }
 
 #[cfg(test)]

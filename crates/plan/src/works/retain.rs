@@ -22,9 +22,8 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::parent::unique;
 use windlass_status::conditions::find;
 
-use super::meta::{WorkMeta, parent_of};
+use super::meta::{WorkMeta, named, parent_of};
 use super::plan::{Act, DesiredWorks, Group, Plan, envelope_of, objects_of};
-use crate::report_back::named;
 
 /// More parts than a snapshot can have.
 const MAX_PARTS: usize = 10_000;
