@@ -57,9 +57,9 @@ pub enum Objects {
 pub struct Compared {
     /// The cluster's name.
     pub cluster: String,
-    /// What the cluster itself has answered.
+    /// The objects as read from the cluster.
     pub objects: Vec<ObjectPreview>,
-    /// What its status lists, if the user has no credentials for it.
+    /// The differences in its status, if the user has no credentials for it.
     pub reported: Vec<(ManifestId, Vec<PatchDetail>)>,
     /// Why the result may be incomplete.
     pub error: Option<String>,
@@ -181,7 +181,7 @@ pub fn own_credentials(placement: &ObjectKey, cluster: &str) -> String {
     )
 }
 
-/// The differences in a status. Only a status of ReportDiff has all of them. `why`: why the cluster can't be asked.
+/// The differences in a status. Only a ReportDiff status has all of them; for any other, `why` becomes the error.
 pub fn reported(cluster: String, status: BindingStatus, why: &str) -> Compared {
     let is_complete = lists_all_differences(&status);
     let drifted = status.drifted_placements.into_iter().flatten();

@@ -1,4 +1,4 @@
-//! Whether a hub is running: without one, statuses say how things were.
+//! Detects whether a hub is running. Without one, statuses are outdated.
 
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::coordination::v1::Lease;
@@ -8,7 +8,7 @@ use windlass_cluster::lease::unused;
 use windlass_hub::FIELD_MANAGER;
 use windlass_views::table;
 
-/// A warning if the hub's lease has not been renewed. Where there is no lease, or one may not read it, nothing is known.
+/// A warning if the hub's lease has not been renewed. Empty if the lease is missing or can't be read.
 pub async fn warning(client: &Client, now: Timestamp) -> String {
     let api: Api<Lease> = Api::namespaced(client.clone(), HUB_NAMESPACE);
     let lease = api.get_opt(FIELD_MANAGER).await;
@@ -28,7 +28,8 @@ pub fn stopped(lease: &Lease, now: Timestamp) -> Option<Timestamp> {
     (now > overdue(lease)?).then_some(renewed)
 }
 
-/// After this moment, a hub that has not renewed its lease has stopped. Clocks may differ by as long as the lease lasts.
+/// The time after which a hub that has not renewed its lease counts as stopped. It allows one lease duration for clock
+/// skew.
 pub fn overdue(lease: &Lease) -> Option<Timestamp> {
     let spec = lease.spec.as_ref().filter(|_| !unused::is_marked(lease))?;
     let lasts = SignedDuration::from_secs(i64::from(spec.lease_duration_seconds.unwrap_or(15)));
@@ -42,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_lease_that_nobody_renews_tells() {
+    fn hub_counts_as_stopped_after_two_lease_durations() {
         let renewed: Timestamp = "2026-01-01T00:00:00Z".parse().unwrap();
         let lease = |spec| serde_json::from_value::<Lease>(json!({ "spec": spec })).unwrap();
         let held =

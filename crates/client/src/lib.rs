@@ -16,10 +16,10 @@ use prometheus::Registry;
 use windlass_cluster::client::retrying;
 use windlass_cluster::{ApiError, ConnectOptions, RequestCounter};
 
-/// What a command failed with, in words for a person.
+/// An error with a message for the user.
 pub type Failure = Box<dyn std::error::Error + Send + Sync>;
 
-/// A client for a person's kubeconfig.
+/// A client for the user's kubeconfig. It retries failed requests.
 pub async fn connect(kubeconfig: Kubeconfig) -> Result<Client, Failure> {
     let requests = RequestCounter::new(&Registry::new())?;
     Ok(retrying(
@@ -41,7 +41,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn refused_credentials_are_called_that() {
+    fn unauthorized_error_mentions_the_credentials() {
         let text = api_failure(
             "asking the hub",
             &ApiError::Unauthorized("Unauthorized".into()),

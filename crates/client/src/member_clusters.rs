@@ -19,7 +19,7 @@ use windlass_plan::cluster::is_push;
 
 use crate::{Failure, api_failure};
 
-/// See the module.
+/// The member clusters of a hub.
 #[non_exhaustive]
 pub struct Members {
     hub: Client,
@@ -41,7 +41,7 @@ pub enum Use {
 }
 
 impl Members {
-    /// The members of a hub.
+    /// Lists the member clusters.
     ///
     /// # Errors
     /// When they can't be listed.
@@ -97,7 +97,7 @@ impl Members {
     /// A client for a member, with the credentials that the hub has stored.
     ///
     /// # Errors
-    /// Why there is none, in words for a person.
+    /// A message that says why the cluster or its credentials can't be used.
     pub async fn connect(&self, name: &str, to: Use) -> Result<Client, String> {
         let cluster = self.require(name)?;
         if !is_push(cluster) {
@@ -143,7 +143,7 @@ pub fn no_cluster(name: &str) -> String {
     format!("there is no member cluster {name}")
 }
 
-/// What could not be asked of a member, in words for a person.
+/// The message for a failed request to a member cluster.
 pub fn unanswered(cluster: &str, error: &ApiError) -> String {
     let hint = match error {
         ApiError::Unauthorized(_) => {

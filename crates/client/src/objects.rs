@@ -77,7 +77,7 @@ where
     Ok(once::get(api, name).await?.complete()?.pop())
 }
 
-/// Names objects on the standard error.
+/// Prints a warning for each object to standard error.
 pub fn warn_unreadable(objects: &[Unreadable]) {
     for object in objects {
         eprintln!("windlass: {}", line(&object.to_string()));

@@ -41,7 +41,7 @@ pub struct View {
     switch_to_apply: Vec<switch::Switch>,
     /// The objects that are deleted or recreated, and those that stay although the placement drops them.
     pub deletions: Vec<Deletion>,
-    /// What was passed over in the manifest, or could not be read.
+    /// Warnings, such as unknown fields in the manifest and failed reads.
     pub warnings: Vec<String>,
     /// The placement as it would be.
     #[serde(skip)]
@@ -83,7 +83,7 @@ impl View {
         Ok(view)
     }
 
-    /// What does not depend on the clusters.
+    /// The part of a plan that does not depend on the clusters.
     async fn of_namespace(
         client: &Client,
         live: HubState,
@@ -92,7 +92,7 @@ impl View {
     ) -> Result<Self, Failure> {
         let placement = Arc::clone(&live.picture.placement);
         let mut preview = preview::preview(&live, clock::now());
-        // These decisions are about stand-ins.
+        // These decisions are about placeholder clusters.
         let outline = preview.decided.take().and_then(|_| tenant::outline(&live));
         preview.scheduled.take_if(|_| outline.is_some());
         let deletions = preview::deletions::read(client, Arc::new(live), others).await;
@@ -149,7 +149,7 @@ impl View {
         self.preview.decided.is_some() || self.outline.is_some()
     }
 
-    /// Reads what the selectors match and clusters don't get. A failure becomes a warning.
+    /// Reads the selected objects and fields that are not delivered. A failure becomes a warning.
     pub async fn read_left_out(
         &mut self,
         client: &Client,
@@ -199,10 +199,10 @@ impl View {
     }
 }
 
-/// The placement as it would be stored, and what was passed over in its manifest.
+/// The placement as it would be stored, and the warnings about its manifest.
 async fn propose(
     client: &Client,
-    wanted: proposal::Wanted,
+    wanted: proposal::Requested,
     set: &[String],
     filter: &ApiFilter,
 ) -> Result<(Proposal, Vec<String>), Failure> {

@@ -26,10 +26,10 @@ use crate::{Failure, api_failure, objects};
 
 /// Longest name of a run that the CRD allows.
 const LONGEST_NAME: usize = 63;
-/// Characters that tell runs to one index apart.
+/// The length of the hash that distinguishes runs to the same index.
 const SUFFIX: usize = 6;
 
-/// Which placement goes back, and how.
+/// The placement to roll back, and the options.
 #[non_exhaustive]
 pub struct Request {
     /// The placement, which must have strategy External.
@@ -72,11 +72,11 @@ pub struct Rollback {
     pub from: String,
     /// The index that the clusters go back to.
     pub to: u64,
-    /// Runs in progress that it takes over from.
+    /// The runs in progress that it supersedes.
     pub ends: Vec<String>,
     /// The run whose change of overrides it undoes, if the index stays.
     pub undoes: Option<String>,
-    /// What does not go back.
+    /// Names the clusters that get the current overrides instead of the earlier ones.
     pub warning: Option<String>,
 }
 
@@ -105,7 +105,7 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
     };
     let undoes = undone.map(|(_, run)| run);
     let is_same =
-        |run: &&UpdateRun| goes_to(run, index) && has_same_overrides(run, request, undoes);
+        |run: &&UpdateRun| is_rolling_out(run, index) && has_same_overrides(run, request, undoes);
     if let Some(same) = runs.iter().find(is_same) {
         return Ok(Err(UnderWay {
             name: same.name_any(),
@@ -119,7 +119,7 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
         resource_snapshot_index: Some(index.to_string()),
         staged_rollout_strategy_name: strategy,
         state: Some(RunState::Run),
-        ..like_the_last(&runs)
+        ..inherited_spec(&runs)
     };
     let name = name(&placement, index, &runs);
     let mut run = UpdateRun::new(&name, spec).within(&key.namespace);
@@ -171,7 +171,7 @@ async fn read_placement(hub: &Writer, key: &ObjectKey) -> Result<Placement, Fail
     })
 }
 
-/// A run moves clusters under External only.
+/// Update runs work only with strategy External.
 fn require_external(placement: &Placement) -> Result<(), Failure> {
     let type_ = placement
         .spec
@@ -191,7 +191,7 @@ fn require_external(placement: &Placement) -> Result<(), Failure> {
     }
 }
 
-/// What of a placement there is of a kind, by its label.
+/// The API and the label selector for a placement's objects of one kind.
 fn owned<K: Scoped>(hub: &Writer, key: &ObjectKey) -> (Api<K>, String) {
     let selector = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
     (api_in(hub.client().clone(), &key.namespace), selector)
@@ -210,7 +210,7 @@ async fn runs(hub: &Writer, key: &ObjectKey) -> Result<Vec<UpdateRun>, Failure> 
     Ok(runs)
 }
 
-/// Indexes of which every snapshot is there. Without their content, which may be large.
+/// The indexes whose snapshots all exist. This reads only metadata, because the content may be large.
 async fn indexes(hub: &Writer, key: &ObjectKey) -> Result<BTreeSet<u64>, Failure> {
     let (api, selector) = owned::<Snapshot>(hub, key);
     let list = api
@@ -248,7 +248,7 @@ async fn bindings(hub: &Writer, key: &ObjectKey) -> Result<Vec<Binding>, Failure
     list.map_err(|error| api_failure("reading the bindings", &error))
 }
 
-/// Indexes that clusters of the placement are to run.
+/// The indexes that the placement's bindings refer to.
 fn running(placement: &str, bindings: &[Binding]) -> BTreeSet<u64> {
     let bound = bindings
         .iter()
@@ -258,8 +258,8 @@ fn running(placement: &str, bindings: &[Binding]) -> BTreeSet<u64> {
         .collect()
 }
 
-/// Indexes that are known to have run on a cluster: by what clusters are to run, and by what runs say that they
-/// have begun with, and that clusters had before.
+/// The indexes that are known to have run on a cluster: those of the bindings, those of started runs, and those that
+/// runs have recorded as a cluster's previous version.
 fn ran(placement: &str, runs: &[UpdateRun], running: &BTreeSet<u64>) -> BTreeSet<u64> {
     let mut ran = running.clone();
     for status in runs.iter().filter_map(|run| run.status.as_ref()) {
@@ -283,8 +283,8 @@ fn ran(placement: &str, runs: &[UpdateRun], running: &BTreeSet<u64>) -> BTreeSet
     ran
 }
 
-/// What the newest run says of failures and of clusters that come and go.
-fn like_the_last(runs: &[UpdateRun]) -> UpdateRunSpec {
+/// A spec with the failure threshold and membership policy of the newest run.
+fn inherited_spec(runs: &[UpdateRun]) -> UpdateRunSpec {
     let last = runs.last().map(|run| run.spec.clone()).unwrap_or_default();
     UpdateRunSpec {
         failure_threshold: last.failure_threshold,
@@ -346,8 +346,8 @@ fn target(
     Ok(to)
 }
 
-/// Whether a run that has not ended brings an index.
-fn goes_to(run: &UpdateRun, index: u64) -> bool {
+/// Whether an active run rolls out this index.
+fn is_rolling_out(run: &UpdateRun, index: u64) -> bool {
     let wanted = run.spec.resource_snapshot_index.as_deref();
     let should_run = run.spec.state == Some(RunState::Run);
     should_run
@@ -372,7 +372,7 @@ fn strategy(request: &Request, runs: &[UpdateRun]) -> Result<String, Failure> {
     })
 }
 
-/// Whether the strategy is there; one that may not be read is left to the hub.
+/// Fails if the strategy does not exist. If the user can't read it, the hub checks it later.
 async fn require_strategy(hub: &Writer, key: &ObjectKey, name: &str) -> Result<(), Failure> {
     let api: Api<UpdateStrategy> = api_in(hub.client().clone(), &key.namespace);
     match api.get_opt(name).await.map_err(ApiError::from_kube) {
@@ -386,7 +386,7 @@ async fn require_strategy(hub: &Writer, key: &ObjectKey, name: &str) -> Result<(
     }
 }
 
-/// A name that the same placement, index and runs before give again, and others don't.
+/// A deterministic name, derived from the placement, the index and the existing runs.
 fn name(placement: &Placement, index: u64, runs: &[UpdateRun]) -> String {
     let mut seen: Vec<&str> = runs
         .iter()
@@ -415,7 +415,7 @@ pub async fn create(hub: &Writer, new: &UpdateRun) -> Result<(), Failure> {
     object.metadata.annotations = new.metadata.annotations.clone();
     object.data = serde_json::json!({ "spec": new.spec });
     match hub.create_dyn(&kind, &object).await {
-        // Somebody did the same at the same moment.
+        // Another user has just created the same rollback.
         Ok(_) | Err(ApiError::AlreadyExists(_)) => Ok(()),
         Err(error) => Err(api_failure("creating the run", &error)),
     }

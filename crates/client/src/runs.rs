@@ -30,7 +30,7 @@ pub async fn read(hub: &Writer, key: &ObjectKey) -> Result<UpdateRun, Failure> {
     run.ok_or_else(|| format!("there is no {}{hint}", run_text(key)).into())
 }
 
-/// What may be missing where no namespace was given.
+/// The hint to add `-n`, if the namespace is empty.
 fn hint(namespace: &str) -> &'static str {
     match namespace {
         "" => " (for a StagedUpdateRun, add -n NAMESPACE)",
@@ -38,7 +38,7 @@ fn hint(namespace: &str) -> &'static str {
     }
 }
 
-/// What failed, and why; a user with rights in only one namespace gets a hint.
+/// Like [`api_failure`], with a hint for users who have permissions in only one namespace.
 pub fn refused(doing: &str, error: &ApiError, namespace: &str) -> Failure {
     let why = api_failure(doing, error);
     match error {
@@ -47,10 +47,10 @@ pub fn refused(doing: &str, error: &ApiError, namespace: &str) -> Failure {
     }
 }
 
-/// How often a change is tried again that met somebody else's.
+/// The number of attempts for a write that conflicts.
 const TRIES: usize = 5;
 
-/// Other runs of the same placement that are under way. Not being allowed to look is no reason to stop.
+/// The other runs of the same placement that are in progress. Empty if the runs can't be listed.
 pub async fn others(hub: &Writer, run: &UpdateRun) -> Vec<String> {
     let namespace = run.metadata.namespace.as_deref().unwrap_or_default();
     let runs = once::list(&api_in::<UpdateRun>(hub.client().clone(), namespace), None).await;
@@ -71,7 +71,6 @@ pub async fn others(hub: &Writer, run: &UpdateRun) -> Vec<String> {
 /// Changes `spec.state`, unless somebody else has changed it since the run was read.
 pub async fn set_state(hub: &Writer, run: &UpdateRun, state: RunState) -> Result<(), Failure> {
     let mut patch = Vec::new();
-    // Somebody else may have said something else meanwhile.
     if let Some(before) = run.spec.state {
         patch.push(json!({ "op": "test", "path": "/spec/state", "value": before }));
     }
@@ -115,7 +114,7 @@ pub async fn approve_request(
             )
             .into());
         }
-        if is_of_another(&live, run) {
+        if is_of_earlier_run(&live, run) {
             return Err(format!(
                 "approval request {request} belongs to an earlier run with this name. The hub recreates it; try \
                  again in a moment"
@@ -161,27 +160,27 @@ async fn read_request(
     })
 }
 
-/// Whether a request belongs to a run that had the same name.
-fn is_of_another(live: &ApprovalRequest, run: &UpdateRun) -> bool {
+/// Whether a request belongs to an earlier run with the same name.
+fn is_of_earlier_run(live: &ApprovalRequest, run: &UpdateRun) -> bool {
     let owners = live.metadata.owner_references.iter().flatten();
     let mut uids = owners.map(|owner| Some(&owner.uid));
     uids.next()
         .is_some_and(|uid| uid != run.metadata.uid.as_ref())
 }
 
-/// The patch that approves a request as it was read; none when it is approved.
+/// The patch that approves this version of a request; none if it is already approved.
 fn approval(live: &ApprovalRequest, tool: &str, now: jiff::Timestamp) -> Option<Value> {
     let list = live
         .status
         .as_ref()
         .and_then(|status| status.conditions.as_deref());
-    let is_about = |condition: &&Condition| {
+    let is_current = |condition: &&Condition| {
         condition.observed_generation.is_none()
             || condition.observed_generation == live.metadata.generation
     };
     let found = list.and_then(|list| conditions::find(list, RunCondition::Approved.as_str()));
     if found
-        .filter(is_about)
+        .filter(is_current)
         .is_some_and(|condition| conditions::status(condition) == Status::True)
     {
         return None;
@@ -209,7 +208,7 @@ fn approval(live: &ApprovalRequest, tool: &str, now: jiff::Timestamp) -> Option<
         json!({ "op": "test", "path": "/metadata/resourceVersion", "value": live.metadata.resource_version }),
         value,
     ];
-    // One that was withdrawn may have left it.
+    // A withdrawn approval may have left its approver behind.
     if live
         .status
         .as_ref()
@@ -225,7 +224,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_approval_is_as_the_peer_writes_it() {
+    fn approval_condition_matches_kubefleets_plugin() {
         let now = "2026-01-01T00:05:00Z".parse().unwrap();
         for (namespace, reason) in [
             ("", "ClusterApprovalRequestApproved"),
@@ -246,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_an_approval_has_left_goes() {
+    fn approval_removes_a_stale_approver() {
         let now = "2026-01-01T00:05:00Z".parse().unwrap();
         let mut left = request();
         left.status = serde_json::from_value(json!({ "approvedBy": "ann" })).unwrap();
@@ -270,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn who_may_look_in_a_namespace_only_is_told_to_name_it() {
+    fn cluster_scope_denial_suggests_the_namespace_flag() {
         let rejected = ApiError::Rejected("forbidden at the cluster scope".into());
         let outage = ApiError::transient("away");
         for (error, namespace, expected) in [

@@ -68,7 +68,7 @@ pub async fn prepare(hub: &Writer, key: &ObjectKey, action: Action) -> Result<Pr
 
 impl Prepared {
     /// Returns the run that shows the result.
-    pub async fn carry_out(self, hub: &Writer, confirmed: &str) -> Result<ObjectKey, Failure> {
+    pub async fn execute(self, hub: &Writer, confirmed: &str) -> Result<ObjectKey, Failure> {
         if self.question.digest() != confirmed {
             return Err(format!(
                 "{} has changed since you were asked; check it and try again",

@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn one_changed_row_of_a_thousand_is_all_that_is_sent() {
+    fn delta_contains_only_the_changed_row() {
         let mut sent = Sent::default();
         sent.update(&table(0..1000));
         assert_eq!(sent.update(&table(0..1000)), None);
@@ -87,7 +87,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_browser_ends_with_each_version(versions in prop::collection::vec(prop::collection::vec(0..8u16, 0..12), 1..6)) {
+        fn applying_deltas_reproduces_each_version(versions in prop::collection::vec(prop::collection::vec(0..8u16, 0..12), 1..6)) {
             let (mut sent, mut browser) = (Sent::default(), Vec::<String>::new());
             for html in versions.into_iter().map(table) {
                 if let Some(steps) = sent.update(&html) {

@@ -35,7 +35,7 @@ pub const BY_PARENT: &str = "parent";
 
 /// A kind that pages show.
 pub trait Watched: Resource + Clone + Debug + DeserializeOwned + Send + Sync + 'static {
-    /// Removes what no page shows.
+    /// Removes the fields that no page shows.
     fn trim(&mut self) {}
 
     /// The key of the placement that the object belongs to, as text.
@@ -114,7 +114,7 @@ impl<K: Watched> Collection for &(dyn Fn(Client) -> Api<K> + Sync) {
     }
 }
 
-/// What a feed watches. All users who can list it get the same answer from the API server.
+/// The URL and selector of a feed. All users who can list it get the same answer from the API server.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Source {
     pub url: String,
@@ -135,7 +135,7 @@ pub struct Subscription {
     /// Changes with the content and with the state of the watch. No two feeds of a process have the same version.
     pub version: watch::Receiver<u64>,
     /// The feed uses this viewer's credentials only while the subscription exists.
-    _lent: Arc<Client>,
+    _client: Arc<Client>,
 }
 
 struct Feed {
@@ -178,21 +178,21 @@ impl Feeds {
         let feed = running
             .entry(source.clone())
             .or_insert_with(|| self.start(source, collection));
-        let lent = Arc::new(viewer.client.clone());
+        let client = Arc::new(viewer.client.clone());
         feed.clients.send_modify(|clients| {
             clients.retain(|client| client.strong_count() > 0);
-            clients.push(Arc::downgrade(&lent));
+            clients.push(Arc::downgrade(&client));
         });
         Subscription {
             cache: Arc::clone(&feed.cache),
             version: feed.version.subscribe(),
-            _lent: lent,
+            _client: client,
         }
     }
 
     fn start(self: &Arc<Self>, source: &Source, collection: &dyn Collection) -> Feed {
-        let (clients, lenders) = watch::channel(Vec::new());
-        let service = tower::service_fn(move |request| send(request, lenders.clone()));
+        let (clients, subscribers) = watch::channel(Vec::new());
+        let service = tower::service_fn(move |request| send(request, subscribers.clone()));
         let changed = Arc::new(Notify::new());
         let config = watcher::Config {
             field_selector: source.fields.clone(),
@@ -283,14 +283,15 @@ async fn unreadable_changed(cache: &dyn AnyCache, known: &[String]) {
     }
 }
 
-/// Sends a read as the latest viewer that the API server accepts. Without a viewer, it waits for one.
+/// Sends a read with the credentials of the newest viewer that the API server accepts. Without a viewer, it waits for
+/// one.
 async fn send(
     request: Request<Body>,
-    mut lenders: watch::Receiver<Vec<Weak<Client>>>,
+    mut subscribers: watch::Receiver<Vec<Weak<Client>>>,
 ) -> Result<Response<Body>, tower::BoxError> {
     let (head, _) = request.into_parts();
     loop {
-        let known = lenders.borrow_and_update().clone();
+        let known = subscribers.borrow_and_update().clone();
         let mut refusal = None;
         for client in known.iter().rev().filter_map(Weak::upgrade) {
             let response = client
@@ -311,6 +312,6 @@ async fn send(
                 .status(code)
                 .body(status.to_string().into_bytes().into())?);
         }
-        lenders.changed().await?;
+        subscribers.changed().await?;
     }
 }

@@ -1,4 +1,4 @@
-//! What pages read on demand with the viewer's credentials, because it is too large to watch or is on a member.
+//! On-demand reads with the viewer's credentials, for data that is too large to watch or is on a member cluster.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -188,7 +188,7 @@ impl Delivery {
 
 /// The result of a comparison.
 pub enum Answer {
-    /// Another attempt would give the same.
+    /// A retry would give the same result.
     Complete(Compared),
     /// The request to the cluster has failed, so this comes from the status.
     Failed(Compared),

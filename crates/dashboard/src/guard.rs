@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn only_own_pages_and_links_pass() {
+    fn unknown_hosts_and_cross_site_requests_are_rejected() {
         for (method, lines, expected) in [
             ("GET", "host: 127.0.0.1:8082", Ok(())),
             ("GET", "host: LocalHost:9000", Ok(())),

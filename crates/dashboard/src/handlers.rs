@@ -21,22 +21,22 @@ use windlass_hub::ApiFilter;
 use crate::guard::{self, Refusal};
 use crate::html::layout::{ASSETS, Frame, User};
 use crate::html::{Content, forms, preview, problem};
-use crate::live::{Painter, signed_out};
+use crate::live::{Renderer, signed_out};
 use crate::model::notice::Problem;
 use crate::route::{Action, Fields, Page, Route};
 use crate::viewer::{Access, Credentials, TOKEN_COOKIE, Viewer};
 use crate::{actions, fetch};
 
-/// Bytes of a URL's path and query.
+/// The maximum size of a URL's path and query, in bytes.
 const LONGEST_URL: usize = 4096;
-/// Bytes of the encoded preview form.
+/// The maximum size of the encoded preview form, in bytes.
 const LARGEST_MANIFEST: usize = 256 * 1024;
-/// Bytes of any other form.
+/// The maximum size of any other form, in bytes.
 const LARGEST_FORM: usize = 32 * 1024;
 /// Browsers drop a cookie with more than 4096 bytes of name and value.
 const LONGEST_TOKEN: usize = 4000;
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
-/// The script takes a longer silence for a lost connection.
+/// The script reconnects if heartbeats stop.
 const HEARTBEAT: Duration = Duration::from_secs(10);
 /// A secret for the sign-in form, which has no token to derive one from.
 const VISITOR_COOKIE: &str = "windlass-visitor";
@@ -58,7 +58,7 @@ const HEADERS: [(&str, &str); 6] = [
 pub struct App {
     access: Arc<Access>,
     hosts: Arc<[String]>,
-    painter: Arc<Painter>,
+    renderer: Arc<Renderer>,
 }
 
 impl App {
@@ -67,7 +67,7 @@ impl App {
         Self {
             access: Arc::new(access),
             hosts: hosts.into(),
-            painter: Painter::new(filter),
+            renderer: Renderer::new(filter),
         }
     }
 }
@@ -226,7 +226,7 @@ async fn show(State(app): State<App>, uri: Uri, headers: HeaderMap) -> Result<Re
             visit.answer_or_explain(manifest.map(form))
         }
         _ => {
-            let (content, version) = app.painter.page(route, Arc::clone(viewer)).await;
+            let (content, version) = app.renderer.page(route, Arc::clone(viewer)).await;
             visit.answer(&content, Some(version))
         }
     })
@@ -250,7 +250,7 @@ async fn stream(
         return Ok(Sse::new(futures::stream::iter([event])).into_response());
     };
     let events = app
-        .painter
+        .renderer
         .follow(route, viewer, query.get("version").parse().ok());
     let heartbeat = KeepAlive::new()
         .interval(HEARTBEAT)
@@ -299,10 +299,10 @@ async fn act(
 ) -> Result<ObjectKey, Problem> {
     let fields = form(body, LARGEST_FORM, &visit.viewer.form_token).await?;
     let hub = visit.viewer.writer();
-    // Not a job: stopping a run must not wait for previews.
+    // This bypasses `Renderer::job`, because stopping a run must not wait for previews.
     let prepared = actions::prepare(&hub, key, action).await.map_err(failed)?;
     let run = prepared
-        .carry_out(&hub, fields.get("question"))
+        .execute(&hub, fields.get("question"))
         .await
         .map_err(failed)?;
     tracing::info!(user = visit.name, url = %visit.route, "a user has changed an update run in the dashboard");
@@ -322,9 +322,9 @@ async fn preview(app: &App, visit: &Visit, body: Body) -> Result<Content, Proble
         viewer.client.clone(),
         manifest.to_owned(),
         namespace,
-        app.painter.filter.clone(),
+        app.renderer.filter.clone(),
     );
-    let result = app.painter.job(plan).await;
+    let result = app.renderer.job(plan).await;
     Ok(preview::page(
         &visit.route,
         manifest,
@@ -335,7 +335,7 @@ async fn preview(app: &App, visit: &Visit, body: Body) -> Result<Content, Proble
 
 /// An empty value deletes the cookie.
 fn with_cookie(mut response: Response, request: &HeaderMap, name: &str, value: &str) -> Response {
-    // Anywhere else, a browser must not send a token without TLS.
+    // Except on loopback, a browser must not send a token without TLS.
     let secure = if guard::is_loopback(request) {
         ""
     } else {

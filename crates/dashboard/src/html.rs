@@ -15,7 +15,7 @@ pub mod run;
 use http::StatusCode;
 use maud::Markup;
 
-/// What is inside a page's `main` element.
+/// The content of a page's `main` element.
 #[derive(Clone)]
 pub struct Content {
     pub status: StatusCode,
@@ -28,7 +28,7 @@ pub struct Content {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Lifetime {
     UntilChanged,
-    /// A request for it has failed, and no change may come that causes another one.
+    /// A request has failed. The page needs a timed retry, because no change may follow.
     UntilRetried,
 }
 

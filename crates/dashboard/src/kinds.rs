@@ -1,4 +1,4 @@
-//! The kinds that pages watch, and what the feeds keep of them.
+//! The kinds that pages watch, and the fields that the feeds drop.
 
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::Event;

@@ -10,9 +10,9 @@
 //! | `delta` | the changed parts of a page; pure |
 //! | `viewer` | whose credentials a request uses |
 //! | `feed`, `kinds` | watches that open pages share |
-//! | `reader` | what one viewer can read of them |
-//! | `fetch` | what is read on demand |
-//! | `pages` | what each page reads and draws |
+//! | `reader` | permission checks for those watches |
+//! | `fetch` | on-demand reads |
+//! | `pages` | the reads and the template of each page |
 //! | `live` | draws a page again when something changes |
 //! | `actions` | approve, stop, resume, roll back |
 //! | `guard` | checks of the host, the origin and the form token; pure |

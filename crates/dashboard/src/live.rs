@@ -24,24 +24,24 @@ use crate::reader::Reader;
 use crate::route::Route;
 use crate::viewer::Viewer;
 
-/// Drawn pages that are kept for other viewers.
-const KEPT: usize = 16;
-/// Previews, diffs and object pages that are read at the same time.
+/// How many rendered pages are cached for other viewers.
+const CACHED_PAGES: usize = 16;
+/// How many previews, diffs and object pages are read at the same time.
 const JOBS: usize = 4;
-/// Open pages.
+/// The maximum number of open pages.
 const STREAMS: usize = 500;
-/// The longest pause after an expensive page, before its next version.
+/// The maximum delay between two versions of an expensive page.
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
-/// The pause before a page is drawn again after a request for it has failed. It doubles with each failure.
+/// The delay before a page is retried after a failed request. It doubles with each failure.
 const RETRY: Duration = Duration::from_secs(3);
-/// How often that is repeated. The dashboard may never reach a cluster, for example from a laptop.
-const REPEATS: u32 = 5;
-/// The version that a browser gets with such a page, so that its stream draws it again.
+/// The maximum number of retries. The dashboard may never reach a cluster, for example from a laptop.
+const MAX_RETRIES: u32 = 5;
+/// The version of a page whose request has failed. It makes the page's stream render it again.
 const OUTDATED: u64 = 0;
 
 type Drawing = Arc<OnceCell<Content>>;
 
-pub struct Painter {
+pub struct Renderer {
     pub filter: ApiFilter,
     feeds: Arc<Feeds>,
     recent: Mutex<VecDeque<(u64, Drawing)>>,
@@ -58,7 +58,7 @@ struct Read {
     draw: Result<Draw, Problem>,
 }
 
-impl Painter {
+impl Renderer {
     pub fn new(filter: ApiFilter) -> Arc<Self> {
         Arc::new(Self {
             filter,
@@ -82,7 +82,7 @@ impl Painter {
         }
     }
 
-    /// The changes of a page of which the browser has this version; none if too many pages are open.
+    /// Streams the changes of a page, starting from the browser's version. None if too many pages are open.
     pub fn follow(
         self: &Arc<Self>,
         route: Route,
@@ -90,9 +90,9 @@ impl Painter {
         version: Option<u64>,
     ) -> Option<impl Stream<Item = Result<Event, Infallible>> + use<>> {
         let page = OpenPage {
-            _place: Arc::clone(&self.streams).try_acquire_owned().ok()?,
+            _permit: Arc::clone(&self.streams).try_acquire_owned().ok()?,
             reader: Reader::new(Arc::clone(&self.feeds), viewer),
-            painter: Arc::clone(self),
+            renderer: Arc::clone(self),
             route,
             version: version.unwrap_or(OUTDATED),
             sent: Sent::default(),
@@ -158,16 +158,16 @@ impl Painter {
                 .map(|(_, drawing)| Arc::clone(drawing))
                 .unwrap_or_else(|| {
                     let drawing = Drawing::default();
-                    recent.truncate(KEPT - 1);
+                    recent.truncate(CACHED_PAGES - 1);
                     recent.push_front((version, Arc::clone(&drawing)));
                     drawing
                 })
         };
         let drawn = drawing.get_or_init(|| async {
-            let turn = Arc::clone(&self.drawing).acquire_owned().await;
-            // The work keeps its turn, because it continues if the browser leaves.
+            let permit = Arc::clone(&self.drawing).acquire_owned().await;
+            // The closure holds the permit, because it continues if the browser leaves.
             let draw = move || {
-                let _turn = turn;
+                let _permit = permit;
                 draw()
             };
             let drawn = clock::spawn_blocking("dashboard page", draw).await;
@@ -183,17 +183,17 @@ pub fn signed_out() -> Event {
 }
 
 struct OpenPage {
-    painter: Arc<Painter>,
+    renderer: Arc<Renderer>,
     route: Route,
     reader: Reader,
     version: u64,
     sent: Sent,
-    /// Before the next version; none before the first one.
+    /// The delay before the next version; none before the first one.
     pause: Option<Duration>,
     /// How many attempts in a row to draw this version have failed.
     failures: u32,
     retry_at: Option<Instant>,
-    _place: OwnedSemaphorePermit,
+    _permit: OwnedSemaphorePermit,
 }
 
 impl OpenPage {
@@ -205,7 +205,7 @@ impl OpenPage {
                 clock::sleep(pause).await;
                 self.wait().await;
             }
-            let read = self.painter.read(&self.route, &mut self.reader).await;
+            let read = self.renderer.read(&self.route, &mut self.reader).await;
             if self.reader.is_signed_out() {
                 return None;
             }
@@ -238,7 +238,7 @@ impl OpenPage {
 
     async fn draw(&mut self, read: Read) -> Content {
         let (began, version) = (clock::monotonic(), read.version);
-        let content = self.painter.draw(&self.route, read, &self.reader).await;
+        let content = self.renderer.draw(&self.route, read, &self.reader).await;
         let now = clock::monotonic();
         // A page that takes longer to draw is drawn less often.
         self.pause = Some(now.saturating_duration_since(began).min(LONGEST_PAUSE));
@@ -248,7 +248,7 @@ impl OpenPage {
             Lifetime::UntilRetried => 1,
         };
         self.version = version;
-        let repeats = (1..=REPEATS).contains(&self.failures);
+        let repeats = (1..=MAX_RETRIES).contains(&self.failures);
         self.retry_at =
             repeats.then(|| now + backoff::delay(RETRY, self.failures - 1, Duration::MAX));
         content
@@ -293,7 +293,7 @@ mod tests {
     async fn failed_diff(account: &Arc<Account>) -> impl Stream<Item: Debug> + Unpin + use<> {
         account.refuse("web-1-snapshot", 503);
         let route = Route::placement(&ObjectKey::cluster("web"), Tab::Diff { from: 0, to: 1 });
-        let events = Painter::new(ApiFilter::default()).follow(route, account.viewer(), None);
+        let events = Renderer::new(ApiFilter::default()).follow(route, account.viewer(), None);
         let mut events = Box::pin(events.unwrap());
         assert!(
             next(&mut events)
@@ -310,7 +310,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_failed_read_is_repeated_without_a_change() {
+    async fn failed_read_is_retried_without_a_watch_event() {
         let account = account();
         let mut events = failed_diff(&account).await;
         account.accept();
@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_read_that_keeps_failing_is_given_up() {
+    async fn failing_read_stops_after_five_retries() {
         let account = account();
         let mut events = failed_diff(&account).await;
         let mut requests = Vec::new();
@@ -339,8 +339,8 @@ mod tests {
 
     #[tokio::test]
     async fn open_pages_are_limited() {
-        let (painter, viewer) = (Painter::new(ApiFilter::default()), account().viewer());
-        let open = || painter.follow(Route::to(Page::Fleet), Arc::clone(&viewer), None);
+        let (renderer, viewer) = (Renderer::new(ApiFilter::default()), account().viewer());
+        let open = || renderer.follow(Route::to(Page::Fleet), Arc::clone(&viewer), None);
         let mut pages: Vec<_> = (0..=STREAMS).filter_map(|_| open()).collect();
         assert_eq!(pages.len(), STREAMS);
         pages.pop();

@@ -24,16 +24,16 @@ use crate::feed::{BY_PARENT, Watched};
 use crate::fetch::{self, Answer, Delivery};
 use crate::html::{self, Content, Lifetime};
 use crate::model::notice::Problem;
-use crate::model::placement::{Placed, Surroundings, is_external, unhealthy};
+use crate::model::placement::{ClusterContext, Placed, is_external, unhealthy};
 use crate::model::{addons, events, fleet, object, run, scheduling, versions};
 use crate::reader::Reader;
 use crate::route::{Page, Route, Tab};
 
 /// How to draw a page.
 pub enum Draw {
-    /// From feeds alone, so all viewers with the same feeds get the same page.
+    /// The page depends only on feeds, so viewers with the same feeds share it.
     Shared(Box<dyn FnOnce() -> Content + Send>),
-    /// With requests as the viewer. They are repeated only when the number changes.
+    /// The page sends requests with the viewer's credentials. They are repeated only when this version number changes.
     Private(u64, BoxFuture<'static, Result<Content, Problem>>),
 }
 
@@ -107,7 +107,7 @@ fn one<K: Watched>(cache: &Cache<K>, key: &ObjectKey) -> Result<Option<Arc<K>>, 
     current(cache, key).map_err(|why| Problem::Failed(why.to_string()))
 }
 
-/// The listed placements. The result does the expensive part, so call it while drawing.
+/// The placements of a list page. The returned closure does the expensive part, so call it while drawing.
 async fn all_placed(
     route: &Route,
     reader: &mut Reader,
@@ -147,7 +147,7 @@ async fn caches<K: Watched + Scoped>(
 ) -> HashMap<String, Cache<K>> {
     let mut all = HashMap::new();
     for namespace in namespaces {
-        let cache = reader.briefly::<K>(&namespace).await;
+        let cache = reader.scoped_or_loading::<K>(&namespace).await;
         all.extend(
             reader
                 .optional(missing, cache)
@@ -230,7 +230,7 @@ async fn of_tab(
     let bindings = match tab {
         // The scheduler's result depends on them.
         Tab::Scheduling => reader.scoped::<Binding>(&key.namespace).await,
-        _ => reader.briefly(&key.namespace).await,
+        _ => reader.scoped_or_loading(&key.namespace).await,
     };
     let bindings = reader
         .optional("Timeouts and clusters that the status omits", bindings)
@@ -252,9 +252,8 @@ async fn of_tab(
     (picture.clusters, picture.bindings) = (clusters, bindings);
     shared(move || {
         let placed = Placed::new(Arc::clone(&picture.placement), &picture.bindings, &runs);
-        let surroundings =
-            Surroundings::of(&picture.placement, &picture.bindings, &picture.clusters);
-        let overview = placed.overview(&surroundings);
+        let context = ClusterContext::of(&picture.placement, &picture.bindings, &picture.clusters);
+        let overview = placed.overview(&context);
         let body = match tab {
             Tab::Scheduling => {
                 html::placement::scheduling(&route, &scheduling::of(picture, &route.search))

@@ -1,4 +1,4 @@
-//! What one viewer can read of the shared feeds.
+//! Gives one viewer access to the shared feeds.
 //!
 //! Before a page gets a feed, the API server must answer a list of the same objects with the viewer's own
 //! credentials. An open page repeats that check before it shows a change, at most once a minute.
@@ -29,19 +29,19 @@ use crate::feed::{AnyCache, BY_PARENT, Collection, Feeds, Source, Subscription, 
 use crate::model::notice::{Notice, Problem, cause};
 use crate::viewer::{Credentials, Viewer};
 
-/// How long a permission counts after the API server has confirmed it.
+/// How long a successful permission check is valid.
 const CONFIRMED_FOR: Duration = Duration::from_secs(60);
-/// How long a page waits for first lists. After that, it shows that it is loading.
-const PATIENCE: Duration = Duration::from_secs(3);
-/// The same for a list that only adds details to a page.
-const BRIEFLY: Duration = Duration::from_millis(300);
-/// The pause before a failed check is repeated. It doubles with each refusal.
+/// How long a page waits for initial lists. After that, it shows that it is loading.
+const LIST_TIMEOUT: Duration = Duration::from_secs(3);
+/// The timeout for a list that only adds details to a page.
+const OPTIONAL_LIST_TIMEOUT: Duration = Duration::from_millis(300);
+/// The delay before a failed check is retried. It doubles with each denial.
 const RETRY: Duration = Duration::from_secs(2);
-/// How often a refused check is repeated. An API server that has just started refuses all users until it has read its
-/// roles. The repeats end, so that the pages of users with few permissions don't poll.
-const REPEATS: u32 = 6;
+/// How often a denied check is retried. An API server that has just started denies all users until it has read its
+/// roles. The limit keeps the pages of users with few permissions from polling.
+const MAX_RETRIES: u32 = 6;
 /// How many unreadable objects of a kind get a notice of their own. One more notice names the others.
-const EXPLAINED: usize = 5;
+const MAX_UNREADABLE_NOTICES: usize = 5;
 
 type ApiFor<'a, K> = &'a (dyn Fn(Client) -> Api<K> + Sync);
 
@@ -62,7 +62,7 @@ struct Check {
     refusals: u32,
 }
 
-/// What was read for one version of a page.
+/// The reads for one version of a page.
 struct Pass {
     until: Instant,
     /// The version of each feed.
@@ -74,7 +74,7 @@ struct Pass {
 impl Pass {
     fn new() -> Self {
         Self {
-            until: clock::monotonic() + PATIENCE,
+            until: clock::monotonic() + LIST_TIMEOUT,
             versions: Vec::new(),
             notices: Vec::new(),
             wake_at: None,
@@ -142,19 +142,19 @@ impl Reader {
         select_all(waits).await;
     }
 
-    /// For what a page can do without. The page then says that `missing` is not shown, and why.
+    /// Unwraps an optional read. After an error, the page says that `missing` is not shown, and why.
     pub fn optional<T>(&mut self, missing: &'static str, result: Result<T, Problem>) -> Option<T> {
         let notice = |problem| self.pass.note(Notice::Missing(missing, problem));
         result.map_err(notice).ok()
     }
 
-    /// [`Self::scoped`] for a kind whose first list may take long, and that the page can add later.
-    pub async fn briefly<K: Watched + Scoped>(
+    /// Like [`Self::scoped`], with a short timeout. The page adds these objects when their list is complete.
+    pub async fn scoped_or_loading<K: Watched + Scoped>(
         &mut self,
         namespace: &str,
     ) -> Result<Cache<K>, Problem> {
         let until = self.pass.until;
-        self.pass.until = until.min(clock::monotonic() + BRIEFLY);
+        self.pass.until = until.min(clock::monotonic() + OPTIONAL_LIST_TIMEOUT);
         let cache = self.scoped(namespace).await;
         self.pass.until = until;
         cache
@@ -217,7 +217,8 @@ impl Reader {
         Ok(cache.by_index(BY_PARENT, &placement.to_string()))
     }
 
-    /// Without a hub, statuses are about the past. Nothing is known if the viewer can't read the lease.
+    /// Adds a notice if no hub is running, because statuses are then outdated. Does nothing if the viewer can't read
+    /// the lease.
     async fn check_hub(&mut self) {
         let api: ApiFor<Lease> = &|client| Api::namespaced(client, HUB_NAMESPACE);
         let fields = Some(format!("metadata.name={FIELD_MANAGER}"));
@@ -276,7 +277,7 @@ impl Reader {
         };
         let result = match &check.result {
             Ok(subscription) => {
-                // Before the content, so that the content is never older than its version.
+                // Read the version first, so that the content is never older than its version.
                 check.shown = *subscription.version.borrow();
                 self.pass.versions.push(check.shown);
                 let listed = self.listed(&*subscription.cache, resource).await;
@@ -315,7 +316,7 @@ impl Reader {
         let result = match (answer, previous.and_then(|check| check.result.ok())) {
             (Ok(()), Some(subscription)) => Ok(subscription),
             (Ok(()), None) => Ok(self.feeds.subscribe(source, collection, &self.viewer)),
-            // During an outage, the page keeps what it has. The check is due again with the next change.
+            // During an outage, the page keeps its subscription. The check is due again with the next change.
             (Err(error), Some(subscription)) if error.is_transient() && !works => {
                 let at = clock::monotonic();
                 return Check {
@@ -361,7 +362,7 @@ impl Reader {
             )));
         }
         let unreadable = cache.unreadable();
-        let (explained, others) = unreadable.split_at(unreadable.len().min(EXPLAINED));
+        let (explained, others) = unreadable.split_at(unreadable.len().min(MAX_UNREADABLE_NOTICES));
         for object in explained {
             let why = format!("{resource} {}: {}", object.key, object.error);
             self.pass.note(Notice::Unreadable(why));
@@ -391,7 +392,7 @@ impl Check {
     /// When to repeat this check if it has failed.
     fn retry_at(&self) -> Option<Instant> {
         let pause = backoff::delay(RETRY, self.refusals.saturating_sub(1), Duration::MAX);
-        (self.refusals <= REPEATS).then(|| self.at + pause)
+        (self.refusals <= MAX_RETRIES).then(|| self.at + pause)
     }
 }
 

@@ -15,7 +15,7 @@ const MOST_ROWS: usize = 10_000;
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Route {
     pub page: Page,
-    /// Of the named object, or the filter of a list. Empty: cluster-scoped, or all namespaces.
+    /// The namespace of the named object, or the filter of a list. Empty means cluster-scoped, or all namespaces.
     pub namespace: String,
     /// Only rows whose name contains this text.
     pub search: String,
@@ -33,7 +33,7 @@ pub enum Page {
     Placement(String, Tab),
     Runs,
     Run(String),
-    /// Asks whether to do something to a run.
+    /// Asks the user to confirm an action on a run.
     Confirm(String, Action),
     /// The form, with the manifest of this placement if there is a name.
     Preview(Option<String>),
@@ -323,7 +323,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_url_names_its_page() {
+    fn every_page_url_round_trips() {
         for url in [
             "/",
             "/?search=eu&selector=env%3Dprod&sort=cpu&rows=180",
@@ -354,7 +354,7 @@ mod tests {
     }
 
     #[test]
-    fn other_urls_are_corrected_or_refused() {
+    fn irregular_urls_are_normalized_or_rejected() {
         for (url, expected) in [
             (
                 "/placements/?namespace=&search=+Web",

@@ -1,4 +1,4 @@
-//! Accepts connections, and limits what they can take.
+//! Accepts connections, and limits their number, header size and idle time.
 
 use std::convert::Infallible;
 use std::panic::AssertUnwindSafe;
@@ -15,9 +15,9 @@ use windlass_cluster::clock;
 
 use crate::handlers::{self, App};
 
-/// Further connections wait until one closes.
+/// The maximum number of connections. Further ones wait until one closes.
 const CONNECTIONS: usize = 800;
-/// Bytes of a request's line and headers.
+/// The maximum size of a request's line and headers, in bytes.
 const HEAD: usize = 64 * 1024;
 /// How long a connection may take to send the headers of its next request.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
@@ -25,9 +25,9 @@ const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
 /// `axum::serve` has none of these limits.
 pub async fn serve(listener: TcpListener, app: App) -> Infallible {
     let service = TowerToHyperService::new(handlers::router(app));
-    let places = Arc::new(Semaphore::new(CONNECTIONS));
+    let permits = Arc::new(Semaphore::new(CONNECTIONS));
     loop {
-        let place = Arc::clone(&places).acquire_owned().await;
+        let permit = Arc::clone(&permits).acquire_owned().await;
         let stream = match listener.accept().await {
             Ok((stream, _)) => stream,
             Err(error) => {
@@ -36,7 +36,7 @@ pub async fn serve(listener: TcpListener, app: App) -> Infallible {
                 continue;
             }
         };
-        // Without it, updates only arrive a little later.
+        // A failure only delays updates slightly.
         drop(stream.set_nodelay(true));
         let connection = http1::Builder::new()
             .timer(TokioTimer::new())
@@ -44,7 +44,7 @@ pub async fn serve(listener: TcpListener, app: App) -> Infallible {
             .max_buf_size(HEAD)
             .serve_connection(TokioIo::new(stream), service.clone());
         clock::spawn("dashboard connection", async move {
-            let _place = place;
+            let _permit = permit;
             // A bug in a page must not end the hub. Other errors mean that the browser has left.
             if AssertUnwindSafe(connection).catch_unwind().await.is_err() {
                 tracing::error!("a request to the dashboard has panicked");

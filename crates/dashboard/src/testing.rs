@@ -14,7 +14,7 @@ use windlass_cluster::clock;
 
 use crate::viewer::{Credentials, Viewer};
 
-/// The API server's side of one user.
+/// The mock API server as one user sees it.
 #[derive(Default)]
 pub struct Account {
     /// Each object, with the plural of its kind.

@@ -42,9 +42,9 @@ pub enum Credentials {
 
 /// How requests get their credentials.
 pub enum Access {
-    /// All use the kubeconfig of the user who started the command. The text is that user's name.
+    /// All requests use the kubeconfig of the user who started the command. The text is that user's name.
     Own(Arc<Viewer>, Option<String>),
-    /// Each brings a token. This client has no credentials.
+    /// Each request carries a token. This client has no credentials.
     Token(Client),
 }
 
@@ -88,7 +88,7 @@ impl Access {
         }
     }
 
-    /// The user with this token; none if it can't be one.
+    /// The user with this token; none if the token is malformed.
     pub fn bearer(&self, token: &str, credentials: Credentials) -> Option<Viewer> {
         let Self::Token(anonymous) = self else {
             return None;
@@ -145,7 +145,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_proxys_token_comes_before_a_pasted_one() {
+    fn header_token_takes_precedence_over_cookie() {
         let pasted = ("cookie", "windlass-token=c");
         for (given, expected) in [
             (vec![], None),

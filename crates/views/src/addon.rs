@@ -11,10 +11,10 @@ use crate::object::Summary;
 use crate::placement::{reason, state};
 use crate::table::{cells, line, table};
 
-/// What one says.
+/// Summarizes an Addon's status. The deadline comes from `spec.timeout`.
 ///
 /// # Errors
-/// When it can't be written as JSON.
+/// The Addon can't be serialized.
 pub fn summary(addon: &Addon, now: Timestamp) -> serde_json::Result<Summary> {
     let object: Value = serde_json::to_value(addon)?;
     let since = addon
@@ -26,10 +26,10 @@ pub fn summary(addon: &Addon, now: Timestamp) -> serde_json::Result<Summary> {
     Ok(Summary::with(&object, deadline, now))
 }
 
-/// One, and where to look further.
+/// The status of one Addon as text, with the command that shows its clusters.
 ///
 /// # Errors
-/// When it can't be written as JSON.
+/// The Addon can't be serialized.
 pub fn text(addon: &Addon, now: Timestamp) -> serde_json::Result<String> {
     let text = summary(addon, now)?.text(now);
     let status = addon.status.as_ref();
@@ -45,7 +45,7 @@ pub fn text(addon: &Addon, now: Timestamp) -> serde_json::Result<String> {
 /// One line per Addon.
 ///
 /// # Errors
-/// When one can't be written as JSON.
+/// An Addon can't be serialized.
 pub fn texts(addons: &[Addon], now: Timestamp) -> serde_json::Result<String> {
     if addons.is_empty() {
         return Ok("there are no Addons\n".to_owned());
@@ -104,7 +104,7 @@ mod tests {
                 "lastTransitionTime": "2026-01-01T00:02:00Z"}])
     }
 
-    fn under_way() -> Addon {
+    fn progressing() -> Addon {
         addon(
             "30m",
             &json!({"version": "0.1.0", "placement": "addon-web", "processingSince": "2026-01-01T00:01:00Z",
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn one() {
+    fn addon_text_shows_timeout_and_placement_hint() {
         let expected = "\
 Addon web: InProgress; Ready=False (PlacementProgressing) for 3m
   waits for:  PlacementProgressing: 1 of 2
@@ -127,11 +127,11 @@ Addon web: InProgress; Ready=False (PlacementProgressing) for 3m
 
 To see its clusters: windlass status crp/addon-web
 ";
-        assert_eq!(text(&under_way(), now()).unwrap(), expected);
+        assert_eq!(text(&progressing(), now()).unwrap(), expected);
     }
 
     #[test]
-    fn all() {
+    fn list_shows_one_row_per_addon() {
         let mut done = addon(
             "1h",
             &json!({"version": "2", "conditions": ready("True", "Available", "all")}),
@@ -142,7 +142,7 @@ ADDON   CHART   VERSION   STATE         REASON                 WAITING   TIMES O
 web     web     0.1.0     Ready=False   PlacementProgressing   4m        in 26m      1 of 2
 db      web     2         Ready         Available              -         -
 ";
-        assert_eq!(texts(&[under_way(), done], now()).unwrap(), expected);
+        assert_eq!(texts(&[progressing(), done], now()).unwrap(), expected);
         assert_eq!(texts(&[], now()).unwrap(), "there are no Addons\n");
     }
 }

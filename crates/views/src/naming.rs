@@ -14,7 +14,7 @@ pub fn fleet_name(kind: &str, object: &str) -> String {
     name(kind, windlass_api::PLACEMENT_GROUP, object)
 }
 
-/// A run the way messages name it.
+/// The kind and key of a run, for messages.
 pub fn run_text(key: &ObjectKey) -> String {
     match Scope::of_namespace(Some(&key.namespace)) {
         Scope::Cluster => format!("ClusterStagedUpdateRun {key}"),
@@ -22,7 +22,7 @@ pub fn run_text(key: &ObjectKey) -> String {
     }
 }
 
-/// A placement the way messages name it.
+/// The kind and key of a placement, for messages.
 pub fn placement_text(key: &ObjectKey) -> String {
     match Scope::of_namespace(Some(&key.namespace)) {
         Scope::Cluster => format!("ClusterResourcePlacement {key}"),

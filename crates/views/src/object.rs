@@ -16,20 +16,20 @@ use crate::naming;
 use crate::table::{age, line};
 use crate::timeouts::{Ends, Running};
 
-/// An object, and how it stands.
+/// The status of one object.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Summary {
     kind: String,
     key: ObjectKey,
     health: Health,
-    /// Its own word for that.
+    /// The value of `status.state`.
     state: Option<String>,
     ready: Option<Ready>,
     clock: Option<Running>,
 }
 
-/// A condition Ready. Not all controllers fill in all of it.
+/// The Ready condition. Some controllers omit fields of it.
 #[derive(Clone, Debug)]
 struct Ready {
     status: String,
@@ -67,13 +67,13 @@ impl Ready {
 }
 
 impl Summary {
-    /// What an object says.
+    /// Summarizes the object's status.
     pub fn of(object: &Value, now: Timestamp) -> Self {
         let deadline = time(object, "/status/processingDeadline");
         Self::with(object, deadline, now)
     }
 
-    /// The same, of one whose deadline is known from elsewhere.
+    /// Like [`Self::of`], for an object whose status has no deadline.
     pub(crate) fn with(object: &Value, deadline: Option<Timestamp>, now: Timestamp) -> Self {
         let text = |pointer: &str| {
             let found = object.pointer(pointer).and_then(Value::as_str);
@@ -95,7 +95,7 @@ impl Summary {
         }
     }
 
-    /// For people.
+    /// The status as text.
     pub fn text(&self, now: Timestamp) -> String {
         let mut text = format!("{} {}: {}", self.kind, self.key, self.health.verdict.status);
         if let Some(state) = &self.state {
@@ -130,7 +130,7 @@ impl Summary {
         text
     }
 
-    /// What keeps it from being what its spec asks for.
+    /// Why the object is not Current, with a label for that line.
     fn why(&self) -> Option<(&'static str, String)> {
         let what = match self.health.verdict.status {
             Status::Current => return None,
@@ -140,7 +140,7 @@ impl Summary {
         Some((what, line(&self.health.why())))
     }
 
-    /// How long it has been waited for, and when that times out, for cells of a table.
+    /// The cells of the columns WAITING and TIMES OUT.
     pub(crate) fn cells(&self, now: Timestamp) -> [String; 2] {
         match &self.clock {
             Some(clock) => [clock.waiting(now), clock.times_out(now)],
@@ -166,7 +166,7 @@ impl Summary {
         naming::name(&self.kind, group, &self.key.name)
     }
 
-    /// For programs.
+    /// The status for JSON and YAML output.
     pub fn view(&self) -> View<'_> {
         let clock = self.clock.as_ref();
         View {
@@ -193,7 +193,7 @@ impl Summary {
 fn clock_lines(clock: &Running, now: Timestamp) -> Vec<(&'static str, String)> {
     let ends = match clock.ends {
         Ends::At(at) => format!("{at}, {}", clock.times_out(now)),
-        Ends::Never | Ends::NotWhileSilent => clock.times_out(now),
+        Ends::Never | Ends::Paused => clock.times_out(now),
     };
     let since = format!("{}, {} ago", clock.since, clock.waiting(now));
     let mut lines = vec![("since", since), ("times out", ends)];
@@ -205,7 +205,7 @@ fn time(object: &Value, pointer: &str) -> Option<Timestamp> {
     object.pointer(pointer)?.as_str()?.parse().ok()
 }
 
-/// The output for programs.
+/// The status of an object in JSON and YAML output.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
@@ -217,14 +217,14 @@ pub struct View<'a> {
     pub(crate) health: &'a str,
     /// Null when it is Current.
     pub(crate) why: Option<String>,
-    /// Null when it has no word for it.
+    /// Null if the object has no `status.state`.
     pub(crate) state: Option<&'a str>,
     #[serde(flatten)]
     pub(crate) ready: Option<ConditionView<'a>>,
-    /// Null while nothing is waited for.
+    /// Null while the processing clock is stopped.
     pub processing_since: Option<Time>,
     pub(crate) processing_digest: Option<&'a str>,
-    /// Null also when it never times out.
+    /// Null if the clock is stopped or has no timeout.
     pub processing_deadline: Option<Time>,
 }
 
@@ -235,7 +235,7 @@ pub(crate) struct ConditionView<'a> {
     pub status: &'a str,
     pub reason: &'a str,
     pub message: &'a str,
-    /// Null when it does not say.
+    /// Null if the condition has no `lastTransitionTime`.
     pub since: Option<Time>,
 }
 
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn what_people_see() {
+    fn text_shows_health_ready_condition_and_timeout() {
         let rows = [
             (
                 json!({"state": "Processing", "processingSince": "2026-01-01T00:01:00Z",
@@ -332,7 +332,7 @@ Site shop/a: InProgress; Ready=False (Building) for 3m
     }
 
     #[test]
-    fn programs_see_the_same() {
+    fn json_has_health_ready_condition_and_timeout() {
         let status = json!({"state": "Processing", "processingSince": "2026-01-01T00:01:00Z",
             "processingDigest": "ed14", "processingDeadline": "2026-01-01T00:11:00Z",
             "conditions": ready("Unknown", "Processing", "m")});

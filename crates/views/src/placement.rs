@@ -1,4 +1,4 @@
-//! Placements as people see them.
+//! The status of placements as text.
 
 pub mod progress;
 pub mod view;
@@ -108,8 +108,8 @@ pub fn resources(placement: &Placement) -> String {
     table(&rows)
 }
 
-/// One line about the placement, then one per cluster. With a limit, clusters that are not done come first.
-/// Without clocks, what is known of them has no columns.
+/// One line about the placement, then one per cluster. With a limit, unfinished clusters come first. Without `clocks`,
+/// the columns WAITING and TIMES OUT are omitted.
 pub fn of_clusters(
     placement: &Placement,
     now: Timestamp,
@@ -140,7 +140,7 @@ pub fn of_clusters(
         let _ = writeln!(text, "  {}", line(note));
     }
     if placement.metadata.deletion_timestamp.is_some() {
-        // What the status says of clusters is from before.
+        // The cluster entries date from before the deletion.
         return text;
     }
     let mut entries: Vec<&PerClusterPlacementStatus> = entries(placement).iter().collect();
@@ -172,8 +172,8 @@ pub fn of_clusters(
     text + "\n" + &table(&rows) + &tail
 }
 
-/// What a person should know though all that is placed is well: what the hub adds to its verdict on the clusters, such as
-/// why the present content can't go out, and what protection keeps.
+/// Notes that matter even if all clusters are ready: the hub's additions to the Scheduled message, such as why the
+/// current content can't roll out, and the objects that deletion protection keeps.
 pub fn notes<'a>(placement: &'a Placement, shown: Option<&Condition>) -> Vec<&'a str> {
     let scope = Scope::of(placement);
     let status = placement.status.as_ref();
@@ -248,7 +248,7 @@ fn row(entry: &PerClusterPlacementStatus, now: Timestamp, clocks: Option<&Clocks
     row
 }
 
-/// Whether the hub has found why a workload does not run on a cluster.
+/// Whether the hub has diagnosed a failing workload on the cluster.
 pub fn has_failing_workload(entry: &PerClusterPlacementStatus) -> bool {
     is_true(
         entry.conditions.as_deref().unwrap_or_default(),
@@ -286,7 +286,7 @@ pub(crate) fn headline(placement: &Placement) -> (String, Option<&Condition>) {
     (word.to_owned(), Some(ready))
 }
 
-/// The condition Ready if it is False, unless it only repeats a problem of scheduling.
+/// The Ready condition if it is False, unless it only repeats a scheduling problem.
 pub(crate) fn unfinished(placement: &Placement) -> Option<(Readiness, &Condition)> {
     let readiness = Readiness::reported(placement).filter(|found| found.state != State::Ready)?;
     let conditions = placement.status.as_ref()?.conditions.as_deref()?;
@@ -297,7 +297,7 @@ pub(crate) fn unfinished(placement: &Placement) -> Option<(Readiness, &Condition
     counts.then_some((readiness, ready))
 }
 
-/// The condition that tells how a placement as a whole stands.
+/// The condition that summarizes the state of a placement.
 pub fn of_placement(placement: &Placement) -> Option<&Condition> {
     let conditions = placement
         .status
@@ -315,7 +315,7 @@ pub fn of_placement(placement: &Placement) -> Option<&Condition> {
     summary_condition(conditions, once(placement_scheduled(scope)).chain(stages))
 }
 
-/// What is said of each cluster.
+/// The per-cluster entries in the status.
 pub fn entries(placement: &Placement) -> &[PerClusterPlacementStatus] {
     placement
         .status
@@ -324,7 +324,7 @@ pub fn entries(placement: &Placement) -> &[PerClusterPlacementStatus] {
         .unwrap_or_default()
 }
 
-/// On how many of the selected clusters everything is available.
+/// The cell of the column AVAILABLE.
 fn available(placement: &Placement) -> String {
     if placement.metadata.deletion_timestamp.is_some() {
         return "-".to_owned();
@@ -352,13 +352,13 @@ pub(crate) fn counts(placement: &Placement) -> (usize, usize) {
     (available, selected.len() + omitted)
 }
 
-/// The clusters that are selected.
+/// The entries that name a cluster.
 pub fn selected(placement: &Placement) -> Vec<&PerClusterPlacementStatus> {
     let named = |entry: &&PerClusterPlacementStatus| entry.cluster_name.is_some();
     entries(placement).iter().filter(named).collect()
 }
 
-/// The stages in the order in which they follow each other.
+/// The condition types of the stages, in order.
 fn chain(
     name: impl Fn(Stage) -> &'static str + Clone,
 ) -> impl DoubleEndedIterator<Item = &'static str> + Clone {
@@ -378,7 +378,7 @@ fn summary_condition(
     known.find(|condition| condition.status != "True").or(last)
 }
 
-/// Type and status of the condition that tells how something stands.
+/// The condition's type, followed by its status unless that is True.
 pub(crate) fn state(shown: Option<&Condition>) -> String {
     match shown {
         None => "Pending".to_owned(),
@@ -387,7 +387,6 @@ pub(crate) fn state(shown: Option<&Condition>) -> String {
     }
 }
 
-/// Its reason.
 pub(crate) fn reason(shown: Option<&Condition>) -> &str {
     shown.map_or("-", |condition| &condition.reason)
 }
@@ -396,7 +395,7 @@ fn index(observed: Option<&str>) -> &str {
     observed.filter(|index| !index.is_empty()).unwrap_or("-")
 }
 
-/// How long it has been so, as kubectl writes ages.
+/// The time since the condition's last transition.
 fn age(shown: Option<&Condition>, now: Timestamp) -> String {
     let Some(condition) = shown else {
         return "-".to_owned();
@@ -417,7 +416,7 @@ mod tests {
     }
 
     #[test]
-    fn placements() {
+    fn list_shows_one_sorted_row_per_placement() {
         let list = [rolling(), placement("new", &json!({}))];
         let expected = "\
 PLACEMENT   INDEX   AVAILABLE   STATE                  REASON                 AGE   MESSAGE
@@ -447,7 +446,7 @@ web         3       1/2         RolloutStarted=False   RolloutNotStartedYet   5m
     }
 
     #[test]
-    fn clusters() {
+    fn cluster_table_keeps_unfinished_clusters_when_truncated() {
         let expected = "\
 web: index 3, available on 1/2, RolloutStarted=False (RolloutNotStartedYet) for 5m
   1 waits
@@ -471,7 +470,7 @@ west           2       Available         ResourceAvailable         5m
     }
 
     #[test]
-    fn what_else_there_is_to_know() {
+    fn status_shows_scheduling_and_protection_notes() {
         let reported = |type_: &str, message: &str| condition(type_, "True", "R", message);
         let status = json!({ "conditions": [
             reported("ClusterResourcePlacementScheduled", "found 2; web-3 stays in use: no; one more"),
@@ -492,7 +491,7 @@ west           2       Available         ResourceAvailable         5m
     }
 
     #[test]
-    fn clusters_with_their_clocks() {
+    fn cluster_table_shows_waiting_time_and_timeout() {
         let running = |ends| Running {
             since: "2026-01-01T00:02:00Z".parse().unwrap(),
             digest: None,
@@ -515,7 +514,7 @@ west           2       Available         ResourceAvailable         5m    -      
     }
 
     #[test]
-    fn a_deletion_says_what_it_waits_for() {
+    fn deleted_placement_shows_the_deleting_condition() {
         let deleting = condition(
             placement_deleting(Scope::Cluster),
             "True",
@@ -538,7 +537,7 @@ west           2       Available         ResourceAvailable         5m    -      
     }
 
     #[test]
-    fn ages() {
+    fn age_unit_grows_with_the_duration() {
         let since = serde_json::from_value(condition("A", "True", "R", "")).unwrap();
         for (seconds, expected) in [
             (-1, "0s"),

@@ -33,7 +33,7 @@ pub const RUNS: Kinds = Kinds {
 };
 
 impl Kinds {
-    /// The scope of the kind that a word names, if it names one.
+    /// The scope of the kind with this name. None for any other word.
     pub fn scope(&self, word: &str) -> Option<Scope> {
         let word = word.to_ascii_lowercase();
         let (name, group) = word.split_once('.').unwrap_or((&word, PLACEMENT_GROUP));
@@ -56,7 +56,7 @@ impl Kinds {
     }
 }
 
-/// What a word says about an object.
+/// A parsed reference to a placement or an update run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Reference {
@@ -106,7 +106,7 @@ impl Reference {
         self.scope.is_none() && self.namespace.is_none()
     }
 
-    /// Whether the word can mean this object.
+    /// Whether the reference can refer to this object.
     pub fn matches(&self, key: &ObjectKey) -> bool {
         self.name == key.name
             && self
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn every_form_names_a_placement() {
+    fn every_reference_form_resolves_to_a_key() {
         for (word, chosen, expected) in [
             ("web", "", "web"),
             ("web", "shop", "shop/web"),
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn defaults_apply_only_without_a_namespace() {
+    fn explicit_namespace_overrides_the_default_namespace() {
         for (word, variable, context, expected) in [
             ("team/app", "shop", None, "team/app"),
             ("rp/app", "shop", Some("own"), "shop/app"),

@@ -9,7 +9,7 @@ use windlass_api::scoped::UpdateRun;
 
 use self::state::Phase;
 
-/// Whether a run goes on, or stands and could go on: another one that starts takes over from it.
+/// Whether a run has started and not ended, even if it is stopped. A run that starts later supersedes it.
 pub fn is_under_way(run: &UpdateRun) -> bool {
     let view = view::of(run);
     !view.ended

@@ -1,9 +1,9 @@
-//! Tables for people.
+//! Text tables.
 
 use jiff::Timestamp;
 use windlass_api::{ObjectKey, text};
 
-/// How long something has been so, as kubectl writes ages.
+/// Formats an age as kubectl does.
 pub fn age(since: Timestamp, now: Timestamp) -> String {
     let seconds = now.duration_since(since).as_secs().max(0);
     match seconds {
@@ -14,7 +14,7 @@ pub fn age(since: Timestamp, now: Timestamp) -> String {
     }
 }
 
-/// Text that keeps to its line, and does nothing to a terminal.
+/// Replaces control characters with spaces, so that the text stays on one line and can't control a terminal.
 pub fn line(text: &str) -> String {
     text.split(|c: char| c.is_control())
         .filter(|part| !part.is_empty())
@@ -22,7 +22,7 @@ pub fn line(text: &str) -> String {
         .join(" ")
 }
 
-/// Sorts objects for people: by namespace, then by name, with `web-2` before `web-10`.
+/// The sort key for display: namespace, then name, with `web-2` before `web-10`.
 pub fn by_key(key: &ObjectKey) -> impl Ord + use<> {
     (text::natural(&key.namespace), text::natural(&key.name))
 }
@@ -32,7 +32,7 @@ pub fn cells<const N: usize>(texts: [&str; N]) -> Vec<String> {
     texts.into_iter().map(str::to_owned).collect()
 }
 
-/// Columns as wide as what is in them, three spaces apart.
+/// Aligns the rows in columns, three spaces apart.
 pub fn table(rows: &[Vec<String>]) -> String {
     let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
     let width = |column: usize| {

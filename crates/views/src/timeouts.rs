@@ -1,4 +1,4 @@
-//! Processing clocks, shown: since when something is waited for, and when that times out.
+//! Processing clocks: when a wait began, and when it times out.
 
 use std::collections::HashMap;
 
@@ -15,28 +15,26 @@ use windlass_status::processing::{has_timed_out, reachable_since};
 
 use crate::table;
 
-/// A clock that runs.
+/// A running processing clock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Running {
-    /// Since when.
     pub(crate) since: Timestamp,
-    /// Digest of what it is about.
+    /// Digest of the version in progress.
     pub(crate) digest: Option<String>,
-    /// When it ends.
     pub(crate) ends: Ends,
 }
 
-/// When a clock ends.
+/// When a clock times out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Ends {
-    /// Then, or it did.
+    /// At this time, which may be in the past.
     At(Timestamp),
-    /// It has no limit.
+    /// The clock has no timeout.
     Never,
-    /// The cluster does not answer, and that time does not count.
-    NotWhileSilent,
+    /// The timeout is paused while the cluster is unreachable.
+    Paused,
 }
 
 impl Ends {
@@ -44,7 +42,7 @@ impl Ends {
     pub const fn deadline(self) -> Option<Timestamp> {
         match self {
             Self::At(at) => Some(at),
-            Self::Never | Self::NotWhileSilent => None,
+            Self::Never | Self::Paused => None,
         }
     }
 
@@ -53,7 +51,7 @@ impl Ends {
         match self {
             Self::At(_) => "timeout ",
             Self::Never => "no timeout",
-            Self::NotWhileSilent => "timeout paused",
+            Self::Paused => "timeout paused",
         }
     }
 }
@@ -64,26 +62,25 @@ impl Running {
         table::age(self.since, now)
     }
 
-    /// When it times out, for a cell of a table.
+    /// The cell of the column TIMES OUT.
     pub(crate) fn times_out(&self, now: Timestamp) -> String {
         match self.ends {
             Ends::At(at) if at > now => format!("in {}", table::age(now, at)),
             Ends::At(at) => format!("{} ago", table::age(at, now)),
             Ends::Never => "never".to_owned(),
-            Ends::NotWhileSilent => "paused while silent".to_owned(),
+            Ends::Paused => "paused while silent".to_owned(),
         }
     }
 
-    /// When it times out, if that is a moment.
     pub(crate) const fn deadline(&self) -> Option<Timestamp> {
         self.ends.deadline()
     }
 }
 
-/// The clocks of a placement's clusters that run, by cluster.
+/// The running clocks of a placement, by cluster name.
 pub type Clocks = HashMap<String, Running>;
 
-/// The same, of what was read.
+/// Computes the running clocks of a placement's clusters.
 pub fn of<'a>(
     placement: &Placement,
     bindings: impl Iterator<Item = &'a Binding>,
@@ -109,7 +106,7 @@ pub fn of<'a>(
         .collect()
 }
 
-/// The clocks of clusters whose agents have not answered yet. Their bindings get a status only with the answer.
+/// The clocks of clusters whose agents have not reported yet. Their bindings have no status until the first report.
 fn awaited(placement: &Placement) -> HashMap<&str, BindingStatus> {
     let status = placement.status.iter();
     let entries = status.flat_map(|status| status.placement_statuses.iter().flatten());
@@ -130,7 +127,7 @@ fn awaited(placement: &Placement) -> HashMap<&str, BindingStatus> {
         .collect()
 }
 
-/// As the hub counts: from `processingSince`, or from when the cluster came back.
+/// Counts like the hub: from `processingSince`, or from when the cluster became reachable again.
 fn running(
     status: &BindingStatus,
     limit: Option<SignedDuration>,
@@ -140,10 +137,10 @@ fn running(
     let ends = |from: Timestamp| deadline(from, limit).map_or(Ends::Never, Ends::At);
     let ends = match reachable {
         Some(reachable) => ends(since.max(reachable)),
-        // What was said to be too late stays so.
+        // A timeout that has already occurred stays.
         None if has_timed_out(status) => ends(since),
         None if limit.is_none() => Ends::Never,
-        None => Ends::NotWhileSilent,
+        None => Ends::Paused,
     };
     Some(Running {
         since,
@@ -171,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn when_a_cluster_times_out() {
+    fn timeout_counts_only_while_the_cluster_is_reachable() {
         let late = json!([{"type": "Available", "status": "False", "reason": "Timeout", "message": "",
                            "lastTransitionTime": "2026-01-01T00:00:00Z"}]);
         let ten = Some(SignedDuration::from_mins(10));
@@ -210,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn a_binding_that_goes_has_none() {
+    fn deleted_binding_has_no_clock() {
         let binding = |cluster: &str, deleted: bool| -> Binding {
             let mut binding: Binding = serde_json::from_value(json!({
                 "metadata": {"name": cluster},
@@ -252,7 +249,7 @@ mod tests {
         let ends = |cluster: &str| clocks.get(cluster).map(|running| running.ends);
         let in_an_hour: Timestamp = "2026-01-01T01:02:00Z".parse().unwrap();
         assert_eq!(ends("east"), Some(Ends::At(in_an_hour)));
-        assert_eq!(ends("north"), Some(Ends::NotWhileSilent));
+        assert_eq!(ends("north"), Some(Ends::Paused));
         assert_eq!(ends("west"), None);
     }
 }

@@ -1,4 +1,4 @@
-//! What a change deletes, for people.
+//! The objects that a change deletes, as text.
 
 use windlass_api::text::list;
 use windlass_hub::preview::deletions::{Action, Deletion};

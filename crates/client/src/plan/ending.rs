@@ -1,4 +1,4 @@
-//! The end of a placement, for people.
+//! The preview of a placement's deletion, as text.
 
 use std::fmt::Write as _;
 
@@ -7,7 +7,7 @@ use windlass_api::placement::DeletePropagationPolicy;
 use windlass_hub::preview::{Deleting, Outcome};
 use windlass_views::table::{cells, line, table};
 
-/// What becomes of a placement that is being deleted.
+/// Describes the remaining steps of a placement that is being deleted.
 pub fn of(deleting: &Deleting) -> String {
     let mut text = String::new();
     let strategy = match deleting.delete_strategy {
@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn what_goes_and_what_it_waits_for() {
+    fn deletion_lists_clusters_and_finalizers() {
         let condition: Condition = serde_json::from_value(
             json!({"type": "ClusterResourcePlacementDeleting", "status": "True",
                 "reason": "WaitingForClusters", "message": "Waiting for 2\nclusters",
@@ -124,7 +124,7 @@ once no cluster is left, the placement waits until others remove these finalizer
     }
 
     #[test]
-    fn nothing_is_left_but_the_placement() {
+    fn deletion_without_clusters_only_removes_the_placement() {
         let deleting = Deleting {
             since: at(),
             delete_strategy: DeletePropagationPolicy::Abandon,

@@ -6,7 +6,7 @@ use kube::Client;
 use serde_json::Value;
 use windlass_api::ObjectKey;
 
-use super::proposal::{Wanted, named};
+use super::proposal::{Requested, named};
 use crate::Failure;
 use crate::objects::existing;
 
@@ -14,9 +14,9 @@ use crate::objects::existing;
 #[non_exhaustive]
 pub struct Input {
     /// The placement that the plan is about.
-    pub(crate) subject: Wanted,
+    pub(crate) subject: Requested,
     /// The other placements in the manifest. They may take over its objects.
-    pub(crate) others: Vec<Wanted>,
+    pub(crate) others: Vec<Requested>,
     /// The plan is about the deletion of the subject.
     pub(crate) deletes: bool,
 }
@@ -28,21 +28,22 @@ impl Input {
     }
 
     /// A change of the named placement. Without a name, it is the only one in the manifests, or the only one of them
-    /// that exists: a new placement deletes nothing. `usual` is the namespace of a ResourcePlacement that names none.
+    /// that exists: a new placement deletes nothing. `default_namespace` applies to a ResourcePlacement that has no
+    /// namespace.
     pub async fn change(
         client: &Client,
         mut manifests: Vec<Value>,
         (name, namespace): (Option<&str>, Option<&str>),
-        usual: &str,
+        default_namespace: &str,
     ) -> Result<Self, Failure> {
         if manifests.len() < 2 {
             return Ok(Self {
-                subject: named(manifests.pop(), name, namespace, usual)?,
+                subject: named(manifests.pop(), name, namespace, default_namespace)?,
                 others: Vec::new(),
                 deletes: false,
             });
         }
-        let mut others = all(manifests, namespace.unwrap_or(usual))?;
+        let mut others = all(manifests, namespace.unwrap_or(default_namespace))?;
         let at = match name {
             Some(name) => {
                 let key = ObjectKey::namespaced(namespace.unwrap_or_default(), name);
@@ -62,10 +63,10 @@ impl Input {
     pub fn deletion(
         manifests: Vec<Value>,
         (name, namespace): (Option<&str>, Option<&str>),
-        usual: &str,
+        default_namespace: &str,
     ) -> Result<Self, Failure> {
-        let mut subject = named(None, name, namespace, usual)?;
-        let mut others = all(manifests, namespace.unwrap_or(usual))?;
+        let mut subject = named(None, name, namespace, default_namespace)?;
+        let mut others = all(manifests, namespace.unwrap_or(default_namespace))?;
         if let Some(at) = others.iter().position(|other| other.key == subject.key) {
             subject = others.remove(at);
         }
@@ -77,10 +78,10 @@ impl Input {
     }
 }
 
-fn all(manifests: Vec<Value>, usual: &str) -> Result<Vec<Wanted>, Failure> {
+fn all(manifests: Vec<Value>, default_namespace: &str) -> Result<Vec<Requested>, Failure> {
     let mut keys = BTreeSet::new();
     let one = |manifest| {
-        let wanted = named(Some(manifest), None, None, usual)?;
+        let wanted = named(Some(manifest), None, None, default_namespace)?;
         match keys.insert(wanted.key.clone()) {
             true => Ok(wanted),
             false => Err(format!("the manifest contains placement {} twice", wanted.key).into()),
@@ -89,7 +90,7 @@ fn all(manifests: Vec<Value>, usual: &str) -> Result<Vec<Wanted>, Failure> {
     manifests.into_iter().map(one).collect()
 }
 
-async fn only_existing(client: &Client, all: &[Wanted]) -> Result<usize, Failure> {
+async fn only_existing(client: &Client, all: &[Requested]) -> Result<usize, Failure> {
     let mut found = Vec::new();
     for (at, wanted) in all.iter().enumerate() {
         found.extend(existing(client, &wanted.key).await?.map(|_| at));

@@ -1,4 +1,4 @@
-//! What a placement's selectors match and clusters don't get, as `plan` and `status` list it.
+//! The objects and fields that a placement selects but does not deliver, for `plan` and `status`.
 
 use kube::Client;
 use serde::Serialize;
@@ -7,7 +7,7 @@ use windlass_hub::{ApiFilter, preview};
 use windlass_plan::selection::left_out::{LeftOut, Reason};
 use windlass_views::table::{cells, line, table};
 
-/// So many rows are shown unless all are asked for.
+/// How many rows are shown without `--all`.
 const SHOWN: usize = 20;
 
 /// An object or a field that is left out.

@@ -7,7 +7,7 @@ use windlass_views::table::line;
 use super::text::names;
 use crate::Failure;
 
-/// Says what the preview can't show.
+/// The warning about the limits of this preview.
 pub fn warning(refusal: &str) -> String {
     format!(
         "this preview can't show which clusters the policy picks, what overrides change, or how the rollout goes. It \

@@ -1,4 +1,4 @@
-//! From a manifest, a name and changes to the placement as it would be stored.
+//! Builds the placement that the API server would store, from a manifest, a name and `--set` changes.
 
 use std::cell::Cell;
 use std::path::PathBuf;
@@ -14,23 +14,22 @@ use windlass_status::defaults::rollout_type;
 use crate::Failure;
 
 /// How many placements an input may contain. Each costs requests.
-const MOST: usize = 100;
+const MAX_PLACEMENTS: usize = 100;
 /// The error without a name and without a manifest.
 pub const UNNAMED: &str = "name a placement, or pass its manifest with --file";
 
-/// Which placement is meant.
-pub(crate) struct Wanted {
-    /// Its key.
+/// A placement that the user has named.
+pub(crate) struct Requested {
     pub key: ObjectKey,
     /// Its manifest, if one was given.
     pub manifest: Option<Value>,
 }
 
-/// The placement as it would be.
-pub(crate) struct Made {
-    /// It, with its defaults.
+/// The placement as the API server would store it.
+pub(crate) struct Admitted {
+    /// Includes the defaults.
     pub placement: Placement,
-    /// What was passed over.
+    /// One warning for each unknown field.
     pub warnings: Vec<String>,
 }
 
@@ -49,8 +48,10 @@ pub fn placements(objects: Vec<Value>) -> Result<Vec<Value>, String> {
     let found: Vec<Value> = objects.into_iter().filter(is_placement).collect();
     match found.len() {
         0 => Err("it contains no ClusterResourcePlacement or ResourcePlacement".to_owned()),
-        1..=MOST => Ok(found),
-        many => Err(format!("it contains {many} placements; use at most {MOST}")),
+        1..=MAX_PLACEMENTS => Ok(found),
+        many => Err(format!(
+            "it contains {many} placements; use at most {MAX_PLACEMENTS}"
+        )),
     }
 }
 
@@ -64,23 +65,23 @@ fn is_placement(value: &Value) -> bool {
         )
 }
 
-/// Finds out which placement is meant; `usual` is the namespace of a ResourcePlacement that names none.
+/// Identifies the placement. `default_namespace` applies to a ResourcePlacement that has no namespace.
 pub(crate) fn named(
     manifest: Option<Value>,
     name: Option<&str>,
     namespace: Option<&str>,
-    usual: &str,
-) -> Result<Wanted, Failure> {
+    default_namespace: &str,
+) -> Result<Requested, Failure> {
     let Some(manifest) = manifest else {
         let name = name.ok_or(UNNAMED)?;
-        return Ok(Wanted {
+        return Ok(Requested {
             key: ObjectKey::namespaced(namespace.unwrap_or_default(), name),
             manifest: None,
         });
     };
     let text = |path: &str| manifest.pointer(path).and_then(Value::as_str);
     let own = text("/metadata/name").ok_or("the manifest has no metadata.name")?;
-    if let Some(why) = misnamed(own) {
+    if let Some(why) = name_error(own) {
         return Err(why.into());
     }
     if let Some(name) = name.filter(|name| *name != own) {
@@ -93,7 +94,7 @@ pub(crate) fn named(
                 (Some(own), Some(asked)) if own != asked => {
                     return Err(format!("the manifest is for namespace {own}, not {asked}").into());
                 }
-                _ => own.or(namespace).unwrap_or(usual),
+                _ => own.or(namespace).unwrap_or(default_namespace),
             }
         }
         _ if namespace.is_some() => {
@@ -101,19 +102,19 @@ pub(crate) fn named(
         }
         _ => "",
     };
-    Ok(Wanted {
+    Ok(Requested {
         key: ObjectKey::namespaced(within, own),
         manifest: Some(manifest),
     })
 }
 
-/// Makes the placement: the manifest, or the existing one; with the changes; as the API server would store
-/// it. What it would refuse is an error.
+/// Applies the changes to the manifest, or else to the existing placement, and adds the defaults. Fails if the API
+/// server would reject the result.
 pub(crate) fn make(
-    wanted: Wanted,
+    wanted: Requested,
     existing: Option<&Placement>,
     set: &[String],
-) -> Result<Made, Failure> {
+) -> Result<Admitted, Failure> {
     let key = wanted.key;
     let kind = Placement::default().within(&key.namespace).kind_text();
     let mut manifest = match (wanted.manifest, existing) {
@@ -153,13 +154,13 @@ pub(crate) fn make(
             }
             placement.status.clone_from(&existing.status);
         }
-        // Protection is one of them. As with apply, others stay.
+        // Annotations matter, because deletion protection is one. As with apply, existing ones stay.
         match annotations(&manifest) {
             Ok(written) => placement.annotations_mut().extend(written),
             Err(why) => refused.push(why),
         }
         if refused.is_empty() {
-            return Ok(Made {
+            return Ok(Admitted {
                 placement,
                 warnings,
             });
@@ -188,8 +189,8 @@ fn annotations(manifest: &Value) -> Result<Vec<(String, String)>, String> {
     }
 }
 
-/// What is wrong with the name of a placement.
-fn misnamed(name: &str) -> Option<String> {
+/// Why a placement's name is invalid.
+fn name_error(name: &str) -> Option<String> {
     if name.len() > 63 {
         return Some(format!(
             "metadata.name: {name:?} must be shorter than 64 characters"
@@ -203,7 +204,7 @@ fn misnamed(name: &str) -> Option<String> {
     })
 }
 
-/// What may not change, of what decides where a placement goes: the CRD's rules.
+/// The violations of the CRD's immutability rules for the policy and the strategy.
 fn immutable(old: &Placement, new: &Placement) -> Vec<String> {
     let type_of = |placement: &Placement| {
         let policy = placement.spec.policy.as_ref();
@@ -228,7 +229,7 @@ fn immutable(old: &Placement, new: &Placement) -> Vec<String> {
     refused.into_iter().map(str::to_owned).collect()
 }
 
-/// Carries out `path=value` on a manifest.
+/// Applies `path=value` to a manifest.
 fn apply(manifest: &mut Value, change: &str) -> Result<(), Failure> {
     let wrong = |why: &str| -> Failure { format!("--set {change}: {why}").into() };
     let (path, text) = change
@@ -262,7 +263,7 @@ fn apply(manifest: &mut Value, change: &str) -> Result<(), Failure> {
                 let list = place
                     .as_array_mut()
                     .ok_or_else(|| wrong(&format!("the parent of [{index}] is not a list")))?;
-                // One beyond the end adds an entry.
+                // The index after the last entry appends one.
                 if index == list.len() {
                     list.push(Value::Null);
                 }
@@ -333,7 +334,7 @@ mod tests {
     }
 
     #[test]
-    fn placements_among_other_objects() {
+    fn input_needs_between_one_and_a_hundred_placements() {
         let text = "kind: ConfigMap\napiVersion: v1\n---\n---\nkind: ClusterResourcePlacement\napiVersion: placement.kubernetes-fleet.io/v1\nmetadata: {name: web}\n";
         assert_eq!(
             placements(files::values(text).unwrap()).unwrap()[0]["metadata"]["name"],
@@ -343,7 +344,7 @@ mod tests {
             ("kind: ConfigMap\napiVersion: v1\n", "contains no"),
             ("", "contains no"),
             (
-                &format!("{text}---\n").repeat(MOST + 1),
+                &format!("{text}---\n").repeat(MAX_PLACEMENTS + 1),
                 "contains 101 placements",
             ),
         ];
@@ -354,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn which_placement_is_meant() {
+    fn key_comes_from_the_manifest_name_and_namespace() {
         let own =
             json!({"kind": "ResourcePlacement", "metadata": {"name": "p", "namespace": "team"}});
         let none = json!({"kind": "ResourcePlacement", "metadata": {"name": "p"}});
@@ -405,7 +406,7 @@ mod tests {
     }
 
     #[test]
-    fn changes() {
+    fn set_changes_a_field_or_explains_the_error() {
         let rows = [
             ("spec.policy.numberOfClusters=5", Ok(json!(5))),
             ("spec.policy.tolerations[0].key=a", Ok(json!("a"))),
@@ -445,9 +446,9 @@ mod tests {
             [Step::Field(a), Step::Field(b), Step::Field(e)] if a == "a" && b == "b.c/d" && e == "e"));
     }
 
-    /// Protection, say, is an annotation: what a file says of it counts, and what it does not mention stays.
+    /// Deletion protection is an annotation, so annotations affect the plan.
     #[test]
-    fn annotations_of_a_file_count() {
+    fn manifest_annotations_are_merged_into_existing_ones() {
         let mut manifest = crp("web", &json!({"resourceSelectors": selectors()}));
         manifest["metadata"]["annotations"] = json!({"a": "file", "b": "file"});
         let mut live = existing(&Value::Null);
@@ -464,7 +465,7 @@ mod tests {
     }
 
     #[test]
-    fn what_kubectl_accepts_is_planned() {
+    fn null_metadata_and_status_are_accepted_as_in_kubectl() {
         let plan = |metadata: &str, rest: &str| {
             let text = format!(
                 "{{apiVersion: {PLACEMENT_GROUP}/v1beta1, kind: ResourcePlacement, metadata: {{name: web, {metadata}}},
@@ -497,8 +498,8 @@ mod tests {
     }
 
     #[test]
-    fn as_it_would_be_stored() {
-        let wanted = |manifest| Wanted {
+    fn proposal_is_defaulted_and_validated_like_an_apply() {
+        let wanted = |manifest| Requested {
             key: ObjectKey::cluster("web"),
             manifest,
         };

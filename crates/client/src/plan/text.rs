@@ -1,4 +1,4 @@
-//! The preview for people.
+//! The preview as text.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -13,12 +13,12 @@ use windlass_views::table::{cells, line, table};
 
 use super::ending;
 
-/// So many clusters that are not picked are shown unless all are asked for.
+/// How many unpicked clusters are shown without `--all`.
 const UNPICKED: usize = 20;
-/// So many clusters are named in one line.
+/// How many clusters one line names.
 const NAMED: usize = 8;
 
-/// All of it.
+/// The preview of a new or changed placement. `all` shows long lists in full.
 pub(crate) fn of(preview: &Preview, warnings: &[String], all: bool) -> String {
     let exists = if preview.deleting.is_some() {
         "is being deleted"
@@ -150,7 +150,7 @@ fn clusters(clusters: &[Cluster], all: bool) -> String {
     text
 }
 
-/// What a group of clusters gets, in lines.
+/// The manifests that a group of clusters gets.
 pub fn of_variant(variant: &Variant, clusters: &[Cluster]) -> String {
     if let Some(fault) = &variant.fault {
         return of_fault(fault, &variant.clusters, clusters);
@@ -180,7 +180,7 @@ pub fn of_variant(variant: &Variant, clusters: &[Cluster]) -> String {
     text
 }
 
-/// Nothing new comes to these clusters; what they have stays.
+/// The text for clusters whose manifests can't be rendered. They keep their current version.
 fn of_fault(fault: &Fault, on: &[String], clusters: &[Cluster]) -> String {
     let what = match fault.error_in {
         Blame::Overrides => "the overrides can't be applied",
@@ -263,7 +263,7 @@ pub fn end(rollout: &Rollout) -> String {
     text
 }
 
-/// What changes in a step of a rollout.
+/// The changes in one step of a rollout.
 pub fn of_step(step: &[Change]) -> String {
     let kinds = [
         (Kind::Add, "add"),
@@ -388,7 +388,7 @@ mod tests {
     }
 
     #[test]
-    fn for_people() {
+    fn preview_text_has_every_section() {
         let expected = "\
 ClusterResourcePlacement web: exists
 warning: spec.x is dropped
@@ -429,7 +429,7 @@ ClusterResourcePlacementAvailable=True (ResourceAvailable): on 2 clusters
     }
 
     #[test]
-    fn long_lists_are_cut() {
+    fn long_cluster_lists_are_truncated() {
         let many: Vec<Cluster> = (0..30)
             .map(|n| cluster(&format!("c{n:02}"), Fate::Unpicked, None, "no"))
             .collect();
@@ -448,7 +448,7 @@ ClusterResourcePlacementAvailable=True (ResourceAvailable): on 2 clusters
     }
 
     #[test]
-    fn faults() {
+    fn render_error_distinguishes_kept_and_new_clusters() {
         let fleet = [
             cluster("a", Fate::Kept, None, ""),
             cluster("b", Fate::Picked, None, ""),
@@ -477,7 +477,7 @@ ClusterResourcePlacementAvailable=True (ResourceAvailable): on 2 clusters
     }
 
     #[test]
-    fn ends() {
+    fn stuck_and_empty_rollouts_are_explained() {
         let stuck = Rollout {
             steps: Vec::new(),
             end: End::Stuck {

@@ -1,4 +1,4 @@
-//! The overrides that a rollback brings back, and what it can't bring back.
+//! Checks that a rollback can restore the earlier overrides.
 
 use std::collections::BTreeSet;
 
@@ -18,14 +18,14 @@ use crate::{Failure, api_failure};
 /// How many clusters a warning names.
 const NAMED: usize = 5;
 
-/// Where a rollback goes.
+/// The target of a rollback.
 pub struct Goal<'a> {
     pub index: u64,
-    /// The run before which the clusters ran it; none if no run has come since.
+    /// The run that replaced this version; none if there has been no run since.
     pub before: Option<&'a str>,
 }
 
-/// Checks that the overrides of the goal can come back. Returns a warning if some clusters get the current ones.
+/// Checks that the goal's overrides can be restored. Returns a warning if some clusters get the current ones.
 pub async fn check(
     hub: &Writer,
     history: &History<'_>,

@@ -20,7 +20,7 @@ fn run_of(index: Option<&str>, state: &str, uid: &str) -> UpdateRun {
 }
 
 #[test]
-fn where_to_go_back_to() {
+fn target_is_the_requested_or_last_deployed_index() {
     type Row = (
         Option<u64>,
         &'static [u64],
@@ -28,13 +28,13 @@ fn where_to_go_back_to() {
         &'static [u64],
         Result<u64, &'static str>,
     );
-    // What is asked for, what is there, what the clusters run, what is known to have run.
+    // Columns: requested index, existing snapshots, running indexes, indexes that have run, result.
     let rows: [Row; 10] = [
         (None, &[1, 2, 3], &[3], &[1, 2, 3], Ok(2)),
         (None, &[1, 3, 5], &[5], &[3, 5], Ok(3)),
-        // 4 was applied and fixed before any run: nobody wants it back.
+        // 4 was replaced before any run used it, so it is skipped.
         (None, &[3, 4, 5], &[5], &[3, 5], Ok(3)),
-        // A rollout that is half done goes back to where it came from.
+        // An unfinished rollout returns to its previous version.
         (None, &[1, 2, 3], &[2, 3], &[2, 3], Ok(2)),
         (
             None,
@@ -73,7 +73,7 @@ fn where_to_go_back_to() {
 }
 
 #[test]
-fn what_has_run_is_what_runs_have_begun_with_and_clusters_had() {
+fn deployed_indexes_come_from_started_runs_and_previous_snapshots() {
     let run = |used: &str, started: bool, had: Option<&str>| -> UpdateRun {
         let mut run = run_of(None, "Run", used);
         let status = if started { "True" } else { "False" };
@@ -99,20 +99,20 @@ fn what_has_run_is_what_runs_have_begun_with_and_clusters_had() {
 }
 
 #[test]
-fn failures_and_membership_are_treated_as_in_the_last_run() {
+fn failure_and_membership_settings_come_from_the_last_run() {
     let mut runs = [run_of(None, "Run", "a"), run_of(None, "Run", "b")];
-    assert_eq!(like_the_last(&[]), UpdateRunSpec::default());
+    assert_eq!(inherited_spec(&[]), UpdateRunSpec::default());
     runs[1].spec.failure_threshold =
         serde_json::from_value(json!({ "maxFailures": 1, "onExceeded": "Stop" })).unwrap();
     runs[1].spec.membership_changes = serde_json::from_value(json!("Fail")).unwrap();
-    let like = like_the_last(&runs);
+    let like = inherited_spec(&runs);
     assert_eq!(like.failure_threshold, runs[1].spec.failure_threshold);
     assert_eq!(like.membership_changes, runs[1].spec.membership_changes);
     assert_eq!(like.state, None, "nothing else");
 }
 
 #[test]
-fn a_placement_that_rolls_itself_is_refused_with_what_to_do() {
+fn rolling_update_placement_is_rejected_with_advice() {
     for strategy in [json!(null), json!({}), json!({ "type": "RollingUpdate" })] {
         let error = require_external(&placement("web", &strategy)).unwrap_err();
         assert!(
@@ -124,7 +124,7 @@ fn a_placement_that_rolls_itself_is_refused_with_what_to_do() {
 }
 
 #[test]
-fn snapshots_that_are_whole_count() {
+fn incomplete_and_misnamed_snapshots_are_ignored() {
     let snapshot = |index: &str, of: Option<&str>| -> PartialObjectMeta<Snapshot> {
         let mut meta = json!({ "name": "s", "labels": { labels::RESOURCE_INDEX: index } });
         if let Some(of) = of {
@@ -153,7 +153,7 @@ fn snapshots_that_are_whole_count() {
 }
 
 #[test]
-fn names_are_the_same_for_the_same_and_differ_else() {
+fn run_name_is_deterministic_distinct_and_short_enough() {
     let web = placement("web", &json!({}));
     let runs = [run_of(None, "Run", "a"), run_of(None, "Run", "b")];
     let first = name(&web, 4, &runs);
@@ -170,13 +170,13 @@ fn names_are_the_same_for_the_same_and_differ_else() {
 }
 
 #[test]
-fn a_run_that_does_it_already_is_found() {
+fn only_an_active_run_with_the_target_index_matches() {
     for (index, state, expected) in [
         (Some("4"), "Run", true),
         (Some("4"), "Stop", false),
         (Some("3"), "Run", false),
         (None, "Run", false),
     ] {
-        assert_eq!(goes_to(&run_of(index, state, "a"), 4), expected);
+        assert_eq!(is_rolling_out(&run_of(index, state, "a"), 4), expected);
     }
 }

@@ -4,9 +4,9 @@ const connection = document.getElementById('connection');
 const exact = document.getElementById('exact');
 const skew = document.body.dataset.now - Date.now();
 // The server sends a heartbeat every 10 seconds.
-const SILENCE = 25000;
+const HEARTBEAT_TIMEOUT = 25000;
 const UNITS = [[172800, 86400, 'd'], [7200, 3600, 'h'], [120, 60, 'm'], [0, 1, 's']];
-let source, timer, pause = 500;
+let source, timer, retryDelay = 500;
 
 function relative(at) {
   const seconds = (Date.now() + skew - Date.parse(at)) / 1000;
@@ -79,20 +79,20 @@ function later(action, delay) {
 function lost() {
   source.close();
   report('bad', 'Connection lost. Reconnecting…');
-  later(connect, pause);
-  pause = Math.min(pause * 2, 5000);
+  later(connect, retryDelay);
+  retryDelay = Math.min(retryDelay * 2, 5000);
 }
 
 function connect() {
   source?.close();
   clearTimeout(timer);
-  // Browsers allow only six connections to a server, so hidden tabs give theirs up.
+  // Browsers allow only six connections to a server, so hidden tabs close theirs.
   if (document.hidden) return report('waiting', 'Paused');
   let parts = [];
   const query = new URLSearchParams({ page: location.pathname + location.search, version: main.dataset.version });
   source = new EventSource(`/stream?${query}`);
   source.onerror = lost;
-  source.addEventListener('heartbeat', () => later(lost, SILENCE));
+  source.addEventListener('heartbeat', () => later(lost, HEARTBEAT_TIMEOUT));
   source.addEventListener('signed-out', () => location.reload());
   source.onmessage = (event) => {
     const { version, title, steps } = JSON.parse(event.data);
@@ -102,12 +102,12 @@ function connect() {
       document.title = title;
     }
     main.dataset.version = version;
-    pause = 500;
+    retryDelay = 500;
     report('good', 'Live');
-    later(lost, SILENCE);
+    later(lost, HEARTBEAT_TIMEOUT);
     watchEnd();
   };
-  later(lost, SILENCE);
+  later(lost, HEARTBEAT_TIMEOUT);
 }
 
 const end = new IntersectionObserver((entries) => {

@@ -10,7 +10,7 @@ use super::parts::{
 use crate::model::fleet::{Capacity, Cluster, Fleet, Placements};
 use crate::route::{Page, Route, Sort, Tab};
 
-/// Labels and placements in a row of the list. The cluster's own page has all.
+/// How many labels and placements a row shows. The cluster's own page has all.
 const IN_A_ROW: usize = 3;
 
 pub fn list(route: &Route, fleet: &Fleet) -> Content {

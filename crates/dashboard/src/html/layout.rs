@@ -1,4 +1,4 @@
-//! What surrounds every page.
+//! The layout that all pages share.
 
 use std::sync::LazyLock;
 
@@ -11,7 +11,7 @@ use crate::route::{Page, Route};
 
 /// A file that is part of the binary.
 pub struct Asset {
-    /// It contains a hash of the text, so browsers can keep the file forever.
+    /// The path contains a hash of the text, so browsers can cache the file forever.
     pub path: String,
     pub media_type: &'static str,
     pub text: &'static str,

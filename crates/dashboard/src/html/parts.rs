@@ -1,4 +1,4 @@
-//! Parts that several pages have.
+//! HTML fragments that several pages share.
 
 use std::collections::BTreeMap;
 
@@ -13,9 +13,9 @@ use crate::route::{Page, Route, Tab};
 
 /// The number of colours for versions in the stylesheet.
 const COLOURS: u64 = 5;
-/// Bytes of a message in a list.
+/// The maximum size of a message in a list, in bytes.
 const BRIEF: usize = 400;
-/// Bytes of any other message.
+/// The maximum size of any other message, in bytes.
 const LONG: usize = 2000;
 
 impl Render for Route {
@@ -30,7 +30,7 @@ impl Render for Badge {
     }
 }
 
-/// Text after the shape of a tone.
+/// Text with the colour and icon of a tone.
 pub fn toned(tone: Tone, text: impl Render) -> Markup {
     html! { span class={ "s " (tone.as_str()) } { (text) } }
 }
@@ -83,7 +83,7 @@ pub fn table_with(label: &str, headings: &Markup, rows: &Markup) -> Markup {
     }
 }
 
-/// What follows a table with this many rows in total. The script follows the link when it comes into view.
+/// The footer of a table with `total` rows. The script follows its link when it scrolls into view.
 pub fn more(route: &Route, total: usize, empty: &str) -> Markup {
     html! {
         @if total == 0 { p.empty { (empty) } }

@@ -21,11 +21,11 @@ use crate::model::versions::Version;
 use crate::model::{Badge, events, object, run};
 use crate::route::{Page, Route, Tab};
 
-/// Failed objects that are listed; each cluster's own page has all of its objects.
+/// How many failed objects are listed. Each cluster's own page has all of its objects.
 const FAILURES: usize = 10;
-/// Bytes of their messages; each object's own page has more.
+/// The maximum size of their messages, in bytes. Each object's own page has more.
 const FAILURE_LENGTH: usize = 600;
-/// Update runs that are listed.
+/// How many update runs are listed.
 const RUNS: usize = 3;
 
 pub fn page(overview: &Overview<'_>, runs: &[View], current: &Tab, tab: &Markup) -> Content {
@@ -123,7 +123,7 @@ fn details(on: &OnCluster<'_>) -> Markup {
         ),
     ];
     html! {
-        @if let Some(message) = on.silence.or(open) { div { (brief(message)) } }
+        @if let Some(message) = on.unreachable.or(open) { div { (brief(message)) } }
         @if is_change_pending(entry) { div { "Waits for changed overrides or a changed apply strategy" } }
         @if let Some(text) = unlisted_objects(entry) { div { "Some " (text) } }
         @for (count, what) in counts { @if let Some(count) = count { div { (text::count(count, "object")) " " (what) } } }

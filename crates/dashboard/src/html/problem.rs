@@ -12,7 +12,7 @@ pub fn alone(problem: &Problem) -> Content {
     with_advice(problem, &html! {})
 }
 
-/// In place of a page, with a way to go on.
+/// The error page for a route, with advice on what to do next.
 pub fn page(route: &Route, problem: &Problem) -> Content {
     let list = if route.page == Page::Runs {
         Page::Runs

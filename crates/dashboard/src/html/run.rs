@@ -70,7 +70,7 @@ pub fn page(route: &Route, shown: &Run) -> Content {
             p { "These clusters joined later, and wait for the next run: " (long(&text::list(&view.joined_clusters))) }
         }
         (stages("Rollback", &view.rollback, &placement))
-        @if shown.is_cut { (more_link(route, "Some clusters are not shown.")) }
+        @if shown.is_truncated { (more_link(route, "Some clusters are not shown.")) }
     };
     Content::new(key.to_string(), body)
 }

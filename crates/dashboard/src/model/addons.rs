@@ -38,7 +38,7 @@ pub struct Repository<'a> {
 
 pub struct Chart<'a> {
     pub chart: &'a AddonChart,
-    /// Of its latest version.
+    /// The state of its latest version.
     pub state: Badge,
     pub versions: usize,
 }
@@ -159,7 +159,7 @@ mod tests {
     use crate::model::testing::{conditions, object};
 
     #[test]
-    fn the_state_of_a_repository() {
+    fn repository_state_follows_conditions_and_suspension() {
         for (words, generation, suspend, expected) in [
             ("Ready Synced", 1, false, ("Ready", "")),
             ("Ready Synced", 2, false, ("Pending", "")),

@@ -64,7 +64,7 @@ mod tests {
     use crate::model::testing::object;
 
     #[test]
-    fn the_latest_occurrence_decides_the_order() {
+    fn events_are_sorted_by_last_occurrence() {
         let events = [
             (
                 "once",

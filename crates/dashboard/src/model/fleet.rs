@@ -17,14 +17,14 @@ use windlass_status::processing::reachable_since;
 use windlass_views::table::by_key;
 use windlass_views::tone::Tone;
 
-use super::placement::{Placed, State, Surroundings, unhealthy};
+use super::placement::{ClusterContext, Placed, State, unhealthy};
 use super::{Badge, selector};
 use crate::route::{Route, Sort};
 
 pub struct Fleet {
     /// How many clusters have each health, before filters.
     pub health: Vec<(Badge, usize)>,
-    /// Those that the filters match, in order.
+    /// The clusters that match the filters, sorted.
     pub clusters: Vec<Cluster>,
     /// Why the label selector is invalid.
     pub error: Option<String>,
@@ -60,13 +60,13 @@ pub struct Capacity {
 pub struct Placements {
     pub total: usize,
     pub ready: usize,
-    /// By state. The list of all clusters omits those that are ready.
-    pub listed: Vec<Here>,
+    /// Sorted by state. The fleet page omits ready placements.
+    pub listed: Vec<PlacementOnCluster>,
 }
 
 /// A placement on a cluster.
 #[derive(Clone)]
-pub struct Here {
+pub struct PlacementOnCluster {
     pub placement: ObjectKey,
     pub state: State,
     pub version: Option<u64>,
@@ -74,10 +74,10 @@ pub struct Here {
 }
 
 pub fn of(clusters: &[Arc<MemberCluster>], placed: Option<&[Placed]>, route: &Route) -> Fleet {
-    let surroundings = Surroundings::of_clusters(clusters);
-    // An unreachable cluster says so itself, once.
+    let context = ClusterContext::of_clusters(clusters);
+    // An unreachable cluster's row already shows that, so its placements don't repeat it.
     let is_listed = |_: &str, state| !matches!(state, State::Ready | State::Unreachable);
-    let mut placements = placed.map(|placed| by_cluster(placed, &surroundings, is_listed));
+    let mut placements = placed.map(|placed| by_cluster(placed, &context, is_listed));
     let mut counts = BTreeMap::new();
     for Badge(tone, word) in clusters.iter().map(|cluster| health(cluster)) {
         *counts.entry((tone, word)).or_default() += 1;
@@ -109,32 +109,32 @@ pub fn of(clusters: &[Arc<MemberCluster>], placed: Option<&[Placed]>, route: &Ro
 
 /// One cluster, with all its placements.
 pub fn cluster(cluster: &Arc<MemberCluster>, placed: Option<&[Placed]>) -> Cluster {
-    let (own, surroundings) = (
+    let (own, context) = (
         cluster.name_any(),
-        Surroundings::of_clusters(std::slice::from_ref(cluster)),
+        ClusterContext::of_clusters(std::slice::from_ref(cluster)),
     );
     row(
         cluster,
         placed
-            .map(|placed| by_cluster(placed, &surroundings, |name, _| name == own))
+            .map(|placed| by_cluster(placed, &context, |name, _| name == own))
             .as_mut(),
     )
 }
 
 fn by_cluster(
     placed: &[Placed],
-    surroundings: &Surroundings,
+    context: &ClusterContext,
     is_listed: impl Fn(&str, State) -> bool,
 ) -> HashMap<String, Placements> {
     let mut all: HashMap<&str, Placements> = HashMap::new();
-    for overview in placed.iter().map(|placed| placed.overview(surroundings)) {
+    for overview in placed.iter().map(|placed| placed.overview(context)) {
         for on in &overview.clusters {
             let placements = all.entry(on.name).or_default();
             placements.total += 1;
             placements.ready += usize::from(on.state == State::Ready);
             placements
                 .listed
-                .extend(is_listed(on.name, on.state).then(|| Here {
+                .extend(is_listed(on.name, on.state).then(|| PlacementOnCluster {
                     placement: overview.key.clone(),
                     state: on.state,
                     version: on.version,
@@ -256,8 +256,8 @@ pub struct Line {
 
 /// Placements with failures come first.
 pub fn placements(placed: &[Placed], clusters: &[Arc<MemberCluster>], route: &Route) -> Vec<Line> {
-    let surroundings = Surroundings::of_clusters(clusters);
-    let overviews = placed.iter().map(|placed| placed.overview(&surroundings));
+    let context = ClusterContext::of_clusters(clusters);
+    let overviews = placed.iter().map(|placed| placed.overview(&context));
     let matching = overviews.filter(|overview| overview.key.to_string().contains(&route.search));
     let mut lines: Vec<Line> = matching
         .map(|overview| Line {
@@ -340,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_shows_its_capacity_and_what_lags_there() {
+    fn cluster_row_shows_capacity_and_unready_placements() {
         let fleet = of(
             &clusters(),
             Some(&placed()),

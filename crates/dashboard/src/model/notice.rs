@@ -97,7 +97,7 @@ impl fmt::Display for Problem {
     }
 }
 
-/// An error's message, without the prefix that each client around another one adds.
+/// An error's message, without the prefix that each nested client adds.
 pub fn cause(error: &ApiError) -> String {
     error.message().replace("ServiceError: ", "")
 }
@@ -105,12 +105,12 @@ pub fn cause(error: &ApiError) -> String {
 /// A warning above a page.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Notice {
-    /// These things are not shown.
+    /// The named part of the page is not shown.
     Missing(&'static str, Problem),
     /// A watch fails, for this reason.
     Stale(String),
     /// This object is omitted or outdated.
     Unreadable(String),
-    /// No hub has renewed the lease since then.
+    /// No hub has renewed the lease since this time.
     NoHub(Timestamp),
 }

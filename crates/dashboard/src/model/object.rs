@@ -250,7 +250,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_reported_difference_shows_no_embedded_secret() {
+    fn reported_difference_redacts_embedded_secrets() {
         let secret = |value: &str| json!({ "apiVersion": "v1", "kind": "Secret", "data": { "key": value, "long": "x".repeat(300) } });
         let wrapper = |all: &[Value], size: u8| {
             json!({ "apiVersion": "example.com/v1", "kind": "Wrapper", "metadata": { "name": "w" },
@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn no_side_of_a_secret_shows_a_value() {
+    fn secret_values_are_masked_in_desired_and_actual() {
         let secret = |value: &str| {
             json!({ "apiVersion": "v1", "kind": "Secret", "data": { "key": value },
                 "metadata": { "name": "s", "annotations": { "copy": value } } })

@@ -38,7 +38,7 @@ pub enum State {
     Failed,
     /// The cluster does not answer, so its last report may be outdated.
     Unreachable,
-    /// The status omits the cluster, and its binding does not say either.
+    /// The status omits the cluster, and its binding has no current status.
     Unknown,
     Updating,
     /// The rollout has not reached it.
@@ -65,15 +65,15 @@ impl State {
     }
 }
 
-/// What other objects say about a placement's clusters.
+/// The health and processing clocks of a placement's clusters.
 #[derive(Default)]
-pub struct Surroundings {
+pub struct ClusterContext {
     /// Clusters that don't answer, with the reason.
     unreachable: HashMap<String, String>,
     clocks: Option<Clocks>,
 }
 
-impl Surroundings {
+impl ClusterContext {
     pub fn of_clusters(clusters: &[Arc<MemberCluster>]) -> Self {
         let down = |cluster: &Arc<MemberCluster>| {
             Some((cluster.name_any(), unhealthy(cluster)?.message.clone()))
@@ -136,10 +136,10 @@ pub struct Placed {
 pub struct OnCluster<'a> {
     pub name: &'a str,
     pub state: State,
-    /// The version that the cluster was given; none if there is none, or the status does not say.
+    /// The version that the cluster was given; none if it has none, or the status omits it.
     pub version: Option<u64>,
     /// Why the cluster does not answer.
-    pub silence: Option<&'a str>,
+    pub unreachable: Option<&'a str>,
     pub view: view::Cluster<'a>,
 }
 
@@ -154,7 +154,7 @@ pub struct Overview<'a> {
     pub notes: Vec<&'a str>,
     pub policy: String,
     pub strategy: String,
-    /// The version that all clusters are to get, if that is known.
+    /// The target version of all clusters, if it is known.
     pub target: Option<u64>,
     /// By state, then by name.
     pub clusters: Vec<OnCluster<'a>>,
@@ -165,7 +165,7 @@ pub struct Overview<'a> {
 }
 
 impl Overview<'_> {
-    /// The cluster that most needs attention, of those that the rollout waits for.
+    /// The most urgent of the clusters that the rollout waits for.
     pub fn blocker(&self) -> Option<&OnCluster<'_>> {
         let first = self.clusters.first().filter(|_| self.waits_for.is_some())?;
         matches!(
@@ -194,7 +194,7 @@ pub fn condition(entry: &Entry, stage: Stage) -> Option<&Condition> {
     find(entry.conditions.as_deref()?, stage.as_str())
 }
 
-/// The mark of a condition. False often only means "not yet".
+/// The badge of a condition. False often only means "not yet".
 pub fn mark(entry: &Entry, stage: Stage) -> Option<Badge> {
     let found = condition(entry, stage)?;
     Some(match found.status.as_str() {
@@ -238,8 +238,8 @@ impl Placed {
         let restored = staying
             .into_iter()
             .filter(|binding| has_omissions && known.insert(&binding.spec.target_cluster));
-        // A status about an earlier spec does not count, unless the hub says that all is done.
-        // Nor does any status while overrides roll out, because a binding does not say whether it still waits for them.
+        // Ignore a status about an earlier spec, unless the rollout is complete. While overrides roll out, ignore every
+        // status, because a binding does not say whether it still waits for them.
         let may_wait = listed(&placement).iter().any(is_change_pending);
         let has_status = |binding| is_complete || (lag(binding) == 0 && !may_wait);
         let restored = restored
@@ -265,8 +265,8 @@ impl Placed {
     }
 
     /// By state, then by name.
-    fn clusters<'a>(&'a self, surroundings: &'a Surroundings) -> Vec<OnCluster<'a>> {
-        let on = |entry| on_cluster(entry, self.target, surroundings);
+    fn clusters<'a>(&'a self, context: &'a ClusterContext) -> Vec<OnCluster<'a>> {
+        let on = |entry| on_cluster(entry, self.target, context);
         let leaving = self.leaving.iter().filter_map(on).map(|on| OnCluster {
             state: State::Leaving,
             ..on
@@ -277,9 +277,9 @@ impl Placed {
         all
     }
 
-    pub fn overview<'a>(&'a self, surroundings: &'a Surroundings) -> Overview<'a> {
+    pub fn overview<'a>(&'a self, context: &'a ClusterContext) -> Overview<'a> {
         let placement = &*self.placement;
-        let clusters = self.clusters(surroundings);
+        let clusters = self.clusters(context);
         let (mut states, mut versions) = (BTreeMap::new(), BTreeMap::new());
         let unlisted = match (
             view::is_reported_complete(placement),
@@ -349,7 +349,7 @@ fn verdict(placement: &Placement) -> (Badge, Option<String>) {
     (badge, Some(found.message))
 }
 
-/// The entries in the status. During a deletion, they are from before it, and don't count.
+/// The entries in the status. During a deletion they are outdated, so this returns none.
 fn listed(placement: &Placement) -> &[Entry] {
     match placement.metadata.deletion_timestamp {
         Some(_) => &[],
@@ -390,12 +390,12 @@ fn entry_of(placement: &str, binding: &Binding, has_status: bool) -> Entry {
 fn on_cluster<'a>(
     entry: &'a Entry,
     target: Option<u64>,
-    surroundings: &'a Surroundings,
+    context: &'a ClusterContext,
 ) -> Option<OnCluster<'a>> {
     let name = entry.cluster_name.as_deref()?;
-    let silence = surroundings.unreachable.get(name).map(String::as_str);
+    let unreachable = context.unreachable.get(name).map(String::as_str);
     // A tenant can't read the MemberClusters.
-    let silence = silence.or_else(|| Some(&mark_of(entry)?.message));
+    let unreachable = unreachable.or_else(|| Some(&mark_of(entry)?.message));
     let mut version = number(entry.observed_resource_index.as_deref());
     let summary = cluster_summary_condition(entry).filter(|condition| condition.type_ != SCHEDULED);
     let summary = summary.and_then(|condition| Some((Stage::parse(&condition.type_)?, condition)));
@@ -406,7 +406,7 @@ fn on_cluster<'a>(
         version = None;
     }
     let state = match summary {
-        _ if silence.is_some() => State::Unreachable,
+        _ if unreachable.is_some() => State::Unreachable,
         _ if has_failing_workload(entry) => State::Failed,
         None | Some((Stage::RolloutStarted, _)) if version.is_none() => State::Waiting,
         None => State::Unknown,
@@ -424,8 +424,8 @@ fn on_cluster<'a>(
         name,
         state,
         version,
-        silence,
-        view: view::Cluster::of(entry, surroundings.clocks.as_ref()),
+        unreachable,
+        view: view::Cluster::of(entry, context.clocks.as_ref()),
     })
 }
 

@@ -1,4 +1,4 @@
-//! Update runs, and the questions before an action.
+//! Update runs, and the confirmation prompts of actions.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -30,8 +30,8 @@ pub fn list(runs: &[Arc<UpdateRun>], search: &str) -> Vec<View> {
     all.into_iter().map(|(_, view)| view).collect()
 }
 
-/// The version that a placement's clusters are to get. `common` is the index in its status, which an External placement
-/// has only while all clusters agree. The highest version would be wrong during a rollback.
+/// The target version of a placement's clusters. `common` is the index in its status, which an External placement has
+/// only while all clusters agree. The highest version would be wrong during a rollback.
 pub fn target(runs: &[Arc<UpdateRun>], common: Option<u64>) -> Option<u64> {
     let mut newest_first: Vec<&UpdateRun> = runs.iter().map(Arc::as_ref).collect();
     newest_first.stable_sort_by_key(|run| {
@@ -56,21 +56,21 @@ pub fn target(runs: &[Arc<UpdateRun>], common: Option<u64>) -> Option<u64> {
 }
 
 pub struct Run {
-    /// Its stages may omit clusters; their counts don't.
+    /// The cluster lists of its stages may be truncated; the counts are complete.
     pub view: View,
     /// What a user can do now, with the labels of the buttons.
     pub actions: Vec<(Action, String)>,
-    pub is_cut: bool,
+    pub is_truncated: bool,
 }
 
-/// The stages share a number of clusters that grows with `rows`. Those that need attention are kept.
+/// Shows about `3 * rows` clusters, divided among the stages. Clusters that need attention are kept.
 pub fn of(run: &UpdateRun, placement: Option<&Placement>, rows: usize) -> Run {
     let mut view = view::of(run);
     if let Some(placement) = placement {
         view.explain(placement);
     }
     let most = (3 * rows).div_ceil((view.stages.len() + view.rollback.len()).max(1));
-    let mut is_cut = false;
+    let mut is_truncated = false;
     for stage in view
         .stages
         .iter_mut()
@@ -81,7 +81,7 @@ pub fn of(run: &UpdateRun, placement: Option<&Placement>, rows: usize) -> Run {
             .clusters
             .stable_sort_by_key(|cluster| cluster.state.rank());
         stage.clusters.truncate(most);
-        is_cut = true;
+        is_truncated = true;
     }
     let approve = |(stage, request): (&str, &str)| {
         (
@@ -102,7 +102,7 @@ pub fn of(run: &UpdateRun, placement: Option<&Placement>, rows: usize) -> Run {
     Run {
         view,
         actions,
-        is_cut,
+        is_truncated,
     }
 }
 
@@ -135,14 +135,14 @@ pub const fn task(type_: TaskType, state: TaskState) -> Badge {
     Badge(tone, text)
 }
 
-/// What a user confirms.
+/// A confirmation prompt.
 #[derive(Debug)]
 pub struct Question {
     pub title: String,
     pub effects: Vec<String>,
     pub button: &'static str,
-    /// What must not change before the user confirms: the run's UID, the runs that would end, and the overrides
-    /// that come back.
+    /// Values that must not change before the user confirms: the run's UID, the runs that would end, and the overrides
+    /// that are restored.
     terms: Vec<String>,
 }
 
@@ -243,7 +243,7 @@ impl Question {
         self
     }
 
-    /// Identifies the action and its terms. Other effects may change while the run moves.
+    /// Identifies the action and its terms. Other effects may change while the run progresses.
     pub fn digest(&self) -> String {
         Digest::of_bytes(format!("{:?} {}", self.terms, self.title).as_bytes()).to_string()
     }
@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn the_target_is_the_version_of_the_run_that_decides() {
+    fn target_version_prefers_the_active_run() {
         let to = |index: &str, second: i64, words: &str| {
             let mut run = Arc::unwrap_or_clone(run("Run", words, "Progressing", ""));
             run.spec.resource_snapshot_index = Some(index.into());
@@ -338,7 +338,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_stage_keeps_the_clusters_that_move() {
+    fn truncated_stage_keeps_updating_clusters() {
         let shown = of(&run("Run", "Progressing", "Progressing", ""), None, 1);
         let stage = &shown.view.stages[0];
         let names: Vec<&str> = stage
@@ -347,13 +347,13 @@ mod tests {
             .map(|cluster| &*cluster.name)
             .collect();
         assert_eq!(
-            (names, stage.counts.total, shown.is_cut),
+            (names, stage.counts.total, shown.is_truncated),
             (vec!["7", "0", "1"], 10, true)
         );
     }
 
     #[test]
-    fn a_confirmation_is_for_one_run_and_one_request() {
+    fn confirmation_is_bound_to_its_run_and_request() {
         let first = run(
             "Run",
             "Progressing",

@@ -22,7 +22,7 @@ pub struct Scheduling {
     pub decisions: Vec<ClusterDecision>,
 }
 
-/// The picture needs the clusters, the bindings and the policy snapshots.
+/// `picture` must contain the clusters, the bindings and the policy snapshots.
 pub fn of(mut picture: Picture, search: &str) -> Scheduling {
     let latest = picture.policies.iter().max_by_key(|policy| {
         policy

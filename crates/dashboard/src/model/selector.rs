@@ -63,7 +63,7 @@ mod tests {
     use windlass_scheduler::selector::matches;
 
     #[test]
-    fn selectors_mean_what_they_mean_to_kubectl() {
+    fn label_selectors_match_as_in_kubectl() {
         let labels = BTreeMap::from(
             [("env", "prod"), ("example.com/zone", "a")].map(|(k, v)| (k.into(), v.into())),
         );

@@ -14,9 +14,9 @@ use windlass_views::manifest::versions;
 
 use super::placement::Overview;
 
-/// Bytes of one manifest or diff on a page.
+/// The maximum size of one manifest or diff on a page, in bytes.
 pub const LONGEST_TEXT: usize = 256 * 1024;
-/// Bytes of all diffs on a page. Further objects are only named.
+/// The maximum size of all diffs on a page, in bytes. Further objects are only named.
 const LONGEST_PAGE: usize = 4 * LONGEST_TEXT;
 
 #[derive(Debug, PartialEq, Eq)]
@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn a_diff_shows_what_changes_but_no_value_of_a_secret() {
+    fn diff_shows_changes_and_masks_secret_values() {
         let list = |value| json!({ "apiVersion": "v1", "kind": "List", "metadata": { "name": "l" }, "items": [manifest("Secret", "s", value)] });
         let map = |value| manifest("ConfigMap", "a", value);
         let secret = |value| manifest("Secret", "s", value);

@@ -44,7 +44,7 @@ async fn a_revoked_permission_ends_updates_within_a_minute() {
     }
 }
 
-/// Enough virtual time for feeds to report what has happened.
+/// Enough virtual time for feeds to publish their changes.
 const TICKS: Duration = Duration::from_secs(1);
 
 #[tokio::test(start_paused = true)]
@@ -89,7 +89,7 @@ async fn follow(reader: &mut Reader, limit: Duration) -> Option<Cache<MemberClus
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_page_survives_the_refusals_of_a_starting_server() {
+async fn page_recovers_after_temporary_api_errors() {
     for (code, seconds) in [(403, 1), (403, 100), (404, 5), (503, 600)] {
         let account = Arc::new(Account::default());
         let mut reader = reader(&account, &Feeds::new());
@@ -109,7 +109,7 @@ async fn a_page_survives_the_refusals_of_a_starting_server() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_page_without_permission_stops_asking() {
+async fn denied_permission_check_has_limited_retries() {
     let account = Arc::new(Account::default());
     account.refuse("", 403);
     let mut reader = reader(&account, &Feeds::new());
@@ -118,22 +118,24 @@ async fn a_page_without_permission_stops_asking() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_page_does_not_wait_long_for_details() {
+async fn optional_list_has_a_short_timeout() {
     let mut account = Account::default();
     account.latency = Duration::from_millis(500);
     let mut reader = reader(&Arc::new(account), &Feeds::new());
-    let early = reader.briefly::<Placement>("").await;
+    let early = reader.scoped_or_loading::<Placement>("").await;
     assert!(matches!(early, Err(Problem::Loading(_))));
     assert!(
         reader.all::<MemberCluster>().await.is_ok(),
         "the page still waits for other kinds"
     );
-    assert!(reader.briefly::<Placement>("").await.is_ok());
+    assert!(reader.scoped_or_loading::<Placement>("").await.is_ok());
 }
 
 #[tokio::test(start_paused = true)]
 async fn every_unreadable_object_is_named_and_the_rest_is_listed() {
-    let names: Vec<String> = (0..EXPLAINED + 2).map(|at| format!("later-{at}")).collect();
+    let names: Vec<String> = (0..MAX_UNREADABLE_NOTICES + 2)
+        .map(|at| format!("later-{at}"))
+        .collect();
     let later = |name| json!({"metadata": {"name": name}, "spec": {"identity": 1}});
     let readable = json!(*cluster("east", &json!({}), ""));
     let objects = names.iter().map(later).chain([readable]);

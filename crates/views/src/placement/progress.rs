@@ -11,7 +11,7 @@ use super::{cluster_summary_condition, counts, of_placement, reason, selected, s
 use crate::placement;
 use crate::table::line;
 
-/// Why a cluster is not done with a version of a placement, as far as the placement's status says.
+/// Why a cluster has not finished this version, according to the placement's status.
 pub(crate) fn why_unfinished(
     placement: &Placement,
     cluster: &str,
@@ -27,7 +27,7 @@ pub(crate) fn why_unfinished(
         .then(|| reported.message.clone())
 }
 
-/// How far a placement is, in one line.
+/// The progress of a placement's rollout, in one line.
 pub fn progress(placement: &Placement) -> String {
     let (available, total) = counts(placement);
     let latest = index(placement);
@@ -47,7 +47,7 @@ pub fn progress(placement: &Placement) -> String {
     )
 }
 
-/// The index that is rolled out: the placement's; while clusters disagree, the highest of theirs.
+/// The index that is rolling out. While the clusters have different ones, it is the highest.
 fn index(placement: &Placement) -> Option<String> {
     let own = placement.status.as_ref()?.observed_resource_index.clone();
     own.filter(|index| !index.is_empty()).or_else(|| {
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rollout_is_complete_when_it_is_told_of_the_placement_as_it_is() {
+    fn completion_requires_true_conditions_of_the_current_generation() {
         let scheduled = || observed("Scheduled", "True", 2);
         let rows = [
             (
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn progress_in_a_line() {
+    fn progress_shows_counts_and_the_first_problem() {
         assert_eq!(
             progress(&rolling()),
             "web 1/2 clusters on index 3; available 1/2; \

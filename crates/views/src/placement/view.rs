@@ -22,16 +22,16 @@ pub struct View<'a> {
     /// Absent for a ClusterResourcePlacement.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) namespace: Option<&'a str>,
-    /// Index of the snapshot that it is at; null while clusters disagree.
+    /// Index of the resource snapshot; null while clusters have different ones.
     pub index: Option<&'a str>,
-    /// Whether that is available, or reported on, everywhere, and reflects the placement as it is.
+    /// Whether the current spec is available, or its diff is reported, on every cluster.
     pub complete: bool,
     pub(crate) available_clusters: usize,
     pub(crate) selected_clusters: usize,
     /// The condition that summarizes the placement.
     #[serde(flatten)]
     pub summary: Option<ConditionView<'a>>,
-    /// The condition Ready while the rollout is unfinished: what blocks it, and how far it is.
+    /// The Ready condition while the rollout is unfinished. It has the progress and any blocker.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rollout: Option<ConditionView<'a>>,
     /// The clusters, by name.
@@ -42,7 +42,7 @@ pub struct View<'a> {
 #[derive(Serialize)]
 #[non_exhaustive]
 pub struct Cluster<'a> {
-    /// Null for a slot that found none.
+    /// Null if the scheduler found no cluster for this entry.
     pub cluster: Option<&'a str>,
     /// Index of the snapshot that the cluster has.
     pub index: Option<&'a str>,
@@ -52,7 +52,7 @@ pub struct Cluster<'a> {
     /// If present, the other fields are the cluster's last report.
     #[serde(rename = "unreachableSince", skip_serializing_if = "Option::is_none")]
     pub unreachable_since: Option<&'a Time>,
-    /// Absent where clocks are not read.
+    /// Absent if the caller passed no clocks.
     #[serde(flatten)]
     pub clock: Option<Clock<'a>>,
     /// Its conditions and its lists of objects.
@@ -80,10 +80,10 @@ impl<'a> Cluster<'a> {
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Clock<'a> {
-    /// Null while nothing is waited for.
+    /// Null while the clock is stopped.
     pub processing_since: Option<Time>,
     pub(crate) processing_digest: Option<&'a str>,
-    /// Null also when it does not time out, or not while the cluster does not answer.
+    /// Null if the clock is stopped, is paused or has no timeout.
     pub processing_deadline: Option<Time>,
     /// Also says why there is no deadline.
     #[serde(skip)]
@@ -130,7 +130,7 @@ impl<'a> ConditionView<'a> {
     }
 }
 
-/// What is to be told of a placement; with the clocks of its clusters, if they were read.
+/// Builds the view of a placement.
 pub fn of<'a>(placement: &'a Placement, clocks: Option<&'a Clocks>) -> View<'a> {
     let (available_clusters, selected_clusters) = counts(placement);
     let mut sorted: Vec<&PerClusterPlacementStatus> = entries(placement).iter().collect();
@@ -198,7 +198,7 @@ mod tests {
     use crate::testing::placements::{placement, rolling};
 
     #[test]
-    fn programs_see_what_people_see() {
+    fn json_has_counts_conditions_and_clocks() {
         let running = Running {
             since: "2026-01-01T00:02:00Z".parse().unwrap(),
             digest: Some("ed14".into()),

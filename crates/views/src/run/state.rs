@@ -5,7 +5,7 @@ use windlass_api::run::TaskType;
 
 use crate::tone::Tone;
 
-/// How a run stands, in a word or two.
+/// The state of an update run.
 #[derive(Serialize, Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Phase {
@@ -145,9 +145,9 @@ impl StageState {
 #[derive(Serialize, Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum TaskState {
-    /// It is not its turn.
+    /// The run has not reached the task.
     Pending,
-    /// It is waited for.
+    /// The run waits for the task.
     Waiting,
     /// It was approved, or its time has passed.
     Done,
@@ -203,8 +203,7 @@ impl ClusterState {
         }
     }
 
-    /// Where it comes in a list that has no room for all: what is wrong, what goes on, what is to come, what
-    /// is done.
+    /// The priority in a truncated list. Lower values come first.
     pub const fn rank(self) -> u8 {
         match self {
             Self::Failed => 0,

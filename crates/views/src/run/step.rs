@@ -7,12 +7,12 @@ use super::state::Phase;
 use super::view::{self, View};
 use crate::table::line;
 
-/// What a command has to do.
+/// The change that stops or resumes a run.
 #[non_exhaustive]
 pub enum Step {
-    /// Nothing: what is said is why.
+    /// No change is needed, for this reason.
     Nothing(String),
-    /// The state changes to this.
+    /// Set `spec.state` to this value.
     To(RunState),
 }
 
@@ -26,7 +26,7 @@ impl Step {
     }
 }
 
-/// What it takes to stop a run.
+/// The change that stops a run. Fails if the run has ended or has not started.
 pub fn stopping(run: &UpdateRun) -> Result<Step, String> {
     let view = view::of(run);
     let name = &view.run;
@@ -45,7 +45,7 @@ pub fn stopping(run: &UpdateRun) -> Result<Step, String> {
     }
 }
 
-/// What it takes to start or resume a run.
+/// The change that starts or resumes a run. Fails if the run has ended.
 pub fn resuming(run: &UpdateRun) -> Result<Step, String> {
     let view = view::of(run);
     if view.is_over() {
@@ -82,7 +82,7 @@ mod tests {
     use crate::testing::runs::{asks, run};
 
     #[test]
-    fn what_stop_and_resume_do() {
+    fn stop_and_resume_depend_on_the_run_state() {
         const RUN: &str = "the state becomes Run";
         const STOP: &str = "the state becomes Stop";
         let done = |step: Result<Step, String>| match step {

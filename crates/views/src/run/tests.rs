@@ -1,4 +1,4 @@
-//! Runs as people see them, from made-up statuses.
+//! Tests of the text and JSON output of update runs.
 
 use serde_json::json;
 
@@ -10,7 +10,7 @@ fn at(time: &str) -> jiff::Timestamp {
 }
 
 #[test]
-fn a_list() {
+fn list_shows_one_row_per_run() {
     let mut other = run("Initialize", &json!({}));
     other.metadata.namespace = Some("shop".to_owned());
     let views = [view::of(&run("Run", &asks())), view::of(&other)];
@@ -30,7 +30,7 @@ shop/web-3   web         3       0/0     0/0    0        0         Pending   -
 }
 
 #[test]
-fn a_run_that_waits() {
+fn waiting_run_shows_stages_tasks_and_clusters() {
     let view = view::of(&run("Run", &asks()));
     let expected = "\
 web-3: placement web, index 3, strategy careful
@@ -63,14 +63,14 @@ old       (removal)   Pending   -
     );
 }
 
-/// With one space for several.
+/// Collapses runs of spaces.
 fn squeezed(text: &str) -> String {
     let line = |line: &str| line.split_whitespace().collect::<Vec<_>>().join(" ");
     text.lines().map(line).collect::<Vec<_>>().join("\n")
 }
 
 #[test]
-fn who_was_skipped_joined_and_goes_back() {
+fn run_shows_skipped_joined_and_rolled_back_clusters() {
     let status = json!({
         "stagesStatus": [{ "stageName": "all", "clusters": [
             { "clusterName": "gone", "conditions": [condition("Skipped", "True", "ClusterLeft", "The cluster has left the fleet")] },
@@ -102,7 +102,7 @@ fn who_was_skipped_joined_and_goes_back() {
 }
 
 #[test]
-fn phases() {
+fn phase_follows_the_conditions_and_spec_state() {
     let initialized = || {
         condition(
             "Initialized",
@@ -202,7 +202,7 @@ fn phases() {
         let open = ["Starting", "Running", "Stuck", "Stopping", "Stopped"].contains(&expected);
         assert_eq!(is_under_way(&run), open, "{expected}");
     }
-    // What it was told, and has not looked at yet.
+    // The hub has not observed the new `spec.state` yet.
     for (state, reason, expected) in [
         ("Stop", "UpdateRunWaiting", "Stopping"),
         ("Run", "UpdateRunStopped", "Starting"),
@@ -217,7 +217,7 @@ fn phases() {
 }
 
 #[test]
-fn programs_see_what_people_see() {
+fn json_has_state_counts_and_tasks() {
     let reported = serde_json::to_value(view::of(&run("Run", &asks()))).unwrap();
     for (pointer, expected) in [
         ("/run", json!("web-3")),

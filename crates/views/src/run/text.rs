@@ -1,4 +1,4 @@
-//! What people see of runs.
+//! Update runs as text.
 
 use std::fmt::Write;
 
@@ -76,7 +76,7 @@ fn since(time: Option<&Time>, now: Timestamp) -> String {
     time.map_or_else(|| "-".to_owned(), |time| age(time.0, now))
 }
 
-/// How far a run is, in one line.
+/// The progress of a run, in one line.
 pub fn progress(run: &View) -> String {
     let mut text = format!("{} {}", run.key(), run.state.text());
     if !run.message.is_empty() {
@@ -101,8 +101,8 @@ pub fn reported(counts: Counts) -> String {
     text
 }
 
-/// All of a run. Suggested commands end with `flags`, such as ` -n web --context hub`.
-/// With a limit, clusters that nothing has to be said of are left out first.
+/// The full status of a run. Suggested commands end with `flags`, such as ` -n web --context hub`. With a limit,
+/// finished clusters are omitted first.
 pub fn show(run: &View, flags: &str, now: Timestamp, limit: Option<usize>) -> String {
     let mut text = format!(
         "{}: placement {}, index {}, strategy {}\n{} for {}; {}\n",
@@ -152,7 +152,7 @@ pub fn show(run: &View, flags: &str, now: Timestamp, limit: Option<usize>) -> St
     text
 }
 
-/// What a person can do about it.
+/// The next step for the user, if there is one.
 fn hint(run: &View, flags: &str) -> Option<String> {
     let name = &run.run;
     match run.state {

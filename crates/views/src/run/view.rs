@@ -1,4 +1,4 @@
-//! The summary of a run, for people and programs, from its status alone.
+//! The view model of an update run. It needs no other object.
 
 use jiff::Timestamp;
 use serde::Serialize;
@@ -29,7 +29,7 @@ pub struct View {
     pub placement: String,
     /// Name of its update strategy.
     pub strategy: String,
-    /// Index of the snapshot that it brings; null while that is not known.
+    /// Index of the resource snapshot that it rolls out; null while that is unknown.
     pub index: Option<String>,
     /// The state of the whole run.
     pub state: Phase,
@@ -37,9 +37,9 @@ pub struct View {
     pub ended: bool,
     /// The message of the condition that decides the state.
     pub message: String,
-    /// Since when it is in that state.
+    /// When it entered that state.
     pub since: Option<Time>,
-    /// How many stages are done or begun, of how many.
+    /// The number of stages that have started.
     pub stage: usize,
     /// The number of stages, without the removal.
     pub stages_total: usize,
@@ -50,11 +50,11 @@ pub struct View {
     pub stages: Vec<Stage>,
     /// Clusters that wait for the next run.
     pub joined_clusters: Vec<String>,
-    /// The way back.
+    /// The stages of the rollback.
     pub rollback: Vec<Stage>,
 }
 
-/// How many clusters there are, and what became of them.
+/// The numbers of clusters, by result.
 #[derive(Serialize, Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Counts {
@@ -70,9 +70,9 @@ pub struct Counts {
     pub total: usize,
 }
 
-/// What becomes of the clusters of a stage.
+/// What a stage does to its clusters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Way {
+enum Direction {
     Forward,
     Removal,
     Back,
@@ -97,7 +97,7 @@ pub struct Stage {
     pub clusters: Vec<Cluster>,
 }
 
-/// A gate of a stage.
+/// An approval or a timed wait, before or after a stage.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
@@ -109,13 +109,13 @@ pub struct Task {
     pub type_: TaskType,
     /// Whether the run waits for it.
     pub state: TaskState,
-    /// Name of the request, of an approval.
+    /// Name of the approval request. Only approvals have one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub approval_request: Option<String>,
-    /// When the time is over, of a wait that has begun.
+    /// When a timed wait ends. Absent until it has begun.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub until: Option<Time>,
-    /// How long is waited, of a wait.
+    /// The duration of a timed wait.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wait_time: Option<String>,
     /// Empty until the task is done.
@@ -128,7 +128,7 @@ pub struct Task {
 pub struct Cluster {
     /// Name of the MemberCluster.
     pub name: String,
-    /// How far its change is.
+    /// The state of its update.
     pub state: ClusterState,
     pub(crate) since: Option<Time>,
     pub(crate) reason: String,
@@ -147,7 +147,7 @@ impl View {
         self.ended || self.state == Phase::Deleting
     }
 
-    /// Has the clusters that are being updated say what they wait for.
+    /// Gives each updating cluster the message from the placement's status, which says what it waits for.
     pub fn explain(&mut self, placement: &Placement) {
         let index = self.index.as_deref();
         for cluster in self.stages.iter_mut().flat_map(|stage| &mut stage.clusters) {
@@ -160,7 +160,7 @@ impl View {
     }
 }
 
-/// What is to be told of a run.
+/// Builds the view of a run.
 pub fn of(run: &UpdateRun) -> View {
     let empty = UpdateRunStatus::default();
     let status = run.status.as_ref().unwrap_or(&empty);
@@ -169,7 +169,7 @@ pub fn of(run: &UpdateRun) -> View {
         .stages_status
         .iter()
         .flatten()
-        .map(|stage| of_stage(stage, status, Way::Forward))
+        .map(|stage| of_stage(stage, status, Direction::Forward))
         .collect();
     let mut counts = Counts::default();
     for stage in &stages {
@@ -185,7 +185,7 @@ pub fn of(run: &UpdateRun) -> View {
     stages.extend(
         removal
             .filter(|stage| !stage.clusters.is_empty())
-            .map(|stage| of_stage(stage, status, Way::Removal)),
+            .map(|stage| of_stage(stage, status, Direction::Removal)),
     );
     let index = status.resource_snapshot_index_used.clone();
     View {
@@ -209,7 +209,7 @@ pub fn of(run: &UpdateRun) -> View {
             .rollback_status
             .iter()
             .flatten()
-            .map(|stage| of_stage(stage, status, Way::Back))
+            .map(|stage| of_stage(stage, status, Direction::Back))
             .collect(),
     }
 }
@@ -230,7 +230,7 @@ fn is_reason(condition: &Condition, reason: RunReason) -> bool {
     condition.reason == reason.as_str()
 }
 
-/// Whether a run has ended, well or not.
+/// Whether a run has succeeded or failed.
 pub(crate) fn has_ended(status: &UpdateRunStatus) -> bool {
     let list = &status.conditions;
     status_of(list, RunCondition::Initialized) == Some(Status::False)
@@ -240,8 +240,7 @@ pub(crate) fn has_ended(status: &UpdateRunStatus) -> bool {
         )
 }
 
-/// How a run stands, and the condition that says so. In this order: it is being deleted, it has ended and
-/// how, it goes, it is yet to begin.
+/// The phase of a run, and the condition that determines it.
 fn phase<'a>(run: &UpdateRun, status: &'a UpdateRunStatus) -> (Phase, Option<&'a Condition>) {
     let list = &status.conditions;
     let initialized = find(list, RunCondition::Initialized);
@@ -277,16 +276,19 @@ fn phase<'a>(run: &UpdateRun, status: &'a UpdateRunStatus) -> (Phase, Option<&'a
             Some(_) => (Phase::Initializing, initialized),
         };
     };
-    (going(run, progressing, back.is_some()), Some(progressing))
+    (
+        started_phase(run, progressing, back.is_some()),
+        Some(progressing),
+    )
 }
 
-/// How a run goes that was begun. What it was told and has not looked at yet comes first.
-fn going(run: &UpdateRun, progressing: &Condition, is_back: bool) -> Phase {
-    let should_run = progressing.observed_generation < run.metadata.generation;
+/// The phase of a started run. A change of `spec.state` that the hub has not observed yet takes precedence.
+fn started_phase(run: &UpdateRun, progressing: &Condition, is_rolling_back: bool) -> Phase {
+    let is_unobserved = progressing.observed_generation < run.metadata.generation;
     let is_stopped = is_reason(progressing, RunReason::UpdateRunStopped);
     match run.spec.state.unwrap_or_default() {
-        RunState::Stop if should_run && !is_stopped => return Phase::Stopping,
-        RunState::Run if should_run && is_stopped => return Phase::Starting,
+        RunState::Stop if is_unobserved && !is_stopped => return Phase::Stopping,
+        RunState::Run if is_unobserved && is_stopped => return Phase::Starting,
         _ => {}
     }
     let by_reason = [
@@ -300,16 +302,16 @@ fn going(run: &UpdateRun, progressing: &Condition, is_back: bool) -> Phase {
         .find(|(reason, _)| is_reason(progressing, *reason));
     match matched {
         Some((_, phase)) => phase,
-        None if is_back => Phase::RollingBack,
+        None if is_rolling_back => Phase::RollingBack,
         None => Phase::Running,
     }
 }
 
-fn of_stage(stage: &StageStatus, status: &UpdateRunStatus, way: Way) -> Stage {
+fn of_stage(stage: &StageStatus, status: &UpdateRunStatus, direction: Direction) -> Stage {
     let clusters: Vec<Cluster> = stage
         .clusters
         .iter()
-        .map(|cluster| of_cluster(cluster, way))
+        .map(|cluster| of_cluster(cluster, direction))
         .collect();
     let count = |states: &[ClusterState]| {
         let of = clusters.iter().filter(|c| states.contains(&c.state));
@@ -326,8 +328,8 @@ fn of_stage(stage: &StageStatus, status: &UpdateRunStatus, way: Way) -> Stage {
         total: clusters.len(),
     };
     let (state, deciding) = stage_state(stage);
-    let name = match way {
-        Way::Removal => "(removal)".to_owned(),
+    let name = match direction {
+        Direction::Removal => "(removal)".to_owned(),
         _ => stage.stage_name.clone(),
     };
     Stage {
@@ -366,27 +368,27 @@ fn stage_state(stage: &StageStatus) -> (StageState, Option<&Condition>) {
     (state, Some(progressing))
 }
 
-fn of_cluster(cluster: &ClusterStatus, way: Way) -> Cluster {
+fn of_cluster(cluster: &ClusterStatus, direction: Direction) -> Cluster {
     let list = &cluster.conditions;
     let skipped =
         find(list, RunCondition::Skipped).filter(|c| conditions::status(c) == Status::True);
     let ended = find(list, RunCondition::Succeeded);
     let started = find(list, RunCondition::Started);
     let deciding = skipped.or(ended).or(started);
-    let by_way = |forward, removal, back| match way {
-        Way::Forward => forward,
-        Way::Removal => removal,
-        Way::Back => back,
+    let by_direction = |forward, removal, back| match direction {
+        Direction::Forward => forward,
+        Direction::Removal => removal,
+        Direction::Back => back,
     };
     let state = match (skipped, ended.map(conditions::status), started) {
         (Some(_), ..) => ClusterState::Skipped,
         (_, Some(Status::False), _) => ClusterState::Failed,
-        (_, Some(_), _) => by_way(
+        (_, Some(_), _) => by_direction(
             ClusterState::Updated,
             ClusterState::Removed,
             ClusterState::Back,
         ),
-        (_, None, Some(_)) => by_way(
+        (_, None, Some(_)) => by_direction(
             ClusterState::Updating,
             ClusterState::Removing,
             ClusterState::GoingBack,
@@ -452,7 +454,7 @@ fn of_task(
     }
 }
 
-/// How long a stage is waited after, as its strategy says.
+/// The duration of the timed wait after a stage, from the strategy.
 fn wait_time(stage: &str, status: &UpdateRunStatus) -> Option<String> {
     let stages = &status.strategy_snapshot.as_ref()?.stages;
     let config = stages.iter().find(|config| config.name == stage)?;
@@ -461,7 +463,7 @@ fn wait_time(stage: &str, status: &UpdateRunStatus) -> Option<String> {
     wait.wait_time.clone()
 }
 
-/// When a wait is over: it begins when the last cluster of the stage is done.
+/// When a timed wait ends. It begins when the last cluster of the stage is done.
 fn until(stage: &StageStatus, length: &str) -> Option<Time> {
     let finished = |cluster: &ClusterStatus| -> Option<Timestamp> {
         let list = &cluster.conditions;
@@ -476,7 +478,7 @@ fn until(stage: &StageStatus, length: &str) -> Option<Time> {
     last.checked_add(duration::parse(length)?).ok().map(Time)
 }
 
-/// An approval that is waited for: the stage, and the name of the request.
+/// The stage name and request name of each pending approval.
 pub fn pending_approvals(view: &View) -> Vec<(&str, &str)> {
     let mut all = Vec::new();
     for stage in &view.stages {

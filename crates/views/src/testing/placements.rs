@@ -15,7 +15,7 @@ pub fn placement(name: &str, status: &Value) -> Placement {
     .unwrap()
 }
 
-/// One cluster fails on the new version, one waits its turn on the old one.
+/// One cluster fails on the new version, and one still runs the old version.
 pub fn rolling() -> Placement {
     placement(
         "web",

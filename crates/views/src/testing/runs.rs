@@ -18,7 +18,7 @@ pub fn run(state: &str, status: &Value) -> UpdateRun {
     .unwrap()
 }
 
-/// A run whose first stage is done, but for a wait and an approval.
+/// The status of a run whose first stage waits for a timed wait and an approval.
 pub fn asks() -> Value {
     let cluster =
         |name: &str, conditions: Value| json!({ "clusterName": name, "conditions": conditions });

@@ -7,7 +7,7 @@ use crate::model::testing::{cluster, conditions, entry, object, placement};
 const SCHEDULED: &str = "ClusterResourcePlacementScheduled";
 
 #[test]
-fn the_state_and_version_of_a_cluster() {
+fn cluster_state_follows_conditions_index_and_health() {
     for (index, words, health, expected) in [
         (
             "3",
@@ -84,14 +84,14 @@ fn the_state_and_version_of_a_cluster() {
             &[],
             &[],
         );
-        let surroundings = Surroundings::of_clusters(&[cluster("east", &json!({}), health)]);
-        let on = &placed.overview(&surroundings).clusters[0];
+        let context = ClusterContext::of_clusters(&[cluster("east", &json!({}), health)]);
+        let on = &placed.overview(&context).clusters[0];
         assert_eq!((on.state, on.version), expected, "{index} {words} {health}");
     }
 }
 
 #[test]
-fn the_state_of_a_placement() {
+fn placement_state_follows_conditions_generation_and_deletion() {
     let done = format!("{SCHEDULED} ClusterResourcePlacementAvailable");
     for (words, generation, is_deleted, expected) in [
         (format!("{done} Ready"), 1, false, "Ready"),
@@ -121,11 +121,11 @@ fn the_state_of_a_placement() {
         changed.metadata.generation = Some(generation);
         changed.metadata.deletion_timestamp =
             is_deleted.then_some(windlass_api::Time(jiff::Timestamp::UNIX_EPOCH));
-        let (placed, surroundings) = (
+        let (placed, context) = (
             Placed::new(Arc::new(changed), &[], &[]),
-            Surroundings::default(),
+            ClusterContext::default(),
         );
-        let overview = placed.overview(&surroundings);
+        let overview = placed.overview(&context);
         assert_eq!(overview.state.1, expected, "{words} {generation}");
         assert_eq!(overview.total(), usize::from(!is_deleted));
     }
@@ -153,11 +153,11 @@ fn a_cluster_is_shown_until_its_objects_are_removed() {
         let mut web =
             Arc::unwrap_or_clone(placement("web", "2", "", &[entry("a", "2", "Available")]));
         web.metadata.deletion_timestamp = deleted.map(windlass_api::Time);
-        let (placed, surroundings) = (
+        let (placed, context) = (
             Placed::new(Arc::new(web), &bindings, &[]),
-            Surroundings::default(),
+            ClusterContext::default(),
         );
-        let clusters = placed.overview(&surroundings).clusters;
+        let clusters = placed.overview(&context).clusters;
         assert_eq!(
             Vec::from_iter(clusters.iter().map(|on| (on.name, on.state, on.version))),
             expected
@@ -166,7 +166,7 @@ fn a_cluster_is_shown_until_its_objects_are_removed() {
 }
 
 #[test]
-fn clusters_that_the_status_omits_are_counted_too() {
+fn state_counts_include_omitted_clusters() {
     let binding = |cluster, generation| binding(cluster, "Bound", generation);
     let bindings = [binding("a", 1), binding("b", 1), binding("c", 2)];
     for (available, bindings, expected) in [
@@ -187,14 +187,11 @@ fn clusters_that_the_status_omits_are_counted_too() {
         ));
         let scheduled = &mut large.status.as_mut().unwrap().conditions.as_mut().unwrap()[0];
         scheduled.message += "; 2 clusters omitted to limit the size of the status";
-        let (placed, surroundings) = (
+        let (placed, context) = (
             Placed::new(Arc::new(large), bindings, &[]),
-            Surroundings::default(),
+            ClusterContext::default(),
         );
-        assert_eq!(
-            Vec::from_iter(placed.overview(&surroundings).states),
-            expected
-        );
+        assert_eq!(Vec::from_iter(placed.overview(&context).states), expected);
     }
 }
 
@@ -206,8 +203,8 @@ fn a_cluster_with_earlier_overrides_is_behind() {
     let scheduled = &mut web.status.as_mut().unwrap().conditions.as_mut().unwrap()[0];
     scheduled.message += "; 1 cluster omitted to limit the size of the status";
     let placed = Placed::new(Arc::new(web), &[binding("c", "Bound", 1)], &[]);
-    let surroundings = Surroundings::default();
-    let clusters = placed.overview(&surroundings).clusters;
+    let context = ClusterContext::default();
+    let clusters = placed.overview(&context).clusters;
     assert_eq!(
         Vec::from_iter(clusters.iter().map(|on| (on.name, on.state))),
         [("c", Unknown), ("a", Behind), ("b", Ready)]
