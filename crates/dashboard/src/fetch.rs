@@ -19,8 +19,9 @@ use windlass_hub::caches::scoped::api_in;
 use windlass_hub::preview::Target;
 use windlass_member::preview::Question;
 use windlass_plan::content::{Content, hashes_of};
+use windlass_plan::loaded::LoadedAssignment;
 use windlass_plan::overrides::copies::copy_of;
-use windlass_plan::overrides::pinned::labels_for;
+use windlass_plan::overrides::missing::Missing;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::named_by;
 use windlass_plan::render::{self, Refusal};
@@ -95,27 +96,28 @@ impl Delivery {
             &self.filter,
         )
         .await?;
-        let mut overrides = Vec::new();
+        let mut overrides = BTreeMap::new();
         for key in named_by(spec) {
             let version = self.override_version(&key).await;
             let version = version.or_else(|error| copy_of(&self.binding, &key).ok_or(error));
-            overrides.push(Ok(
-                version.map_err(|error| unread("override snapshots", error))?
-            ));
+            let version = version.map_err(|error| unread("override snapshots", error))?;
+            overrides.insert(key, version);
         }
+        let no_labels = BTreeMap::new();
         let labels = match &self.cluster {
-            Ok(cluster) => cluster.labels().clone(),
-            Err(_) if overrides.is_empty() => BTreeMap::new(),
+            Ok(cluster) => cluster.labels(),
+            Err(_) if overrides.is_empty() => &no_labels,
             // Overrides depend on the cluster's labels.
             Err(problem) => return Err(problem.clone()),
         };
-        match render::manifests(
-            &content,
-            &overrides,
-            &spec.target_cluster,
-            &labels_for(&self.binding, &labels),
-            self.filter.confinement(),
-        ) {
+        let find = |key| {
+            overrides
+                .get(&key)
+                .cloned()
+                .ok_or(Missing { key, why: None })
+        };
+        let loaded = LoadedAssignment::of(&self.binding, &content, labels, &find);
+        match loaded.manifests(self.filter.confinement()) {
             Ok(manifests) => Ok((content.index, manifests)),
             Err(Refusal::Override(why) | Refusal::Content(why)) => Err(Problem::Failed(why)),
         }
