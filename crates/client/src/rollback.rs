@@ -10,7 +10,6 @@ use kube::{Api, Resource, ResourceExt};
 use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::RunCondition;
-use windlass_api::placement::RolloutStrategyType;
 use windlass_api::run::{RunState, UpdateRunSpec};
 use windlass_api::scoped::{Binding, Placement, Scope, Snapshot, UpdateRun, UpdateStrategy};
 use windlass_api::{ObjectKey, labels, names};
@@ -19,6 +18,7 @@ use windlass_hub::caches::scoped::{Scoped, api_in};
 use windlass_plan::placement::history::{History, OVERRIDES_BEFORE};
 use windlass_status::conditions::find;
 use windlass_status::digest::Digest;
+use windlass_views::placement::is_external;
 use windlass_views::run::{has_ended, is_under_way};
 
 use self::overrides::Goal;
@@ -173,15 +173,9 @@ async fn read_placement(hub: &Writer, key: &ObjectKey) -> Result<Placement, Fail
 
 /// Update runs work only with strategy External.
 fn require_external(placement: &Placement) -> Result<(), Failure> {
-    let type_ = placement
-        .spec
-        .strategy
-        .as_ref()
-        .and_then(|strategy| strategy.type_)
-        .unwrap_or(RolloutStrategyType::RollingUpdate);
-    match type_ {
-        RolloutStrategyType::External => Ok(()),
-        RolloutStrategyType::RollingUpdate => Err(format!(
+    match is_external(placement) {
+        true => Ok(()),
+        false => Err(format!(
             "placement {} uses RollingUpdate: its clusters follow the resources on the hub. To go back, apply the \
              earlier manifests and overrides on the hub, which then rolls them out. Rollbacks by index work only \
              if spec.strategy.type is External",

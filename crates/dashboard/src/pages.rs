@@ -18,13 +18,14 @@ use windlass_plan::placement::picture::Picture;
 use windlass_plan::snapshots::Groups;
 use windlass_render::manifest::ManifestId;
 use windlass_views::naming::placement_text;
+use windlass_views::placement::is_external;
 
 use crate::delta::hash;
 use crate::feed::{BY_PARENT, Watched};
 use crate::fetch::{self, Answer, Delivery};
 use crate::html::{self, Content, Lifetime};
 use crate::model::notice::Problem;
-use crate::model::placement::{ClusterContext, Placed, is_external, unhealthy};
+use crate::model::placement::{ClusterContext, Placed, unhealthy};
 use crate::model::{addons, events, fleet, object, run, scheduling, versions};
 use crate::reader::Reader;
 use crate::route::{Page, Route, Tab};
@@ -413,11 +414,11 @@ async fn of_addons(route: Route, reader: &mut Reader) -> Result<Draw, Problem> {
         .map(|cache| cache.list());
     let charts = reader.optional("Charts", charts).map(|cache| cache.list());
     shared(move || {
-        let objects = (
-            installed.as_deref(),
-            repositories.as_deref(),
-            charts.as_deref(),
-        );
-        html::addons::page(&route, &addons::of(objects, &route.search, clock::now()))
+        let all = addons::Addons {
+            installed: addons::rows(installed.as_deref(), &route.search, addons::installed),
+            repositories: addons::rows(repositories.as_deref(), &route.search, addons::repository),
+            charts: addons::rows(charts.as_deref(), &route.search, addons::chart),
+        };
+        html::addons::page(&route, &all)
     })
 }

@@ -2,28 +2,35 @@
 
 use jiff::Timestamp;
 use kube_core::ResourceExt;
-use serde_json::Value;
 use windlass_api::addon::Addon;
+use windlass_status::clock::deadline;
 use windlass_status::conditions::find;
-use windlass_status::{clock, duration};
+use windlass_status::duration;
 
 use crate::object::Summary;
 use crate::placement::{reason, state};
 use crate::table::{cells, line, table};
+use crate::timeouts::{Ends, Running};
 
 /// Summarizes an Addon's status. The deadline comes from `spec.timeout`.
 ///
 /// # Errors
 /// The Addon can't be serialized.
 pub fn summary(addon: &Addon, now: Timestamp) -> serde_json::Result<Summary> {
-    let object: Value = serde_json::to_value(addon)?;
-    let since = addon
-        .status
-        .as_ref()
-        .and_then(|status| status.processing_since.as_ref());
+    let deadline = clock(addon).and_then(|clock| clock.ends.deadline());
+    Ok(Summary::with(&serde_json::to_value(addon)?, deadline, now))
+}
+
+/// The Addon's processing clock, if it is running.
+pub fn clock(addon: &Addon) -> Option<Running> {
+    let status = addon.status.as_ref()?;
+    let since = status.processing_since.as_ref()?.0;
     let limit = addon.spec.timeout.as_deref().and_then(duration::parse);
-    let deadline = since.and_then(|since| clock::deadline(since.0, limit));
-    Ok(Summary::with(&object, deadline, now))
+    Some(Running {
+        since,
+        digest: status.processing_digest.clone(),
+        ends: deadline(since, limit).map_or(Ends::Never, Ends::At),
+    })
 }
 
 /// The status of one Addon as text, with the command that shows its clusters.
@@ -61,8 +68,7 @@ pub fn texts(addons: &[Addon], now: Timestamp) -> serde_json::Result<String> {
         "MESSAGE",
     ])];
     for addon in addons {
-        let summary = summary(addon, now)?;
-        let [waiting, times_out] = summary.cells(now);
+        let [waiting, times_out] = summary(addon, now)?.cells(now);
         let status = addon.status.as_ref();
         let conditions = status.and_then(|status| status.conditions.as_deref());
         let ready = conditions.and_then(|list| find(list, "Ready"));
@@ -84,7 +90,7 @@ pub fn texts(addons: &[Addon], now: Timestamp) -> serde_json::Result<String> {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
 

@@ -1,7 +1,8 @@
 //! The names of objects in messages and in `--output name`.
 
+use kube_core::Resource;
 use windlass_api::ObjectKey;
-use windlass_api::scoped::Scope;
+use windlass_api::scoped::{Placement, Scope, UpdateRun};
 
 /// An object as `kubectl get -o name` prints it.
 pub fn name(kind: &str, group: &str, name: &str) -> String {
@@ -16,16 +17,12 @@ pub fn fleet_name(kind: &str, object: &str) -> String {
 
 /// The kind and key of a run, for messages.
 pub fn run_text(key: &ObjectKey) -> String {
-    match Scope::of_namespace(Some(&key.namespace)) {
-        Scope::Cluster => format!("ClusterStagedUpdateRun {key}"),
-        Scope::Namespaced => format!("StagedUpdateRun {key}"),
-    }
+    let scope = Scope::of_namespace(Some(&key.namespace));
+    format!("{} {key}", UpdateRun::kind(&scope))
 }
 
 /// The kind and key of a placement, for messages.
 pub fn placement_text(key: &ObjectKey) -> String {
-    match Scope::of_namespace(Some(&key.namespace)) {
-        Scope::Cluster => format!("ClusterResourcePlacement {key}"),
-        Scope::Namespaced => format!("ResourcePlacement {key}"),
-    }
+    let scope = Scope::of_namespace(Some(&key.namespace));
+    format!("{} {key}", Placement::kind(&scope))
 }

@@ -3,8 +3,6 @@
 //! An object with a processing clock has `processingSince`, `processingDigest` and `processingDeadline` in its status.
 //! Without a deadline, it never times out.
 
-use std::fmt::Write;
-
 use jiff::Timestamp;
 use serde::Serialize;
 use serde_json::Value;
@@ -13,8 +11,9 @@ use windlass_status::health::{self, Health};
 use windlass_status::kstatus::Status;
 
 use crate::naming;
+use crate::placement::view::Clock;
 use crate::table::{age, line};
-use crate::timeouts::{Ends, Running};
+use crate::timeouts::{self, Ends, Running};
 
 /// The status of one object.
 #[derive(Debug)]
@@ -30,12 +29,13 @@ pub struct Summary {
 }
 
 /// The Ready condition. Some controllers omit fields of it.
-#[derive(Clone, Debug)]
+#[derive(Debug, Serialize)]
 struct Ready {
+    condition: &'static str,
     status: String,
     reason: String,
     message: String,
-    since: Option<Timestamp>,
+    since: Option<Time>,
 }
 
 impl Ready {
@@ -44,10 +44,11 @@ impl Ready {
         let found = conditions.iter().find(|found| found["type"] == "Ready")?;
         let word = |key: &str| found[key].as_str().unwrap_or_default().to_owned();
         Some(Self {
+            condition: "Ready",
             status: word("status"),
             reason: word("reason"),
             message: word("message"),
-            since: time(found, "/lastTransitionTime"),
+            since: time(found, "/lastTransitionTime").map(Time),
         })
     }
 
@@ -59,7 +60,7 @@ impl Ready {
         if !self.reason.is_empty() {
             text += &format!(" ({})", line(&self.reason));
         }
-        if let Some(since) = self.since {
+        if let Some(Time(since)) = self.since {
             text += &format!(" for {}", age(since, now));
         }
         text
@@ -124,8 +125,7 @@ impl Summary {
         }
         text.push('\n');
         for (what, detail) in lines {
-            // Writing to a string does not fail.
-            let _ = writeln!(text, "  {:<11} {detail}", format!("{what}:"));
+            text += &format!("  {:<11} {detail}\n", format!("{what}:"));
         }
         text
     }
@@ -142,10 +142,7 @@ impl Summary {
 
     /// The cells of the columns WAITING and TIMES OUT.
     pub(crate) fn cells(&self, now: Timestamp) -> [String; 2] {
-        match &self.clock {
-            Some(clock) => [clock.waiting(now), clock.times_out(now)],
-            None => ["-", "-"].map(str::to_owned),
-        }
+        timeouts::cells(self.clock.as_ref(), now)
     }
 
     /// The heading for [`Self::row`].
@@ -168,7 +165,6 @@ impl Summary {
 
     /// The status for JSON and YAML output.
     pub fn view(&self) -> View<'_> {
-        let clock = self.clock.as_ref();
         View {
             kind: &self.kind,
             namespace: Some(self.key.namespace.as_str()).filter(|namespace| !namespace.is_empty()),
@@ -176,16 +172,8 @@ impl Summary {
             health: self.health.verdict.status.as_str(),
             why: self.why().map(|(_, why)| why),
             state: self.state.as_deref(),
-            ready: self.ready.as_ref().map(|ready| ConditionView {
-                condition: "Ready",
-                status: &ready.status,
-                reason: &ready.reason,
-                message: &ready.message,
-                since: ready.since.map(Time),
-            }),
-            processing_since: clock.map(|clock| Time(clock.since)),
-            processing_digest: clock.and_then(|clock| clock.digest.as_deref()),
-            processing_deadline: clock.and_then(Running::deadline).map(Time),
+            ready: self.ready.as_ref(),
+            clock: Clock::of(self.clock.as_ref()),
         }
     }
 }
@@ -210,33 +198,19 @@ fn time(object: &Value, pointer: &str) -> Option<Timestamp> {
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct View<'a> {
-    pub(crate) kind: &'a str,
+    kind: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) namespace: Option<&'a str>,
-    pub(crate) name: &'a str,
-    pub(crate) health: &'a str,
+    namespace: Option<&'a str>,
+    name: &'a str,
+    health: &'a str,
     /// Null when it is Current.
-    pub(crate) why: Option<String>,
+    why: Option<String>,
     /// Null if the object has no `status.state`.
-    pub(crate) state: Option<&'a str>,
+    state: Option<&'a str>,
     #[serde(flatten)]
-    pub(crate) ready: Option<ConditionView<'a>>,
-    /// Null while the processing clock is stopped.
-    pub processing_since: Option<Time>,
-    pub(crate) processing_digest: Option<&'a str>,
-    /// Null if the clock is stopped or has no timeout.
-    pub processing_deadline: Option<Time>,
-}
-
-/// The Ready condition, in the same format as a placement's conditions.
-#[derive(Serialize)]
-pub(crate) struct ConditionView<'a> {
-    pub condition: &'static str,
-    pub status: &'a str,
-    pub reason: &'a str,
-    pub message: &'a str,
-    /// Null if the condition has no `lastTransitionTime`.
-    pub since: Option<Time>,
+    ready: Option<&'a Ready>,
+    #[serde(flatten)]
+    clock: Clock<'a>,
 }
 
 #[cfg(test)]

@@ -3,7 +3,6 @@
 pub mod progress;
 pub mod view;
 
-use std::fmt::Write;
 use std::iter::once;
 
 use jiff::Timestamp;
@@ -16,18 +15,18 @@ use windlass_api::collections::StableSort;
 use windlass_api::conditions::{
     SCALED_TO_ZERO, SCHEDULED, Stage, placement_deleting, placement_scheduled,
 };
-use windlass_api::placement::{PerClusterPlacementStatus, PlacementType};
+use windlass_api::placement::{PerClusterPlacementStatus, RolloutStrategyType};
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{Condition, ObjectKey, text};
 use windlass_plan::placement::status::selected_before;
 use windlass_status::conditions::{find, is_true};
-use windlass_status::defaults::rollout_type;
+use windlass_status::defaults::{placement_type, rollout_type};
 use windlass_status::omissions::omitted_available;
 use windlass_status::transitions::placement_deletion_held;
 
 use crate::naming::fleet_name;
 use crate::table::{self, cells, line, table};
-use crate::timeouts::Clocks;
+use crate::timeouts::{self, Clocks};
 
 const UNREACHABLE: &str = "Unreachable";
 
@@ -38,13 +37,8 @@ pub fn of_placements(placements: &[Placement], wide: bool, now: Timestamp) -> St
     }
     let mut placements: Vec<&Placement> = placements.iter().collect();
     placements.stable_sort_by_key(|placement| table::by_key(&ObjectKey::of(*placement)));
-    let mut rows = vec![heading(wide)];
-    rows.extend(
-        placements
-            .iter()
-            .map(|placement| list_row(placement, wide, now)),
-    );
-    table(&rows)
+    let rows = placements.iter().map(|one| list_row(one, wide, now));
+    table(&Vec::from_iter(once(heading(wide)).chain(rows)))
 }
 
 /// The heading of a list.
@@ -60,34 +54,44 @@ pub fn heading(wide: bool) -> Vec<String> {
 /// A placement in a list.
 pub fn list_row(placement: &Placement, wide: bool, now: Timestamp) -> Vec<String> {
     let (state, shown) = headline(placement);
-    let status = placement.status.as_ref();
     let mut row = cells([
         &ObjectKey::of(placement).to_string(),
-        index(status.and_then(|status| status.observed_resource_index.as_deref())),
+        index(observed_index(placement)),
         &available(placement),
         &state,
         reason(shown),
         &age(shown, now),
     ]);
     if wide {
-        let policy = placement
-            .spec
-            .policy
-            .as_ref()
-            .and_then(|policy| policy.placement_type);
-        row.push(format!("{:?}", policy.unwrap_or(PlacementType::PickAll)));
-        row.push(format!(
-            "{:?}",
-            rollout_type(placement.spec.strategy.as_ref())
-        ));
+        row.extend(policy_and_strategy(placement));
     }
     let shown = shown.filter(|condition| wide || condition.status != "True");
-    row.push(
-        shown
-            .map(|condition| line(&condition.message))
-            .unwrap_or_default(),
-    );
+    row.push(line(shown.map_or("", |condition| &condition.message)));
     row
+}
+
+/// The placement type and the rollout type, as the spec spells them.
+pub fn policy_and_strategy(placement: &Placement) -> [String; 2] {
+    let policy = placement_type(placement.spec.policy.as_ref());
+    let strategy = rollout_type(placement.spec.strategy.as_ref());
+    [format!("{policy:?}"), format!("{strategy:?}")]
+}
+
+/// Whether update runs roll the placement out.
+pub fn is_external(placement: &Placement) -> bool {
+    rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External
+}
+
+/// The index of the resource snapshot in the placement's status.
+pub fn observed_index(placement: &Placement) -> Option<&str> {
+    let status = placement.status.as_ref()?;
+    status.observed_resource_index.as_deref()
+}
+
+fn conditions(placement: &Placement) -> &[Condition] {
+    let status = placement.status.as_ref();
+    let conditions = status.and_then(|status| status.conditions.as_deref());
+    conditions.unwrap_or_default()
 }
 
 /// For `--output name`.
@@ -117,69 +121,46 @@ pub fn of_clusters(
     clocks: Option<&Clocks>,
 ) -> String {
     let (state, shown) = headline(placement);
-    let observed = placement
-        .status
-        .as_ref()
-        .and_then(|status| status.observed_resource_index.as_deref());
-    let mut text = String::new();
-    // Writing to a string does not fail.
-    let _ = writeln!(
-        text,
-        "{}: index {}, available on {}, {} ({}) for {}{}",
+    let mut text = format!(
+        "{}: index {}, available on {}, {state} ({}) for {}\n",
         ObjectKey::of(placement),
-        index(observed),
+        index(observed_index(placement)),
         available(placement),
-        state,
         reason(shown),
-        age(shown, now),
-        shown
-            .map(|condition| format!("\n  {}", line(&condition.message)))
-            .unwrap_or_default(),
+        age(shown, now)
     );
-    for note in notes(placement, shown) {
-        let _ = writeln!(text, "  {}", line(note));
+    let message = shown.map(|condition| condition.message.as_str());
+    for detail in message.into_iter().chain(notes(placement, shown)) {
+        text += &format!("  {}\n", line(detail));
     }
     if placement.metadata.deletion_timestamp.is_some() {
         // The cluster entries date from before the deletion.
         return text;
     }
-    let mut entries: Vec<&PerClusterPlacementStatus> = entries(placement).iter().collect();
+    let mut entries = sorted_entries(placement);
     if entries.is_empty() {
         return text + "no cluster has been selected\n";
     }
-    let limit = limit.filter(|limit| *limit < entries.len());
-    entries.stable_sort_by_key(|entry| {
-        let is_done = limit.is_some()
-            && mark_of(entry).is_none()
-            && cluster_summary_condition(entry).is_some_and(|c| c.status == "True");
-        (
-            is_done,
-            entry.cluster_name.is_none(),
-            entry.cluster_name.as_deref().map(text::natural),
-        )
-    });
-    let more = limit.map_or(0, |limit| entries.len() - limit);
-    entries.truncate(limit.unwrap_or(entries.len()));
+    if limit.is_some_and(|limit| limit < entries.len()) {
+        entries.stable_sort_by_key(|entry| {
+            mark_of(entry).is_none()
+                && cluster_summary_condition(entry).is_some_and(|c| c.status == "True")
+        });
+    }
     let mut head = cells(["CLUSTER", "INDEX", "STATE", "REASON", "AGE"]);
     head.extend(clocks.iter().flat_map(|_| cells(["WAITING", "TIMES OUT"])));
     head.push("MESSAGE".to_owned());
     let mut rows = vec![head];
     rows.extend(entries.into_iter().map(|entry| row(entry, now, clocks)));
-    let tail = match more {
-        0 => String::new(),
-        more => format!("and {more} more\n"),
-    };
-    text + "\n" + &table(&rows) + &tail
+    text + "\n" + &table::truncated(&rows, limit)
 }
 
 /// Notes that matter even if all clusters are ready: the hub's additions to the Scheduled message, such as why the
 /// current content can't roll out, and the objects that deletion protection keeps.
 pub fn notes<'a>(placement: &'a Placement, shown: Option<&Condition>) -> Vec<&'a str> {
     let scope = Scope::of(placement);
-    let status = placement.status.as_ref();
-    let conditions = status.and_then(|status| status.conditions.as_deref());
-    let reported = conditions.unwrap_or_default().iter();
-    reported
+    conditions(placement)
+        .iter()
         .filter(|condition| shown.is_none_or(|shown| shown.type_ != condition.type_))
         .filter_map(|condition| match &*condition.type_ {
             type_ if type_ == placement_scheduled(scope) => {
@@ -205,10 +186,7 @@ fn row(entry: &PerClusterPlacementStatus, now: Timestamp, clocks: Option<&Clocks
     ]);
     if let Some(clocks) = clocks {
         let running = cluster.and_then(|cluster| clocks.get(cluster));
-        row.extend(running.map_or_else(
-            || cells(["-", "-"]),
-            |running| cells([&running.waiting(now), &running.times_out(now)]),
-        ));
+        row.extend(timeouts::cells(running, now));
     }
     let shows_message = |shown: &&Condition| {
         shown.status != "True"
@@ -238,22 +216,15 @@ fn row(entry: &PerClusterPlacementStatus, now: Timestamp, clocks: Option<&Clocks
         let last = shown.map(|_| format!("; last report: {}", state(shown)));
         format!("unreachable since {since}{}", last.unwrap_or_default())
     });
-    let reported: Vec<String> = silence
-        .into_iter()
-        .chain(message)
-        .chain(drifted)
-        .chain(left)
-        .collect();
-    row.push(reported.join("; "));
+    let parts = [silence, message, drifted, left].into_iter().flatten();
+    row.push(Vec::from_iter(parts).join("; "));
     row
 }
 
 /// Whether the hub has diagnosed a failing workload on the cluster.
 pub fn has_failing_workload(entry: &PerClusterPlacementStatus) -> bool {
-    is_true(
-        entry.conditions.as_deref().unwrap_or_default(),
-        WORKLOAD_FAILING,
-    )
+    let conditions = entry.conditions.as_deref().unwrap_or_default();
+    is_true(conditions, WORKLOAD_FAILING)
 }
 
 /// The condition that summarizes the state of a cluster.
@@ -264,7 +235,7 @@ pub fn cluster_summary_condition(entry: &PerClusterPlacementStatus) -> Option<&C
 
 /// The state of a placement in a word, and the condition that explains it. While a rollout is unfinished, that is
 /// the hub's summary.
-pub(crate) fn headline(placement: &Placement) -> (String, Option<&Condition>) {
+fn headline(placement: &Placement) -> (String, Option<&Condition>) {
     let Some((readiness, ready)) = unfinished(placement) else {
         let shown = of_placement(placement);
         let is_done = shown.is_some_and(|shown| shown.status == "True")
@@ -287,9 +258,9 @@ pub(crate) fn headline(placement: &Placement) -> (String, Option<&Condition>) {
 }
 
 /// The Ready condition if it is False, unless it only repeats a scheduling problem.
-pub(crate) fn unfinished(placement: &Placement) -> Option<(Readiness, &Condition)> {
+fn unfinished(placement: &Placement) -> Option<(Readiness, &Condition)> {
     let readiness = Readiness::reported(placement).filter(|found| found.state != State::Ready)?;
-    let conditions = placement.status.as_ref()?.conditions.as_deref()?;
+    let conditions = conditions(placement);
     let is_scheduled = is_true(conditions, placement_scheduled(Scope::of(placement)));
     let ready = find(conditions, State::Ready.as_str())?;
     let counts =
@@ -299,18 +270,11 @@ pub(crate) fn unfinished(placement: &Placement) -> Option<(Readiness, &Condition
 
 /// The condition that summarizes the state of a placement.
 pub fn of_placement(placement: &Placement) -> Option<&Condition> {
-    let conditions = placement
-        .status
-        .as_ref()
-        .and_then(|status| status.conditions.as_deref())
-        .unwrap_or_default();
+    let (conditions, scope) = (conditions(placement), Scope::of(placement));
     if placement.metadata.deletion_timestamp.is_some() {
-        let deleting = conditions
-            .iter()
-            .find(|condition| condition.type_ == placement_deleting(Scope::of(placement)));
+        let deleting = find(conditions, placement_deleting(scope));
         return deleting.or_else(|| conditions.iter().rfind(|condition| !is_summary(condition)));
     }
-    let scope = Scope::of(placement);
     let stages = chain(move |stage| stage.placement_type(scope));
     summary_condition(conditions, once(placement_scheduled(scope)).chain(stages))
 }
@@ -324,6 +288,16 @@ pub fn entries(placement: &Placement) -> &[PerClusterPlacementStatus] {
         .unwrap_or_default()
 }
 
+/// The entries by cluster name. Those without a cluster come last.
+fn sorted_entries(placement: &Placement) -> Vec<&PerClusterPlacementStatus> {
+    let mut sorted = Vec::from_iter(entries(placement));
+    sorted.stable_sort_by_key(|entry| {
+        let name = entry.cluster_name.as_deref();
+        (name.is_none(), name.map(text::natural))
+    });
+    sorted
+}
+
 /// The cell of the column AVAILABLE.
 fn available(placement: &Placement) -> String {
     if placement.metadata.deletion_timestamp.is_some() {
@@ -335,7 +309,7 @@ fn available(placement: &Placement) -> String {
 
 /// How many clusters have everything available, and how many are selected. This includes the clusters that a large
 /// status omits.
-pub(crate) fn counts(placement: &Placement) -> (usize, usize) {
+fn counts(placement: &Placement) -> (usize, usize) {
     let selected = selected(placement);
     let holds = |entry: &&&PerClusterPlacementStatus| {
         let mut conditions = entry.conditions.iter().flatten();
@@ -373,7 +347,7 @@ fn summary_condition(
     conditions: &[Condition],
     types: impl DoubleEndedIterator<Item = &'static str> + Clone,
 ) -> Option<&Condition> {
-    let mut known = types.filter_map(|type_| conditions.iter().find(|c| c.type_ == type_));
+    let mut known = types.filter_map(|type_| find(conditions, type_));
     let last = known.clone().next_back();
     known.find(|condition| condition.status != "True").or(last)
 }
@@ -397,10 +371,7 @@ fn index(observed: Option<&str>) -> &str {
 
 /// The time since the condition's last transition.
 fn age(shown: Option<&Condition>, now: Timestamp) -> String {
-    let Some(condition) = shown else {
-        return "-".to_owned();
-    };
-    table::age(condition.last_transition_time.0, now)
+    table::since(shown.map(|condition| &condition.last_transition_time), now)
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Text tables.
 
 use jiff::Timestamp;
-use windlass_api::{ObjectKey, text};
+use windlass_api::{ObjectKey, Time, text};
 
 /// Formats an age as kubectl does.
 pub fn age(since: Timestamp, now: Timestamp) -> String {
@@ -11,6 +11,19 @@ pub fn age(since: Timestamp, now: Timestamp) -> String {
         120..7200 => format!("{}m", seconds / 60),
         7200..172_800 => format!("{}h", seconds / 3600),
         _ => format!("{}d", seconds / 86_400),
+    }
+}
+
+/// The age of an optional time, or a dash.
+pub(crate) fn since(time: Option<&Time>, now: Timestamp) -> String {
+    time.map_or_else(|| "-".to_owned(), |time| age(time.0, now))
+}
+
+/// A table with at most `limit` rows below the heading, followed by the number of omitted rows.
+pub(crate) fn truncated(rows: &[Vec<String>], limit: Option<usize>) -> String {
+    match limit.and_then(|limit| rows.split_at_checked(limit.saturating_add(1))) {
+        None | Some((_, [])) => table(rows),
+        Some((shown, rest)) => format!("{}and {} more\n", table(shown), rest.len()),
     }
 }
 
@@ -35,15 +48,10 @@ pub fn cells<const N: usize>(texts: [&str; N]) -> Vec<String> {
 /// Aligns the rows in columns, three spaces apart.
 pub fn table(rows: &[Vec<String>]) -> String {
     let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
-    let width = |column: usize| {
-        rows.iter()
-            .filter_map(|row| row.get(column))
-            .map(|cell: &String| cell.chars().count())
-            .max()
-    };
-    let widths: Vec<usize> = (0..columns)
-        .map(|column| width(column).unwrap_or(0))
-        .collect();
+    let mut widths = vec![0; columns];
+    for (column, cell) in rows.iter().flat_map(|row| row.iter().enumerate()) {
+        widths[column] = cell.chars().count().max(widths[column]);
+    }
     let mut text = String::new();
     for row in rows {
         let cells: Vec<String> = row

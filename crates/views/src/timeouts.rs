@@ -19,10 +19,12 @@ use crate::table;
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Running {
-    pub(crate) since: Timestamp,
+    /// When the wait began.
+    pub since: Timestamp,
     /// Digest of the version in progress.
     pub(crate) digest: Option<String>,
-    pub(crate) ends: Ends,
+    /// When the wait times out.
+    pub ends: Ends,
 }
 
 /// When a clock times out.
@@ -71,9 +73,13 @@ impl Running {
             Ends::Paused => "paused while silent".to_owned(),
         }
     }
+}
 
-    pub(crate) const fn deadline(&self) -> Option<Timestamp> {
-        self.ends.deadline()
+/// The cells of the columns WAITING and TIMES OUT.
+pub(crate) fn cells(clock: Option<&Running>, now: Timestamp) -> [String; 2] {
+    match clock {
+        Some(clock) => [clock.waiting(now), clock.times_out(now)],
+        None => ["-", "-"].map(str::to_owned),
     }
 }
 

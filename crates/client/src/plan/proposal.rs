@@ -5,11 +5,11 @@ use std::path::PathBuf;
 
 use kube::ResourceExt;
 use serde_json::{Map, Value, json};
-use windlass_api::placement::{PlacementType, RolloutStrategyType};
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, crd, names};
 use windlass_cluster::{files, yaml};
-use windlass_status::defaults::rollout_type;
+use windlass_status::defaults::placement_type;
+use windlass_views::placement::is_external;
 
 use crate::Failure;
 
@@ -206,24 +206,15 @@ fn name_error(name: &str) -> Option<String> {
 
 /// The violations of the CRD's immutability rules for the policy and the strategy.
 fn immutable(old: &Placement, new: &Placement) -> Vec<String> {
-    let type_of = |placement: &Placement| {
-        let policy = placement.spec.policy.as_ref();
-        policy
-            .and_then(|policy| policy.placement_type)
-            .unwrap_or(PlacementType::PickAll)
-    };
-    let external = |placement: &Placement| {
-        rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External
-    };
     let mut refused = Vec::new();
-    if type_of(old) != type_of(new) {
+    if placement_type(old.spec.policy.as_ref()) != placement_type(new.spec.policy.as_ref()) {
         refused.push(
             "spec.policy.placementType is immutable; a placement without a policy has PickAll",
         );
     } else if old.spec.policy.is_some() && new.spec.policy.is_none() {
         refused.push("spec.policy cannot be removed once set");
     }
-    if external(old) && !external(new) {
+    if is_external(old) && !is_external(new) {
         refused.push("spec.strategy.type cannot be changed once it is External");
     }
     refused.into_iter().map(str::to_owned).collect()

@@ -57,8 +57,8 @@ fn installed(one: &Installed<'_>) -> Markup {
             td { (or_dash(status.and_then(|status| status.placement.as_ref()).map(|name| placement_link(&ObjectKey::cluster(name))))) }
             td {
                 (long(one.message))
-                @if let Some(since) = &one.since {
-                    small { "Started " (time(Some(since.0))) @if let Some(at) = &one.deadline { ", timeout " (time(Some(at.0))) } }
+                @if let Some(clock) = &one.clock {
+                    small { "Started " (time(Some(clock.since))) @if let Some(at) = clock.ends.deadline() { ", timeout " (time(Some(at))) } }
                 }
             }
         }

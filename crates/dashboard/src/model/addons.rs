@@ -2,18 +2,16 @@
 
 use std::sync::Arc;
 
-use jiff::Timestamp;
 use kube::ResourceExt;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository};
 use windlass_api::collections::StableSort;
-use windlass_api::{Condition, Time, text};
+use windlass_api::{Condition, text};
 use windlass_status::conditions::{find, is_true};
-use windlass_views::addon::summary;
+use windlass_views::addon::clock;
+use windlass_views::timeouts::Running;
 use windlass_views::tone::Tone;
 
 use super::Badge;
-
-type List<'a, K> = Option<&'a [Arc<K>]>;
 
 /// A list is none if the viewer can't read it.
 pub struct Addons<'a> {
@@ -26,8 +24,7 @@ pub struct Installed<'a> {
     pub addon: &'a Addon,
     pub state: Badge,
     pub message: &'a str,
-    pub since: Option<Time>,
-    pub deadline: Option<Time>,
+    pub clock: Option<Running>,
 }
 
 pub struct Repository<'a> {
@@ -43,32 +40,16 @@ pub struct Chart<'a> {
     pub versions: usize,
 }
 
-pub fn of<'a>(
-    (addons, repositories, charts): (
-        List<'a, Addon>,
-        List<'a, AddonRepository>,
-        List<'a, AddonChart>,
-    ),
+/// The rows of the objects whose name contains `search`, sorted by name.
+pub fn rows<'a, K: ResourceExt, T>(
+    all: Option<&'a [Arc<K>]>,
     search: &str,
-    now: Timestamp,
-) -> Addons<'a> {
-    fn matching<'a, K: ResourceExt, T>(
-        all: List<'a, K>,
-        search: &str,
-        row: impl Fn(&'a K) -> T,
-    ) -> Option<Vec<T>> {
-        let mut all: Vec<_> = all?
-            .iter()
-            .filter(|object| object.name_any().contains(search))
-            .collect();
-        all.stable_sort_by_key(|object| text::natural(&object.name_any()));
-        Some(all.into_iter().map(|object| row(object)).collect())
-    }
-    Addons {
-        installed: matching(addons, search, |addon| installed(addon, now)),
-        repositories: matching(repositories, search, repository),
-        charts: matching(charts, search, chart),
-    }
+    row: fn(&'a K) -> T,
+) -> Option<Vec<T>> {
+    let mut all = Vec::from_iter(all?);
+    all.retain(|object| object.name_any().contains(search));
+    all.stable_sort_by_key(|object| text::natural(&object.name_any()));
+    Some(all.into_iter().map(|object| row(object)).collect())
 }
 
 /// The state in the conditions Ready and Stalled, and why the object is not ready.
@@ -87,29 +68,19 @@ fn state<'a>(object: &impl ResourceExt, conditions: Option<&'a [Condition]>) -> 
     }
 }
 
-fn installed(addon: &Addon, now: Timestamp) -> Installed<'_> {
-    let (state, message) = state(
-        addon,
-        addon
-            .status
-            .as_ref()
-            .and_then(|status| status.conditions.as_deref()),
-    );
-    let clock = summary(addon, now).map(|summary| {
-        let view = summary.view();
-        (view.processing_since, view.processing_deadline)
-    });
-    let (since, deadline) = clock.unwrap_or_default();
+pub fn installed(addon: &Addon) -> Installed<'_> {
+    let status = addon.status.as_ref();
+    let conditions = status.and_then(|status| status.conditions.as_deref());
+    let (state, message) = state(addon, conditions);
     Installed {
         addon,
         state,
         message,
-        since,
-        deadline,
+        clock: clock(addon),
     }
 }
 
-fn repository(repository: &AddonRepository) -> Repository<'_> {
+pub fn repository(repository: &AddonRepository) -> Repository<'_> {
     let conditions = repository
         .status
         .as_ref()
@@ -132,7 +103,7 @@ fn repository(repository: &AddonRepository) -> Repository<'_> {
     }
 }
 
-fn chart(chart: &AddonChart) -> Chart<'_> {
+pub fn chart(chart: &AddonChart) -> Chart<'_> {
     let spec = &chart.spec;
     let latest = spec
         .versions

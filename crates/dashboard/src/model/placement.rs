@@ -12,20 +12,18 @@ use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{ManifestReason, SCHEDULED, Stage};
 use windlass_api::member::MemberCluster;
-use windlass_api::placement::{
-    PerClusterPlacementStatus as Entry, PlacementType, RolloutStrategyType,
-};
+use windlass_api::placement::PerClusterPlacementStatus as Entry;
 use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_api::{Condition, ObjectKey, text};
 use windlass_plan::binding_status::running;
 use windlass_status::conditions::find;
-use windlass_status::defaults::rollout_type;
 use windlass_status::freshness::{Freshness, lag};
 use windlass_status::processing::reachable_since;
 use windlass_status::ready::is_failure;
 use windlass_views::placement::view::{self, ConditionView};
 use windlass_views::placement::{
-    cluster_summary_condition, entries, has_failing_workload, notes, of_placement,
+    cluster_summary_condition, entries, has_failing_workload, notes, observed_index, of_placement,
+    policy_and_strategy,
 };
 use windlass_views::timeouts::{self, Clocks};
 use windlass_views::tone::Tone;
@@ -117,11 +115,6 @@ fn omitted(placement: &Placement) -> usize {
         .as_ref()
         .filter(|_| placement.metadata.deletion_timestamp.is_none());
     status.map_or(0, omitted_clusters)
-}
-
-/// Whether update runs roll it out.
-pub fn is_external(placement: &Placement) -> bool {
-    rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External
 }
 
 /// A placement, with entries for the clusters that its status omits.
@@ -252,12 +245,8 @@ impl Placed {
         let leaving = leaving
             .map(|binding| entry_of(&name, binding, true))
             .collect();
-        let own = placement
-            .status
-            .as_ref()
-            .and_then(|status| number(status.observed_resource_index.as_deref()));
         Self {
-            target: run::target(runs, own),
+            target: run::target(runs, number(observed_index(&placement))),
             placement,
             restored,
             leaving,
@@ -281,35 +270,20 @@ impl Placed {
         let placement = &*self.placement;
         let clusters = self.clusters(context);
         let (mut states, mut versions) = (BTreeMap::new(), BTreeMap::new());
-        let unlisted = match (
-            view::is_reported_complete(placement),
-            placement.status.as_ref(),
-        ) {
-            (true, Some(status)) => {
-                let version = number(status.observed_resource_index.as_deref());
-                (available(version, self.target), version)
-            }
-            _ => (State::Unknown, None),
+        let version = number(observed_index(placement));
+        let unlisted = match view::is_reported_complete(placement) {
+            true => (available(version, self.target), version),
+            false => (State::Unknown, None),
         };
-        let unlisted = std::iter::repeat_n(
-            unlisted,
-            omitted(placement).saturating_sub(self.restored.len()),
-        );
-        for (state, version) in clusters
-            .iter()
-            .map(|on| (on.state, on.version))
-            .chain(unlisted)
-        {
+        let missing = omitted(placement).saturating_sub(self.restored.len());
+        let listed = clusters.iter().map(|on| (on.state, on.version));
+        for (state, version) in listed.chain(std::iter::repeat_n(unlisted, missing)) {
             *states.entry(state).or_default() += 1;
             *versions.entry(version).or_default() += 1;
         }
         let summary = of_placement(placement);
         let (state, waits_for) = verdict(placement);
-        let policy = placement
-            .spec
-            .policy
-            .as_ref()
-            .and_then(|policy| policy.placement_type);
+        let [policy, strategy] = policy_and_strategy(placement);
         Overview {
             key: ObjectKey::of(placement),
             kind: placement.kind_text(),
@@ -317,8 +291,8 @@ impl Placed {
             summary: summary.map(ConditionView::of),
             waits_for,
             notes: notes(placement, summary),
-            policy: format!("{:?}", policy.unwrap_or(PlacementType::PickAll)),
-            strategy: format!("{:?}", rollout_type(placement.spec.strategy.as_ref())),
+            policy,
+            strategy,
             target: self.target,
             clusters,
             states,

@@ -7,8 +7,10 @@ use windlass_api::scoped::Placement;
 use windlass_api::text::{count, natural};
 
 use super::view::is_complete;
-use super::{cluster_summary_condition, counts, of_placement, reason, selected, state, unfinished};
-use crate::placement;
+use super::{
+    cluster_summary_condition, counts, entries, observed_index, of_placement, reason, selected,
+    state, unfinished,
+};
 use crate::table::line;
 
 /// Why a cluster has not finished this version, according to the placement's status.
@@ -17,10 +19,9 @@ pub(crate) fn why_unfinished(
     cluster: &str,
     index: Option<&str>,
 ) -> Option<String> {
-    let mut entries = placement::entries(placement).iter();
+    let mut entries = entries(placement).iter();
     let entry = entries.find(|entry| entry.cluster_name.as_deref() == Some(cluster))?;
-    let reported =
-        placement::cluster_summary_condition(entry).filter(|reported| reported.status != "True")?;
+    let reported = cluster_summary_condition(entry).filter(|reported| reported.status != "True")?;
     // Until a version is applied, the cluster shows the index that it ran before.
     let is_applied = reported.type_ == "Available" || entry.failed_placements.is_some();
     (!is_applied || entry.observed_resource_index.as_deref() == index)
@@ -49,7 +50,7 @@ pub fn progress(placement: &Placement) -> String {
 
 /// The index that is rolling out. While the clusters have different ones, it is the highest.
 fn index(placement: &Placement) -> Option<String> {
-    let own = placement.status.as_ref()?.observed_resource_index.clone();
+    let own = observed_index(placement).map(str::to_owned);
     own.filter(|index| !index.is_empty()).or_else(|| {
         let indexes = selected(placement).into_iter();
         let indexes = indexes.filter_map(|entry| entry.observed_resource_index.clone());
@@ -71,21 +72,15 @@ fn first_problem(placement: &Placement) -> String {
             cluster_summary_condition(entry).is_some_and(|shown| shown.status == "False");
         (!is_wrong, entry.cluster_name.as_deref().map(natural))
     });
-    let (who, shown) = match open.first() {
-        Some(entry) => (
-            entry.cluster_name.as_deref(),
-            cluster_summary_condition(entry),
-        ),
-        None => (None, of_placement(placement)),
-    };
-    let message = shown.map(|condition| line(&condition.message));
-    let detail = format!(
-        "{} {} {}",
-        state(shown).replace(placement.kind_text(), ""),
-        reason(shown),
-        message.unwrap_or_default()
+    let first = open.first();
+    let shown = first.map_or_else(
+        || of_placement(placement),
+        |entry| cluster_summary_condition(entry),
     );
-    match who {
+    let state = state(shown).replace(placement.kind_text(), "");
+    let message = line(shown.map_or("", |condition| &condition.message));
+    let detail = format!("{state} {} {message}", reason(shown));
+    match first.and_then(|entry| entry.cluster_name.as_deref()) {
         Some(cluster) => format!("{cluster}: {}", detail.trim_end()),
         None => detail.trim_end().to_owned(),
     }

@@ -2,14 +2,14 @@
 
 use serde::Serialize;
 use windlass_aggregator::reachable::mark_of;
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Stage, placement_scheduled};
 use windlass_api::placement::PerClusterPlacementStatus;
 use windlass_api::scoped::{Placement, Scope};
-use windlass_api::{Condition, Time, text};
+use windlass_api::{Condition, Time};
 
 use super::{
-    cluster_summary_condition, counts, entries, has_failing_workload, of_placement, unfinished,
+    cluster_summary_condition, conditions, counts, entries, has_failing_workload, observed_index,
+    of_placement, sorted_entries, unfinished,
 };
 use crate::timeouts::{Clocks, Ends, Running};
 
@@ -61,7 +61,7 @@ pub struct Cluster<'a> {
 }
 
 impl<'a> Cluster<'a> {
-    /// Builds the view.
+    /// Builds the view of an entry in the status.
     pub fn of(entry: &'a PerClusterPlacementStatus, clocks: Option<&'a Clocks>) -> Self {
         let cluster = entry.cluster_name.as_deref();
         Self {
@@ -75,7 +75,7 @@ impl<'a> Cluster<'a> {
     }
 }
 
-/// The processing clock of a cluster.
+/// The processing clock of a cluster or an object.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
@@ -91,11 +91,13 @@ pub struct Clock<'a> {
 }
 
 impl<'a> Clock<'a> {
-    fn of(running: Option<&'a Running>) -> Self {
+    pub(crate) fn of(running: Option<&'a Running>) -> Self {
         Self {
             processing_since: running.map(|running| Time(running.since)),
             processing_digest: running.and_then(|running| running.digest.as_deref()),
-            processing_deadline: running.and_then(Running::deadline).map(Time),
+            processing_deadline: running
+                .and_then(|running| running.ends.deadline())
+                .map(Time),
             ends: running.map(|running| running.ends),
         }
     }
@@ -118,7 +120,7 @@ pub struct ConditionView<'a> {
 }
 
 impl<'a> ConditionView<'a> {
-    /// Builds the view.
+    /// Borrows the fields of a condition.
     pub fn of(condition: &'a Condition) -> Self {
         Self {
             condition: &condition.type_,
@@ -133,29 +135,17 @@ impl<'a> ConditionView<'a> {
 /// Builds the view of a placement.
 pub fn of<'a>(placement: &'a Placement, clocks: Option<&'a Clocks>) -> View<'a> {
     let (available_clusters, selected_clusters) = counts(placement);
-    let mut sorted: Vec<&PerClusterPlacementStatus> = entries(placement).iter().collect();
-    sorted.stable_sort_by_key(|entry| {
-        (
-            entry.cluster_name.is_none(),
-            entry.cluster_name.as_deref().map(text::natural),
-        )
-    });
+    let sorted = sorted_entries(placement).into_iter();
     View {
         placement: placement.metadata.name.as_deref().unwrap_or_default(),
         namespace: placement.metadata.namespace.as_deref(),
-        index: placement
-            .status
-            .as_ref()
-            .and_then(|status| status.observed_resource_index.as_deref()),
+        index: observed_index(placement),
         complete: is_complete(placement),
         available_clusters,
         selected_clusters,
         summary: of_placement(placement).map(ConditionView::of),
         rollout: unfinished(placement).map(|(_, ready)| ConditionView::of(ready)),
-        clusters: sorted
-            .into_iter()
-            .map(|entry| Cluster::of(entry, clocks))
-            .collect(),
+        clusters: sorted.map(|entry| Cluster::of(entry, clocks)).collect(),
     }
 }
 
@@ -168,22 +158,17 @@ pub fn is_complete(placement: &Placement) -> bool {
 /// Whether the placement's index is available, or compared, on every cluster according to their last reports. The
 /// status must be about the current generation.
 pub fn is_reported_complete(placement: &Placement) -> bool {
-    let Some(status) = &placement.status else {
-        return false;
-    };
     let generation = placement.metadata.generation;
     let scope = Scope::of(placement);
     let holds = |type_: &str| {
-        let mut conditions = status.conditions.iter().flatten();
-        conditions.any(|condition| {
+        conditions(placement).iter().any(|condition| {
             condition.type_ == type_
                 && condition.status == "True"
                 && condition.observed_generation >= generation
         })
     };
-    let index = status.observed_resource_index.as_deref();
     placement.metadata.deletion_timestamp.is_none()
-        && index.is_some_and(|index| !index.is_empty())
+        && observed_index(placement).is_some_and(|index| !index.is_empty())
         && holds(placement_scheduled(scope))
         && [Stage::Available, Stage::DiffReported]
             .into_iter()

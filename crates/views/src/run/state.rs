@@ -203,6 +203,10 @@ impl ClusterState {
         }
     }
 
+    pub(super) const fn is_done(self) -> bool {
+        matches!(self, Self::Updated | Self::Removed | Self::Back)
+    }
+
     /// The priority in a truncated list. Lower values come first.
     pub const fn rank(self) -> u8 {
         match self {

@@ -7,13 +7,13 @@ use kube_core::Resource;
 use windlass_api::collections::StableSort;
 use windlass_api::run::TaskType;
 use windlass_api::scoped::{Scope, UpdateRun};
-use windlass_api::{Time, text};
+use windlass_api::text;
 use windlass_status::duration;
 
-use super::state::{ClusterState, Phase, TaskState};
+use super::state::{Phase, TaskState};
 use super::view::{Cluster, Counts, Stage, Task, View};
 use crate::naming::fleet_name;
-use crate::table::{age, cells, line, table};
+use crate::table::{cells, line, since, table, truncated};
 
 /// A line per run.
 pub fn list(runs: &[View], wide: bool, now: Timestamp) -> String {
@@ -66,14 +66,8 @@ pub fn list_row(run: &View, wide: bool, now: Timestamp) -> Vec<String> {
 
 /// For `--output name`.
 pub fn name(run: &View) -> String {
-    fleet_name(
-        &UpdateRun::kind(&Scope::of_namespace(run.namespace.as_deref())),
-        &run.run,
-    )
-}
-
-fn since(time: Option<&Time>, now: Timestamp) -> String {
-    time.map_or_else(|| "-".to_owned(), |time| age(time.0, now))
+    let scope = Scope::of_namespace(run.namespace.as_deref());
+    fleet_name(&UpdateRun::kind(&scope), &run.run)
 }
 
 /// The progress of a run, in one line.
@@ -121,12 +115,10 @@ pub fn show(run: &View, flags: &str, now: Timestamp, limit: Option<usize>) -> St
         let _ = writeln!(text, "  {hint}");
     }
     if !run.stages.is_empty() {
-        text.push('\n');
-        text.push_str(&stages(&run.stages, now));
+        let _ = write!(text, "\n{}", stages(&run.stages, now));
     }
     if run.stages.iter().any(|stage| !stage.tasks.is_empty()) {
-        text.push('\n');
-        text.push_str(&tasks(run, flags, now));
+        let _ = write!(text, "\n{}", tasks(run, flags, now));
     }
     text.push_str(&clusters(&run.stages, now, limit));
     if !run.joined_clusters.is_empty() {
@@ -137,16 +129,9 @@ pub fn show(run: &View, flags: &str, now: Timestamp, limit: Option<usize>) -> St
         );
     }
     if !run.rollback.is_empty() {
-        let (mut back, mut all) = (0, 0);
-        for stage in &run.rollback {
-            back += stage.counts.done;
-            all += stage.counts.total;
-        }
-        let _ = writeln!(
-            text,
-            "\nRollback: {} back",
-            text::part_are(back, all, "cluster")
-        );
+        let Counts { done, total, .. } = Counts::of_stages(&run.rollback);
+        let back = text::part_are(done, total, "cluster");
+        let _ = writeln!(text, "\nRollback: {back} back");
         text.push_str(&clusters(&run.rollback, now, limit));
     }
     text
@@ -230,22 +215,14 @@ fn clusters(stages: &[Stage], now: Timestamp, limit: Option<usize>) -> String {
     if all.is_empty() {
         return String::new();
     }
-    let limit = limit.filter(|limit| *limit < all.len());
-    let more = limit.map_or(0, |limit| all.len() - limit);
-    if let Some(limit) = limit {
+    if limit.is_some_and(|limit| limit < all.len()) {
         all.stable_sort_by_key(|(_, cluster)| cluster.state.rank());
-        all.truncate(limit);
     }
     let mut rows = vec![cells(["CLUSTER", "STAGE", "STATE", "SINCE", "MESSAGE"])];
     for (stage, cluster) in all {
-        let is_plain = matches!(
-            cluster.state,
-            ClusterState::Updated | ClusterState::Removed | ClusterState::Back
-        );
-        let message = if is_plain {
-            String::new()
-        } else {
-            line(&cluster.message)
+        let message = match cluster.state.is_done() {
+            true => String::new(),
+            false => line(&cluster.message),
         };
         rows.push(cells([
             &cluster.name,
@@ -255,9 +232,5 @@ fn clusters(stages: &[Stage], now: Timestamp, limit: Option<usize>) -> String {
             &message,
         ]));
     }
-    let tail = match more {
-        0 => String::new(),
-        more => format!("and {more} more\n"),
-    };
-    format!("\n{}{tail}", table(&rows))
+    format!("\n{}", truncated(&rows, limit))
 }

@@ -70,6 +70,23 @@ pub struct Counts {
     pub total: usize,
 }
 
+impl Counts {
+    fn of<'a>(clusters: impl IntoIterator<Item = &'a Cluster>) -> Self {
+        let mut counts = Self::default();
+        for cluster in clusters {
+            counts.done += usize::from(cluster.state.is_done());
+            counts.failed += usize::from(cluster.state == ClusterState::Failed);
+            counts.skipped += usize::from(cluster.state == ClusterState::Skipped);
+            counts.total += 1;
+        }
+        counts
+    }
+
+    pub(super) fn of_stages(stages: &[Stage]) -> Self {
+        Self::of(stages.iter().flat_map(|stage| &stage.clusters))
+    }
+}
+
 /// What a stage does to its clusters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Direction {
@@ -165,28 +182,18 @@ pub fn of(run: &UpdateRun) -> View {
     let empty = UpdateRunStatus::default();
     let status = run.status.as_ref().unwrap_or(&empty);
     let (state, deciding) = phase(run, status);
-    let mut stages: Vec<Stage> = status
-        .stages_status
-        .iter()
-        .flatten()
-        .map(|stage| of_stage(stage, status, Direction::Forward))
-        .collect();
-    let mut counts = Counts::default();
-    for stage in &stages {
-        counts.done += stage.counts.done;
-        counts.failed += stage.counts.failed;
-        counts.skipped += stage.counts.skipped;
-        counts.total += stage.counts.total;
-    }
+    let of_stages = |stages: &Option<Vec<StageStatus>>, direction| {
+        let stages = stages.iter().flatten();
+        Vec::from_iter(stages.map(|stage| of_stage(stage, status, direction)))
+    };
+    let mut stages = of_stages(&status.stages_status, Direction::Forward);
+    let counts = Counts::of_stages(&stages);
     let stages_total = stages.len();
     let begun = |stage: &&Stage| stage.state != StageState::Pending;
     let stage = stages.iter().filter(begun).count();
     let removal = status.deletion_stage_status.as_ref();
-    stages.extend(
-        removal
-            .filter(|stage| !stage.clusters.is_empty())
-            .map(|stage| of_stage(stage, status, Direction::Removal)),
-    );
+    let removal = removal.filter(|stage| !stage.clusters.is_empty());
+    stages.extend(removal.map(|stage| of_stage(stage, status, Direction::Removal)));
     let index = status.resource_snapshot_index_used.clone();
     View {
         run: run.metadata.name.clone().unwrap_or_default(),
@@ -205,12 +212,7 @@ pub fn of(run: &UpdateRun) -> View {
         counts,
         stages,
         joined_clusters: status.joined_clusters.clone().unwrap_or_default(),
-        rollback: status
-            .rollback_status
-            .iter()
-            .flatten()
-            .map(|stage| of_stage(stage, status, Direction::Back))
-            .collect(),
+        rollback: of_stages(&status.rollback_status, Direction::Back),
     }
 }
 
@@ -222,12 +224,8 @@ fn status_of(list: &List, type_: RunCondition) -> Option<Status> {
     find(list, type_).map(conditions::status)
 }
 
-fn is(list: &List, type_: RunCondition) -> bool {
-    status_of(list, type_) == Some(Status::True)
-}
-
-fn is_reason(condition: &Condition, reason: RunReason) -> bool {
-    condition.reason == reason.as_str()
+fn find_true(list: &List, type_: RunCondition) -> Option<&Condition> {
+    find(list, type_).filter(|found| conditions::status(found) == Status::True)
 }
 
 /// Whether a run has succeeded or failed.
@@ -285,25 +283,15 @@ fn phase<'a>(run: &UpdateRun, status: &'a UpdateRunStatus) -> (Phase, Option<&'a
 /// The phase of a started run. A change of `spec.state` that the hub has not observed yet takes precedence.
 fn started_phase(run: &UpdateRun, progressing: &Condition, is_rolling_back: bool) -> Phase {
     let is_unobserved = progressing.observed_generation < run.metadata.generation;
-    let is_stopped = is_reason(progressing, RunReason::UpdateRunStopped);
-    match run.spec.state.unwrap_or_default() {
-        RunState::Stop if is_unobserved && !is_stopped => return Phase::Stopping,
-        RunState::Run if is_unobserved && is_stopped => return Phase::Starting,
-        _ => {}
-    }
-    let by_reason = [
-        (RunReason::UpdateRunWaiting, Phase::Waiting),
-        (RunReason::UpdateRunStuck, Phase::Stuck),
-        (RunReason::UpdateRunStopping, Phase::Stopping),
-        (RunReason::UpdateRunStopped, Phase::Stopped),
-    ];
-    let matched = by_reason
-        .into_iter()
-        .find(|(reason, _)| is_reason(progressing, *reason));
-    match matched {
-        Some((_, phase)) => phase,
-        None if is_rolling_back => Phase::RollingBack,
-        None => Phase::Running,
+    let requested = is_unobserved.then(|| run.spec.state.unwrap_or_default());
+    match (requested, RunReason::parse(&progressing.reason)) {
+        (Some(RunState::Run), Some(RunReason::UpdateRunStopped)) => Phase::Starting,
+        (_, Some(RunReason::UpdateRunStopped)) => Phase::Stopped,
+        (Some(RunState::Stop), _) | (_, Some(RunReason::UpdateRunStopping)) => Phase::Stopping,
+        (_, Some(RunReason::UpdateRunWaiting)) => Phase::Waiting,
+        (_, Some(RunReason::UpdateRunStuck)) => Phase::Stuck,
+        _ if is_rolling_back => Phase::RollingBack,
+        _ => Phase::Running,
     }
 }
 
@@ -313,20 +301,6 @@ fn of_stage(stage: &StageStatus, status: &UpdateRunStatus, direction: Direction)
         .iter()
         .map(|cluster| of_cluster(cluster, direction))
         .collect();
-    let count = |states: &[ClusterState]| {
-        let of = clusters.iter().filter(|c| states.contains(&c.state));
-        of.count()
-    };
-    let counts = Counts {
-        done: count(&[
-            ClusterState::Updated,
-            ClusterState::Removed,
-            ClusterState::Back,
-        ]),
-        failed: count(&[ClusterState::Failed]),
-        skipped: count(&[ClusterState::Skipped]),
-        total: clusters.len(),
-    };
     let (state, deciding) = stage_state(stage);
     let name = match direction {
         Direction::Removal => "(removal)".to_owned(),
@@ -337,62 +311,45 @@ fn of_stage(stage: &StageStatus, status: &UpdateRunStatus, direction: Direction)
         state,
         since: deciding.map(|c| c.last_transition_time.clone()),
         message: deciding.map(|c| c.message.clone()).unwrap_or_default(),
-        counts,
+        counts: Counts::of(&clusters),
         tasks: tasks(stage, status),
         clusters,
     }
 }
 
 fn stage_state(stage: &StageStatus) -> (StageState, Option<&Condition>) {
-    let progressing = find(&stage.conditions, RunCondition::Progressing);
-    if let Some(end) = find(&stage.conditions, RunCondition::Succeeded) {
-        let state = match conditions::status(end) {
-            Status::False => StageState::Failed,
-            _ if is_reason(end, RunReason::StageUpdatingSkippedNoClusters) => StageState::Empty,
-            _ => StageState::Done,
-        };
-        return (state, Some(end));
-    }
-    let Some(progressing) = progressing else {
-        return (StageState::Pending, None);
+    let end = find(&stage.conditions, RunCondition::Succeeded);
+    let deciding = end.or_else(|| find(&stage.conditions, RunCondition::Progressing));
+    let reason = deciding.and_then(|condition| RunReason::parse(&condition.reason));
+    let state = match (end.map(conditions::status), reason) {
+        (Some(Status::False), _) => StageState::Failed,
+        (Some(_), Some(RunReason::StageUpdatingSkippedNoClusters)) => StageState::Empty,
+        (Some(_), _) => StageState::Done,
+        (None, _) if deciding.is_none() => StageState::Pending,
+        (None, Some(RunReason::StageUpdatingWaiting)) => StageState::Waiting,
+        (None, Some(RunReason::StageUpdatingStopping)) => StageState::Stopping,
+        (None, Some(RunReason::StageUpdatingStopped)) => StageState::Stopped,
+        (None, _) => StageState::Updating,
     };
-    let by_reason = [
-        (RunReason::StageUpdatingWaiting, StageState::Waiting),
-        (RunReason::StageUpdatingStopping, StageState::Stopping),
-        (RunReason::StageUpdatingStopped, StageState::Stopped),
-    ];
-    let matched = by_reason
-        .into_iter()
-        .find(|(reason, _)| is_reason(progressing, *reason));
-    let state = matched.map_or(StageState::Updating, |(_, state)| state);
-    (state, Some(progressing))
+    (state, deciding)
 }
 
 fn of_cluster(cluster: &ClusterStatus, direction: Direction) -> Cluster {
     let list = &cluster.conditions;
-    let skipped =
-        find(list, RunCondition::Skipped).filter(|c| conditions::status(c) == Status::True);
+    let skipped = find_true(list, RunCondition::Skipped);
     let ended = find(list, RunCondition::Succeeded);
     let started = find(list, RunCondition::Started);
     let deciding = skipped.or(ended).or(started);
-    let by_direction = |forward, removal, back| match direction {
-        Direction::Forward => forward,
-        Direction::Removal => removal,
-        Direction::Back => back,
+    let (in_progress, done) = match direction {
+        Direction::Forward => (ClusterState::Updating, ClusterState::Updated),
+        Direction::Removal => (ClusterState::Removing, ClusterState::Removed),
+        Direction::Back => (ClusterState::GoingBack, ClusterState::Back),
     };
     let state = match (skipped, ended.map(conditions::status), started) {
         (Some(_), ..) => ClusterState::Skipped,
         (_, Some(Status::False), _) => ClusterState::Failed,
-        (_, Some(_), _) => by_direction(
-            ClusterState::Updated,
-            ClusterState::Removed,
-            ClusterState::Back,
-        ),
-        (_, None, Some(_)) => by_direction(
-            ClusterState::Updating,
-            ClusterState::Removing,
-            ClusterState::GoingBack,
-        ),
+        (_, Some(_), _) => done,
+        (_, None, Some(_)) => in_progress,
         (_, None, None) => ClusterState::Pending,
     };
     Cluster {
@@ -405,14 +362,11 @@ fn of_cluster(cluster: &ClusterStatus, direction: Direction) -> Cluster {
 }
 
 fn tasks(stage: &StageStatus, status: &UpdateRunStatus) -> Vec<Task> {
-    let of = |when: &'static str, list: &Option<Vec<TaskStatus>>| -> Vec<Task> {
-        let each = list.iter().flatten();
-        each.map(|task| of_task(when, task, stage, status))
-            .collect()
-    };
-    let mut all = of("before", &stage.before_stage_task_status);
-    all.extend(of("after", &stage.after_stage_task_status));
-    all
+    let before = stage.before_stage_task_status.iter().flatten();
+    let after = stage.after_stage_task_status.iter().flatten();
+    let before = before.map(|task| of_task("before", task, stage, status));
+    let after = after.map(|task| of_task("after", task, stage, status));
+    before.chain(after).collect()
 }
 
 fn of_task(
@@ -422,13 +376,9 @@ fn of_task(
     status: &UpdateRunStatus,
 ) -> Task {
     let list = &task.conditions;
-    let done = [
-        RunCondition::ApprovalRequestApproved,
-        RunCondition::WaitTimeElapsed,
-    ]
-    .into_iter()
-    .find_map(|type_| find(list, type_).filter(|c| conditions::status(c) == Status::True));
-    let asked = is(list, RunCondition::ApprovalRequestCreated);
+    let done = find_true(list, RunCondition::ApprovalRequestApproved)
+        .or_else(|| find_true(list, RunCondition::WaitTimeElapsed));
+    let asked = find_true(list, RunCondition::ApprovalRequestCreated).is_some();
     let wait_time = (task.type_ == TaskType::TimedWait)
         .then(|| wait_time(&stage.stage_name, status))
         .flatten();
