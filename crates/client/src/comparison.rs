@@ -53,6 +53,7 @@ pub enum Objects {
 }
 
 /// The result for one cluster.
+#[derive(Default)]
 #[non_exhaustive]
 pub struct Compared {
     /// The cluster's name.
@@ -63,18 +64,6 @@ pub struct Compared {
     pub reported: Vec<(ManifestId, Vec<PatchDetail>)>,
     /// Why the result may be incomplete.
     pub error: Option<String>,
-}
-
-impl Compared {
-    /// A result without differences.
-    pub fn new(cluster: String) -> Self {
-        Self {
-            cluster,
-            objects: Vec::new(),
-            reported: Vec::new(),
-            error: None,
-        }
-    }
 }
 
 impl<'a> Comparison<'a> {

@@ -90,25 +90,14 @@ impl View {
         others: Vec<Proposal>,
         refusal: &str,
     ) -> Result<Self, Failure> {
-        let placement = Arc::clone(&live.picture.placement);
         let mut preview = preview::preview(&live, clock::now());
         // These decisions are about placeholder clusters.
         let outline = preview.decided.take().and_then(|_| tenant::outline(&live));
         preview.scheduled.take_if(|_| outline.is_some());
-        let deletions = preview::deletions::read(client, Arc::new(live), others).await;
-        let mut deletions = deletions.map_err(|error| api_failure("reading the hub", &error))?;
-        deletions
-            .objects
-            .retain(|deletion| deletion.effect.cause != "override");
-        deletions.warnings.insert(0, outline::warning(refusal));
-        Ok(Self {
-            preview,
-            outline,
-            switch_to_apply: Vec::new(),
-            deletions: deletions.objects,
-            warnings: deletions.warnings,
-            placement,
-        })
+        let mut view = Self::with_deletions(client, live, others, preview).await?;
+        view.deletions.retain(|one| one.effect.cause != "override");
+        view.warnings.insert(0, outline::warning(refusal));
+        Ok(Self { outline, ..view })
     }
 
     async fn of_fleet(
@@ -116,30 +105,40 @@ impl View {
         live: HubState,
         others: Vec<Proposal>,
     ) -> Result<Self, Failure> {
-        let placement = Arc::clone(&live.picture.placement);
-        let mut warnings = Vec::new();
         // Simulating a rollout over a large fleet takes seconds.
         let simulate = move || {
             let preview = preview::preview(&live, clock::now());
-            if let Some(decided) = &preview.decided {
-                warnings.extend(preview::timing_warning(&live, &decided.rollout));
-            }
-            (preview, warnings, live)
+            let decided = preview.decided.as_ref();
+            let warning =
+                decided.and_then(|decided| preview::timing_warning(&live, &decided.rollout));
+            (preview, warning, live)
         };
-        let (preview, mut warnings, live) = clock::spawn_blocking("plan", simulate).await?;
+        let (preview, warning, live) = clock::spawn_blocking("plan", simulate).await?;
         let switch_to_apply = match preview.decided {
             Some(_) => switch::read(client, &live).await?,
             None => Vec::new(),
         };
+        let mut view = Self::with_deletions(client, live, others, preview).await?;
+        view.warnings.splice(..0, warning);
+        view.switch_to_apply = switch_to_apply;
+        Ok(view)
+    }
+
+    async fn with_deletions(
+        client: &Client,
+        live: HubState,
+        others: Vec<Proposal>,
+        preview: Preview,
+    ) -> Result<Self, Failure> {
+        let placement = Arc::clone(&live.picture.placement);
         let deletions = preview::deletions::read(client, Arc::new(live), others).await;
         let deletions = deletions.map_err(|error| api_failure("reading the hub", &error))?;
-        warnings.extend(deletions.warnings);
         Ok(Self {
             preview,
             outline: None,
-            switch_to_apply,
+            switch_to_apply: Vec::new(),
             deletions: deletions.objects,
-            warnings,
+            warnings: deletions.warnings,
             placement,
         })
     }

@@ -10,18 +10,18 @@ use kube::{Api, Resource, ResourceExt};
 use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::RunCondition;
+use windlass_api::names::master_snapshot_index;
 use windlass_api::run::{RunState, UpdateRunSpec};
 use windlass_api::scoped::{Binding, Placement, Scope, Snapshot, UpdateRun, UpdateStrategy};
-use windlass_api::{ObjectKey, labels, names};
+use windlass_api::{ObjectKey, labels, text};
 use windlass_cluster::{ApiError, Writer};
 use windlass_hub::caches::scoped::{Scoped, api_in};
 use windlass_plan::placement::history::{History, OVERRIDES_BEFORE};
-use windlass_status::conditions::find;
+use windlass_status::conditions::is_true;
 use windlass_status::digest::Digest;
 use windlass_views::placement::is_external;
 use windlass_views::run::{has_ended, is_under_way};
 
-use self::overrides::Goal;
 use crate::{Failure, api_failure, objects};
 
 /// Longest name of a run that the CRD allows.
@@ -89,11 +89,8 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
     let indexes = indexes(hub, key).await?;
     let bindings = bindings(hub, key).await?;
     let running = running(&key.name, &bindings);
-    let history = History::of(
-        &placement,
-        runs.iter().collect(),
-        &Vec::from_iter(&bindings),
-    );
+    let all_bindings = Vec::from_iter(&bindings);
+    let history = History::of(&placement, runs.iter().collect(), &all_bindings);
     let undone = override_change(request, &history, &running);
     let (index, before) = if let Some((index, run)) = undone {
         (index, Some(run))
@@ -125,12 +122,10 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
     let mut run = UpdateRun::new(&name, spec).within(&key.namespace);
     let mut warning = None;
     if !request.current_overrides {
-        warning = overrides::check(hub, &history, &bindings, &Goal { index, before }).await?;
-        let annotation = (
-            OVERRIDES_BEFORE.to_owned(),
-            before.unwrap_or(&name).to_owned(),
-        );
-        run.annotations_mut().extend([annotation]);
+        warning = overrides::check(hub, &history, &bindings, index, before).await?;
+        let before = before.unwrap_or(&name).to_owned();
+        let annotations = run.annotations_mut();
+        annotations.insert(OVERRIDES_BEFORE.to_owned(), before);
     }
     let had: Vec<String> = running.iter().map(u64::to_string).collect();
     let under_way = runs.iter().filter(|run| is_under_way(run));
@@ -197,10 +192,7 @@ async fn runs(hub: &Writer, key: &ObjectKey) -> Result<Vec<UpdateRun>, Failure> 
     let runs = objects::list(&api, None).await;
     let mut runs = runs.map_err(|error| api_failure("reading the update runs", &error))?;
     runs.retain(|run| run.spec.placement_name == key.name);
-    runs.stable_sort_by_key(|run| {
-        let created = run.metadata.creation_timestamp.as_ref().map(|time| time.0);
-        (created, run.metadata.name.clone())
-    });
+    runs.stable_sort_by_key(|run| (run.creation_timestamp(), run.metadata.name.clone()));
     Ok(runs)
 }
 
@@ -248,7 +240,9 @@ fn running(placement: &str, bindings: &[Binding]) -> BTreeSet<u64> {
         .iter()
         .filter(|binding| binding.spec.state != BindingState::Unscheduled);
     bound
-        .filter_map(|binding| index_of(placement, &binding.spec.resource_snapshot_name))
+        .filter_map(|binding| {
+            master_snapshot_index(placement, &binding.spec.resource_snapshot_name)
+        })
         .collect()
 }
 
@@ -263,10 +257,10 @@ fn ran(placement: &str, runs: &[UpdateRun], running: &BTreeSet<u64>) -> BTreeSet
             .iter()
             .filter_map(|cluster| cluster.previous.as_ref());
         let had = had.filter_map(|had| had.resource_snapshot_name.as_deref());
-        ran.extend(had.filter_map(|had| index_of(placement, had)));
+        ran.extend(had.filter_map(|had| master_snapshot_index(placement, had)));
         let has_begun = clusters.iter().any(|cluster| {
             let conditions = cluster.conditions.as_deref().unwrap_or_default();
-            find(conditions, RunCondition::Started.as_str()).is_some_and(|c| c.status == "True")
+            is_true(conditions, RunCondition::Started.as_str())
         });
         let used = status.resource_snapshot_index_used.as_deref();
         ran.extend(
@@ -285,13 +279,6 @@ fn inherited_spec(runs: &[UpdateRun]) -> UpdateRunSpec {
         membership_changes: last.membership_changes,
         ..UpdateRunSpec::default()
     }
-}
-
-/// The index in the name of a snapshot.
-fn index_of(placement: &str, snapshot: &str) -> Option<u64> {
-    let rest = snapshot.strip_prefix(placement)?.strip_prefix('-')?;
-    let index = rest.strip_suffix("-snapshot")?.parse().ok()?;
-    (names::master_snapshot(placement, index) == snapshot).then_some(index)
 }
 
 /// The index to go back to.
@@ -351,13 +338,8 @@ fn is_rolling_out(run: &UpdateRun, index: u64) -> bool {
 }
 
 fn strategy(request: &Request, runs: &[UpdateRun]) -> Result<String, Failure> {
-    if let Some(name) = &request.strategy {
-        return Ok(name.clone());
-    }
-    let newest = runs
-        .last()
-        .map(|run| run.spec.staged_rollout_strategy_name.clone());
-    newest.ok_or_else(|| {
+    let newest = || Some(runs.last()?.spec.staged_rollout_strategy_name.clone());
+    request.strategy.clone().or_else(newest).ok_or_else(|| {
         format!(
             "placement {} has no update run to take the strategy from; name a strategy with --strategy",
             request.placement.name
@@ -390,13 +372,10 @@ fn name(placement: &Placement, index: u64, runs: &[UpdateRun]) -> String {
     let uid = placement.metadata.uid.as_deref().unwrap_or_default();
     let all = format!("{uid}/{index}/{}", seen.join(","));
     let digest = Digest::of_bytes(all.as_bytes()).to_string();
-    let suffix = digest.get(..SUFFIX).unwrap_or(&digest);
+    let suffix = text::start(&digest, SUFFIX);
     let tail = format!("-rollback-{index}-{suffix}");
-    let of: String = placement
-        .name_any()
-        .chars()
-        .take(LONGEST_NAME.saturating_sub(tail.len()))
-        .collect();
+    let name = placement.name_any();
+    let of = text::start_chars(&name, LONGEST_NAME.saturating_sub(tail.len()));
     format!("{}{tail}", of.trim_end_matches(['-', '.']))
 }
 

@@ -19,12 +19,9 @@ use crate::{Failure, api_failure, objects};
 
 /// The run with that key.
 pub async fn read(hub: &Writer, key: &ObjectKey) -> Result<UpdateRun, Failure> {
-    let run = once::get(
-        &api_in::<UpdateRun>(hub.client().clone(), &key.namespace),
-        &key.name,
-    )
-    .await
-    .map_err(|error| refused("reading the run", &error, &key.namespace))?;
+    let api = api_in::<UpdateRun>(hub.client().clone(), &key.namespace);
+    let run = once::get(&api, &key.name).await;
+    let run = run.map_err(|error| refused("reading the run", &error, &key.namespace))?;
     let run = run.complete().map_err(|error| line(error.message()))?.pop();
     let hint = hint(&key.namespace);
     run.ok_or_else(|| format!("there is no {}{hint}", run_text(key)).into())
@@ -170,22 +167,21 @@ fn is_of_earlier_run(live: &ApprovalRequest, run: &UpdateRun) -> bool {
 
 /// The patch that approves this version of a request; none if it is already approved.
 fn approval(live: &ApprovalRequest, tool: &str, now: jiff::Timestamp) -> Option<Value> {
-    let list = live
-        .status
-        .as_ref()
-        .and_then(|status| status.conditions.as_deref());
+    let status = live.status.as_ref();
+    let list = status.and_then(|status| status.conditions.as_deref());
+    let list = list.unwrap_or_default();
     let is_current = |condition: &&Condition| {
         condition.observed_generation.is_none()
             || condition.observed_generation == live.metadata.generation
     };
-    let found = list.and_then(|list| conditions::find(list, RunCondition::Approved.as_str()));
+    let found = conditions::find(list, RunCondition::Approved.as_str());
     if found
         .filter(is_current)
         .is_some_and(|condition| conditions::status(condition) == Status::True)
     {
         return None;
     }
-    let mut conditions: Vec<Condition> = list.unwrap_or_default().to_vec();
+    let mut conditions = list.to_vec();
     conditions::set(
         &mut conditions,
         conditions::NewCondition {
@@ -198,22 +194,18 @@ fn approval(live: &ApprovalRequest, tool: &str, now: jiff::Timestamp) -> Option<
         },
         now,
     );
-    let value = match (&live.status, list) {
-        (None, _) => {
+    let value = match status {
+        None => {
             json!({ "op": "add", "path": "/status", "value": { "conditions": conditions } })
         }
-        (Some(_), _) => json!({ "op": "add", "path": "/status/conditions", "value": conditions }),
+        Some(_) => json!({ "op": "add", "path": "/status/conditions", "value": conditions }),
     };
     let mut patch = vec![
         json!({ "op": "test", "path": "/metadata/resourceVersion", "value": live.metadata.resource_version }),
         value,
     ];
     // A withdrawn approval may have left its approver behind.
-    if live
-        .status
-        .as_ref()
-        .is_some_and(|status| status.approved_by.is_some())
-    {
+    if status.is_some_and(|status| status.approved_by.is_some()) {
         patch.push(json!({ "op": "remove", "path": "/status/approvedBy" }));
     }
     Some(Value::Array(patch))

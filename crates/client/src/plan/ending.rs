@@ -9,7 +9,6 @@ use windlass_views::table::{cells, line, table};
 
 /// Describes the remaining steps of a placement that is being deleted.
 pub fn of(deleting: &Deleting) -> String {
-    let mut text = String::new();
     let strategy = match deleting.delete_strategy {
         DeletePropagationPolicy::Delete => {
             "deleteStrategy Delete: objects that the placement created are deleted, with their data; objects that it \
@@ -17,11 +16,9 @@ pub fn of(deleting: &Deleting) -> String {
         }
         DeletePropagationPolicy::Abandon => "deleteStrategy Abandon: all placed objects stay",
     };
-    // Writing to a string does not fail.
-    let _ = writeln!(
-        text,
+    let mut text = format!(
         "Deletion was requested at {}. The hub now ignores changes of its spec, except for deleteStrategy.\n\
-         {strategy}.",
+         {strategy}.\n",
         deleting.since.0
     );
     text.extend(deleting.condition.as_ref().map(condition_line));
@@ -54,7 +51,7 @@ pub fn of(deleting: &Deleting) -> String {
 }
 
 /// A condition, on a line of its own.
-pub fn condition_line(condition: &Condition) -> String {
+pub(super) fn condition_line(condition: &Condition) -> String {
     format!(
         "{}={} ({}): {}\n",
         condition.type_,

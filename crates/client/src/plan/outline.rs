@@ -4,7 +4,7 @@ use windlass_hub::preview::tenant::Outline;
 use windlass_plan::identifier::id_of;
 use windlass_views::table::line;
 
-use super::text::names;
+use super::text::{names, resources_line, warning_lines};
 use crate::Failure;
 
 /// The warning about the limits of this preview.
@@ -16,16 +16,8 @@ pub fn warning(refusal: &str) -> String {
 }
 
 pub fn text(outline: &Outline) -> Result<String, Failure> {
-    let version = &outline.snapshot;
-    let state = if version.new { "new" } else { "unchanged" };
-    let mut text = format!(
-        "Resources: {}, {state} (index {})\n",
-        outline.resources.len(),
-        version.index
-    );
-    for problem in &outline.problems {
-        text += &format!("warning: {}\n", line(problem));
-    }
+    let mut text = resources_line(outline.resources.len(), &outline.snapshot);
+    text += &warning_lines(&outline.problems);
     text += &match outline.current_clusters.as_slice() {
         [] => "\nCLUSTERS\nselected now: none\n".to_owned(),
         clusters => format!("\nCLUSTERS\nselected now: {}\n", names(clusters)),

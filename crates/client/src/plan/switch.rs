@@ -165,12 +165,16 @@ pub fn text(switches: &[Switch]) -> String {
         return String::new();
     }
     let mut rows = vec![cells(["CLUSTER", "OBJECT", "ACTION", "DETAILS"])];
-    for Switch {
-        cluster,
-        objects,
-        error,
-    } in switches
-    {
+    for switch in switches {
+        let objects = &switch.objects;
+        let mut row = |object: &str, action: &str, details: &str| {
+            rows.push(cells([
+                &switch.cluster,
+                &line(object),
+                action,
+                &line(details),
+            ]));
+        };
         let is_quiet = |effect: &&Effect| effect.message == UNCHANGED;
         let (quiet, others): (Vec<_>, Vec<_>) = objects.iter().partition(is_quiet);
         for effect in others {
@@ -182,24 +186,14 @@ pub fn text(switches: &[Switch]) -> String {
                 Action::NotApplied => "not applied",
                 Action::Differs => "differs",
             };
-            rows.push(cells([
-                cluster,
-                &line(&effect.object),
-                action,
-                &line(&effect.message),
-            ]));
+            row(&effect.object, action, &effect.message);
         }
-        if let Some(first) = quiet.first() {
-            rows.push(cells([
-                cluster,
-                &count(quiet.len(), "object"),
-                "take over",
-                &first.message,
-            ]));
+        if !quiet.is_empty() {
+            row(&count(quiet.len(), "object"), "take over", UNCHANGED);
         }
-        match error {
-            Some(why) => rows.push(cells([cluster, "-", "unknown", &line(why)])),
-            None if objects.is_empty() => rows.push(cells([cluster, "-", "-", UNCHANGED])),
+        match &switch.error {
+            Some(why) => row("-", "unknown", why),
+            None if objects.is_empty() => row("-", "-", UNCHANGED),
             None => {}
         }
     }

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use windlass_api::placement::ResourceIdentifier;
 use windlass_api::text;
 use windlass_hub::preview::deletions::Deletion;
 use windlass_hub::preview::{
-    Blame, Change, Cluster, Decided, End, Fate, Fault, Kind, Preview, Rollout, Variant,
+    Blame, Change, Cluster, Decided, End, Fate, Fault, Kind, Preview, Rollout, Variant, Version,
 };
+use windlass_plan::identifier::id_of;
 use windlass_views::table::{cells, line, table};
 
 use super::ending;
@@ -29,12 +29,8 @@ pub(crate) fn of(preview: &Preview, warnings: &[String], all: bool) -> String {
     };
     let mut text = heading(preview, exists, warnings);
     text.extend(preview.scheduled.as_ref().map(ending::condition_line));
-    if let Some(deleting) = &preview.deleting {
-        text.push_str(&ending::of(deleting));
-    }
-    if let Some(decided) = &preview.decided {
-        text.push_str(&of_decided(decided, all));
-    }
+    text.extend(preview.deleting.as_ref().map(ending::of));
+    text.extend(preview.decided.as_ref().map(|found| of_decided(found, all)));
     text
 }
 
@@ -56,24 +52,21 @@ fn heading(preview: &Preview, state: &str, warnings: &[String]) -> String {
         Some(namespace) => format!("{namespace}/{}", preview.name),
         None => preview.name.clone(),
     };
-    let mut text = format!("{} {name}: {state}\n", preview.kind);
-    for warning in warnings {
-        // Writing to a string does not fail.
-        let _ = writeln!(text, "warning: {}", line(warning));
-    }
-    text
+    format!("{} {name}: {state}\n", preview.kind) + &warning_lines(warnings)
+}
+
+pub(super) fn warning_lines(warnings: &[String]) -> String {
+    let one = |warning: &String| format!("warning: {}\n", line(warning));
+    warnings.iter().map(one).collect()
+}
+
+pub(super) fn resources_line(count: usize, version: &Version) -> String {
+    let state = if version.new { "new" } else { "unchanged" };
+    format!("Resources: {count}, {state} (index {})\n", version.index)
 }
 
 fn of_decided(decided: &Decided, all: bool) -> String {
-    let mut text = String::new();
-    let version = &decided.snapshot;
-    let state = if version.new { "new" } else { "unchanged" };
-    let _ = writeln!(
-        text,
-        "Resources: {}, {state} (index {})",
-        decided.resources.len(),
-        version.index
-    );
+    let mut text = resources_line(decided.resources.len(), &decided.snapshot);
     text.push_str("\nCLUSTERS\n");
     text.push_str(&clusters(&decided.clusters, all));
     text.push_str("\nMANIFESTS\n");
@@ -84,9 +77,7 @@ fn of_decided(decided: &Decided, all: bool) -> String {
         text.push_str("no cluster gets any manifests\n");
     }
     text.push_str("\nCHANGES\n");
-    for idle in &decided.idle_overrides {
-        let _ = writeln!(text, "warning: {}", line(idle));
-    }
+    text.push_str(&warning_lines(&decided.idle_overrides));
     for pending in &decided.pending {
         let _ = writeln!(
             text,
@@ -115,14 +106,12 @@ fn clusters(clusters: &[Cluster], all: bool) -> String {
     if clusters.is_empty() {
         return "there are no clusters\n".to_owned();
     }
-    let unpicked = |cluster: &&Cluster| cluster.fate == Fate::Unpicked;
-    let total = clusters.iter().filter(unpicked).count();
+    let (unpicked, others): (Vec<_>, Vec<_>) =
+        clusters.iter().partition(|one| one.fate == Fate::Unpicked);
+    let total = unpicked.len();
     let shown = if all { total } else { total.min(UNPICKED) };
     let mut rows = vec![cells(["CLUSTER", "FATE", "AFFINITY", "SPREAD", "WHY NOT"])];
-    let others = clusters
-        .iter()
-        .filter(|cluster| cluster.fate != Fate::Unpicked);
-    for cluster in others.chain(clusters.iter().filter(unpicked).take(shown)) {
+    for cluster in others.iter().chain(&unpicked[..shown]) {
         let score = |score: Option<i32>| score.map_or("-".to_owned(), |score| score.to_string());
         let (fate, why) = match cluster.fate {
             Fate::Picked => ("picked", String::new()),
@@ -169,13 +158,13 @@ pub fn of_variant(variant: &Variant, clusters: &[Cluster]) -> String {
         } else {
             ""
         };
-        let _ = writeln!(text, "  {}{changed}", of_resource(&resource.id));
+        let _ = writeln!(text, "  {}{changed}", id_of(&resource.id));
     }
     if variant.resources.is_empty() {
         text.push_str("  nothing\n");
     }
     for left_out in &variant.left_out {
-        let _ = writeln!(text, "  {}, left out by overrides", of_resource(left_out));
+        let _ = writeln!(text, "  {}, left out by overrides", id_of(left_out));
     }
     text
 }
@@ -207,13 +196,6 @@ fn of_fault(fault: &Fault, on: &[String], clusters: &[Cluster]) -> String {
         }
     }
     text
-}
-
-fn of_resource(id: &ResourceIdentifier) -> String {
-    match &id.namespace {
-        Some(namespace) => format!("{} {namespace}/{}", id.kind, id.name),
-        None => format!("{} {}", id.kind, id.name),
-    }
 }
 
 fn rollout(rollout: &Rollout) -> String {
@@ -287,7 +269,8 @@ pub fn names(names: &[String]) -> String {
 mod tests {
     use serde_json::json;
     use windlass_api::Condition;
-    use windlass_hub::preview::{Resource, Version};
+    use windlass_api::placement::ResourceIdentifier;
+    use windlass_hub::preview::Resource;
 
     use super::*;
 

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use kube::Api;
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingState;
-
 use windlass_api::overrides::{ClusterResourceOverrideSnapshot, ResourceOverrideSnapshot};
 use windlass_api::scoped::Binding;
 use windlass_api::text::some_of;
@@ -18,21 +17,16 @@ use crate::{Failure, api_failure};
 /// How many clusters a warning names.
 const NAMED: usize = 5;
 
-/// The target of a rollback.
-pub struct Goal<'a> {
-    pub index: u64,
-    /// The run that replaced this version; none if there has been no run since.
-    pub before: Option<&'a str>,
-}
-
-/// Checks that the goal's overrides can be restored. Returns a warning if some clusters get the current ones.
+/// Checks that the overrides that ran with `index` can be restored. `before` is the run that replaced them, if there is
+/// one. Returns a warning if some clusters get the current overrides.
 pub async fn check(
     hub: &Writer,
     history: &History<'_>,
     bindings: &[Binding],
-    goal: &Goal<'_>,
+    index: u64,
+    before: Option<&str>,
 ) -> Result<Option<String>, Failure> {
-    let ran = history.before(goal.index, goal.before).unwrap_or_default();
+    let ran = history.before(index, before).unwrap_or_default();
     let (mut needed, mut unknown) = (BTreeSet::new(), Vec::new());
     for binding in bindings
         .iter()
@@ -50,14 +44,13 @@ pub async fn check(
     for key in needed {
         if is_gone(hub, &key).await? {
             return Err(format!(
-                "the clusters can't get back what they ran with index {}, because override snapshot {key} no longer \
-                 exists; nothing was changed; to go back with the current overrides, add --current-overrides",
-                goal.index
+                "the clusters can't get back what they ran with index {index}, because override snapshot {key} no \
+                 longer exists; nothing was changed; to go back with the current overrides, add --current-overrides"
             )
             .into());
         }
     }
-    Ok(warning(unknown, goal.index).filter(|_| history.has_overrides()))
+    Ok(warning(unknown, index).filter(|_| history.has_overrides()))
 }
 
 fn warning(mut clusters: Vec<&str>, index: u64) -> Option<String> {

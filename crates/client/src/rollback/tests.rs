@@ -148,7 +148,7 @@ fn incomplete_and_misnamed_snapshots_are_ignored() {
         ("other-3-snapshot", None),
         ("", None),
     ] {
-        assert_eq!(index_of("web", name), expected, "{name}");
+        assert_eq!(master_snapshot_index("web", name), expected, "{name}");
     }
 }
 

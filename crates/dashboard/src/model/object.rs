@@ -267,7 +267,7 @@ mod tests {
             (wrapper(&[secret("hunter2")], 7), "Some(\"7\")"),
         ] {
             let fields = between(&manifest.id, &manifest.object, &member).listed;
-            let mut compared = Compared::new("east".into());
+            let mut compared = Compared::default();
             compared.reported = vec![(manifest.id.clone(), fields)];
             let shown = format!("{:?}", one(&manifest, &Binding::default(), compared).actual);
             assert!(
@@ -301,7 +301,7 @@ mod tests {
             (vec![], "redacted"),
         ] {
             let reported = vec![(manifest.id.clone(), vec![field.clone()])];
-            let mut compared = Compared::new("east".into());
+            let mut compared = Compared::default();
             (compared.objects, compared.reported) = (objects, reported);
             let object = one(&manifest, &Binding::default(), compared);
             let all = format!("{} {:?}", object.desired, object.actual);
