@@ -27,9 +27,10 @@ use windlass_plan::owner::named_by;
 use windlass_plan::render::{self, Refusal};
 use windlass_plan::snapshots::{Group, Groups};
 use windlass_render::manifest::Manifest;
-use windlass_status::freshness::lag;
 
+use crate::html::Lifetime;
 use crate::model::notice::Problem;
+use crate::model::object::current_status;
 use crate::model::placement::unhealthy;
 
 /// The content of one version of a placement, with envelopes opened.
@@ -80,22 +81,15 @@ impl Delivery {
     /// than what the hub has.
     pub async fn desired(&self) -> Result<(u64, Arc<[Arc<Manifest>]>), Problem> {
         let spec = &self.binding.spec;
-        let group = self
-            .groups
-            .by_name(&spec.resource_snapshot_name)
-            .ok_or_else(|| {
-                Problem::Absent(match spec.resource_snapshot_name.as_str() {
-                    "" => "The rollout has not reached this cluster yet.".to_owned(),
-                    name => format!("Resource snapshot {name} does not exist."),
-                })
-            })?;
-        let content = content(
-            &self.client,
-            &ObjectKey::of(&*self.placement),
-            group,
-            &self.filter,
-        )
-        .await?;
+        let group = self.groups.by_name(&spec.resource_snapshot_name);
+        let group = group.ok_or_else(|| {
+            Problem::Absent(match spec.resource_snapshot_name.as_str() {
+                "" => "The rollout has not reached this cluster yet.".to_owned(),
+                name => format!("Resource snapshot {name} does not exist."),
+            })
+        })?;
+        let placement = ObjectKey::of(&*self.placement);
+        let content = content(&self.client, &placement, group, &self.filter).await?;
         let mut overrides = BTreeMap::new();
         for key in named_by(spec) {
             let version = self.override_version(&key).await;
@@ -134,36 +128,32 @@ impl Delivery {
     }
 
     /// Asks the cluster, if the viewer can read the hub's credentials for it. Otherwise, uses the binding's status.
-    pub async fn compare(&self, manifest: Arc<Manifest>) -> Result<Answer, Problem> {
+    /// After a failed request to the cluster, the result comes from the status and needs a retry.
+    pub async fn compare(&self, manifest: Arc<Manifest>) -> Result<(Compared, Lifetime), Problem> {
         let name = &self.binding.spec.target_cluster;
-        // A status about an earlier version says nothing about this manifest.
-        let status = self
-            .binding
-            .status
-            .clone()
-            .filter(|_| lag(&self.binding) == 0);
-        let last_report = || reported(name.clone(), status.clone().unwrap_or_default(), "");
-        let from_status = |why: String| {
+        let status = current_status(&self.binding);
+        let last_report = || reported(name.clone(), status.cloned().unwrap_or_default(), "");
+        let from_status = |why: String, lifetime| {
             let mut compared = last_report();
             compared.error = Some(why);
-            compared
+            Ok((compared, lifetime))
         };
         let cluster = match &self.cluster {
             Ok(cluster) => cluster,
-            Err(problem) => return Ok(Answer::Complete(from_status(problem.to_string()))),
+            Err(problem) => return from_status(problem.to_string(), Lifetime::UntilChanged),
         };
         if let Some(condition) = unhealthy(cluster) {
             let why = format!(
                 "the cluster is not healthy, so this is its last report. {}",
                 condition.message
             );
-            return Ok(Answer::Complete(from_status(why)));
+            return from_status(why, Lifetime::UntilChanged);
         }
         let members = Members::new(&self.client, vec![Arc::clone(cluster)]);
-        let members = members.map_err(|error| Problem::Failed(error.to_string()))?;
+        let members = members.map_err(Problem::failed)?;
         let member = match members.connect(name, Use::Read).await {
             Ok(member) => member,
-            Err(why) => return Ok(Answer::Complete(from_status(why))),
+            Err(why) => return from_status(why, Lifetime::UntilChanged),
         };
         let comparison = Comparison::new(
             &self.placement,
@@ -177,23 +167,13 @@ impl Delivery {
             status: None,
         };
         let mut compared = comparison.one(name.clone(), target).await;
-        Ok(match compared.error {
-            Some(why) => Answer::Failed(from_status(why)),
-            // The cluster may have refused to show this object.
-            None => {
-                compared.reported = last_report().reported;
-                Answer::Complete(compared)
-            }
-        })
+        if let Some(why) = compared.error {
+            return from_status(why, Lifetime::UntilRetried);
+        }
+        // The cluster may have refused to show this object.
+        compared.reported = last_report().reported;
+        Ok((compared, Lifetime::UntilChanged))
     }
-}
-
-/// The result of a comparison.
-pub enum Answer {
-    /// A retry would give the same result.
-    Complete(Compared),
-    /// The request to the cluster has failed, so this comes from the status.
-    Failed(Compared),
 }
 
 /// Plans a pasted manifest. `namespace` is that of a ResourcePlacement that names none.
@@ -228,16 +208,14 @@ pub async fn plan(
     let input = input::Input::change(&client, manifests, (None, None), &namespace).await;
     let input = input.map_err(|why| unusable(why.to_string()))?;
     let view = plan::View::read(&client, input, &[], filter).await;
-    let mut view = view.map_err(|error| Problem::Failed(error.to_string()))?;
+    let mut view = view.map_err(Problem::failed)?;
     view.leave_out_manifests();
     Ok(view)
 }
 
 /// The manifest of an existing placement, to edit.
 pub async fn manifest(client: &Client, key: &ObjectKey) -> Result<String, Problem> {
-    let placement = existing(client, key)
-        .await
-        .map_err(|error| Problem::Failed(error.to_string()))?;
+    let placement = existing(client, key).await.map_err(Problem::failed)?;
     let placement = placement.ok_or_else(|| Problem::no_placement(key))?;
     let mut metadata = json!({ "name": key.name });
     if !key.namespace.is_empty() {
@@ -249,5 +227,5 @@ pub async fn manifest(client: &Client, key: &ObjectKey) -> Result<String, Proble
         "metadata": metadata,
         "spec": placement.spec,
     });
-    yaml_serde::to_string(&manifest).map_err(|error| Problem::Failed(error.to_string()))
+    yaml_serde::to_string(&manifest).map_err(Problem::failed)
 }

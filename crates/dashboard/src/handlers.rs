@@ -14,7 +14,6 @@ use axum::routing::{get, post};
 use http::header::{CACHE_CONTROL, CONTENT_TYPE, SET_COOKIE};
 use http::{HeaderMap, HeaderValue, StatusCode, Uri};
 use windlass_api::ObjectKey;
-use windlass_client::Failure;
 use windlass_cluster::{ApiError, clock};
 use windlass_hub::ApiFilter;
 
@@ -150,11 +149,8 @@ impl Visit {
             Access::Token(_) => match viewer.name().await {
                 Ok(name) => Some(name),
                 Err(ApiError::Unauthorized(_)) => {
-                    return Err(sign_in_page(
-                        headers,
-                        &route,
-                        Some(rejected(viewer.credentials)),
-                    ));
+                    let why = rejected(viewer.credentials);
+                    return Err(sign_in_page(headers, &route, Some(why)));
                 }
                 // Each read is checked anyway, and the page explains what fails.
                 Err(_) => None,
@@ -177,9 +173,8 @@ impl Visit {
                 sign_out: can_sign_out.then_some(&self.viewer.form_token),
             }),
             version,
-            now: clock::precise_now(),
         };
-        (content.status, Html(frame.around(content).0)).into_response()
+        respond(&frame, content)
     }
 
     fn answer_or_explain(&self, content: Result<Content, Problem>) -> Response {
@@ -196,13 +191,12 @@ const fn rejected(credentials: Credentials) -> &'static str {
 }
 
 fn anonymous(content: &Content) -> Response {
-    let frame = Frame {
-        route: None,
-        user: None,
-        version: None,
-        now: clock::precise_now(),
-    };
-    (content.status, Html(frame.around(content).0)).into_response()
+    respond(&Frame::default(), content)
+}
+
+fn respond(frame: &Frame<'_>, content: &Content) -> Response {
+    let page = frame.around(content, clock::precise_now());
+    (content.status, Html(page.0)).into_response()
 }
 
 async fn show(State(app): State<App>, uri: Uri, headers: HeaderMap) -> Result<Response, Response> {
@@ -215,7 +209,7 @@ async fn show(State(app): State<App>, uri: Uri, headers: HeaderMap) -> Result<Re
             let ask = |prepared: actions::Prepared| {
                 forms::confirm(route, &key, &prepared.question, &viewer.form_token)
             };
-            visit.answer_or_explain(prepared.map(ask).map_err(failed))
+            visit.answer_or_explain(prepared.map(ask).map_err(Problem::failed))
         }
         Page::Preview(name) => {
             let manifest = match name {
@@ -230,11 +224,6 @@ async fn show(State(app): State<App>, uri: Uri, headers: HeaderMap) -> Result<Re
             visit.answer(&content, Some(version))
         }
     })
-}
-
-#[expect(clippy::needless_pass_by_value, reason = "it is for map_err")]
-fn failed(error: Failure) -> Problem {
-    Problem::Failed(error.to_string())
 }
 
 async fn stream(
@@ -300,11 +289,13 @@ async fn act(
     let fields = form(body, LARGEST_FORM, &visit.viewer.form_token).await?;
     let hub = visit.viewer.writer();
     // This bypasses `Renderer::job`, because stopping a run must not wait for previews.
-    let prepared = actions::prepare(&hub, key, action).await.map_err(failed)?;
+    let prepared = actions::prepare(&hub, key, action)
+        .await
+        .map_err(Problem::failed)?;
     let run = prepared
         .execute(&hub, fields.get("question"))
         .await
-        .map_err(failed)?;
+        .map_err(Problem::failed)?;
     tracing::info!(user = visit.name, url = %visit.route, "a user has changed an update run in the dashboard");
     Ok(run)
 }

@@ -17,5 +17,5 @@ pub mod versions;
 use windlass_views::tone::Tone;
 
 /// A state, as a word with a tone.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Badge(pub Tone, pub &'static str);

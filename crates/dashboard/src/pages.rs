@@ -22,8 +22,8 @@ use windlass_views::placement::is_external;
 
 use crate::delta::hash;
 use crate::feed::{BY_PARENT, Watched};
-use crate::fetch::{self, Answer, Delivery};
-use crate::html::{self, Content, Lifetime};
+use crate::fetch::{self, Delivery};
+use crate::html::{self, Content};
 use crate::model::notice::Problem;
 use crate::model::placement::{ClusterContext, Placed, unhealthy};
 use crate::model::{addons, events, fleet, object, run, scheduling, versions};
@@ -58,12 +58,8 @@ pub async fn read(route: Route, reader: &mut Reader, filter: &ApiFilter) -> Resu
             of_placement(route.key(&name), tab, route, reader, filter).await
         }
         Page::Runs => {
-            let runs = listed::<UpdateRun>(
-                &route,
-                reader,
-                ["ClusterStagedUpdateRuns", "StagedUpdateRuns"],
-            )
-            .await?;
+            let kinds = ["ClusterStagedUpdateRuns", "StagedUpdateRuns"];
+            let runs = listed::<UpdateRun>(&route, reader, kinds).await?;
             shared(move || html::run::list(&route, &run::list(&runs, &route.search)))
         }
         Page::Run(name) => of_run(route.key(&name), route, reader).await,
@@ -105,7 +101,12 @@ async fn listed<K: Watched + Scoped>(
 
 /// The object that a page is about, if it exists.
 fn one<K: Watched>(cache: &Cache<K>, key: &ObjectKey) -> Result<Option<Arc<K>>, Problem> {
-    current(cache, key).map_err(|why| Problem::Failed(why.to_string()))
+    current(cache, key).map_err(Problem::failed)
+}
+
+fn cluster(all: &Cache<MemberCluster>, name: &str) -> Result<Arc<MemberCluster>, Problem> {
+    let found = one(all, &ObjectKey::cluster(name))?;
+    found.ok_or_else(|| Problem::Absent(format!("There is no cluster {name}.")))
 }
 
 /// The placements of a list page. The returned closure does the expensive part, so call it while drawing.
@@ -113,12 +114,8 @@ async fn all_placed(
     route: &Route,
     reader: &mut Reader,
 ) -> Result<impl FnOnce() -> Vec<Placed> + use<>, Problem> {
-    let placements = listed::<Placement>(
-        route,
-        reader,
-        ["ClusterResourcePlacements", "ResourcePlacements"],
-    )
-    .await?;
+    let kinds = ["ClusterResourcePlacements", "ResourcePlacements"];
+    let placements = listed::<Placement>(route, reader, kinds).await?;
     let needing = |needs: fn(&Placement) -> bool| -> BTreeSet<String> {
         let found = placements.iter().filter(|placement| needs(placement));
         found
@@ -191,8 +188,7 @@ async fn of_fleet(
             html::fleet::list(&route, &fleet::of(&clusters, placed.as_deref(), &route))
         });
     };
-    let cluster = one(&clusters, &ObjectKey::cluster(&name))?;
-    let cluster = cluster.ok_or_else(|| Problem::Absent(format!("There is no cluster {name}.")))?;
+    let cluster = cluster(&clusters, &name)?;
     shared(move || {
         let placed = placed.map(|placed| placed());
         html::fleet::cluster(&route, &fleet::cluster(&cluster, placed.as_deref()))
@@ -293,11 +289,8 @@ async fn of_diff(
         let before = fetch::content(&client, &key, (indexes[0], &from), &filter).await?;
         let after = fetch::content(&client, &key, (indexes[1], &to), &filter).await?;
         let draw = move || {
-            html::object::changes(
-                &key,
-                indexes,
-                &versions::changes(&before.manifests, &after.manifests),
-            )
+            let changes = versions::changes(&before.manifests, &after.manifests);
+            html::object::changes(&key, indexes, &changes)
         };
         clock::spawn_blocking("dashboard diff", draw)
             .await
@@ -324,10 +317,8 @@ async fn of_objects(
             placement_text(&key)
         ))
     };
-    let cluster = reader.all::<MemberCluster>().await.and_then(|all| {
-        one(&all, &ObjectKey::cluster(&name))?
-            .ok_or_else(|| Problem::Absent(format!("There is no cluster {name}.")))
-    });
+    let clusters = reader.all::<MemberCluster>().await;
+    let cluster = clusters.and_then(|all| cluster(&all, &name));
     let delivery = Delivery {
         binding: binding.ok_or_else(absent)?,
         groups: Groups::of(&reader.owned::<SnapshotMeta>(&key).await?),
@@ -336,21 +327,15 @@ async fn of_objects(
         placement,
         cluster,
     };
+    let snapshot = &delivery.binding.spec.resource_snapshot_name;
+    let cluster = delivery.cluster.as_deref();
     let version = hash((
         &delivery.binding.metadata.resource_version,
-        delivery
-            .groups
-            .by_name(&delivery.binding.spec.resource_snapshot_name)
-            .is_some(),
-        delivery
-            .cluster
-            .as_deref()
-            .map(|cluster| unhealthy(cluster).is_some()),
+        delivery.groups.by_name(snapshot).is_some(),
+        cluster.map(|cluster| unhealthy(cluster).is_some()),
     ));
-    Ok(Draw::Private(
-        version,
-        draw_objects(delivery, id, route).boxed(),
-    ))
+    let draw = draw_objects(delivery, id, route);
+    Ok(Draw::Private(version, draw.boxed()))
 }
 
 /// One object, or without its identifier, the list of all.
@@ -363,11 +348,8 @@ async fn draw_objects(
     let (binding, cluster) = (&delivery.binding, delivery.cluster.as_deref().ok());
     let place = object::Place::of(&delivery.placement, binding, cluster, index);
     let Some(id) = id else {
-        return Ok(html::object::list(
-            &route,
-            &place,
-            &object::list(&manifests, binding, &route.search),
-        ));
+        let objects = object::list(&manifests, binding, &route.search);
+        return Ok(html::object::list(&route, &place, &objects));
     };
     let manifest = manifests
         .iter()
@@ -379,10 +361,7 @@ async fn draw_objects(
         ))
     };
     let manifest = manifest.ok_or_else(absent)?;
-    let (compared, lifetime) = match delivery.compare(Arc::clone(manifest)).await? {
-        Answer::Complete(compared) => (compared, Lifetime::UntilChanged),
-        Answer::Failed(compared) => (compared, Lifetime::UntilRetried),
-    };
+    let (compared, lifetime) = delivery.compare(Arc::clone(manifest)).await?;
     let mut content = html::object::one(&place, &object::one(manifest, binding, compared));
     content.lifetime = lifetime;
     Ok(content)

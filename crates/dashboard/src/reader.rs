@@ -313,23 +313,19 @@ impl Reader {
             }
             _ => 0,
         };
+        let mut at = clock::monotonic();
         let result = match (answer, previous.and_then(|check| check.result.ok())) {
             (Ok(()), Some(subscription)) => Ok(subscription),
             (Ok(()), None) => Ok(self.feeds.subscribe(source, collection, &self.viewer)),
             // During an outage, the page keeps its subscription. The check is due again with the next change.
             (Err(error), Some(subscription)) if error.is_transient() && !works => {
-                let at = clock::monotonic();
-                return Check {
-                    at: at.checked_sub(CONFIRMED_FOR).unwrap_or(at),
-                    result: Ok(subscription),
-                    shown: 0,
-                    refusals,
-                };
+                at = at.checked_sub(CONFIRMED_FOR).unwrap_or(at);
+                Ok(subscription)
             }
             (Err(error), _) => Err(error),
         };
         Check {
-            at: clock::monotonic(),
+            at,
             result,
             shown: 0,
             refusals,

@@ -42,13 +42,12 @@ pub static ASSETS: LazyLock<[Asset; 3]> = LazyLock::new(|| {
     })
 });
 
+#[derive(Default)]
 pub struct Frame<'a> {
     pub route: Option<&'a Route>,
     pub user: Option<User<'a>>,
     /// The version of a live page.
     pub version: Option<u64>,
-    /// Relative times count from the server's clock, because the browser's may be wrong.
-    pub now: Timestamp,
 }
 
 pub struct User<'a> {
@@ -58,7 +57,8 @@ pub struct User<'a> {
 }
 
 impl Frame<'_> {
-    pub fn around(&self, content: &Content) -> Markup {
+    /// Relative times count from `now`, because the browser's clock may be wrong.
+    pub fn around(&self, content: &Content, now: Timestamp) -> Markup {
         let [style, script, icon] = &*ASSETS;
         html! {
             (DOCTYPE)
@@ -71,7 +71,7 @@ impl Frame<'_> {
                     link rel="icon" href=(icon.path);
                     script type="module" src=(script.path) {}
                 }
-                body data-now=(self.now.as_millisecond()) {
+                body data-now=(now.as_millisecond()) {
                     (self.header())
                     main #content tabindex="-1" data-version=[self.version] { (content.body) }
                 }

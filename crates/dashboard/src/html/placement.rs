@@ -7,7 +7,6 @@ use windlass_api::placement::ResourceIdentifier;
 use windlass_api::{ObjectKey, text};
 use windlass_plan::identifier::id_of;
 use windlass_views::run::view::View;
-
 use windlass_views::tone::Tone;
 
 use super::Content;

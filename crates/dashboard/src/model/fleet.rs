@@ -23,7 +23,7 @@ use crate::route::{Route, Sort};
 
 pub struct Fleet {
     /// How many clusters have each health, before filters.
-    pub health: Vec<(Badge, usize)>,
+    pub health: BTreeMap<Badge, usize>,
     /// The clusters that match the filters, sorted.
     pub clusters: Vec<Cluster>,
     /// Why the label selector is invalid.
@@ -79,8 +79,8 @@ pub fn of(clusters: &[Arc<MemberCluster>], placed: Option<&[Placed]>, route: &Ro
     let is_listed = |_: &str, state| !matches!(state, State::Ready | State::Unreachable);
     let mut placements = placed.map(|placed| by_cluster(placed, &context, is_listed));
     let mut counts = BTreeMap::new();
-    for Badge(tone, word) in clusters.iter().map(|cluster| health(cluster)) {
-        *counts.entry((tone, word)).or_default() += 1;
+    for cluster in clusters {
+        *counts.entry(health(cluster)).or_default() += 1;
     }
     let parsed = selector::parse(&route.selector);
     let selector = parsed
@@ -98,10 +98,7 @@ pub fn of(clusters: &[Arc<MemberCluster>], placed: Option<&[Placed]>, route: &Ro
         .collect();
     sort(&mut rows, route.sort);
     Fleet {
-        health: counts
-            .into_iter()
-            .map(|((tone, word), count)| (Badge(tone, word), count))
-            .collect(),
+        health: counts,
         clusters: rows,
         error: parsed.as_ref().err().cloned(),
     }
@@ -109,23 +106,17 @@ pub fn of(clusters: &[Arc<MemberCluster>], placed: Option<&[Placed]>, route: &Ro
 
 /// One cluster, with all its placements.
 pub fn cluster(cluster: &Arc<MemberCluster>, placed: Option<&[Placed]>) -> Cluster {
-    let (own, context) = (
-        cluster.name_any(),
-        ClusterContext::of_clusters(std::slice::from_ref(cluster)),
-    );
-    row(
-        cluster,
-        placed
-            .map(|placed| by_cluster(placed, &context, |name, _| name == own))
-            .as_mut(),
-    )
+    let own = cluster.name_any();
+    let context = ClusterContext::of_clusters(std::slice::from_ref(cluster));
+    let mut placements = placed.map(|placed| by_cluster(placed, &context, |name, _| name == own));
+    row(cluster, placements.as_mut())
 }
 
-fn by_cluster(
-    placed: &[Placed],
-    context: &ClusterContext,
+fn by_cluster<'a>(
+    placed: &'a [Placed],
+    context: &'a ClusterContext,
     is_listed: impl Fn(&str, State) -> bool,
-) -> HashMap<String, Placements> {
+) -> HashMap<&'a str, Placements> {
     let mut all: HashMap<&str, Placements> = HashMap::new();
     for overview in placed.iter().map(|placed| placed.overview(context)) {
         for on in &overview.clusters {
@@ -142,14 +133,10 @@ fn by_cluster(
                 }));
         }
     }
-    all.values_mut().for_each(|placements| {
-        placements
-            .listed
-            .stable_sort_by_key(|here| (here.state, by_key(&here.placement)));
-    });
-    all.into_iter()
-        .map(|(name, placements)| (name.to_owned(), placements))
-        .collect()
+    for Placements { listed, .. } in all.values_mut() {
+        listed.stable_sort_by_key(|here| (here.state, by_key(&here.placement)));
+    }
+    all
 }
 
 fn health(cluster: &MemberCluster) -> Badge {
@@ -165,18 +152,14 @@ fn health(cluster: &MemberCluster) -> Badge {
     }
 }
 
-fn row(cluster: &MemberCluster, placements: Option<&mut HashMap<String, Placements>>) -> Cluster {
+fn row(cluster: &MemberCluster, placements: Option<&mut HashMap<&str, Placements>>) -> Cluster {
     let status = cluster.status.as_ref();
     let property = |name: &str| Some(status?.properties.as_ref()?.get(name)?.value.clone());
     let capacity = |name: &str, unit: i128| {
         let usage = status?.resource_usage.as_ref()?;
         let [available, allocatable] = [&usage.available, &usage.allocatable].map(|amounts| {
-            Some(
-                Quantity::parse(&amounts.as_ref()?.get(name)?.0)
-                    .ok()?
-                    .nanos()
-                    / (unit * 100_000_000),
-            )
+            let amount = Quantity::parse(&amounts.as_ref()?.get(name)?.0).ok()?;
+            Some(amount.nanos() / (unit * 100_000_000))
         });
         Some(Capacity {
             available: available?,
@@ -201,14 +184,11 @@ fn row(cluster: &MemberCluster, placements: Option<&mut HashMap<String, Placemen
         labels: own.map(|(key, value)| format!("{key}={value}")).collect(),
         taints: taints
             .map(|taint| {
-                format!(
-                    "{}={}",
-                    taint.key,
-                    taint.value.as_deref().unwrap_or_default()
-                )
+                let value = taint.value.as_deref().unwrap_or_default();
+                format!("{}={value}", taint.key)
             })
             .collect(),
-        placements: placements.map(|all| all.remove(&name).unwrap_or_default()),
+        placements: placements.map(|all| all.remove(name.as_str()).unwrap_or_default()),
         name,
     }
 }

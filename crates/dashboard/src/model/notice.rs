@@ -49,6 +49,10 @@ impl Problem {
         }
     }
 
+    pub fn failed(error: impl fmt::Display) -> Self {
+        Self::Failed(error.to_string())
+    }
+
     pub fn no_page() -> Self {
         Self::Absent("There is no such page.".to_owned())
     }

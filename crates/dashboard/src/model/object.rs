@@ -47,8 +47,7 @@ impl Place {
                 condition.message
             )
         });
-        let status = binding.status.as_ref().filter(|_| lag(binding) == 0);
-        let mut conditions = status
+        let mut conditions = current_status(binding)
             .into_iter()
             .flat_map(|status| status.conditions.iter().flatten());
         let open = conditions.find(|condition| {
@@ -61,6 +60,11 @@ impl Place {
             note: silence.or_else(|| open.map(|condition| condition.message.clone())),
         }
     }
+}
+
+/// The binding's status, unless it is about an earlier version.
+pub fn current_status(binding: &Binding) -> Option<&BindingStatus> {
+    binding.status.as_ref().filter(|_| lag(binding) == 0)
 }
 
 /// What a cluster reports about an object.
@@ -84,15 +88,8 @@ pub fn failure(object: &FailedResourcePlacement) -> Badge {
 /// The objects that a status mentions. A failure replaces other reports about the same object.
 fn reports(status: &BindingStatus) -> HashMap<ManifestId, Report> {
     let report = |id: &ResourceIdentifier, state, message: &str| {
-        let id = id_of(id);
-        (
-            id.any_version(),
-            Report {
-                id,
-                state,
-                message: message.to_owned(),
-            },
-        )
+        let (id, message) = (id_of(id), message.to_owned());
+        (id.any_version(), Report { id, state, message })
     };
     let diffed = status.diffed_placements.iter().flatten();
     let drifted = status.drifted_placements.iter().flatten();
@@ -108,17 +105,10 @@ fn reports(status: &BindingStatus) -> HashMap<ManifestId, Report> {
 
 /// Objects with problems come first.
 pub fn list(manifests: &[Arc<Manifest>], binding: &Binding, search: &str) -> Vec<Report> {
-    // A status about an earlier version says nothing about these manifests.
-    let status = binding
-        .status
-        .clone()
-        .filter(|_| lag(binding) == 0)
-        .unwrap_or_default();
-    let mut reported = reports(&status);
-    let state = match is_true(
-        status.conditions.as_deref().unwrap_or_default(),
-        Stage::Available.as_str(),
-    ) {
+    let status = current_status(binding);
+    let mut reported = status.map(reports).unwrap_or_default();
+    let conditions = status.and_then(|status| status.conditions.as_deref());
+    let state = match is_true(conditions.unwrap_or_default(), Stage::Available.as_str()) {
         true => Badge(Tone::Good, "Available"),
         false => Badge(Tone::Waiting, "No problem reported"),
     };

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
+use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
 use windlass_api::run::TaskType;
@@ -10,43 +11,36 @@ use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_api::text::{agree, count};
 use windlass_client::rollback::Rollback;
 use windlass_status::digest::Digest;
+use windlass_views::run::is_under_way;
 use windlass_views::run::state::{ClusterState, Phase, StageState, TaskState};
 use windlass_views::run::step::{self, Step};
 use windlass_views::run::view::{self, View};
-use windlass_views::run::{has_ended, is_under_way};
 
 use super::Badge;
 use crate::route::Action;
 
 /// Runs that have not ended come first, then the newest.
 pub fn list(runs: &[Arc<UpdateRun>], search: &str) -> Vec<View> {
-    let created = |run: &UpdateRun| run.metadata.creation_timestamp.as_ref().map(|time| time.0);
-    let mut all: Vec<_> = runs
-        .iter()
-        .map(|run| (created(run), view::of(run)))
-        .collect();
-    all.retain(|(_, view)| view.run.contains(search) || view.placement.contains(search));
-    all.stable_sort_by_key(|(created, view)| (view.ended, Reverse(*created)));
-    all.into_iter().map(|(_, view)| view).collect()
+    let mut all: Vec<View> = newest_first(runs).into_iter().map(view::of).collect();
+    all.retain(|view| view.run.contains(search) || view.placement.contains(search));
+    all.stable_sort_by_key(|view| view.ended);
+    all
+}
+
+fn newest_first(runs: &[Arc<UpdateRun>]) -> Vec<&UpdateRun> {
+    let mut all: Vec<&UpdateRun> = runs.iter().map(Arc::as_ref).collect();
+    all.stable_sort_by_key(|run| Reverse(run.creation_timestamp()));
+    all
 }
 
 /// The target version of a placement's clusters. `common` is the index in its status, which an External placement has
 /// only while all clusters agree. The highest version would be wrong during a rollback.
 pub fn target(runs: &[Arc<UpdateRun>], common: Option<u64>) -> Option<u64> {
-    let mut newest_first: Vec<&UpdateRun> = runs.iter().map(Arc::as_ref).collect();
-    newest_first.stable_sort_by_key(|run| {
-        Reverse(run.metadata.creation_timestamp.as_ref().map(|time| time.0))
-    });
-    let active = newest_first
-        .iter()
-        .find(|run| !has_ended(run) && is_under_way(run));
-    let deciding = match active {
+    let runs = newest_first(runs);
+    let deciding = match runs.iter().find(|run| is_under_way(run)) {
         Some(run) => view::of(run),
         None if common.is_some() => return common,
-        None => newest_first
-            .into_iter()
-            .map(view::of)
-            .find(|view| view.stage > 0)?,
+        None => runs.into_iter().map(view::of).find(|view| view.stage > 0)?,
     };
     match deciding.state {
         // Each cluster returns to the version that it had.
@@ -83,13 +77,11 @@ pub fn of(run: &UpdateRun, placement: Option<&Placement>, rows: usize) -> Run {
         stage.clusters.truncate(most);
         is_truncated = true;
     }
-    let approve = |(stage, request): (&str, &str)| {
-        (
-            Action::Approve(request.to_owned()),
-            format!("Approve {stage}"),
-        )
-    };
-    let mut actions: Vec<_> = approvals(&view).into_iter().map(approve).collect();
+    let mut actions = Vec::new();
+    for (stage, request) in approvals(&view) {
+        let action = Action::Approve(request.to_owned());
+        actions.push((action, format!("Approve {stage}")));
+    }
     if matches!(step::resuming(run), Ok(Step::To(_))) {
         actions.push((Action::Resume, resume_word(&view).to_owned()));
     }
@@ -184,22 +176,14 @@ impl Question {
                 .then(|| "The run is stopped, so this waits until you resume it.".to_owned()),
         );
         effects.push("You can't withdraw an approval.".to_owned());
-        Some(Self::new(
-            run,
-            "Approve",
-            &format!("stage {name} of {}", view.key()),
-            effects,
-        ))
+        let what = format!("stage {name} of {}", view.key());
+        Some(Self::new(run, "Approve", &what, effects))
     }
 
     pub fn stop(run: &UpdateRun) -> Self {
         let effect = "The run starts no more clusters, and waits for those in progress. You can resume it later.";
-        Self::new(
-            run,
-            "Stop",
-            &ObjectKey::of(run).to_string(),
-            vec![effect.to_owned()],
-        )
+        let what = ObjectKey::of(run).to_string();
+        Self::new(run, "Stop", &what, vec![effect.to_owned()])
     }
 
     /// `others` are the runs that end if this one takes over.

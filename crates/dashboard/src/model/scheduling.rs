@@ -25,10 +25,8 @@ pub struct Scheduling {
 /// `picture` must contain the clusters, the bindings and the policy snapshots.
 pub fn of(mut picture: Picture, search: &str) -> Scheduling {
     let latest = picture.policies.iter().max_by_key(|policy| {
-        policy
-            .labels()
-            .get(labels::POLICY_INDEX)
-            .and_then(|index| index.parse::<u64>().ok())
+        let index = policy.labels().get(labels::POLICY_INDEX)?;
+        index.parse::<u64>().ok()
     });
     let (name, status) = latest
         .map(|policy| (policy.name_any(), policy.status.clone()))
