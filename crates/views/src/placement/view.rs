@@ -18,24 +18,24 @@ use crate::timeouts::{Clocks, Ends, Running};
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct View<'a> {
-    pub(crate) placement: &'a str,
+    placement: &'a str,
     /// Absent for a ClusterResourcePlacement.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) namespace: Option<&'a str>,
+    namespace: Option<&'a str>,
     /// Index of the resource snapshot; null while clusters have different ones.
-    pub index: Option<&'a str>,
+    index: Option<&'a str>,
     /// Whether the current spec is available, or its diff is reported, on every cluster.
-    pub complete: bool,
-    pub(crate) available_clusters: usize,
-    pub(crate) selected_clusters: usize,
+    complete: bool,
+    available_clusters: usize,
+    selected_clusters: usize,
     /// The condition that summarizes the placement.
     #[serde(flatten)]
-    pub summary: Option<ConditionView<'a>>,
+    summary: Option<ConditionView<'a>>,
     /// The Ready condition while the rollout is unfinished. It has the progress and any blocker.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub rollout: Option<ConditionView<'a>>,
+    rollout: Option<ConditionView<'a>>,
     /// The clusters, by name.
-    pub clusters: Vec<Cluster<'a>>,
+    clusters: Vec<Cluster<'a>>,
 }
 
 /// The placement on one cluster.
@@ -43,15 +43,15 @@ pub struct View<'a> {
 #[non_exhaustive]
 pub struct Cluster<'a> {
     /// Null if the scheduler found no cluster for this entry.
-    pub cluster: Option<&'a str>,
+    cluster: Option<&'a str>,
     /// Index of the snapshot that the cluster has.
-    pub index: Option<&'a str>,
+    index: Option<&'a str>,
     /// The condition that summarizes the cluster.
     #[serde(flatten)]
     pub summary: Option<ConditionView<'a>>,
     /// If present, the other fields are the cluster's last report.
     #[serde(rename = "unreachableSince", skip_serializing_if = "Option::is_none")]
-    pub unreachable_since: Option<&'a Time>,
+    unreachable_since: Option<&'a Time>,
     /// Absent if the caller passed no clocks.
     #[serde(flatten)]
     pub clock: Option<Clock<'a>>,
@@ -82,9 +82,9 @@ impl<'a> Cluster<'a> {
 pub struct Clock<'a> {
     /// Null while the clock is stopped.
     pub processing_since: Option<Time>,
-    pub(crate) processing_digest: Option<&'a str>,
+    processing_digest: Option<&'a str>,
     /// Null if the clock is stopped, is paused or has no timeout.
-    pub processing_deadline: Option<Time>,
+    processing_deadline: Option<Time>,
     /// Also says why there is no deadline.
     #[serde(skip)]
     pub ends: Option<Ends>,
@@ -107,12 +107,10 @@ impl<'a> Clock<'a> {
 #[derive(Serialize)]
 #[non_exhaustive]
 pub struct ConditionView<'a> {
-    /// The condition's type.
-    pub condition: &'a str,
+    condition: &'a str,
     /// `True`, `False` or `Unknown`.
     pub status: &'a str,
-    /// The cause, in one CamelCase word.
-    pub reason: &'a str,
+    reason: &'a str,
     /// The details.
     pub message: &'a str,
     /// When the status last changed.
