@@ -13,12 +13,12 @@ use windlass_plan::owner::placement_of_run;
 use windlass_views::run::step::{self, Step};
 use windlass_views::run::view;
 
-use crate::model::run::Question;
+use crate::model::run::Confirmation;
 use crate::route::Action;
 
 /// An action that is possible now.
 pub struct Prepared {
-    pub question: Question,
+    pub question: Confirmation,
     run: UpdateRun,
     write: Write,
 }
@@ -35,15 +35,15 @@ pub async fn prepare(hub: &Writer, key: &ObjectKey, action: Action) -> Result<Pr
     let state = |step: Step| step.into_state().map(Write::State);
     let (question, write) = match action {
         Action::Approve(request) => {
-            let question = Question::approve(&run, &view::of(&run), &request);
+            let question = Confirmation::approve(&run, &view::of(&run), &request);
             let late = || format!("{key} does not wait for approval request {request}");
             (question.ok_or_else(late)?, Write::Approval(request))
         }
-        Action::Stop => (Question::stop(&run), state(step::stopping(&run)?)?),
+        Action::Stop => (Confirmation::stop(&run), state(step::stopping(&run)?)?),
         Action::Resume => {
             let write = state(step::resuming(&run)?)?;
             (
-                Question::resume(&run, &runs::others(hub, &run).await),
+                Confirmation::resume(&run, &runs::others(hub, &run).await),
                 write,
             )
         }
@@ -53,7 +53,7 @@ pub async fn prepare(hub: &Writer, key: &ObjectKey, action: Action) -> Result<Pr
                 format!("{} already rolls back to version {}", same.name, same.index)
             })?;
             (
-                Question::rollback(&run, &plan),
+                Confirmation::rollback(&run, &plan),
                 Write::Create(Box::new(plan.run)),
             )
         }

@@ -184,7 +184,7 @@ pub async fn plan(
     filter: ApiFilter,
 ) -> Result<plan::View, Problem> {
     /// The YAML parser's time is the length of the text times its depth, and each level needs a bracket.
-    const MOST_BRACKETS: usize = 1000;
+    const MAX_BRACKETS: usize = 1000;
     /// The size of a manifest in memory, after its aliases are expanded.
     const LARGEST: usize = 4 * 1024 * 1024;
     // Every plan needs this permission, and users without it should not make the process parse anything.
@@ -195,9 +195,9 @@ pub async fn plan(
     allowed
         .map_err(|error| Problem::of("memberclusters".to_owned(), &ApiError::from_kube(error)))?;
     let unusable = |why: String| Problem::Failed(format!("The manifest can't be used: {why}"));
-    if text.matches(['[', '{']).count() > MOST_BRACKETS {
+    if text.matches(['[', '{']).count() > MAX_BRACKETS {
         return Err(unusable(format!(
-            "it has more than {MOST_BRACKETS} brackets; paste only the placement"
+            "it has more than {MAX_BRACKETS} brackets; paste only the placement"
         )));
     }
     let parse = move || files::values_within(&text, LARGEST).and_then(proposal::placements);

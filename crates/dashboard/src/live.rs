@@ -31,7 +31,7 @@ const JOBS: usize = 4;
 /// The maximum number of open pages.
 const STREAMS: usize = 500;
 /// The maximum delay between two versions of an expensive page.
-const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+const MAX_DELAY: Duration = Duration::from_secs(1);
 /// The delay before a page is retried after a failed request. It doubles with each failure.
 const RETRY: Duration = Duration::from_secs(3);
 /// The maximum number of retries. The dashboard may never reach a cluster, for example from a laptop.
@@ -241,7 +241,7 @@ impl OpenPage {
         let content = self.renderer.draw(&self.route, read, &self.reader).await;
         let now = clock::monotonic();
         // A page that takes longer to draw is drawn less often.
-        self.pause = Some(now.saturating_duration_since(began).min(LONGEST_PAUSE));
+        self.pause = Some(now.saturating_duration_since(began).min(MAX_DELAY));
         self.failures = match content.lifetime {
             Lifetime::UntilChanged => 0,
             Lifetime::UntilRetried if version == self.version => self.failures + 1,

@@ -346,7 +346,7 @@ async fn draw_objects(
 ) -> Result<Content, Problem> {
     let (index, manifests) = delivery.desired().await?;
     let (binding, cluster) = (&delivery.binding, delivery.cluster.as_deref().ok());
-    let place = object::Place::of(&delivery.placement, binding, cluster, index);
+    let place = object::DeployedVersion::of(&delivery.placement, binding, cluster, index);
     let Some(id) = id else {
         let objects = object::list(&manifests, binding, &route.search);
         return Ok(html::object::list(&route, &place, &objects));

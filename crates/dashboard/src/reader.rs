@@ -59,7 +59,7 @@ struct Check {
     /// The feed's version that the page has last read.
     shown: u64,
     /// How many checks in a row the API server has refused.
-    refusals: u32,
+    denials: u32,
 }
 
 /// The reads for one version of a page.
@@ -307,9 +307,9 @@ impl Reader {
             Credentials::Kubeconfig if works => Ok(()),
             _ => list_one(&self.viewer.client, source).await,
         };
-        let refusals = match &answer {
+        let denials = match &answer {
             Err(error) if !error.is_outage() => {
-                previous.as_ref().map_or(0, |check| check.refusals) + 1
+                previous.as_ref().map_or(0, |check| check.denials) + 1
             }
             _ => 0,
         };
@@ -328,7 +328,7 @@ impl Reader {
             at,
             result,
             shown: 0,
-            refusals,
+            denials,
         }
     }
 
@@ -387,8 +387,8 @@ impl Check {
 
     /// When to repeat this check if it has failed.
     fn retry_at(&self) -> Option<Instant> {
-        let pause = backoff::delay(RETRY, self.refusals.saturating_sub(1), Duration::MAX);
-        (self.refusals <= MAX_RETRIES).then(|| self.at + pause)
+        let pause = backoff::delay(RETRY, self.denials.saturating_sub(1), Duration::MAX);
+        (self.denials <= MAX_RETRIES).then(|| self.at + pause)
     }
 }
 

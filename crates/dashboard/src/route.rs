@@ -9,7 +9,7 @@ use windlass_render::manifest::ManifestId;
 
 /// Rows of a long table in the first view. The page asks for more when the user scrolls.
 const FIRST_ROWS: usize = 25;
-const MOST_ROWS: usize = 10_000;
+const MAX_ROWS: usize = 10_000;
 
 /// A page and its parameters.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -106,10 +106,10 @@ pub struct Fields(Vec<(String, String)>);
 impl Fields {
     pub fn parse(encoded: &[u8]) -> Self {
         /// No form has more, and many tiny fields would take far more memory than their text.
-        const MOST: usize = 32;
+        const MAX_FIELDS: usize = 32;
         Self(
             form_urlencoded::parse(encoded)
-                .take(MOST)
+                .take(MAX_FIELDS)
                 .map(|(key, value)| (key.into(), value.into()))
                 .collect(),
         )
@@ -164,7 +164,7 @@ impl Route {
 
     /// The same page with more rows; none at the limit.
     pub fn with_more_rows(&self) -> Option<Self> {
-        let rows = (self.rows * 2 + 100).min(MOST_ROWS);
+        let rows = (self.rows * 2 + 100).min(MAX_ROWS);
         (rows > self.rows).then(|| Self {
             rows,
             ..self.clone()
@@ -190,7 +190,7 @@ impl Route {
                 .get("rows")
                 .parse()
                 .unwrap_or(FIRST_ROWS)
-                .clamp(1, MOST_ROWS),
+                .clamp(1, MAX_ROWS),
         })
     }
 }

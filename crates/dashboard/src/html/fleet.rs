@@ -11,7 +11,7 @@ use crate::model::fleet::{Capacity, Cluster, Fleet, Placements};
 use crate::route::{Page, Route, Sort, Tab};
 
 /// How many labels and placements a row shows. The cluster's own page has all.
-const IN_A_ROW: usize = 3;
+const MAX_PER_ROW: usize = 3;
 
 pub fn list(route: &Route, fleet: &Fleet) -> Content {
     let fields = html! {
@@ -74,7 +74,7 @@ fn row(cluster: &Cluster) -> Markup {
             td { (capacity(cluster.cpu, "")) }
             td { (capacity(cluster.memory, " GiB")) }
             td { (or_dash(cluster.placements.as_ref().map(placements))) }
-            td { (labels(&cluster.labels, IN_A_ROW)) }
+            td { (labels(&cluster.labels, MAX_PER_ROW)) }
         }
     }
 }
@@ -96,8 +96,8 @@ fn capacity(amounts: Option<Capacity>, unit: &str) -> Markup {
 fn placements(all: &Placements) -> Markup {
     html! {
         (all.ready) " of " (all.total) " ready"
-        @for here in all.listed.iter().take(IN_A_ROW) { div { (here.state.badge()) " " (placement_link(&here.placement)) } }
-        @if all.listed.len() > IN_A_ROW { small { "and " (all.listed.len() - IN_A_ROW) " more" } }
+        @for here in all.listed.iter().take(MAX_PER_ROW) { div { (here.state.badge()) " " (placement_link(&here.placement)) } }
+        @if all.listed.len() > MAX_PER_ROW { small { "and " (all.listed.len() - MAX_PER_ROW) " more" } }
     }
 }
 

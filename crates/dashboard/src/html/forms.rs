@@ -5,7 +5,7 @@ use maud::html;
 use windlass_api::ObjectKey;
 
 use super::Content;
-use crate::model::run::Question;
+use crate::model::run::Confirmation;
 use crate::route::Route;
 
 pub fn sign_in(next: &Route, error: Option<&str>, form_token: &str) -> Content {
@@ -27,7 +27,12 @@ pub fn sign_in(next: &Route, error: Option<&str>, form_token: &str) -> Content {
     }
 }
 
-pub fn confirm(route: &Route, run: &ObjectKey, question: &Question, form_token: &str) -> Content {
+pub fn confirm(
+    route: &Route,
+    run: &ObjectKey,
+    question: &Confirmation,
+    form_token: &str,
+) -> Content {
     let body = html! {
         form.card.narrow method="post" action=(route) {
             h1 { (question.title) }

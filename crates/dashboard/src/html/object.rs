@@ -8,11 +8,11 @@ use super::parts::{
     cluster_link, code, diff, filter, long, more, or_dash, placement_link, same_namespace, table,
     version,
 };
-use crate::model::object::{Actual, LEFT_OVER, Object, Place, Report};
+use crate::model::object::{Actual, DeployedVersion, LEFT_OVER, Object, Report};
 use crate::model::versions::Change;
 use crate::route::{Route, Tab};
 
-pub fn list(route: &Route, place: &Place, objects: &[Report]) -> Content {
+pub fn list(route: &Route, place: &DeployedVersion, objects: &[Report]) -> Content {
     let (key, cluster, index) = (&place.placement, place.cluster.as_str(), place.version);
     let rows = html! {
         @for object in objects.iter().take(route.rows) {
@@ -39,7 +39,7 @@ pub fn list(route: &Route, place: &Place, objects: &[Report]) -> Content {
     Content::new(title, body)
 }
 
-pub fn one(place: &Place, object: &Object) -> Content {
+pub fn one(place: &DeployedVersion, object: &Object) -> Content {
     let (key, cluster, index) = (&place.placement, place.cluster.as_str(), place.version);
     let body = html! {
         h1 { (object.id) @if let Some(report) = &object.report { " " span role="status" { (report.state) } } }

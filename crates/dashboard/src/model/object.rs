@@ -26,7 +26,7 @@ use super::placement::unhealthy;
 use super::versions::{LONGEST_TEXT, unified};
 
 /// A version of a placement on a cluster.
-pub struct Place {
+pub struct DeployedVersion {
     pub placement: ObjectKey,
     pub cluster: String,
     pub version: u64,
@@ -34,7 +34,7 @@ pub struct Place {
     pub note: Option<String>,
 }
 
-impl Place {
+impl DeployedVersion {
     pub fn of(
         placement: &Placement,
         binding: &Binding,

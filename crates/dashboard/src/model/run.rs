@@ -129,7 +129,7 @@ pub const fn task(type_: TaskType, state: TaskState) -> Badge {
 
 /// A confirmation prompt.
 #[derive(Debug)]
-pub struct Question {
+pub struct Confirmation {
     pub title: String,
     pub effects: Vec<String>,
     pub button: &'static str,
@@ -138,7 +138,7 @@ pub struct Question {
     terms: Vec<String>,
 }
 
-impl Question {
+impl Confirmation {
     fn new(run: &UpdateRun, button: &'static str, what: &str, effects: Vec<String>) -> Self {
         Self {
             title: format!("{button} {what}?"),
@@ -347,11 +347,11 @@ mod tests {
         let mut second = (*first).clone();
         second.metadata.uid = Some("another".into());
         let digest = |run: &UpdateRun, request| {
-            Question::approve(run, &view::of(run), request).map(|asked| asked.digest())
+            Confirmation::approve(run, &view::of(run), request).map(|asked| asked.digest())
         };
         assert_ne!(digest(&first, "q").unwrap(), digest(&second, "q").unwrap());
         assert_eq!(digest(&first, "other"), None);
-        let resume = |others: &[String]| Question::resume(&first, others).digest();
+        let resume = |others: &[String]| Confirmation::resume(&first, others).digest();
         assert_ne!(resume(&[]), resume(&["newer".into()]));
     }
 }
