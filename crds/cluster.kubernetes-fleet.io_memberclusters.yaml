@@ -69,7 +69,7 @@ spec:
                 properties:
                   validationMode:
                     default: Strict
-                    description: Whether admission checks the deletion.
+                    description: Accepted for compatibility with KubeFleet. Windlass ignores it.
                     enum:
                     - Skip
                     - Strict
@@ -369,7 +369,7 @@ spec:
                 properties:
                   validationMode:
                     default: Strict
-                    description: Whether admission checks the deletion.
+                    description: Accepted for compatibility with KubeFleet. Windlass ignores it.
                     enum:
                     - Skip
                     - Strict

@@ -606,7 +606,7 @@ spec:
                     description: Whether to mirror the status of placed objects to the hub.
                     properties:
                       destination:
-                        description: Where the mirrored status goes.
+                        description: Where to write the mirrored status.
                         enum:
                         - OriginalResource
                         - WorkAPI
@@ -1775,7 +1775,7 @@ spec:
                     description: Whether to mirror the status of placed objects to the hub.
                     properties:
                       destination:
-                        description: Where the mirrored status goes.
+                        description: Where to write the mirrored status.
                         enum:
                         - OriginalResource
                         - WorkAPI

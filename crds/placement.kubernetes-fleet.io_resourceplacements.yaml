@@ -604,7 +604,7 @@ spec:
                     description: Whether to mirror the status of placed objects to the hub.
                     properties:
                       destination:
-                        description: Where the mirrored status goes.
+                        description: Where to write the mirrored status.
                         enum:
                         - OriginalResource
                         - WorkAPI
@@ -1767,7 +1767,7 @@ spec:
                     description: Whether to mirror the status of placed objects to the hub.
                     properties:
                       destination:
-                        description: Where the mirrored status goes.
+                        description: Where to write the mirrored status.
                         enum:
                         - OriginalResource
                         - WorkAPI

@@ -80,7 +80,7 @@ spec:
                 description: Whether to mirror the status of the objects to the hub.
                 properties:
                   destination:
-                    description: Where the mirrored status goes.
+                    description: Where to write the mirrored status.
                     enum:
                     - OriginalResource
                     - WorkAPI
@@ -400,7 +400,7 @@ spec:
                 description: Whether to mirror the status of the objects to the hub.
                 properties:
                   destination:
-                    description: Where the mirrored status goes.
+                    description: Where to write the mirrored status.
                     enum:
                     - OriginalResource
                     - WorkAPI

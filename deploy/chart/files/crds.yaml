@@ -1028,7 +1028,7 @@ spec:
                               to the hub.
                             properties:
                               destination:
-                                description: Where the mirrored status goes.
+                                description: Where to write the mirrored status.
                                 enum:
                                 - OriginalResource
                                 - WorkAPI
@@ -6769,7 +6769,7 @@ spec:
                       the hub.
                     properties:
                       destination:
-                        description: Where the mirrored status goes.
+                        description: Where to write the mirrored status.
                         enum:
                         - OriginalResource
                         - WorkAPI
@@ -8144,7 +8144,7 @@ spec:
                       the hub.
                     properties:
                       destination:
-                        description: Where the mirrored status goes.
+                        description: Where to write the mirrored status.
                         enum:
                         - OriginalResource
                         - WorkAPI
@@ -17837,7 +17837,8 @@ spec:
                 properties:
                   validationMode:
                     default: Strict
-                    description: Whether admission checks the deletion.
+                    description: Accepted for compatibility with KubeFleet. Windlass
+                      ignores it.
                     enum:
                     - Skip
                     - Strict
@@ -18176,7 +18177,8 @@ spec:
                 properties:
                   validationMode:
                     default: Strict
-                    description: Whether admission checks the deletion.
+                    description: Accepted for compatibility with KubeFleet. Windlass
+                      ignores it.
                     enum:
                     - Skip
                     - Strict
@@ -21480,7 +21482,7 @@ spec:
                       the hub.
                     properties:
                       destination:
-                        description: Where the mirrored status goes.
+                        description: Where to write the mirrored status.
                         enum:
                         - OriginalResource
                         - WorkAPI
@@ -22846,7 +22848,7 @@ spec:
                       the hub.
                     properties:
                       destination:
-                        description: Where the mirrored status goes.
+                        description: Where to write the mirrored status.
                         enum:
                         - OriginalResource
                         - WorkAPI
@@ -29917,7 +29919,7 @@ spec:
                 description: Whether to mirror the status of the objects to the hub.
                 properties:
                   destination:
-                    description: Where the mirrored status goes.
+                    description: Where to write the mirrored status.
                     enum:
                     - OriginalResource
                     - WorkAPI
@@ -30278,7 +30280,7 @@ spec:
                 description: Whether to mirror the status of the objects to the hub.
                 properties:
                   destination:
-                    description: Where the mirrored status goes.
+                    description: Where to write the mirrored status.
                     enum:
                     - OriginalResource
                     - WorkAPI
