@@ -15,7 +15,7 @@ use windlass_api::scoped::Binding;
 pub(crate) struct Awaited(Arc<DashMap<ObjectKey, (Option<String>, BindingStatus)>>);
 
 impl Awaited {
-    /// Records a status. Returns whether it is new.
+    /// Records the unwritten status of a binding. Returns whether it has changed.
     pub(crate) fn set(&self, binding: &Binding, status: &BindingStatus) -> bool {
         let new = (binding.metadata.uid.clone(), status.clone());
         self.0.insert(ObjectKey::of(binding), new.clone()) != Some(new)
@@ -26,7 +26,7 @@ impl Awaited {
         self.0.remove(binding).is_some()
     }
 
-    /// The binding with its unwritten status; none if it has none.
+    /// A copy of the binding with its unwritten status, or `None` if there is no such status.
     pub(crate) fn of(&self, binding: &Binding) -> Option<Binding> {
         let known = self.0.get(&ObjectKey::of(binding))?;
         let (uid, status) = known.value();
@@ -36,7 +36,7 @@ impl Awaited {
         })
     }
 
-    /// Gives these bindings their unwritten statuses.
+    /// Replaces the stored statuses of these bindings with their unwritten ones, if any.
     pub(crate) fn complete(&self, bindings: &mut [Arc<Binding>]) {
         if self.0.is_empty() {
             return;

@@ -24,7 +24,7 @@ pub struct Confirmed {
 }
 
 impl Confirmed {
-    /// Records that a binding's status matches its cluster. Returns the placement if it is waiting for this.
+    /// Records that a binding's status matches its cluster. Returns the placement if it waits for confirmations.
     #[must_use]
     pub fn note(&self, binding: &Binding) -> Option<ObjectKey> {
         let hash = hash(binding.status.as_ref());
@@ -41,7 +41,7 @@ impl Confirmed {
     /// Clusters of a placement that have not answered yet. Their answers wake the placement until
     /// [`Self::stop_waiting`]. A binding without a snapshot needs nothing from its cluster.
     pub fn missing(&self, placement: &ObjectKey, bindings: &[Arc<Binding>]) -> BTreeSet<String> {
-        // Register first, so that no answer is missed.
+        // Register the placement as waiting first, so that no cluster's answer is missed.
         self.waiting.insert(placement.clone());
         let missing: BTreeSet<String> = bindings
             .iter()
@@ -72,7 +72,7 @@ impl Confirmed {
     }
 }
 
-/// Hashes what a status reports about the cluster, but not its wording.
+/// Hashes the observed digest and the conditions of a status, without their messages.
 fn hash(status: Option<&BindingStatus>) -> u64 {
     let Some(status) = status else { return 0 };
     let mut hasher = DefaultHasher::new();

@@ -34,9 +34,9 @@ use crate::world::World;
 pub struct Contents {
     world: World,
     client: Client,
-    /// What envelopes must not contain.
+    /// The filter for objects that envelopes must not contain.
     filter: Arc<ApiFilter>,
-    /// Contents by the UID of their master. They are freed when nobody uses them.
+    /// Contents by the UID of their master snapshot. They are freed when they are no longer used.
     shared: Arc<Mutex<HashMap<String, Weak<Content>>>>,
     /// The last used content of each placement is kept, because it is most likely needed next.
     recent: Arc<Mutex<HashMap<ObjectKey, Arc<Content>>>>,
@@ -64,7 +64,7 @@ impl Contents {
         }
     }
 
-    /// The content of the group with that master; none if there is no complete group of that name.
+    /// The content of the snapshot group with this master, or `None` if the group is missing or incomplete.
     ///
     /// # Errors
     /// The hub's API server did not answer.
@@ -78,7 +78,7 @@ impl Contents {
         Ok(content)
     }
 
-    /// As [`Self::get`], for a content that is probably not needed again.
+    /// Like [`Self::get`], for content that is probably not needed again.
     pub(crate) async fn peek(&self, master: &ObjectKey) -> Result<Option<Arc<Content>>, ApiError> {
         self.read(master, Vec::new()).await
     }
@@ -158,7 +158,7 @@ impl Contents {
         }
         let hashes = hashes_of(&objects);
         let mut opened = render::open_stored(group, objects, &origins, &self.filter);
-        // The parts are not in the order of the selection.
+        // Sort the objects, because the parts of a snapshot don't keep the order of the selection.
         opened
             .selected
             .stable_sort_by_key(|object| order::key(&id_of(object)));
@@ -167,7 +167,7 @@ impl Contents {
         Ok(Some(content))
     }
 
-    /// The part of each object of a group. Objects that were deleted in the meantime are omitted.
+    /// Maps each object of a snapshot group to the part that contains it. Parts that were deleted are omitted.
     ///
     /// # Errors
     /// The hub's API server did not answer.
@@ -183,7 +183,7 @@ impl Contents {
         Ok(places)
     }
 
-    /// The objects of a group as they were selected, with envelopes as envelopes.
+    /// The objects of a snapshot group as they were selected. Envelopes are not unpacked.
     ///
     /// # Errors
     /// The hub's API server did not answer.
@@ -228,7 +228,7 @@ impl Contents {
         Ok(last.is_none_or(|last| !last.listed.is_enveloped))
     }
 
-    /// The objects of a snapshot; none of them if it does not exist, or belongs to another placement.
+    /// The objects of a snapshot. The catalog is empty if the snapshot is missing or belongs to another placement.
     pub(crate) async fn catalog(
         &self,
         placement: &ObjectKey,
@@ -265,7 +265,7 @@ impl Contents {
         Ok(catalog)
     }
 
-    /// The newest stored version of an object that matches. `matches` gets the index of the snapshot.
+    /// The newest stored version of an object that `matches` accepts. `matches` gets the index of the snapshot.
     pub(crate) async fn last_version(
         &self,
         placement: &ObjectKey,

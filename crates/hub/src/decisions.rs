@@ -27,13 +27,13 @@ pub(crate) struct Decision {
     pub selected: Selected,
     /// Since when [`Self::selected`] has had its value for this generation.
     pub since: Instant,
-    /// What it selects, if that is known.
+    /// The placement's selection, if it is known.
     pub selection: Option<Arc<Selection>>,
-    /// The objects of the selection, once somebody has needed them.
+    /// The objects of the selection, computed on first use.
     pub catalog: Arc<OnceLock<Arc<Catalog>>>,
-    /// Nothing was decided for this generation yet.
+    /// Whether the placement has no decision for this generation yet.
     pub is_new: bool,
-    /// Clusters that it may still select: they are not eligible now, or their bindings could not be written.
+    /// Clusters that the placement may select later: they are not eligible now, or their binding writes failed.
     pub later: BTreeSet<String>,
     /// Names of the bindings that the rollout holds back.
     pub held: BTreeSet<String>,
@@ -111,8 +111,8 @@ impl Decisions {
             .map(|(_, decision)| Arc::clone(decision))
     }
 
-    /// Waits for a decision that takes everything before `asked` into account; none if there is none by the deadline,
-    /// or if `is_there` reports that the placement is deleted.
+    /// Waits for a decision that reflects all events before `asked`. Returns `None` if the deadline passes first, or if
+    /// `is_there` reports that the placement is deleted.
     pub async fn current(
         &self,
         placement: &Placement,

@@ -118,7 +118,7 @@ impl Delivery {
         let Some(_place) = self.lanes.enter(&cluster, key) else {
             return Ok(Next::Event);
         };
-        // A binding is unpacked only when it is its turn.
+        // Unpack the cached binding only after it has a place in its cluster's lane.
         let Some(binding) = self.world.bindings.get(key) else {
             return Ok(self.forget(key));
         };
@@ -170,13 +170,13 @@ impl Delivery {
             None => return Ok(Next::Event),
             Some(known) if !is_push(&known) => None,
             Some(_) => match self.members.get(cluster) {
-                // The last report stays. The cluster's own condition shows that it can't be reached.
+                // Keep the last status. The MemberCluster's condition shows that the cluster is unreachable.
                 None => return Ok(Next::Event),
                 reachable => reachable,
             },
         };
         let placement = parent(&binding);
-        // Without the placement, the hub does not know whether this is still wanted: the cluster keeps what it has.
+        // Without the placement, the hub can't tell whether the objects are still wanted, so it changes nothing.
         let Some(live) = self.world.placements.get(&placement) else {
             return Ok(Next::Event);
         };
@@ -219,7 +219,7 @@ impl Delivery {
         let waits = !overridden.incomplete && permission::must_wait(&binding, overridden.effect);
         self.members.note_held(key, waits);
         if waits {
-            // The hub sends no request to the cluster, so it will not learn anything newer.
+            // Confirm the status now, because the hub sends no request that could update it.
             self.confirm(&binding);
             return Ok(Next::Event);
         }
@@ -365,7 +365,7 @@ impl Delivery {
         Ok(Next::Event.sooner(moments.min()))
     }
 
-    /// Where an agent must report statuses to.
+    /// The placement's strategy for reporting statuses back, as passed to an agent.
     fn report_back_strategy(&self, placement: &ObjectKey) -> Option<ReportBackStrategy> {
         let placement = self.world.placements.get(placement)?;
         match report_back::mode_of(&placement) {
@@ -407,7 +407,7 @@ fn parent(binding: &Binding) -> ObjectKey {
 /// The content of a snapshot for one cluster.
 struct Overridden {
     effect: Effect,
-    /// A snapshot that the binding refers to does not exist.
+    /// Whether an override snapshot that the binding refers to is missing.
     incomplete: bool,
     manifests: Result<Arc<[Arc<Manifest>]>, Refusal>,
 }

@@ -19,7 +19,7 @@ pub(crate) struct Counts {
 }
 
 impl FleetChanges {
-    /// Call this after the change is visible, and before placements are enqueued.
+    /// Counts a cluster change. Call this after the change is visible, and before placements are enqueued.
     pub(crate) fn note(&self, change: ClusterChange) {
         let mut counts = self.0.lock();
         counts.to_all += u64::from(change.to_all);
@@ -27,14 +27,14 @@ impl FleetChanges {
         counts.to_namespaced += u64::from(change.to_namespaced);
     }
 
-    /// Call this before the clusters are read.
+    /// The current counts. Call this before reading the clusters.
     pub(crate) fn counts(&self) -> Counts {
         *self.0.lock()
     }
 }
 
 impl Counts {
-    /// What has changed since the earlier counts.
+    /// The kind of cluster change that happened since the `earlier` counts.
     pub(crate) const fn since(self, earlier: Self) -> ClusterChange {
         ClusterChange {
             to_all: self.to_all != earlier.to_all,

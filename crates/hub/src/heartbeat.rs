@@ -31,14 +31,14 @@ pub struct Moment {
     pub time: Timestamp,
 }
 
-/// What is known about the writer of a value.
+/// Whether the writer of a heartbeat is alive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
     /// Nothing is known yet.
     Unknown,
-    /// It was written within the threshold.
+    /// The value changed within the threshold.
     Alive,
-    /// It was not written within the threshold.
+    /// The value did not change within the threshold.
     Silent,
 }
 
@@ -84,7 +84,7 @@ impl<T: PartialEq> Heartbeat<T> {
         }
     }
 
-    /// Expects somebody to write the value, even if it was never seen. Silence counts from this moment.
+    /// Starts counting silence at `since`, even if the value was never seen.
     pub fn expect(&mut self, value: T, since: Moment) {
         self.seen.get_or_insert(Seen {
             value,
@@ -154,13 +154,13 @@ pub fn ends_silence(before: Option<Timestamp>, now: Timestamp) -> bool {
     before.is_some_and(|before| now.duration_since(before) > HEARTBEAT_TOLERANCE)
 }
 
-/// Since when this process has known a cluster, for the interval of its heartbeat writes. After a restart, the
-/// heartbeats of a whole fleet may be due. Each waits for a different time between half a period and a whole one.
+/// When this process first saw a cluster. After a restart, the heartbeat writes of a whole fleet may be due, so each
+/// cluster waits a different time, between half a period and a whole one.
 #[derive(Clone, Copy, Debug)]
 pub struct KnownSince {
-    /// When it was first seen.
+    /// When the cluster was first seen.
     pub moment: Moment,
-    /// How many periods its heartbeat then waits.
+    /// The fraction of a period that the first heartbeat write waits.
     periods: f64,
 }
 
@@ -316,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn a_heartbeat_is_judged_by_the_hubs_clock() {
+    fn heartbeat_time_comes_from_the_hubs_clock() {
         let time = |second| Timestamp::from_second(second).unwrap();
         let hour = 3600;
         let now = 100 * hour;
@@ -348,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_first_heartbeat_after_a_silence_ends_it() {
+    fn only_the_first_heartbeat_after_an_outage_ends_the_silence() {
         let time = |second| Timestamp::from_second(second).unwrap();
         for (about, before, now, expected) in [
             ("never heard of", None, 0, false),

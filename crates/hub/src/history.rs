@@ -12,7 +12,7 @@ use windlass_plan::catalog::{Catalog, Listed};
 use windlass_render::deletion::keeps;
 use windlass_render::manifest::ManifestId;
 
-/// What is remembered about one placement.
+/// The cached lookups of one placement.
 #[derive(Default)]
 pub(crate) struct Remembered {
     /// The objects of each snapshot, by the snapshot's UID.
@@ -39,8 +39,8 @@ impl History {
         self.0.remove(placement);
     }
 
-    /// Whether the hub's object has an annotation that keeps it. A deleted placement makes no more snapshots, so none
-    /// may contain an annotation that somebody added a moment before.
+    /// Whether the hub's object has an annotation that prevents its deletion. A deleted placement makes no more
+    /// snapshots, so its snapshots may lack an annotation that was just added.
     pub async fn is_kept_on_hub(
         &self,
         writer: &Writer,

@@ -138,7 +138,7 @@ fn missing(fields: &[&str], version: &str, installed: &Value) -> Option<String> 
     let Some(schema) = schema(installed, version) else {
         return Some(format!("(version {version})"));
     };
-    // From the root down to the last field; none if the installed CRD preserves unknown fields.
+    // The schemas on the path to the field. An entry is `None` if the installed CRD preserves unknown fields.
     let mut parents = vec![Some(schema)];
     let mut path = Vec::new();
     for line in fields {

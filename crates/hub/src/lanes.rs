@@ -7,10 +7,10 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use windlass_api::ObjectKey;
 
-/// Maximum number of bindings of one cluster. If a lane is full, the worker leaves its key there and continues.
+/// Maximum number of bindings of one cluster in progress. If a lane is full, the worker queues the key and moves on.
 const WIDTH: usize = 4;
-/// While this many bindings are processed, each cluster gets only one place. Clusters that hang then hold no more than
-/// their share of the workers.
+/// While this many bindings are in progress, each cluster is limited to one. This keeps hanging clusters from taking
+/// more than their share of the workers.
 const CROWDED: usize = 256;
 
 /// One lane per cluster, with a queue of the bindings that wait for a place. Clones share their state.
@@ -21,7 +21,7 @@ pub struct Lanes {
 
 struct Inner {
     state: Mutex<State>,
-    /// Called with a key when it is its turn.
+    /// Called with a waiting key when its lane has room.
     resume: Box<dyn Fn(ObjectKey) + Send + Sync>,
 }
 
@@ -29,12 +29,12 @@ struct Inner {
 struct State {
     lanes: HashMap<String, Lane>,
     running: usize,
-    /// The cluster of each key that was resumed and has not come back yet.
+    /// The cluster of each key that was resumed but has not entered its lane yet.
     resumed: HashMap<ObjectKey, String>,
 }
 
 impl State {
-    /// The key whose turn it is in a lane.
+    /// Takes the next waiting key from a cluster's lane.
     fn next(&mut self, cluster: &str) -> Option<ObjectKey> {
         let lane = self.lanes.get_mut(cluster)?;
         let next = lane.waiting.pop_front();
@@ -51,7 +51,7 @@ struct Lane {
     waiting: VecDeque<ObjectKey>,
 }
 
-/// A place in a lane. Dropping it lets the next key in.
+/// A permit to process a binding in its cluster's lane. Dropping it admits the next key.
 pub struct Place {
     inner: Arc<Inner>,
     cluster: String,
@@ -70,7 +70,7 @@ impl Lanes {
         }
     }
 
-    /// A place for a key. None if the lane is full: `resume` gets the key when it is its turn.
+    /// Takes a permit for a key. If the lane is full, returns `None` and calls `resume` with the key later.
     #[must_use]
     pub fn enter(&self, cluster: &str, key: &ObjectKey) -> Option<Place> {
         let state = &mut *self.inner.state.lock();
@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn crowded_lane_admits_one_binding_and_skips_deleted_ones() {
+    fn busy_hub_admits_one_binding_per_cluster_and_skips_deleted_ones() {
         let resumed: Arc<Mutex<Vec<String>>> = Arc::default();
         let reported = Arc::clone(&resumed);
         let lanes = Lanes::new(move |key| reported.lock().push(key.name));

@@ -61,9 +61,9 @@ struct Copied {
 /// The version of the hub's object that the cluster received.
 #[derive(Clone, Copy, Debug)]
 enum Given {
-    /// The version with this generation.
+    /// The cluster received the version with this generation.
     Generation(i64),
-    /// Not the hub's current version.
+    /// The cluster received an earlier version than the hub's current one.
     Earlier,
     /// The hub has just started, and does not know the selected objects yet. Until it does, the cluster has the
     /// latest version if the status on the hub shows that.
@@ -227,7 +227,7 @@ impl ReportBack {
         copied.of.insert(id.clone(), status);
     }
 
-    /// How long the next round must wait; none if it can start, which is then recorded.
+    /// How long a binding's next round of copying must wait. If it can start now, records that and returns `None`.
     fn pause(&self, binding: &ObjectKey) -> Option<Duration> {
         let now = clock::monotonic();
         let mut all = self.copied.lock();

@@ -72,7 +72,7 @@ impl OverrideActor {
     async fn reconcile<K: Cached>(&self, key: &ObjectKey) -> Result<Next, ApiError> {
         let (overrides, _) = K::caches(&self.world.overrides);
         let found = overrides.get(key);
-        // The override exists, but this version of the hub can't read it, so its effect stays.
+        // The override exists, but this version of the hub can't decode it. Keep its snapshots.
         if found.is_none() && overrides.is_unreadable(key) {
             return Ok(Next::Event);
         }

@@ -16,8 +16,8 @@ type Id = (TypeId, ObjectKey);
 pub(crate) struct OwnStatuses(Arc<DashMap<Id, Box<dyn Any + Send + Sync>>>);
 
 impl OwnStatuses {
-    /// Call this before the write, because the watch may be faster than the answer. Drop the result when the answer is
-    /// in the cache.
+    /// Records a status write. Call this before the request, because the watch event may precede the response. Drop the
+    /// guard once the response is in the cache.
     #[must_use]
     pub(crate) fn write<K, S>(&self, object: &K, status: &S) -> Writing
     where
@@ -41,7 +41,7 @@ impl OwnStatuses {
             .is_some_and(|(own, new)| own.value().downcast_ref() == Some(new))
     }
 
-    /// Whether such a status is the whole change. After a new list, one change can contain several writes.
+    /// Whether a change consists only of this process's status write. After a relist, it can contain several writes.
     pub(crate) fn caused<K, S>(&self, change: &Change<K>, status: fn(&K) -> Option<&S>) -> bool
     where
         K: Resource + 'static,

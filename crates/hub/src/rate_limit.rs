@@ -14,11 +14,11 @@ use windlass_api::ObjectKey;
 use windlass_cluster::clock::Instant;
 use windlass_cluster::{Queue, clock};
 
-/// Up to this many bindings there is no pause.
+/// A placement with up to this many bindings is not rate-limited.
 const SMALL: usize = 64;
 /// Pause per binding for larger placements.
 const PER_BINDING: Duration = Duration::from_micros(50);
-/// Longest pause.
+/// Longest pause between two reconciles of a placement.
 const LONGEST: Duration = Duration::from_secs(1);
 
 /// When each placement can be reconciled again. Clones share their state.

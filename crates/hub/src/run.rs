@@ -59,7 +59,7 @@ pub struct HubOptions {
     pub kubeconfig: Option<PathBuf>,
     /// Address for metrics and probes; none: they are not served.
     pub metrics_bind_address: Option<SocketAddr>,
-    /// A second address for them.
+    /// A second address for metrics and probes.
     pub health_probe_bind_address: Option<SocketAddr>,
     /// Limit for the requests to the hub's API server; none: no limit.
     pub hub_rate: Option<Rate>,
@@ -67,7 +67,7 @@ pub struct HubOptions {
     pub placement_workers: usize,
     /// Whether members get ClusterProfiles, if that kind is installed.
     pub cluster_profiles: bool,
-    /// What the status shows under External while clusters use different versions.
+    /// The form of the status while clusters run different versions under the External strategy.
     pub status_form: StatusForm,
     /// A cluster is unhealthy if it has not answered for this long.
     pub member_unhealthy_threshold: Duration,
@@ -198,7 +198,7 @@ async fn work_until(
     }
 }
 
-/// The connected parts of a hub.
+/// The controllers of a hub, wired together.
 struct Hub {
     world: World,
     members: Members,
@@ -211,7 +211,7 @@ struct Hub {
 }
 
 impl Hub {
-    /// Connects the actors. Nothing is decided yet.
+    /// Creates the actors and wires them together, without starting them.
     fn new(options: HubOptions, process: &Process, world: World) -> Result<Self, HubError> {
         let (setup, writer) = (&process.setup, process.writer.clone());
         let client = setup.client.clone();

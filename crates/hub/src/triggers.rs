@@ -88,7 +88,7 @@ impl Triggers {
         Self { queues, observer }
     }
 
-    /// With an observer that reports nothing.
+    /// Creates triggers whose observer reports nothing.
     #[cfg(test)]
     pub(crate) fn silent(queues: &Queues) -> Self {
         let events = windlass_cluster::Events::silent().unwrap();
@@ -119,7 +119,7 @@ impl Triggers {
         })
     }
 
-    /// Whether a placement has not changed in any way that its own reconcile depends on.
+    /// Whether a change of a placement is irrelevant to its own reconcile.
     fn is_known(&self, change: &Change<Placement>) -> bool {
         let (Some(old), Some(new)) = (&change.old, &change.new) else {
             return false;
@@ -242,7 +242,7 @@ impl Triggers {
                 || leaves && !concerns.to_none()
             {
                 for binding in bindings.by_index(BY_CLUSTER, &change.key.name) {
-                    // The effect of overrides depends on the labels. Clocks stop while a cluster is away.
+                    // Overrides depend on the cluster's labels, and processing clocks stop while it is unreachable.
                     if all
                         || relabelled && !named_by(&binding.spec).is_empty()
                         || is_reachable_again && may_have_clock(&binding)
@@ -386,7 +386,7 @@ impl Triggers {
         }
     }
 
-    /// Call this when a selected object has a new generation, because the status that is copied to it contains that.
+    /// Enqueues a placement's bindings after a selected object's generation changed. Mirrored statuses contain it.
     pub fn mirrored(&self, placement: &ObjectKey, bindings: &ScopedCache<Binding>) {
         for binding in bindings.under(BY_PLACEMENT, placement) {
             self.queues.bindings.add(ObjectKey::of(&*binding));
@@ -411,7 +411,7 @@ impl caches::runs::Triggers for Triggers {
         let this = self.clone();
         Arc::new(move |change| {
             this.observer.run_changed(change);
-            // The name of the placement does not change, but there may be another run with the same name.
+            // A run's placement is immutable, but a recreated run of the same name may have another one.
             let of = [&change.old, &change.new].into_iter().flatten();
             let placements: BTreeSet<ObjectKey> = of.map(|run| placement_of_run(run)).collect();
             let is_own = this.queues.own.caused(change, |run| run.status.as_ref());
@@ -420,7 +420,7 @@ impl caches::runs::Triggers for Triggers {
             }
             let needs =
                 |run: &Option<Arc<UpdateRun>>| run.as_deref().map(overrides_of).unwrap_or_default();
-            // Something that is no longer used may be deleted.
+            // Override snapshots that the run no longer needs may be deleted.
             if change
                 .new
                 .as_ref()
@@ -445,7 +445,7 @@ impl caches::runs::Triggers for Triggers {
                 return;
             }
             let request = change.new.as_deref().or(change.old.as_deref());
-            // If the run is reported later, it enqueues its placement itself.
+            // If the run is not cached yet, its own event enqueues the placement later.
             if let Some(run) = request.and_then(|request| runs.get(&run_of(request))) {
                 enqueue(&queues.placements, placement_of_run(&run), change.initial);
             }
@@ -465,7 +465,7 @@ impl caches::evictions::Triggers for Triggers {
             {
                 return;
             }
-            // This also applies if the placement does not exist.
+            // Enqueue the placement even if it does not exist, so that the eviction gets a result.
             if let Some(new) = change.new.as_deref().filter(|new| !is_over(new)) {
                 let placement = ObjectKey::cluster(&new.spec.placement_name);
                 enqueue(&this.queues.placements, placement, change.initial);

@@ -69,7 +69,7 @@ pub struct World {
     pub(crate) awaited: Awaited,
     /// The last decision of each placement.
     pub(crate) decisions: Decisions,
-    /// What the stored versions of each placement contain.
+    /// Cached lookups in the snapshots of each placement.
     pub(crate) history: History,
     /// The objects to reconcile.
     pub queues: Queues,
@@ -225,7 +225,7 @@ fn tighten_binding(binding: &mut Binding) {
     }
 }
 
-/// Removes data that a delivery reads together with the objects themselves.
+/// Removes the source UIDs from a cached snapshot. Delivery reads them together with the snapshot's content.
 fn tighten_snapshot(snapshot: &mut SnapshotMeta) {
     if let Some(annotations) = &mut snapshot.metadata.annotations {
         annotations.remove(labels::SOURCE_UIDS);

@@ -25,7 +25,7 @@ pub struct AddonActor {
     pub(super) discovery: Discovery,
     pub(super) filter: Arc<ApiFilter>,
     pub(super) renderer: Arc<Renderer>,
-    /// Digests of the current envelopes, by version. Losing them does no harm.
+    /// Digests of the current envelopes, by resourceVersion. This cache is safe to lose.
     pub(super) seen: crate::addons::envelope_digests::Seen,
     /// Limits parallel downloads per repository.
     pub(super) slots: Slots,

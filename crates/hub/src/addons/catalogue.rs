@@ -22,8 +22,8 @@ const AT_ONCE: usize = 8;
 /// Maximum length of a label's value.
 const LABEL_LIMIT: usize = 63;
 
-/// Updates the AddonCharts of a repository to what it offers. Charts that it no longer offers are deleted, unless an
-/// Addon uses them.
+/// Updates the AddonCharts of a repository to match the charts that it offers. Deletes the AddonCharts of withdrawn
+/// charts, unless an Addon uses them.
 ///
 /// # Errors
 /// The first error. The other AddonCharts were still written, but none was deleted.
@@ -46,8 +46,8 @@ pub(super) async fn write(
         .collect();
     for chart in catalogue.charts.keys().chain(&gone) {
         let object = object_name(&name, chart);
-        // An AddonChart that somebody has assigned to another repository blocks the name, but still belongs to this
-        // one.
+        // An AddonChart whose spec was edited to name another repository still occupies its name, so it still counts
+        // for this repository.
         let known = before
             .remove(&object)
             .or_else(|| caches.charts.get(&ObjectKey::cluster(&object)));

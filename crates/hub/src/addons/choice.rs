@@ -17,7 +17,7 @@ use crate::caches::addons::AddonCaches;
 /// Reason while the hub searches the repository for a version that the AddonChart omits.
 pub(super) const VERSION_LOOKUP: &str = "VersionLookedFor";
 
-/// How long that search may take before the status reports another reason.
+/// How long the search for a missing version may take before the status reports another reason.
 const LOOKUP_TIMEOUT: SignedDuration = SignedDuration::from_mins(2);
 
 /// The selected version.
@@ -51,7 +51,7 @@ pub(super) fn choose(
     among(addon, known, versions).map_err(|error| why_not(caches, addon, chart.as_deref(), &error))
 }
 
-/// Like [`choose`], with the available versions given.
+/// Like [`choose`], but takes the available versions as an argument.
 fn among(
     addon: &Addon,
     known: &AddonStatus,
@@ -90,7 +90,7 @@ fn fresh(offered: &ChartVersion) -> Chosen {
     }
 }
 
-/// The rendered chart is pinned: if it must be rendered again, the hub downloads exactly that chart.
+/// Keeps the rendered chart pinned. To render it again, the hub downloads exactly that chart.
 fn stays(kept: &str, versions: &[ChartVersion], known: &AddonStatus) -> Chosen {
     let listed = versions.iter().find(|version| version.version == kept);
     Chosen {
@@ -114,7 +114,7 @@ fn is_newer(offered: &ChartVersion, kept: &str) -> bool {
     }
 }
 
-/// Whether the chart under the version's name is not the one that was rendered.
+/// Whether the repository now offers a different chart under the rendered version.
 fn is_republished(offered: &ChartVersion, known: &AddonStatus) -> bool {
     let bare = |digest: &str| digest.trim_start_matches("sha256:").to_ascii_lowercase();
     matches!((&offered.digest, &known.chart_digest), (Some(is), Some(was)) if bare(is) != bare(was))

@@ -50,7 +50,7 @@ fn key_of(listed: &RenderedEnvelope) -> ObjectKey {
     )
 }
 
-/// An existing envelope in the form of the status, without its digest.
+/// Converts an existing envelope to an entry of the Addon's status, without a digest.
 pub(super) fn unlisted(namespaced: bool, meta: &Meta) -> RenderedEnvelope {
     RenderedEnvelope {
         namespace: meta.namespace().filter(|_| namespaced),
@@ -104,8 +104,7 @@ async fn holds(
     Ok(digest.is(&envelope.digest))
 }
 
-/// An envelope needs both the label, so that it is selected, and the owner reference, so that it is deleted with the
-/// Addon.
+/// Whether an envelope has both the Addon's label, for selection, and its owner reference, for garbage collection.
 fn is_ours(meta: &Meta, addon: &Addon) -> bool {
     meta.labels().get(labels::ADDON) == Some(&addon.name_any()) && is_owned_by(meta, addon)
 }
@@ -145,7 +144,7 @@ fn belongs<K: ResourceExt>(object: &K, addon: &Addon) -> bool {
     owners.iter().any(|owner| has_same_name(owner, addon)) || (owners.is_empty() && is_marked)
 }
 
-/// The listed envelope, if these objects contain it with the expected content.
+/// Finds a listed envelope among `objects`. Returns `None` if it is missing or has other content.
 pub(super) fn found(objects: &[Value], listed: &RenderedEnvelope) -> Option<Envelope> {
     let text = |object: &Value, pointer: &str| {
         let text = object.pointer(pointer).and_then(Value::as_str);
@@ -292,7 +291,7 @@ async fn write_one(
     if digest.is(&listed.digest) {
         return Ok(());
     }
-    // Otherwise the hub would write it again and again.
+    // Report the change as a rejection, or the hub would rewrite the envelope forever.
     Err(ApiError::Rejected(format!(
         "the hub's API server stored {} {} with changes; check for a mutating webhook or admission policy",
         kind_of(listed).kind,
@@ -300,7 +299,7 @@ async fn write_one(
     )))
 }
 
-/// Replaces the resourceVersion that the envelope contains, or creates the envelope.
+/// Replaces the envelope if `object` has a resourceVersion, and creates it otherwise.
 async fn store(
     actor: &AddonActor,
     addon: &Addon,

@@ -27,8 +27,8 @@ use crate::caches::addons::name_of;
 use crate::owner::owner_reference;
 use crate::world::World;
 
-/// Annotation on a placement that the hub has created for an Addon: digest of what the Addon asked for. A different
-/// digest means that the Addon's spec has changed.
+/// Annotation on a placement that the hub created for an Addon. It holds a digest of the requested placement spec, so
+/// that the hub can detect a change of the Addon's spec.
 const ASKED: &str = "addons.windlass.dev/asked";
 
 /// Creates the placement of an Addon, or updates it to the Addon's spec. A placement that a user has created stays as
@@ -174,8 +174,8 @@ fn covers(is: &Value, should: &Value) -> bool {
     }
 }
 
-/// The progress of the render. The placement's status counts only once its latest snapshot contains that render.
-/// Before that, it is about an earlier one.
+/// The progress of the render. The placement's status counts only once its latest snapshot contains that render. Until
+/// then, the status describes an earlier render.
 pub(super) fn state(world: &World, addon: &Addon, render: &str) -> Placed {
     let name = name_of(addon);
     let key = ObjectKey::cluster(&name);
@@ -187,7 +187,7 @@ pub(super) fn state(world: &World, addon: &Addon, render: &str) -> Placed {
     reported(&placement, latest(world, addon, render, &key))
 }
 
-/// The index of the latest version of a placement, and whether it holds that render.
+/// The index of the placement's latest snapshot, and whether that snapshot contains `render`.
 fn latest(world: &World, addon: &Addon, render: &str, key: &ObjectKey) -> Option<(u64, bool)> {
     let groups = world.groups_of(key);
     groups.latest().map(|(index, group)| {
@@ -227,7 +227,7 @@ fn reported(placement: &Placement, latest: Option<(u64, bool)>) -> Placed {
         .unwrap_or_default();
     let is_old =
         |condition: &Condition| condition.observed_generation != placement.metadata.generation;
-    // Under External, the index stays behind if the render fails before it reaches the clusters.
+    // With the External strategy, the observed index lags if the render fails before it reaches the clusters.
     let is_refused = rollout_type(placement.spec.strategy.as_ref())
         == RolloutStrategyType::External
         && ["Overridden", "WorkSynchronized"].into_iter().any(|type_| {

@@ -30,7 +30,7 @@ use crate::worker::{Next, work};
 
 /// Delay before the hub rechecks something that it does not watch ([`poll_interval`]).
 const POLL_INTERVAL: Duration = Duration::from_secs(20);
-/// Like [`POLL_INTERVAL`], for more expensive retries.
+/// Delay before an expensive retry, used instead of [`POLL_INTERVAL`].
 const LATER: Duration = Duration::from_mins(5);
 
 impl AddonActor {
@@ -94,7 +94,7 @@ impl AddonActor {
         Ok(again.map_or(Next::Event, Next::After))
     }
 
-    /// The API server deletes what a deleted Addon owned, and the placement removes it from the clusters.
+    /// Drops the state of a deleted Addon. Garbage collection and the placement remove its objects.
     fn forget(&self, name: &str) {
         self.refused.lock().remove(name);
         self.seen.forget(name);
@@ -107,7 +107,7 @@ impl AddonActor {
     }
 
     /// Updates everything to the Addon's spec as far as possible, and returns when to reconcile again if nothing
-    /// changes. `known` receives the new facts.
+    /// changes. `known` is the status, which this updates.
     async fn pass(
         &self,
         live: &mut Arc<Addon>,
@@ -186,7 +186,7 @@ impl AddonActor {
             .await
     }
 
-    /// Whether the hub now knows the scope of a kind that it had to assume before.
+    /// Whether the hub now knows the scope of a kind whose scope the last render had to assume.
     async fn has_learned(&self, known: &AddonStatus) -> Result<bool, ApiError> {
         let Some(assumed) = &known.assumed_kinds else {
             return Ok(false);
@@ -198,7 +198,7 @@ impl AddonActor {
         }))
     }
 
-    /// What to render, with the archive if only the archive identifies the chart.
+    /// The input for a render. It includes the archive if the chart's digest is known only from the archive.
     async fn render_input(
         &self,
         addon: &Addon,
@@ -217,7 +217,7 @@ impl AddonActor {
         }))
     }
 
-    /// Whether the envelopes have the listed content, if necessary after a repair.
+    /// Whether the envelopes have the content that the status lists. Tries to repair them first if they don't.
     async fn holds(
         &self,
         addon: &Addon,
@@ -244,7 +244,7 @@ impl AddonActor {
             Ok(made) => made,
             Err(outcome) => return Ok(Err(outcome)),
         };
-        // This comes before any write, because this Addon must not write into other namespaces.
+        // Check before any write, because this Addon must not write into other namespaces.
         if let Some(placed) = rendering::strays(live, &envelopes::list(&made.envelopes)) {
             return Ok(Err(Outcome::Rendered(placed)));
         }
@@ -255,7 +255,7 @@ impl AddonActor {
     }
 
     /// Restores the envelopes from the content that the placement has stored. This needs neither the repository nor
-    /// Helm, and keeps random values. False if some content is missing there.
+    /// Helm, and keeps random values. Returns false if the snapshots lack some content.
     async fn restore(
         &self,
         addon: &Addon,
@@ -286,7 +286,7 @@ impl AddonActor {
             .is_ok())
     }
 
-    /// Renders and packs the chart, unless that was rejected before.
+    /// Renders and packs the chart, unless the same render was rejected before.
     async fn make(
         &self,
         addon: &Addon,
@@ -317,7 +317,7 @@ impl AddonActor {
         Ok(made)
     }
 
-    /// Records the new render in the status, then writes it.
+    /// Records the new render in the status, then writes its envelopes.
     async fn hand_over(
         &self,
         live: &mut Arc<Addon>,
@@ -397,7 +397,7 @@ impl AddonActor {
     }
 }
 
-/// Whether the status contains that render.
+/// Whether the status records the render with this digest.
 fn is_in_status(known: &AddonStatus, digest: Digest) -> bool {
     let reported = known.render_digest.as_deref();
     reported.is_some_and(|reported| digest.is(reported))
@@ -461,6 +461,6 @@ fn waits(addon: &Addon, known: &AddonStatus, now: Timestamp) -> Option<Duration>
     let same = known.observed_generation == addon.metadata.generation;
     let left = next.duration_since(now);
     let left = Duration::try_from(left).ok()?;
-    // A time in the far future was written by another clock.
+    // Ignore a retry time in the far future, because it comes from a different clock.
     (same && !left.is_zero() && left < Duration::from_mins(12)).then_some(left)
 }

@@ -27,7 +27,7 @@ const HOOKS: usize = 50;
 const KINDS: usize = 20;
 
 pub(super) struct Made {
-    /// Digest of its inputs.
+    /// Digest of the render's inputs.
     pub digest: Digest,
     /// Digest of the chart.
     pub chart_digest: String,
@@ -43,7 +43,7 @@ pub(super) struct Made {
     pub assumed: Vec<String>,
     /// The Namespace of the release, if the chart contains it.
     pub namespace: Option<Value>,
-    /// A second render had the same result.
+    /// Whether a second render had the same result.
     pub is_reproducible: bool,
 }
 
@@ -65,7 +65,7 @@ pub(super) fn request(addon: &Addon, chart_digest: String) -> RenderRequest {
     }
 }
 
-/// Like [`request`], for the selected version. Returns `None` if only its archive identifies the chart.
+/// Like [`request`], for the selected version. Returns `None` if the chart's digest is known only from its archive.
 pub(super) fn input(addon: &Addon, known: &AddonStatus, chosen: &Chosen) -> Option<RenderRequest> {
     let digest = if chosen.is_kept {
         known.chart_digest.clone()
@@ -155,7 +155,7 @@ pub(super) struct Held {
     _slot: Slot,
 }
 
-/// Renders twice, and packs the result.
+/// Renders the chart twice, and packs the result into envelopes.
 pub(super) async fn make(
     actor: &AddonActor,
     addon: &Addon,
@@ -221,7 +221,7 @@ async fn twice(
         Err(error) => return Ok(Err(error)),
     };
     Ok(render().await.and_then(|rendered| {
-        // Otherwise it would be stored under the digest of another version of Helm.
+        // Helm changed during the render. The result must not be stored under the digest for the other version.
         if by != helm || rendered.helm_version != helm {
             let what = "Helm was replaced while the hub rendered the chart; the hub will retry";
             return Err(RenderError::new(RenderFault::HelmFailed, what));
@@ -241,8 +241,8 @@ fn chart_digest(chosen: &Chosen, archive: &Archive) -> String {
         .unwrap_or_else(|| archive.digest.to_string())
 }
 
-/// A placement that the hub creates selects only the Addon's own namespace. For objects in other namespaces, the user
-/// must create the placement.
+/// Reports envelopes outside the Addon's namespace. A placement that the hub creates selects only that namespace, so
+/// the user must create the placement for such a chart.
 pub(super) fn strays(addon: &Addon, listed: &[RenderedEnvelope]) -> Option<Placed> {
     addon.spec.placement.inline.as_ref()?;
     let own = &addon.spec.namespace;

@@ -34,7 +34,7 @@ pub struct RepositoryActor {
     last: Arc<Mutex<HashMap<String, Last>>>,
 }
 
-/// A read whose AddonCharts were written.
+/// The last read of a repository whose AddonCharts were written successfully.
 #[derive(Clone)]
 struct Last {
     source: Digest,
@@ -181,8 +181,8 @@ impl RepositoryActor {
         Attempt::Read { found, catalogue }
     }
 
-    /// What the next read can reuse. It reuses nothing if it is forced, or if the expected content of the AddonCharts
-    /// is unknown.
+    /// The results of the last read that the next one can reuse. A read reuses nothing if it is forced, or if the
+    /// expected content of the AddonCharts is unknown.
     fn before(
         &self,
         repository: &AddonRepository,

@@ -23,16 +23,16 @@ use windlass_cluster::clock::Instant;
 pub(super) const FETCHES: usize = 2;
 /// Maximum number of archives in memory.
 pub(super) const ARCHIVES: usize = 16;
-/// Maximum number of these from slow repositories.
+/// Maximum number of archives in memory that come from slow repositories.
 const SLOW_ARCHIVES: usize = ARCHIVES / 2;
 /// A repository is slow if a download takes this long.
 const SLOW: Duration = Duration::from_secs(10);
-/// Shorter waits are not reported.
+/// A wait for a slot is reported only after this long.
 const SHORT: Duration = Duration::from_secs(3);
 /// Maximum number of remembered slow repositories.
 const REMEMBERED: usize = 1000;
 
-/// Grants download slots to Addons, within the limits above. Clones share their state.
+/// Grants download slots to Addons, within the limits per repository and on memory. Clones share their state.
 #[derive(Clone)]
 pub(super) struct Slots {
     state: Arc<Mutex<State>>,
@@ -43,7 +43,7 @@ pub(super) struct Slots {
 /// The Addons that have a slot, and those that wait.
 #[derive(Clone, Default)]
 struct State {
-    /// In order of arrival.
+    /// The Addons that wait for a slot, in order of arrival.
     waiting: Vec<Waiting>,
     busy: Busy,
     /// Repositories whose last download took long.
@@ -119,7 +119,7 @@ impl State {
         free
     }
 
-    /// Whether an Addon can download from a repository now. If not, it waits.
+    /// Takes a slot for an Addon if one is free. Otherwise, puts the Addon on the waiting list and returns false.
     fn take(&mut self, repository: &str, addon: &str, now: Instant) -> bool {
         match self.waiting.iter_mut().find(|known| known.addon == addon) {
             Some(known) => known.asked = now,
@@ -222,7 +222,7 @@ pub(super) struct Slot {
 }
 
 impl Slot {
-    /// The download has finished or failed. From now on the archive is only in memory.
+    /// Records that the download has finished or failed. From now on, the slot counts only for memory.
     pub(super) fn fetched(&mut self, now: Instant) {
         if let Some(since) = self.fetches_since.take() {
             let mut state = self.slots.state.lock();

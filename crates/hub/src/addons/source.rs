@@ -1,4 +1,4 @@
-//! From a repository and its Secrets to a source that the hub can read.
+//! Builds a chart source from a repository's spec and its Secrets.
 
 use k8s_openapi::api::core::v1::Secret;
 use kube::ResourceExt;
@@ -20,7 +20,7 @@ pub(super) struct Found {
     pub credentials: Credentials,
 }
 
-/// Why there is no source.
+/// Why a source can't be built for a repository.
 pub(super) enum SourceError {
     /// The spec is not usable.
     Config(Fault, String),
@@ -36,8 +36,8 @@ impl SourceError {
     }
 }
 
-/// Evaluates the spec and the Secrets. If a Secret can't be read for a temporary reason, that is an error, because it
-/// says nothing about the repository.
+/// Builds the source from a repository's spec and Secrets. A temporary failure to read a Secret is returned as an API
+/// error, because it says nothing about the repository.
 pub(super) async fn of(
     caches: &AddonCaches,
     writer: &Writer,

@@ -187,7 +187,7 @@ impl AddonCaches {
         in_use
     }
 
-    /// What the Addons of a placement list, for the selection of their envelopes.
+    /// The envelopes that each Addon lists in its status. Selection uses them to recognize complete renders.
     #[must_use]
     pub fn renders(&self) -> Renders {
         let addons = self.addons.clone();
@@ -255,11 +255,11 @@ struct WantedState {
     last: ReadRequest,
     /// AddonCharts that the hub itself deletes.
     pruned: BTreeSet<String>,
-    /// The requests of Addons and their times, by Addon, so that none is made twice.
+    /// The last read request of each Addon and its time, so that no request is made twice.
     asked: BTreeMap<String, (String, Timestamp)>,
 }
 
-/// Distinguishes a request from one that arrives while the repository is being read.
+/// Identifies a request to read a repository, so that a request that arrives during the read stays pending.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ReadRequest(u64);
 

@@ -20,8 +20,7 @@ pub const BY_NAME: &str = "name";
 /// Index of bindings: their cluster.
 pub const BY_CLUSTER: &str = "cluster";
 
-/// Index of bindings by the text that `target` returns for placement and cluster. There are only a few bindings for
-/// each.
+/// Index of bindings: their placement and cluster, as formatted by `target`. Each value has only a few bindings.
 pub(crate) const BY_TARGET: &str = "target";
 
 /// Index of bindings: the override snapshots that they refer to.

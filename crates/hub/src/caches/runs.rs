@@ -138,7 +138,7 @@ impl Runs {
             .collect()
     }
 
-    /// Whether a run refers to that override snapshot.
+    /// Whether any update run refers to this override snapshot.
     #[must_use]
     pub fn name_override(&self, snapshot: &ObjectKey) -> bool {
         !self
@@ -171,7 +171,7 @@ pub(crate) fn run_of(request: &ApprovalRequest) -> ObjectKey {
 
 fn brought_by(run: &UpdateRun, placement: &str) -> BTreeSet<String> {
     let found = clusters(run).filter_map(|cluster| cluster.previous.as_ref());
-    // Most clusters had the same snapshot.
+    // Remove duplicates first, because most clusters had the same snapshot.
     let found: BTreeSet<&str> = found
         .filter_map(|version| version.resource_snapshot_name.as_deref())
         .collect();

@@ -88,7 +88,7 @@ impl<K: Scoped> ScopedCache<K> {
         Self::start_each(client, caches, start)
     }
 
-    /// Starts both watches with this function.
+    /// Starts the watches of both scopes with the given function.
     pub(crate) fn start_each(
         client: &Client,
         caches: &CacheSet,
@@ -127,7 +127,7 @@ impl<K: Scoped> ScopedCache<K> {
         all
     }
 
-    /// The objects of both scopes with a value of an index.
+    /// The objects of both scopes that have `value` in `index`.
     #[must_use]
     pub fn by_index(&self, index: &'static str, value: &str) -> Vec<Arc<K>> {
         let mut all = self.cluster.by_index(index, value);
@@ -147,7 +147,7 @@ impl<K: Scoped> ScopedCache<K> {
         self.of(key).index_value(key, index)
     }
 
-    /// See [`Cache::values_by_index`], for another index whose values are keys.
+    /// Like [`Cache::values_by_index`], but parses the resulting values as object keys.
     pub(crate) fn related(
         &self,
         index: &'static str,
@@ -167,7 +167,7 @@ impl<K: Scoped> ScopedCache<K> {
             .map(parse_key)
     }
 
-    /// The objects in the scope of that key whose index value is the key's text.
+    /// The objects in the scope of `key` that have `key` as their value in `index`.
     #[must_use]
     pub fn under(&self, index: &'static str, key: &ObjectKey) -> Vec<Arc<K>> {
         self.of(key).by_index(index, &key.to_string())

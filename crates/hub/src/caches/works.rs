@@ -57,7 +57,7 @@ pub struct PullCaches {
     pub roles: Cache<Role>,
     /// Bindings of these Roles, and of the exemption from the guard rails.
     pub role_bindings: Cache<RoleBinding>,
-    /// Whether guard rails are installed.
+    /// The ClusterRole of the guard rails, which exists only if they are installed.
     pub guard_rails: Cache<PartialObjectMeta<ClusterRole>>,
     last_heartbeat: Arc<DashMap<String, Heartbeats>>,
 }
@@ -167,7 +167,7 @@ fn owner(member_namespace: &str, placement: &ObjectKey) -> String {
     format!("{member_namespace}/{placement}")
 }
 
-/// A change is irrelevant if the agent only adds its finalizer.
+/// Whether two versions of a Work are equivalent for the hub. The agent's finalizer makes no difference.
 pub(crate) fn is_equivalent(old: &WorkMeta, new: &WorkMeta) -> bool {
     old.status == new.status
         && old.metadata.generation == new.metadata.generation
@@ -192,7 +192,7 @@ fn internal_options(
             let Some(cluster) = names::cluster_of_namespace(&change.key.namespace) else {
                 return;
             };
-            // If the object is deleted, the agent's silence continues.
+            // Deleting the InternalMemberCluster does not count as a heartbeat.
             if let Some(agent) = &change.new {
                 let now = Moment {
                     instant: clock::monotonic(),

@@ -67,8 +67,8 @@ impl Delivery {
         (status, self.until(binding, wake, terms.now))
     }
 
-    /// A delivery failed for a temporary reason. The hub learned nothing about the objects, so their last known state
-    /// stays. But the timeout still applies to a cluster that answers and makes no progress.
+    /// Reports a temporary delivery failure. The objects keep their last known state, because the hub learned nothing
+    /// new. The timeout still applies to a cluster that answers but makes no progress.
     pub(super) async fn report_transient_error(
         &self,
         binding: &Binding,
@@ -85,7 +85,7 @@ impl Delivery {
         }
     }
 
-    /// The current facts for a binding's clock.
+    /// The current inputs for a binding's processing clock.
     fn terms(&self, binding: &Binding) -> Terms {
         let placement = self.world.placements.get(&parent(binding));
         Terms {
@@ -126,7 +126,7 @@ impl Delivery {
         }
     }
 
-    /// `is_known`: whether the status describes the current state of the cluster, not an earlier one.
+    /// Writes a binding's status. `is_known` says whether it describes the current state of the cluster.
     async fn put(
         &self,
         binding: &Binding,

@@ -1,4 +1,4 @@
-//! What all placements want on one cluster, for the decision about a deletion ([`windlass_render::deletion`]).
+//! Finds out which placements want an object on a cluster before it is deleted ([`windlass_render::deletion`]).
 //!
 //! A user who renames a placement applies the new one and deletes the old one at once. So the caches are not enough:
 //!
@@ -28,15 +28,15 @@ use windlass_render::parent::Parent;
 pub(super) use self::watched::Watched;
 use super::{Delivery, parent};
 
-/// Why a binding no longer places objects.
+/// Why a binding drops objects from its cluster.
 pub(super) enum Occasion {
-    /// It delivers this content.
+    /// The binding delivers this content, which lacks the objects.
     Version(Arc<Content>),
-    /// It is being deleted.
+    /// The binding is being deleted.
     Removal(Cause),
 }
 
-/// Finds out which placements want an object on one cluster, in the three steps above.
+/// Finds out which placements want an object on one cluster, before the object is deleted.
 pub(super) struct FleetDemand {
     delivery: Arc<Delivery>,
     binding: Arc<Binding>,
@@ -45,7 +45,7 @@ pub(super) struct FleetDemand {
 }
 
 impl Delivery {
-    /// The demand on the cluster of a binding.
+    /// Creates the lookup of which placements want objects on a binding's cluster.
     pub(super) fn demand(
         self: &Arc<Self>,
         binding: Arc<Binding>,
@@ -148,7 +148,7 @@ fn find<'a>(content: &'a Content, id: &ManifestId) -> Option<&'a Arc<Manifest>> 
         .find(|manifest| is_same(&manifest.id, id))
 }
 
-/// Whether two identifiers name one object, in any version.
+/// Whether two identifiers name the same object, in any API version.
 fn is_same(a: &ManifestId, b: &ManifestId) -> bool {
     a.name == b.name && a.kind == b.kind && a.namespace == b.namespace && a.group == b.group
 }

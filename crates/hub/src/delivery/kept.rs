@@ -24,7 +24,7 @@ use super::Delivery;
 use crate::worker::Next;
 
 impl Delivery {
-    /// What the hub knows about a placement, to assess what a cluster runs.
+    /// The hub's records of a placement, for deciding whether the hub knows the version that a cluster runs.
     pub(super) fn known(
         &self,
         binding: &Binding,
@@ -34,8 +34,8 @@ impl Delivery {
     ) -> Known {
         let observed = binding.status.as_ref();
         let observed = observed.and_then(|status| status.observed_digest.as_deref());
-        // A version that was reported on is known, so there is no need to search for the same content under another
-        // name.
+        // If the status already reports this digest, the version is known. Otherwise, the cluster may have recorded the
+        // same content under the hash of KubeFleet or of an earlier release.
         let equal = if observed.is_some_and(|observed| digest.is(observed)) {
             Vec::new()
         } else {

@@ -15,7 +15,7 @@ use crate::members::migrate::Mode;
 use crate::members::pull::leave::is_purged;
 
 impl Delivery {
-    /// The mode that a binding's cluster is changing to, if it is.
+    /// The delivery mode that a binding's cluster is migrating to, if any.
     pub(super) fn changes_to(&self, binding: &Binding) -> Option<Mode> {
         let cluster = self.world.cluster(&binding.spec.target_cluster)?;
         self.members.changes_to(&cluster)
@@ -46,8 +46,8 @@ impl Delivery {
         member.absorb(parent, &own, &namespace, &others).await
     }
 
-    /// Runs before the first Works are written for a cluster that the hub has delivered to: splits the one
-    /// AppliedWork into one per Work. False while the cluster can't be reached for that.
+    /// Runs before the first Works are written for a cluster that the hub has delivered to: splits the one AppliedWork
+    /// into one per Work. Returns false while the cluster is unreachable.
     ///
     /// If two placements would use the same name, each gets the name that it has on the cluster. With the other's
     /// name, its agent would remove what the other placement placed.
@@ -89,7 +89,7 @@ impl Delivery {
         Ok(true)
     }
 
-    /// Which side removes the objects of a binding while its cluster changes its mode. None: neither yet.
+    /// Whether the hub (push) or the agent (pull) removes a binding's objects during a migration. `None` means wait.
     pub(super) fn remover(&self, binding: &Binding, is_push: bool) -> Option<Mode> {
         let cluster = &binding.spec.target_cluster;
         let placement = super::parent(binding);
@@ -112,7 +112,7 @@ impl Delivery {
 struct State {
     /// The cluster's current mode.
     now: Mode,
-    /// The mode that it is changing to.
+    /// The mode that the cluster is migrating to.
     to: Option<Mode>,
     /// For a cluster that is leaving: whether it is purged.
     purge: Option<bool>,
@@ -128,7 +128,7 @@ struct State {
 
 fn remover(state: &State) -> Option<Mode> {
     match (state.now, state.to) {
-        // The agent no longer does anything. A cluster that is leaving never reaches the other mode.
+        // A leaving agent removes nothing, and a leaving cluster never completes its migration.
         (Mode::Pull, _) if state.is_leaving && state.purge == Some(true) => {
             (state.is_gone && state.has_credentials).then_some(Mode::Push)
         }
@@ -146,7 +146,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn remover_depends_on_delivery_mode_and_agent_state() {
+    fn delivery_mode_and_agent_state_decide_who_removes_objects() {
         let (push, pull) = (Some(Mode::Push), Some(Mode::Pull));
         let settled = State {
             now: Mode::Pull,

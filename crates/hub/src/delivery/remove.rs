@@ -45,7 +45,7 @@ impl Delivery {
         };
         let leaves = known.metadata.deletion_timestamp.is_some() && is_push(&known);
         if leaves && !self.members.is_asked_to_leave(cluster) {
-            // The actor of the cluster finds out who requested that, and wakes this binding.
+            // The cluster's actor checks whether a user requested the deletion, and then wakes this binding.
             return Ok(Next::Event);
         }
         let live = self.world.placements.get(&placement);
@@ -66,7 +66,7 @@ impl Delivery {
                 RemovalMode::Placement
             }
             Fate::Kept(why) => return self.keep_objects(binding, &placement, why).await,
-            // The placement's actor finds out, and that triggers a reconcile.
+            // The placement's actor decides whether the objects stay, which triggers another reconcile.
             Fate::Undecided => return Ok(Next::Event),
         };
         if mode == RemovalMode::Placement && has_other_placement(binding) {
@@ -161,7 +161,7 @@ impl Delivery {
         Ok(Next::Event)
     }
 
-    /// Whether the same placement has another live binding for the same cluster. The objects then belong to that one.
+    /// Whether the placement has another live binding for the same cluster, which then owns the objects.
     fn has_successor(&self, binding: &Binding, placement: &ObjectKey) -> bool {
         let cluster = &binding.spec.target_cluster;
         let all = self.world.bindings_to(placement, cluster);

@@ -27,7 +27,7 @@ use crate::pull::left::Left;
 
 /// When to decide again about an object that another placement wants, or may want.
 const AGAIN: Duration = Duration::from_secs(60);
-/// Like [`AGAIN`], while a placement has not decided yet.
+/// Delay before deciding again about an object while another placement has not decided yet.
 const SOON: Duration = Duration::from_secs(5);
 
 /// The verdicts about dropped manifests.
@@ -36,9 +36,9 @@ pub(super) struct Verdicts {
     pub permits: Vec<Permit>,
     /// The manifests that must not be dropped.
     pub staying: Vec<Arc<Manifest>>,
-    /// The subset that stays permanently, without a placement.
+    /// The objects in `staying` that stay permanently, without a placement.
     pub kept: Vec<ManifestId>,
-    /// Why some of them stay only for now.
+    /// The objects whose deletion is only postponed, with the reason.
     pub holds: Vec<(ManifestId, Hold)>,
     /// The manifests that stay permanently or for a long time, with the reason.
     pub leftovers: Vec<(ManifestId, String)>,
@@ -47,7 +47,7 @@ pub(super) struct Verdicts {
 }
 
 impl Delivery {
-    /// Decides about manifests. `desired` are those that the placement still places.
+    /// Decides whether each dropped manifest may be deleted. `desired` are those that the placement still places.
     async fn verdicts(
         &self,
         (cluster, demand): (&str, &dyn Demand),
@@ -90,7 +90,7 @@ impl Delivery {
         verdicts
     }
 
-    /// What other placements have, or have left, in a namespace.
+    /// The objects that other placements have placed or left behind in a namespace.
     fn others_in(&self, namespace: &str, cluster: &str, placement: &ObjectKey) -> Contents {
         let caches = self.pull.caches();
         if Left::on(caches, cluster).has_namespace(namespace) {
@@ -206,7 +206,7 @@ impl Delivery {
         Ok((Vetted { desired, permits }, verdicts))
     }
 
-    /// Deletes the objects of some Works that may be deleted, and the Works. Returns the verdicts.
+    /// Deletes the Works of a leaving placement, with those objects that may be deleted. Returns the verdicts.
     pub(super) async fn end_works(
         &self,
         (cluster, cause): (&str, Cause),
@@ -221,7 +221,7 @@ impl Delivery {
         let verdicts = self
             .verdicts((cluster, demand), &all, &[], Rollout::Available)
             .await;
-        // Objects are deleted while their Namespace waits, or two placements could wait for each other.
+        // Delete the objects even while their Namespace must wait. Otherwise two placements could deadlock.
         let waits_for_others = |hold: &Hold| matches!(hold, Hold::Placed(_) | Hold::Dependents);
         if verdicts
             .holds
@@ -244,7 +244,7 @@ impl Delivery {
         Ok(verdicts)
     }
 
-    /// A placement that leaves may have had a Namespace that others share.
+    /// Wakes the other placements' bindings on a cluster, because they may share a Namespace with the leaving one.
     pub(super) fn wake_sharers(&self, cluster: &str, leaving: &ObjectKey) {
         for binding in self.world.bindings.by_index(BY_CLUSTER, cluster) {
             if binding.metadata.deletion_timestamp.is_none() && parent(&binding) != *leaving {

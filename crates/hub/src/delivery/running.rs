@@ -1,5 +1,5 @@
-//! The version of a cluster to which nothing new is sent, according to its AppliedWork or its Works. This costs no
-//! request.
+//! Finds the version that a cluster runs while nothing new is sent to it. The source is its AppliedWork or its Works,
+//! so this costs no request.
 
 use kube::ResourceExt;
 use windlass_api::binding::BindingStatus;
@@ -15,7 +15,7 @@ use windlass_status::defaults::EffectiveApply;
 use super::{Delivery, parent};
 
 impl Delivery {
-    /// For a status about a version that was not sent, sets the version that the cluster has recorded.
+    /// Sets the version that the cluster still runs in a status, if the desired version was not sent.
     pub(super) fn note_running(&self, binding: &Binding, status: &mut BindingStatus) {
         let conditions = status.conditions.as_deref().unwrap_or_default();
         let is_left_alone = !is_true(conditions, Stage::WorkSynchronized.as_str())
@@ -46,7 +46,7 @@ impl Delivery {
     }
 }
 
-/// The index that a Work of the placement with that UID was written for, if its agent has applied it.
+/// The snapshot index of a Work, if it was written for the placement with `uid` and its agent has applied it.
 fn applied_index(work: &WorkMeta, uid: &str) -> Option<u64> {
     let applied = find(&work.status.as_ref()?.conditions, Stage::Applied.as_str())?;
     let is_applied = status(applied) == Status::True

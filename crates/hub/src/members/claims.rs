@@ -43,7 +43,7 @@ pub async fn hub_uid(hub: &Writer) -> Result<String, ApiError> {
 }
 
 impl Members {
-    /// Reads this hub's identity, however long that takes, because the hub can't claim a cluster without it.
+    /// Reads this hub's identity, and retries until it succeeds. The hub can't claim a cluster without it.
     pub async fn identify(&self, seat: Seat) {
         let uid = loop {
             match hub_uid(&self.writer).await {
@@ -176,7 +176,7 @@ fn unclaimed_reason(cluster: &MemberCluster) -> Option<&str> {
         .map(|condition| condition.reason.as_str())
 }
 
-/// The condition is added when this hub does not manage the cluster. Other fleets never have it.
+/// Sets the Claimed condition. It is added only when this hub does not manage the cluster, so most clusters lack it.
 fn with_claim(
     cluster: &MemberCluster,
     next: Option<MemberClusterStatus>,
@@ -222,7 +222,7 @@ fn with_kept(
     with(cluster, next, (RELEASED, status, reason, message), now)
 }
 
-/// A status with one more condition; none if that changes nothing.
+/// The status with a condition set, or `None` if that changes nothing.
 fn with(
     cluster: &MemberCluster,
     next: Option<MemberClusterStatus>,

@@ -91,7 +91,7 @@ impl Members {
         let client = connect(kubeconfig, &ConnectOptions::new(name), &self.requests)
             .await
             .map_err(|error| unusable(&error.to_string()))?;
-        // What the hub knows about a replaced cluster says nothing about the new one.
+        // The liveness of a replaced cluster must not carry over to the new one.
         let old = self.connections.get(name);
         let is_same = old.is_some_and(|old| {
             old.cluster_uid.is_none() || old.cluster_uid.as_ref() == cluster_uid
@@ -176,7 +176,7 @@ impl Members {
         }
     }
 
-    /// Ends everything that runs for a cluster. Its liveness is kept when credentials change.
+    /// Stops the connection and tasks of a cluster. Returns its liveness, which is kept when credentials change.
     pub(super) fn disconnect(&self, name: &str) -> Option<Liveness> {
         let (_, connection) = self.connections.remove(name)?;
         connection.member.stop();

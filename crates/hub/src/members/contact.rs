@@ -1,4 +1,4 @@
-//! When clusters last sent a sign of life. Placements are woken when a silence ends.
+//! Tracks the last contact with each cluster, and wakes placements when a silent cluster reports again.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use super::Members;
 use crate::heartbeat::ends_silence;
 
 impl Members {
-    /// When a cluster last sent a sign of life. This is newer than its status, which is written rarely.
+    /// The time of the last contact with a cluster. This is newer than its status, which is written rarely.
     #[must_use]
     pub fn last_contact(&self, cluster: &str) -> Option<Timestamp> {
         let Some(connection) = self.connections.get(cluster) else {
@@ -28,7 +28,7 @@ impl Members {
         answered.map(|(_, at)| at)
     }
 
-    /// When these clusters last sent a sign of life.
+    /// The time of the last contact with each of these clusters.
     #[must_use]
     pub fn heartbeats(&self, clusters: &[Arc<MemberCluster>]) -> BTreeMap<String, Timestamp> {
         let names = clusters.iter().map(|cluster| cluster.name_any());
@@ -38,17 +38,17 @@ impl Members {
             .collect_map()
     }
 
-    /// Delivery needs to know whether a cluster is still alive. Its bindings are reconciled again when the cluster
-    /// answers or its agent reports.
+    /// Reconciles a cluster's bindings again when the cluster next answers or its agent reports. Delivery uses this to
+    /// learn whether the cluster is still alive.
     pub(crate) fn requeue_on_contact(&self, cluster: &str) {
         self.awaiting_contact.insert(cluster.to_owned());
         if self.connections.contains_key(cluster) {
-            // This triggers a probe.
+            // Reconciling the cluster probes it.
             self.world.queues.clusters.add(cluster.to_owned());
         }
     }
 
-    /// The last sign of life that placements know of. Before the first one, that is the one in the cluster's status.
+    /// The last contact with a cluster that placements know of. It defaults to the heartbeat in the cluster's status.
     pub(super) fn known_contact(&self, name: &str) -> Option<Timestamp> {
         let known = self.contacts.get(name).map(|known| *known);
         known.or_else(|| {
@@ -57,7 +57,7 @@ impl Members {
         })
     }
 
-    /// If a cluster reports after a silence, every placement can decide about it again.
+    /// Records a contact with a cluster. If that ends a silence, wakes all placements, since any may select it.
     pub(super) fn note_contact(&self, name: &str, before: Option<Timestamp>) {
         let Some(now) = self.last_contact(name) else {
             return;

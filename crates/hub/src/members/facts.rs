@@ -30,7 +30,7 @@ impl Connection {
         })
     }
 
-    /// Why nodes or pods can't be listed, if somebody must act.
+    /// Why Nodes or Pods can't be listed, if a user must fix the error.
     fn refusal(&self) -> Option<String> {
         let failures = [
             ("nodes", self.nodes.failure()),
@@ -90,7 +90,7 @@ impl Members {
         let known = connection.nodes.is_synced() && connection.pods.is_synced();
         let collection = match state.healthy {
             Some(true) if known => Collection::Done,
-            // While the cluster is silent, the last known facts stay. Another condition reports the silence.
+            // While the cluster is silent, keep its last known properties. Another condition reports the silence.
             Some(true) => connection
                 .refusal()
                 .map_or(Collection::Pending, Collection::Failed),

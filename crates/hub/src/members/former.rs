@@ -19,18 +19,18 @@ use super::Members;
 /// Key of the record in the ConfigMap.
 const KEY: &str = "cluster.json";
 
-/// What a MemberCluster had when it was deleted.
+/// The labels, taints and identity of a MemberCluster at its deletion.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Former {
     /// The UID of the cluster's namespace `kube-system`, if the hub knew it.
     pub cluster_uid: Option<String>,
-    /// The identity of its agent, or the hub's account.
+    /// The identity of the cluster's agent, or the hub's account.
     pub identity: Identity,
-    /// Its labels, except for the one with its name.
+    /// The cluster's labels, except for the label with its name.
     pub labels: BTreeMap<String, String>,
-    /// The taints in its spec.
+    /// The cluster's taints.
     pub taints: Vec<Taint>,
 }
 
@@ -97,7 +97,7 @@ impl Former {
         }
     }
 
-    /// Whether a new MemberCluster stands for the cluster that has left, as far as that is known.
+    /// Whether a new MemberCluster is the same cluster as the one that left, as far as the hub can tell.
     fn is_of(&self, cluster: &MemberCluster) -> bool {
         let uid = cluster.annotations().get(labels::CLUSTER_UID);
         if let Some((was, is)) = self.cluster_uid.as_ref().zip(uid) {
@@ -107,7 +107,7 @@ impl Former {
         (&was.kind, &was.namespace, &was.name) == (&is.kind, &is.namespace, &is.name)
     }
 
-    /// Replaces the record for a cluster. Without labels and taints, there is none.
+    /// Replaces the record for a cluster. A cluster without labels and taints gets no record.
     async fn write(&self, hub: &Writer, cluster: &str) -> Result<(), ApiError> {
         if self.labels.is_empty() && self.taints.is_empty() {
             return Self::forget(hub, cluster).await;
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn former_record_matches_by_cluster_uid_or_else_identity() {
+    fn rejoining_cluster_is_recognized_by_uid_or_else_identity() {
         let known = |uid: &str| json!({"annotations": {labels::CLUSTER_UID: uid}});
         let former = Former::of(&cluster(&known("a"), "u", &[]));
         for (metadata, user, expected) in [

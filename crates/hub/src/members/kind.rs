@@ -13,7 +13,7 @@ use crate::installed::{crd_of, is_kind_deleted};
 use crate::worker::Next;
 
 impl Members {
-    /// Whether somebody has deleted a cluster's MemberCluster, as far as the hub knows. Before that, nothing on the
+    /// Whether a user has deleted a cluster's MemberCluster, as far as the hub knows. Until then, nothing on the
     /// cluster is released.
     #[must_use]
     pub fn is_asked_to_leave(&self, cluster: &str) -> bool {

@@ -25,7 +25,7 @@ use crate::worker::Next;
 
 /// How long the hub tries to remove its own rights from a leaving cluster.
 const REVOKE_TIMEOUT: Duration = Duration::from_secs(10);
-/// Time between two attempts.
+/// Time between two attempts to remove the hub's rights.
 const REVOKE_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Maximum number of placements in a message.
@@ -34,20 +34,20 @@ const NAMED: usize = 10;
 /// What happens to a cluster after the hub's rights there are removed.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum After {
-    /// The cluster leaves, which must not be delayed for long.
+    /// The cluster leaves the fleet, so the removal must not take long.
     Leaves,
-    /// The cluster stays. Nobody would know about rights that were left behind.
+    /// The cluster stays in the fleet, where leftover rights would go unnoticed.
     Stays,
 }
 
 /// The result of removing the hub's own rights from a cluster.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Revoked {
-    /// They are removed.
+    /// The rights are removed.
     Gone,
-    /// The removal continues. The error, if there is one.
+    /// The removal is in progress. Holds the last error, if any.
     Going(Option<String>),
-    /// They stay, for this reason.
+    /// The rights remain, for this reason.
     Stays(String),
 }
 
@@ -69,7 +69,7 @@ impl Members {
     pub(super) async fn leave(&self, cluster: &MemberCluster) -> Result<Next, ApiError> {
         let name = cluster.name_any();
         if !finalizers::has(cluster, labels::MEMBER_FINALIZER) {
-            // Its bindings wait for that.
+            // The cluster's bindings wait until the hub knows whether a user requested the deletion.
             self.find_out_who_asked(cluster).await?;
             self.disconnect(&name);
             self.revocations.remove(&name);
@@ -83,7 +83,7 @@ impl Members {
         if !bindings.is_empty() {
             return self.release(cluster, &bindings, problem).await;
         }
-        // The namespace of an agent, if the cluster was about to change its delivery mode.
+        // An agent's namespace exists if the cluster was about to change its delivery mode.
         self.clear_namespace(&names::member_namespace(&name))
             .await?;
         self.finish_leave(cluster, problem).await
@@ -140,7 +140,7 @@ impl Members {
             .entry(cluster.name_any())
             .or_insert_with(|| Revocation::Asked {
                 since: clock::monotonic(),
-                // The mark from before a restart: the cluster answered then, so a rejection since then means that the
+                // If the annotation was set before a restart, the cluster answered then. A rejection now means that the
                 // rights are removed.
                 agreed: asked(cluster) == Some(ASKED),
                 refused: false,
@@ -151,8 +151,8 @@ impl Members {
         self.mark_rights(cluster, ASKED).await
     }
 
-    /// Records a rejection, so that after a restart the hub does not mistake the next one for proof that its rights are
-    /// removed.
+    /// Records that the cluster rejected the request. Otherwise, after a restart, the hub would take the next rejection
+    /// as proof that its rights are removed.
     pub(super) async fn note_refusal(
         &self,
         cluster: &MemberCluster,
@@ -192,7 +192,7 @@ impl Members {
         self.probe(name, &connection).await
     }
 
-    /// Delivery removes or releases the placed resources. This reports the progress.
+    /// Reports the progress while delivery removes or releases the placed resources of a leaving cluster.
     async fn release(
         &self,
         cluster: &MemberCluster,
@@ -225,7 +225,7 @@ impl Members {
             .policy
             .force_delete_wait
             .saturating_sub(waited(cluster));
-        // A little longer than the remaining time, because the deletion time has whole seconds.
+        // Wait a little longer than the remaining time, because the deletion timestamp has whole seconds.
         let wait = self
             .probe_period(cluster)
             .min(left + Duration::from_secs(1));
@@ -268,7 +268,7 @@ impl Members {
     /// The possible names of a placement's AppliedWorks on a cluster, as far as the hub knows without a request to
     /// the cluster.
     fn applied_works(&self, cluster: &str, placement: &ObjectKey) -> Vec<String> {
-        // With an agent, they have the names of its Works.
+        // With an agent, AppliedWorks have the names of their Works.
         let reported = self.world.pull.works_of(cluster, placement);
         if !reported.is_empty() {
             return reported.iter().map(|work| work.name_any()).collect();
@@ -354,7 +354,7 @@ impl Members {
         self.remember(cluster).await?;
         let ours = [labels::MEMBER_FINALIZER];
         if let Some(live) = self.writer.remove_finalizers(cluster, &ours).await? {
-            // Otherwise the next reconcile would treat the cluster as still leaving.
+            // Update the cache, or the next reconcile would treat the cluster as still leaving.
             self.world.clusters.observe(live);
         }
         Ok(())
@@ -417,12 +417,12 @@ impl Members {
     }
 }
 
-/// Value of the mark: the cluster answered, and the hub asked it to remove the hub's rights.
+/// Annotation value: the cluster answered, and the hub asked it to remove the hub's rights.
 const ASKED: &str = "true";
-/// Value of the mark: the hub asked, and the cluster rejected it.
+/// Annotation value: the cluster rejected the request to remove the hub's rights.
 const REFUSED: &str = "refused";
 
-/// The state of the hub's rights on the cluster, according to the mark.
+/// The annotation that records the hub's request to remove its rights from the cluster.
 fn asked(cluster: &MemberCluster) -> Option<&str> {
     let mark = cluster.annotations().get(labels::RIGHTS_ASKED_BACK);
     mark.map(String::as_str)
@@ -451,7 +451,7 @@ pub(super) fn rights_stay(problem: &str) -> String {
     )
 }
 
-/// The placements of bindings, and what their removal waits for, for a message.
+/// Formats the placements of these bindings for a message, with what their removal waits for.
 pub(super) fn placements(bindings: &[Arc<Binding>]) -> String {
     let names: Vec<String> = bindings
         .iter()
@@ -470,7 +470,7 @@ pub(super) fn placements(bindings: &[Arc<Binding>]) -> String {
 /// The names that a placement's AppliedWork may have.
 fn possible_names(parent: &Parent) -> Vec<String> {
     match parent.rival {
-        // Only the cluster shows which placement was first.
+        // Two placements compete for the name, and only the cluster knows which one got it.
         Some(Rival::Present) => vec![format!(
             "{} or {}",
             parent.usual_name(),

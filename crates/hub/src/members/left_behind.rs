@@ -13,12 +13,12 @@ const NAMED_OBJECTS: usize = 20;
 /// Maximum length of the list in a condition's message, in bytes. The API accepts 32 KiB.
 const LONGEST: usize = 16 << 10;
 
-/// What one placement leaves behind.
+/// The AppliedWorks and objects that one placement leaves on a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LeftBehind {
     /// Names of the AppliedWorks on the cluster.
     pub applied_works: Vec<String>,
-    /// The placement that it belongs to.
+    /// The placement that the AppliedWorks belong to.
     pub placement: String,
     /// The last selected objects, as `Kind namespace/name`; empty if the placement no longer exists.
     pub objects: Vec<String>,
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn list_names_applied_works_and_their_objects() {
+    fn leftover_list_names_applied_works_and_their_objects() {
         assert_eq!(
             list(&[left("web", 2), left("app", 1), left("gone", 0)]),
             "AppliedWork app-work of placement app with Namespace web; \
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn entry_lists_all_agent_works_and_mentions_envelope_content() {
+    fn leftover_entry_lists_agent_works_and_mentions_envelope_content() {
         let mut live = placement(1);
         let envelope = json!({ "group": "placement.kubernetes-fleet.io", "version": "v1beta1",
             "kind": "ResourceEnvelope", "name": "inside", "namespace": "web" });
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn long_list_is_truncated_to_fit_a_condition() {
+    fn long_leftover_list_is_truncated_to_fit_a_condition() {
         let all: Vec<LeftBehind> = (0..1000).map(|n| left(&format!("p{n:04}"), 20)).collect();
         let text = list(&all);
         assert!(text.len() < LONGEST + 100, "{}", text.len());

@@ -75,8 +75,8 @@ fn marked(cluster: &MemberCluster) -> Option<Mode> {
 }
 
 impl Members {
-    /// The mode that a cluster is changing to, or has changed to before the old owner released everything: somebody
-    /// may have set the mode by hand.
+    /// The mode that a cluster is migrating to. This includes a mode that was set by hand while the old owner (the hub
+    /// or the agent) has not released everything.
     #[must_use]
     pub fn changes_to(&self, cluster: &MemberCluster) -> Option<Mode> {
         let name = cluster.name_any();
@@ -277,7 +277,7 @@ impl Members {
         })
     }
 
-    /// Records whether a binding gets nothing until it is its turn in the rollout.
+    /// Records whether a binding is held back until the rollout reaches it.
     pub fn note_held(&self, binding: &ObjectKey, is_held: bool) {
         if is_held {
             self.held.insert(binding.clone());
@@ -325,7 +325,7 @@ impl Members {
         Ok(())
     }
 
-    /// Removes the mark and the condition, unless something of the old mode is left on the cluster.
+    /// Ends a migration: removes its annotation, and its condition unless the old mode left something behind.
     async fn migrated(
         &self,
         cluster: &MemberCluster,
@@ -333,7 +333,7 @@ impl Members {
     ) -> Result<Next, ApiError> {
         let mut live = cluster.clone();
         if let Some(message) = left {
-            // The status is written before the mark is removed, because clients that wait for the removal read it.
+            // Write the status before removing the annotation, because clients that wait for the removal then read it.
             let mut status = live.status.clone().unwrap_or_default();
             set(
                 status.conditions.get_or_insert_default(),
@@ -373,7 +373,7 @@ impl Members {
         Ok(Next::After(PERIOD))
     }
 
-    /// Removes the condition if there is no change any more, because somebody has removed the mark.
+    /// Removes the Migrating condition after a user has cancelled the migration by removing its annotation.
     pub(super) async fn end_migrating(
         &self,
         cluster: Arc<MemberCluster>,
@@ -427,8 +427,8 @@ fn in_words(mut left: Vec<(String, Option<String>)>) -> Option<String> {
     Some(format!("{placements}, {named}{problem}"))
 }
 
-/// The status without the condition of a current change, if it has one. The condition stays if it reports leftovers
-/// of a finished change.
+/// The status without the Migrating condition, if it has one. The condition stays if it reports leftovers of a finished
+/// migration.
 fn without_migrating(cluster: &MemberCluster) -> Option<MemberClusterStatus> {
     let mut status = cluster.status.clone()?;
     let list = status.conditions.as_mut()?;
@@ -505,7 +505,7 @@ mod tests {
     }
 
     #[test]
-    fn message_lists_placements_and_the_first_known_problem() {
+    fn migration_message_lists_placements_and_the_first_known_problem() {
         let bad = Some("no such path");
         for (left, expected) in [
             (vec![], None),

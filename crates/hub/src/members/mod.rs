@@ -51,7 +51,7 @@ use crate::observe::{Skipped, skipped};
 use crate::worker::{Next, work};
 use crate::world::World;
 
-/// Limit for one probe.
+/// Timeout of one probe.
 const PROBE_LIMIT: Duration = Duration::from_secs(10);
 /// Maximum number of clusters that are prepared for their agents at the same time.
 const PREPARING: usize = 32;
@@ -85,11 +85,11 @@ pub struct Members {
     agents: Arc<DashMap<String, pull::Agent>>,
     /// Limits how many clusters are prepared for their agents at a time, so that the first ones join early.
     preparing: Arc<Semaphore>,
-    /// When an agent last reported for the first time.
+    /// When the most recent new agent sent its first report.
     last_arrival: Arc<Mutex<Option<Instant>>>,
-    /// When clusters last sent a sign of life, as last passed on to placements.
+    /// The last contact with each cluster, as last passed on to placements.
     contacts: Arc<DashMap<String, Timestamp>>,
-    /// Clusters whose bindings wait for a sign of life.
+    /// Clusters whose bindings wait for the next contact.
     awaiting_contact: Arc<DashSet<String>>,
     /// The identity of this hub and of this process.
     identity: Arc<OnceLock<(String, Seat)>>,
@@ -228,7 +228,7 @@ impl Members {
             .is_none_or(|c| c.state.lock().healthy == Some(false))
     }
 
-    /// One reconcile of a cluster and its ClusterProfile. If the cluster leaves, the profile is deleted first.
+    /// Reconciles a cluster and its ClusterProfile. If the cluster leaves, the profile is deleted first.
     async fn reconcile(&self, name: &str) -> Result<Next, ApiError> {
         if self.is_leaving(name) {
             self.show_profile(name).await;
@@ -294,7 +294,7 @@ impl Members {
         if cluster.metadata.deletion_timestamp.is_some() {
             return self.leave(&cluster).await;
         }
-        // Left over from an earlier membership that ended without this process.
+        // Drop the state of an earlier membership that ended without this process.
         self.revocations.remove(name);
         self.asked_to_leave.remove(name);
         let cluster = self.ensure_marks(cluster).await?;

@@ -55,7 +55,7 @@ impl Members {
         };
         let is_here = match self.writer.get::<AppliedWork>(None, &work).await {
             Ok(applied) => applied.is_some_and(|applied| applied.spec.work_namespace == namespace),
-            // The hub may still have the rights of an earlier version.
+            // The hub may still run with the RBAC rules of an earlier release, which forbid this read.
             Err(ApiError::Rejected(_)) => false,
             Err(error) => return Err(error),
         };
@@ -79,7 +79,7 @@ impl Members {
         if !self.writer.gate().is_open() || self.own_cluster(&name).await?.is_none() {
             return Ok(cluster);
         }
-        // The annotation comes first, because the Works are the evidence.
+        // Set the annotation before deleting the Works, because they are the only other evidence.
         if !self.is_marked_as_own(&cluster) {
             let mut changed = (*cluster).clone();
             let key = labels::CLUSTER_UID.to_owned();

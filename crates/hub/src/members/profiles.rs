@@ -31,9 +31,9 @@ type Crd = PartialObjectMeta<CustomResourceDefinition>;
 pub struct Profiles {
     world: World,
     writer: Writer,
-    /// Exists while the CRD is installed.
+    /// The watch of ClusterProfiles, which exists while their CRD is installed.
     watch: Arc<Mutex<Option<Watch>>>,
-    /// None if profiles are turned off.
+    /// The watch of the ClusterProfile CRD, or `None` if profiles are turned off.
     crds: Option<Cache<Crd>>,
     /// What was last sent for a cluster, and the resulting resourceVersion. An older CRD drops unknown fields, and
     /// the hub must not send them again forever.
@@ -70,7 +70,7 @@ impl Profiles {
             .as_ref()
             .map(|watch| watch.profiles.clone())
         else {
-            // The CRD was deleted together with all profiles. Nothing may wait for them forever.
+            // If the CRD was deleted, its profiles are gone, too, so don't wait for them.
             let gone = self.crds.as_ref().is_none_or(Cache::is_synced);
             return match cluster
                 .filter(|cluster| gone && cluster.metadata.deletion_timestamp.is_some())

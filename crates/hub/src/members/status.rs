@@ -36,9 +36,9 @@ pub const COLLECTED: &str = "ClusterPropertyCollectionSucceeded";
 /// The state of a cluster's credentials.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Credentials {
-    /// They work, until this time if they expire.
+    /// The credentials work. Holds their expiry time, if any.
     Valid(Option<Timestamp>),
-    /// They don't work. The text says why, and what to do.
+    /// The credentials don't work. The text says why, and what to do.
     Invalid(String),
 }
 
@@ -70,11 +70,11 @@ impl Endpoint {
 /// Whether the properties and the usage could be read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Collection {
-    /// They are being read.
+    /// The first read is in progress.
     Pending,
-    /// They have been read.
+    /// The read succeeded.
     Done,
-    /// They can't be read, and why.
+    /// The read failed, for this reason.
     Failed(String),
 }
 
@@ -83,15 +83,15 @@ pub enum Collection {
 pub struct Facts {
     /// Whether the cluster answered within the threshold; none while that is unknown.
     pub healthy: Option<bool>,
-    /// Why it did not.
+    /// Why the cluster did not answer.
     pub problem: String,
-    /// When it last sent a sign of life.
+    /// The time of the last contact with the cluster.
     pub last_contact: Option<Timestamp>,
     /// The state of the hub's credentials for the cluster.
     pub credentials: Credentials,
     /// The address of its API server.
     pub endpoint: Option<Endpoint>,
-    /// Whether the remaining facts could be read.
+    /// Whether the version, properties and usage could be read.
     pub collection: Collection,
     /// Kubernetes version.
     pub version: Option<String>,
@@ -137,7 +137,7 @@ pub fn desired(
     (next != previous).then_some(next)
 }
 
-/// Sets conditions in one list.
+/// Returns a function that sets conditions in the given list.
 pub(super) fn condition_setter(
     list: &mut Vec<Condition>,
     observed_generation: Option<i64>,

@@ -19,16 +19,16 @@ pub(super) type Amounts = BTreeMap<String, Quantity>;
 pub struct Usage {
     /// Number of nodes.
     pub nodes: usize,
-    /// Total of all nodes.
+    /// Total capacity of all nodes.
     pub capacity: BTreeMap<String, i128>,
-    /// What pods can use.
+    /// The resources that are allocatable to pods.
     pub allocatable: BTreeMap<String, i128>,
-    /// What pods have requested.
+    /// The sum of the pods' requests.
     pub requested: BTreeMap<String, i128>,
 }
 
 impl Usage {
-    /// Adds up whole objects. The hub itself decodes only the parts that count.
+    /// Sums the resources of complete Nodes and Pods. The hub itself decodes only the fields that it needs.
     pub fn of<'a>(
         nodes: impl Iterator<Item = &'a Node>,
         pods: impl Iterator<Item = &'a Pod>,
@@ -61,7 +61,7 @@ impl Usage {
         add(&mut self.requested, requests);
     }
 
-    /// What pods have not requested.
+    /// The allocatable resources minus the pods' requests.
     #[must_use]
     pub fn available(&self) -> BTreeMap<String, i128> {
         let free = |(name, amount): (&String, &i128)| {
@@ -85,7 +85,7 @@ fn add(total: &mut BTreeMap<String, i128>, amounts: Option<&Amounts>) {
     }
 }
 
-/// Whether the available resources differ from the last written ones by more than that percentage.
+/// Whether the available resources differ from the last written ones by more than `NOISE` percent.
 #[must_use]
 pub fn moved(written: Option<&BTreeMap<String, Quantity>>, now: &BTreeMap<String, i128>) -> bool {
     now.iter().any(|(name, amount)| {

@@ -1,4 +1,4 @@
-//! The cost of actors: counters of this process for every loop of [`crate::worker`].
+//! Metrics about the work of the hub's actors, for every loop of [`crate::worker`].
 
 use std::sync::LazyLock;
 use std::time::Duration;

@@ -19,7 +19,7 @@ use super::collector::{gauges, set};
 #[derive(Default)]
 struct Reported {
     causes: BTreeMap<Cause, usize>,
-    /// The causes that have had an event.
+    /// The causes for which an event was sent.
     announced: BTreeSet<Cause>,
 }
 
@@ -69,7 +69,7 @@ impl Blocked {
             is_warning: true,
             reason: "RolloutBlocked".to_owned(),
             action: "RollOut",
-            // Another problem is not a repetition of the last event.
+            // Key the event by its message, so that a different problem does not count as a repetition.
             index: Digest::of_bytes(summary.blocked()?.as_bytes()).to_string(),
             note,
             cluster: None,

@@ -13,8 +13,8 @@ use windlass_cluster::clock;
 use super::tally::{PlacementTally, Tally};
 use crate::queues::Queues;
 
-/// Maximum number of failing pairs with their own series: with 1,000 placements on 5,000 clusters there may be
-/// millions.
+/// Maximum number of failing (placement, cluster) pairs with their own series. With 1,000 placements on 5,000 clusters,
+/// there may be millions.
 pub const FAILING_SERIES: usize = 500;
 /// Number of the newest indexes of a placement that have their own series.
 pub const INDEXES: usize = 5;
@@ -105,7 +105,7 @@ impl Series {
 }
 
 impl FleetCollector {
-    /// Exposes a tally and the queues.
+    /// Creates a collector for a tally and the queues.
     ///
     /// # Errors
     /// None in practice, because the names are fixed.
@@ -184,7 +184,7 @@ fn fill(series: &Series, tally: &Tally) {
         .set(number(all.saturating_sub(FAILING_SERIES)));
 }
 
-/// Clusters by label: the newest indexes, then all older ones together, then those that have not reported.
+/// Cluster counts by snapshot index: the newest indexes, then all older ones together, then unreported clusters.
 fn by_index(placement: &PlacementTally) -> Vec<(String, usize)> {
     let mut shown = Vec::new();
     let mut older = 0;

@@ -18,15 +18,15 @@ use super::collector::{gauges, set};
 /// The state of an eviction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum State {
-    /// Not decided yet.
+    /// The eviction is not decided yet.
     Pending,
-    /// Waiting until it is allowed.
+    /// The eviction waits until it is allowed.
     Waiting,
-    /// It was executed.
+    /// The eviction was executed.
     Executed,
-    /// Not allowed.
+    /// The eviction is not allowed.
     Blocked,
-    /// Not possible.
+    /// The eviction is not possible.
     Invalid,
 }
 
@@ -93,7 +93,7 @@ impl EvictionTally {
     }
 }
 
-/// Exposes a tally.
+/// The Prometheus collector for an [`EvictionTally`].
 pub struct EvictionCollector {
     tally: EvictionTally,
     leads: Arc<AtomicBool>,
@@ -102,7 +102,7 @@ pub struct EvictionCollector {
 }
 
 impl EvictionCollector {
-    /// Exposes a tally while this process is the leader.
+    /// Creates a collector that exposes the tally while this process is the leader.
     ///
     /// # Errors
     /// None in practice, because the names are fixed.

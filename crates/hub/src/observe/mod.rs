@@ -104,8 +104,8 @@ impl Observer {
         })
     }
 
-    /// This process is now the leader and exposes the metrics of the fleet. A standby does not, so that sums over all
-    /// processes are correct.
+    /// Starts exposing the fleet's metrics when this process becomes the leader. A standby omits them, so that sums
+    /// over all processes are correct.
     pub fn lead(&self) {
         self.leads.store(true, Ordering::Relaxed);
     }
@@ -322,7 +322,7 @@ impl Observer {
     /// Reports that objects of the hub stay on a member cluster that leaves. `note` lists them.
     pub fn cluster_left_behind(&self, cluster: &MemberCluster, reason: &str, note: &str) {
         let transition = Transition {
-            // Each message about leftovers is reported, because they are not repetitions of each other.
+            // Key the event by its message, so that different leftovers don't count as repetitions.
             index: Digest::of_bytes(note.as_bytes()).to_string(),
             ..Transition::warning(reason, "Leave", note.to_owned())
         };

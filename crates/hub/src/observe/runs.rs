@@ -29,13 +29,13 @@ pub struct RunObserver {
     stages: Histogram,
 }
 
-/// The exposed facts of a run.
+/// The values of an update run that the metrics expose.
 struct Facts {
     placement: String,
     created: Option<Time>,
     is_over: bool,
     state: &'static str,
-    /// Since when it has been waiting for an approval or a wait time, in Unix seconds.
+    /// Since when the run has been waiting for an approval or a timed wait, in Unix seconds.
     waits_since: Option<i64>,
     clusters: [(&'static str, usize); 5],
 }
@@ -165,7 +165,7 @@ fn state(reported: &UpdateRunStatus, progressing: Option<&Condition>) -> &'stati
     }
 }
 
-/// Clusters by result.
+/// The number of a run's clusters with each result.
 fn clusters(reported: &UpdateRunStatus) -> [(&'static str, usize); 5] {
     let mut counts = [
         ("waiting", 0),

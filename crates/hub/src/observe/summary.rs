@@ -26,7 +26,7 @@ pub struct Summary {
     pub stages: Vec<(Stage, Status)>,
     /// The first stage that has failed.
     pub failing: Option<Stage>,
-    /// Whether the cluster has not reported yet on what its binding asks for.
+    /// Whether the cluster has not reported on the binding's desired state yet.
     pub is_behind: bool,
 }
 

@@ -16,13 +16,13 @@ use super::summary::Summary;
 /// The facts about a placement that metrics need, besides its bindings.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PlacementFacts {
-    /// Index that the status describes.
+    /// The snapshot index that the placement's status describes.
     pub index: Option<u64>,
     /// Index that every cluster should have; none under External, where each can have its own.
     pub latest: Option<u64>,
     /// Whether the scheduler found all required clusters.
     pub is_scheduled: bool,
-    /// Whether that index is available, or its differences are reported, on every cluster.
+    /// Whether the rollout is complete: every cluster is available or has reported its differences.
     pub is_complete: bool,
 }
 
@@ -54,7 +54,7 @@ impl PlacementFacts {
 /// Counters of one placement.
 #[derive(Default)]
 pub struct PlacementTally {
-    /// None if the placement was deleted or is not known yet.
+    /// The placement's facts, or `None` if it was deleted or is not known yet.
     pub facts: Option<PlacementFacts>,
     /// Clusters by stage and status.
     pub by_stage: BTreeMap<(Stage, Status), usize>,
@@ -70,7 +70,7 @@ pub struct PlacementTally {
 pub struct ClusterTally {
     /// Whether a member cluster of that name exists.
     pub is_known: bool,
-    /// Placements that have failed there.
+    /// Number of placements that have failed on the cluster.
     pub failed: usize,
     /// Placements whose desired index or digest the cluster has not reported.
     pub lagging: usize,
@@ -173,7 +173,7 @@ impl Tally {
         known.map(|(name, tally)| (&**name, tally))
     }
 
-    /// Failing pairs, by placement and cluster, and how many there are.
+    /// The failing (placement, cluster) pairs in sorted order, and their number.
     pub fn failing(&self) -> (impl Iterator<Item = &Failing>, usize) {
         (self.failing.keys(), self.failing.len())
     }

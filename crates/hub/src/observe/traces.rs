@@ -17,7 +17,7 @@ use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self, Instant};
 
-/// A stuck rollout is retried forever, but its trace must not grow forever.
+/// Maximum duration of a trace. A stuck rollout is retried forever, but its trace must end.
 const LONGEST: Duration = Duration::from_secs(3600);
 
 /// The open trace of each placement. Clones share them.
@@ -35,7 +35,7 @@ struct Trace {
 pub struct Step(Option<BoxedSpan>);
 
 impl Traces {
-    /// Starts the trace of a version, unless it has one.
+    /// Starts the trace for a version of a placement, unless that version already has one.
     pub fn begin(&self, placement: &Placement, index: u64, since: Timestamp) {
         let key = ObjectKey::of(placement);
         let version = (placement.metadata.generation.unwrap_or_default(), index);

@@ -21,19 +21,19 @@ use crate::members::Members;
 use crate::select::Resources;
 use crate::world::World;
 
-/// Minimum time before the hub retries what the API server has rejected. After a change it retries at once.
+/// Minimum delay before the hub retries a request that the API server rejected. A change triggers a retry at once.
 pub(super) const REFUSED_RETRY: Duration = Duration::from_secs(30);
 
-/// What an actor remembers between two reconciles. Losing it does no harm.
+/// The state that an actor keeps between two reconciles. It is safe to lose.
 #[derive(Default)]
 pub(super) struct Memory {
     /// When the next status may be written.
     pub(super) pacing: Option<Pacing>,
-    /// What the last plan for the whole fleet has found, and after which changes.
+    /// The last whole-fleet plan's result for clusters without bindings, with the change counts at that time.
     pub(super) others: Option<(Counts, Arc<OtherClusters>)>,
     /// When the numbers in the messages of waiting evictions may be updated again.
     pub(super) numbers_from: Option<Instant>,
-    /// How snapshots are spaced.
+    /// Limits how often snapshots are created.
     pub(super) debounce: Option<Debounce>,
     /// Since when an Addon's render has been incomplete.
     pub(super) unwritten_since: Option<Instant>,
@@ -90,6 +90,6 @@ impl Actor {
 }
 
 pub(super) fn until(at: jiff::Timestamp, now: jiff::Timestamp) -> Duration {
-    // One second more, because API times are whole seconds.
+    // Add one second, because API timestamps have whole seconds.
     Duration::try_from(at.duration_since(now)).unwrap_or_default() + Duration::from_secs(1)
 }

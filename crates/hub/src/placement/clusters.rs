@@ -13,9 +13,9 @@ use crate::fleet_changes::Counts;
 
 /// The clusters in a picture.
 pub(super) enum Clusters {
-    /// All of them, after these changes.
+    /// The whole fleet, as of these change counts.
     Fleet(Counts),
-    /// Those with bindings.
+    /// Only the clusters that have bindings.
     Bound(Arc<OtherClusters>),
 }
 

@@ -18,7 +18,7 @@ use super::state::State;
 use crate::decisions::Decision;
 
 impl Actor {
-    /// Call this after the bindings are written.
+    /// Publishes the decision of a reconcile. Call this after the bindings are written.
     pub(super) fn publish(&self, state: &State, plan: &PlacementPlan) {
         let picture = &state.picture;
         let selected = match &picture.unselected {

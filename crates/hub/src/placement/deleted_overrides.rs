@@ -1,4 +1,4 @@
-//! What a placement's actor remembers about deleted overrides. If a restart loses it, their clusters just wait again.
+//! The in-memory state of a placement's deleted overrides. After a restart, their clusters just wait again.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,14 +19,14 @@ pub(super) struct DeletedOverrides {
     pub(super) states: BTreeMap<ObjectKey, Deletion>,
 }
 
-/// What is known about the deletion of an override.
+/// Whether an override was deleted alone or together with other objects.
 #[derive(Clone, Copy)]
 pub(super) enum Deletion {
-    /// Other deletions may follow until that moment.
+    /// The override was just deleted. Related deletions may follow until this time.
     Recent(Instant),
-    /// Its Namespace is deleted, too. The hub checks that again at that moment.
+    /// The override's Namespace is deleted, too. The hub checks again at this time.
     WithNamespace(Instant),
-    /// Nothing else was deleted.
+    /// Only the override was deleted.
     Alone,
 }
 

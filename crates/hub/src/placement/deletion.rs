@@ -37,7 +37,7 @@ use crate::worker::Next;
 /// The hub's finalizers, and KubeFleet's.
 const FINALIZERS: [&str; 2] = [labels::PLACEMENT_FINALIZER, labels::SCHEDULER_FINALIZER];
 impl Actor {
-    /// Takes the next step; every step is safe to repeat.
+    /// Takes the next step in deleting a placement. Every step is safe to repeat.
     pub(super) async fn delete(&self, placement: &Placement) -> Result<Next, ApiError> {
         let key = ObjectKey::of(placement);
         self.forget_content(&key);
@@ -133,8 +133,8 @@ impl Actor {
         Ok(live)
     }
 
-    /// Gives the latest policy snapshot its owner again. A restore may drop that, which would later look like a deletion
-    /// with `--cascade=orphan`.
+    /// Restores the owner reference of the latest policy snapshot. A restore from a backup may drop it, which would
+    /// later look like a deletion with `--cascade=orphan`.
     pub(super) async fn own_policy(&self, key: &ObjectKey, policy: &str) -> Result<(), ApiError> {
         let policy = self
             .world
@@ -143,7 +143,7 @@ impl Actor {
         let Some(policy) = policy.filter(|policy| policy.owner_references().is_empty()) else {
             return Ok(());
         };
-        // The cache may not show such a deletion yet.
+        // Ask the API server, because the cache may not show an orphaning deletion yet.
         let api: Api<Placement> = api_in(self.writer.client().clone(), &key.namespace);
         let live = api
             .get_metadata_opt(&key.name)
@@ -219,8 +219,8 @@ impl Actor {
         all
     }
 
-    /// Returns how long the status must wait. A status is always written as a whole, and the number of clusters
-    /// changes whenever one is done (docs/design.md#size-of-a-status).
+    /// Reports what the deletion waits for, or returns how long that write is delayed. A status is always written
+    /// whole, and it changes whenever a cluster is done (docs/design.md#size-of-a-status).
     async fn report_wait_reason(
         &self,
         placement: &Placement,

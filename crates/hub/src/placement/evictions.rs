@@ -30,7 +30,7 @@ use super::actor::Actor;
 const MESSAGE_INTERVAL: Duration = Duration::from_secs(5);
 
 impl Actor {
-    /// Adds the evictions that are not over. While clusters may still answer, returns how long they wait instead.
+    /// Adds the unfinished evictions to the picture. While clusters may still answer, returns a delay instead.
     pub(super) fn add_evictions(&self, picture: &mut Picture) -> Option<Duration> {
         let key = picture.key();
         let open = self.open_evictions(&key);
@@ -139,7 +139,7 @@ impl Actor {
         all.map(|()| again)
     }
 
-    /// Records the binding, deletes it, and reports the result.
+    /// Executes an eviction: records the binding in its status, deletes the binding, and reports the result.
     async fn take(
         &self,
         eviction: &Eviction,
@@ -206,8 +206,8 @@ impl Actor {
         Ok(Some(Arc::new(live)))
     }
 
-    /// An eviction with its own UID as an annotation, by which the hub recognizes it if a backup brings it back; none
-    /// if it no longer exists. Without the right to write the annotation, the eviction unchanged.
+    /// Annotates an eviction with its own UID, so that the hub recognizes it after a restore. Returns `None` if it no
+    /// longer exists, and the unchanged eviction if the hub may not write the annotation.
     async fn marked(&self, eviction: &Eviction) -> Result<Option<Eviction>, ApiError> {
         let mut changed = eviction.clone();
         let Some(uid) = eviction.uid().filter(|_| !is_marked(eviction)) else {
@@ -229,7 +229,7 @@ impl Actor {
         }
     }
 
-    /// How long the numbers in the messages of waiting evictions stay as they are.
+    /// How long until the numbers in the messages of waiting evictions may be updated.
     fn numbers_held(&self, placement: &ObjectKey) -> Option<Duration> {
         let from = self.memory.get(placement)?.numbers_from?;
         let wait = from.saturating_duration_since(clock::monotonic());

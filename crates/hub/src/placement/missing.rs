@@ -16,7 +16,7 @@ use crate::observe::actors::kept;
 use crate::worker::Next;
 
 impl Actor {
-    /// The next step for a placement that does not exist.
+    /// Reconciles the bindings of a placement that does not exist.
     pub(super) async fn missing(&self, key: &ObjectKey) -> Result<Next, ApiError> {
         self.forget_content(key);
         self.world.queues.rate_limit.forget(key);

@@ -10,14 +10,14 @@ use windlass_plan::placement::status::pause_after;
 
 /// While reports stream in, the pause is this multiple of the time that the last write took.
 const SLOWER: u32 = 10;
-/// The longest such pause.
+/// Longest pause between two status writes.
 const LONGEST: Duration = Duration::from_secs(30);
-/// The stream has ended after half the time of a write without a report, but within these limits.
+/// Bounds on the quiet time after which a stream of reports counts as ended. It is half the duration of a write.
 const QUIET: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(3));
-/// After a stream of this many reports, the status with the result does not wait.
+/// After a stream of at least this many reports, the final status is written without delay.
 const MANY: usize = 64;
 
-/// The last write, and the reports since.
+/// The last status write of a placement, and the cluster reports since then.
 #[derive(Clone, Copy)]
 pub(super) struct Pacing {
     written: Instant,
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn a_status_waits_only_while_reports_stream_in() {
+    fn status_write_is_delayed_only_while_clusters_keep_reporting() {
         for (about, took, clusters, hanging, expected) in [
             ("nobody is about to report", 400, 0, 0, 0),
             ("the last report", 400, 100, 0, 1_000),

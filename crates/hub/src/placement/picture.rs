@@ -32,7 +32,7 @@ const WRITING: Duration = Duration::from_secs(3);
 const CONTENT_RETRY: Duration = Duration::from_secs(5);
 
 impl Actor {
-    /// Reads the picture.
+    /// Reads the picture: all inputs for planning a placement.
     pub(super) async fn read(&self, placement: &Arc<Placement>) -> State {
         let key = ObjectKey::of(&**placement);
         if let Some(message) = self.world.unreadable(&key) {
@@ -78,7 +78,7 @@ impl Actor {
         state
     }
 
-    /// Reads everything that the caches have.
+    /// Starts the picture with the data from the caches.
     pub(super) fn begin(&self, placement: &Arc<Placement>) -> State {
         let mut picture = Picture::of(Arc::clone(placement), clock::now());
         let key = picture.key();
@@ -103,7 +103,7 @@ impl Actor {
         }
     }
 
-    /// Plans. If the plan needs a fact that costs a request, reads that fact and plans again.
+    /// Computes the plan. If the plan needs a fact that costs a request, reads that fact and plans again.
     pub(super) async fn plan(&self, state: &mut State) -> PlacementPlan {
         loop {
             let mut plan = plan::plan_with(&state.picture, state.clusters.others());
@@ -150,8 +150,8 @@ impl Actor {
         }
     }
 
-    /// Keeps the last decision in force, because nothing can be decided for the reason `why`. Adds what its report
-    /// needs.
+    /// Keeps the last decision in force when `why` prevents a new one. Adds the data that the status needs to report
+    /// this.
     pub(super) async fn keep_decision(&self, state: &mut State, why: SelectError) {
         let picture = &mut state.picture;
         if matches!(why, SelectError::Unwritten(_))
@@ -194,7 +194,7 @@ impl Actor {
         self.keep_decision(state, why).await;
     }
 
-    /// Adds what the placement selects, and how its snapshots contain it.
+    /// Adds the placement's selection to the picture, and whether its snapshots contain it.
     async fn add_selection(
         &self,
         state: &mut State,
@@ -293,8 +293,8 @@ impl Actor {
             .await
     }
 
-    /// How long an Addon may still take to write its render before the status reports it; none: it has taken too
-    /// long.
+    /// How long an Addon may still take to write its render before the status reports the wait. Returns `None` once
+    /// that time is over.
     fn is_being_written(&self, placement: &ObjectKey) -> Option<Duration> {
         let now = clock::monotonic();
         let mut memory = self.memory.entry(placement.clone()).or_default();

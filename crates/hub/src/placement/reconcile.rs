@@ -37,7 +37,7 @@ use crate::worker::{Next, work};
 enum FailedWrite {
     /// A new resource snapshot was rejected, for this reason.
     Snapshot(String),
-    /// Nothing that was decided can be written.
+    /// A write that the whole decision depends on has failed.
     Decision(ApiError),
     /// The status of the update run with this name can't be written.
     Run(String, ApiError),
@@ -121,13 +121,13 @@ impl Actor {
         self.delete(placement).await
     }
 
-    /// Decides, and writes everything that must be written before bindings change.
+    /// Computes the plan, and sends the writes that must precede the changes of bindings.
     async fn write_decisions(&self, state: &mut State) -> PlacementPlan {
         let mut is_first = true;
         loop {
             let plan = self.plan(state).await;
             let written = self.try_decisions(state, &plan).await;
-            // New runs take their first step at once, which saves a status of the placement.
+            // New runs take their first step at once, which saves one write of the placement's status.
             let is_new = |step: &RunStep| !is_initialized(&step.run);
             let has_started = std::mem::take(&mut is_first)
                 && plan.runs.continues
@@ -261,14 +261,14 @@ impl Actor {
         state
             .timers
             .extend(wake_at.map(|at| until(at, state.picture.now)));
-        // A snapshot that waits for its turn has not been written yet.
+        // A snapshot that is delayed by the debounce has not been written yet.
         if is_decided && state.failure.is_none() && self.pause(&key).is_none() {
             self.reset_write_failures(&key);
         }
         Ok(self.next(&key, &state))
     }
 
-    /// Shows a status that has been written in traces, metrics and events.
+    /// Records a written status in traces, metrics and events.
     fn observe(&self, picture: &Picture, plan: &PlacementPlan) {
         let Some(status) = &plan.status else { return };
         let observer = &self.world.observer;

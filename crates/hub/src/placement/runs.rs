@@ -45,7 +45,7 @@ impl Actor {
             .collect()
     }
 
-    /// Reads what new runs need. If that fails for a run, it takes no step, and the others continue.
+    /// Reads the inputs of new update runs. If a read fails, that run takes no step, and the others continue.
     pub(super) async fn read_new_runs(&self, state: &mut State) {
         let mut runs = std::mem::take(&mut state.picture.runs);
         for open in runs.iter_mut().filter(|open| !is_initialized(&open.run)) {
@@ -60,7 +60,7 @@ impl Actor {
         state.picture.runs = runs;
     }
 
-    /// The strategy of a new run, and what overrides do to the snapshot that it names.
+    /// Reads the strategy of a new run, and the effect of overrides on the snapshot that it names.
     async fn read_run(
         &self,
         picture: &Picture,
@@ -128,7 +128,7 @@ impl Actor {
         for ask in &plan.ask {
             let request = match self.writer.create(&request(run, ask)).await {
                 Ok(request) => request,
-                // The next reconcile finds out to which run it belongs.
+                // The next reconcile finds out which run owns the existing approval request.
                 Err(error @ ApiError::AlreadyExists(_)) => {
                     let namespace = run.metadata.namespace.as_deref().unwrap_or_default();
                     let known = get_live(self.writer.client(), namespace, &ask.name).await?;
@@ -222,7 +222,7 @@ impl Actor {
         Ok(())
     }
 
-    /// Ends the runs of a placement that does not exist. A new run waits for a few seconds first. Returns how long.
+    /// Ends the runs of a missing placement. A new run gets a few seconds of grace; returns the remaining time.
     pub(super) async fn end_orphans(
         &self,
         placement: &ObjectKey,

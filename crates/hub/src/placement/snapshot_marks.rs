@@ -8,7 +8,7 @@ use windlass_cluster::{ApiError, Writer};
 use windlass_plan::snapshots::meta_of;
 use windlass_render::manifest::Manifest;
 
-/// Adds to the API server's rejection of a snapshot what a user needs to fix it: its largest object.
+/// Names the largest object in the API server's rejection of a snapshot, so that the user can fix it.
 #[must_use]
 pub fn refused(snapshot: &Snapshot, error: ApiError) -> ApiError {
     let ApiError::Rejected(why) = error else {
@@ -52,7 +52,7 @@ pub async fn relabel(
     .await
 }
 
-/// Records that a binding refers to a master.
+/// Marks a master snapshot as rolled out, because a binding refers to it.
 ///
 /// # Errors
 /// See [`ApiError`].

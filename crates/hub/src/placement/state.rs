@@ -12,7 +12,7 @@ use super::clusters::Clusters;
 pub(super) struct State {
     pub(super) picture: Picture,
     pub(super) clusters: Clusters,
-    /// What the selectors find, and what protection adds; none if that is unknown.
+    /// The selected objects, including those that protection adds; `None` if the selection is unknown.
     pub(super) selected: Option<Protected>,
     /// When to reconcile again even if nothing changes, for each reason.
     pub(super) timers: Vec<Duration>,

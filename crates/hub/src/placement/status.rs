@@ -88,7 +88,7 @@ impl Actor {
         memory.pacing = Some(Pacing::after_write(size, took, clock::monotonic()));
     }
 
-    /// Statuses that are copied to the hub's objects contain their generations, which can change alone.
+    /// Wakes the bindings if a selected object's generation changed, because mirrored statuses contain it.
     pub(super) fn compare_generations(&self, placement: &Placement, selection: &Selection) {
         if report_back::mode_of(placement) != ReportBackMode::Mirror {
             return;

@@ -33,7 +33,7 @@ impl Actor {
         missing
     }
 
-    /// Answers of clusters wake the placement only while something waits for them.
+    /// Lets the answers of clusters wake the placement only while a rollout or an eviction waits for them.
     pub(super) fn note_waiting(&self, picture: &Picture, held: &BTreeSet<String>) {
         let placement = &picture.key();
         if !self.world.confirmed.is_waiting(placement) {

@@ -126,8 +126,8 @@ impl Actor {
         Ok(())
     }
 
-    /// The binding with the mark that its objects are removed together with it. A binding of a cluster that leaves or
-    /// no longer exists needs no mark.
+    /// Marks a binding so that its objects are removed with it. A binding of a cluster that leaves or no longer exists
+    /// needs no mark.
     pub(super) async fn given_up(
         &self,
         binding: &Binding,

@@ -10,9 +10,9 @@ use super::actor::{Actor, REFUSED_RETRY};
 
 /// How long writes may fail before the status reports it.
 const FAILURE_GRACE_PERIOD: Duration = Duration::from_secs(10);
-/// Time between two attempts from then on.
+/// Delay between retries once the status reports the failing writes.
 const FAILING_RETRY: Duration = Duration::from_secs(5);
-/// Limit for the request that checks whether the server answers.
+/// Timeout of the request that checks whether the API server answers.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Actor {
@@ -66,8 +66,8 @@ impl Actor {
         }
     }
 
-    /// Why the selected resources are not stored: the reason just found, or the earlier one while the next attempt
-    /// waits.
+    /// Why the selected resources are not stored: the new reason, or the previous one while the next attempt is
+    /// delayed.
     pub(super) fn refused(
         &self,
         placement: &ObjectKey,

@@ -26,7 +26,7 @@ pub struct Deleting {
     /// Whether the placed resources are removed or kept, according to the current spec. The rest of the spec no
     /// longer matters.
     pub delete_strategy: DeletePropagationPolicy,
-    /// Its condition Deleting; none if it waits for no cluster.
+    /// The placement's Deleting condition; `None` if it waits for no cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub condition: Option<Condition>,
     /// The clusters that are not finished yet, by name.
@@ -45,7 +45,7 @@ pub struct Leaving {
     pub name: String,
     /// What happens to the resources there.
     pub outcome: Outcome,
-    /// What it waits for.
+    /// What the removal from this cluster waits for.
     pub waits_for: String,
 }
 
@@ -53,11 +53,11 @@ pub struct Leaving {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Outcome {
-    /// They are deleted, except those that were taken over.
+    /// The resources are deleted, except those that were taken over.
     Removed,
-    /// They stay, without an owner.
+    /// The resources stay, without an owner.
     Left,
-    /// There were none, or the cluster is not in the fleet.
+    /// No resources were placed, or the cluster is not in the fleet.
     Nothing,
 }
 

@@ -48,7 +48,7 @@ pub struct Deletion {
     /// Identifier of the object.
     #[serde(flatten)]
     pub id: ResourceIdentifier,
-    /// What happens to it.
+    /// What happens to the object.
     #[serde(flatten)]
     pub effect: Effect,
     /// The clusters, by name.
@@ -62,36 +62,36 @@ pub struct Deletion {
 pub struct Effect {
     /// The action that the hub takes.
     pub action: Action,
-    /// Why the placement drops or replaces it, for programs.
+    /// Machine-readable reason why the placement drops or replaces the object.
     pub cause: &'static str,
-    /// Whether its deletion may delete data.
+    /// Whether deleting the object may delete data.
     pub holds_data: bool,
-    /// The placement that takes it over.
+    /// The placement that takes the object over.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub handed_over_to: Option<String>,
-    /// The cause and the reason for the action, for people.
+    /// Human-readable cause and reason for the action.
     pub message: String,
 }
 
-/// The result for an object.
+/// The action that the hub takes on a dropped or replaced object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub enum Action {
-    /// It is deleted.
+    /// The object is deleted.
     Delete,
-    /// It is deleted and created again, if the cluster can't update it.
+    /// The object is deleted and created again, if the cluster can't update it.
     Recreate,
-    /// It stays with the placement for now.
+    /// The object stays with the placement for now.
     Hold,
-    /// It stays, and belongs to another placement.
+    /// The object stays, and belongs to another placement.
     HandOver,
-    /// It stays, and belongs to no placement.
+    /// The object stays, and belongs to no placement.
     Keep,
 }
 
 impl Action {
-    /// The word for people.
+    /// The action's name for display.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
@@ -115,13 +115,13 @@ impl Effect {
 /// The objects that a cluster gets from a placement.
 type Manifests = Arc<[Arc<Manifest>]>;
 
-/// Another placement, and what it wants on each cluster.
+/// Another placement, and the objects that it wants on each cluster.
 struct Other {
     key: ObjectKey,
     wanted: BTreeMap<String, Manifests>,
 }
 
-/// An object in any version of its kind.
+/// Identifies an object regardless of its API version.
 type Identity<'a> = (&'a str, &'a str, Option<&'a str>, &'a str);
 
 fn identity(id: &ManifestId) -> Identity<'_> {
@@ -171,7 +171,7 @@ fn wants_by_object<'a>(all: &[(&ObjectKey, &'a Manifests)]) -> BTreeMap<Identity
     wants
 }
 
-/// What the hub knows to be in a Namespace or CustomResourceDefinition.
+/// The known contents of a Namespace or CustomResourceDefinition.
 fn contents(container: &Manifest, loss: &Loss, wanted: &[(&ObjectKey, &Manifests)]) -> Contents {
     let dropped = loss.dropped.iter().map(|dropped| &*dropped.manifest);
     match contents_among(container, dropped) {
@@ -243,7 +243,7 @@ fn effect(dropped: &Dropped, case: &Case<'_>) -> Effect {
     }
 }
 
-/// A cause for programs, and for people.
+/// The machine-readable name and the human-readable text of a cause.
 fn words(cause: Cause, id: &ManifestId) -> (&'static str, String) {
     let name = match cause {
         Cause::Replaced if is_job(id) => {
@@ -281,7 +281,7 @@ pub fn why_released(case: &Case<'_>) -> &'static str {
 
 fn why_held(hold: &Hold, case: &Case<'_>) -> String {
     match hold {
-        // A placement wants an object that it drops only if that is held in its selection.
+        // A placement wants an object that it drops only if its selection holds the object.
         Hold::Wanted if case.protection == Protection::Off => {
             "nobody asked for its deletion; see the condition DeletionHeld".to_owned()
         }

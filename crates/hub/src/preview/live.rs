@@ -1,4 +1,4 @@
-//! Reads everything from the hub that decides about one placement. This module can't write, because it has no writer.
+//! Reads all inputs for planning one placement from the hub. This module can't write, because it has no writer.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -57,11 +57,11 @@ pub struct Proposal {
     pub placement: Placement,
     /// Whether the placement already exists.
     pub exists: bool,
-    /// What can be placed, according to the hub's flags.
+    /// The filter for placeable objects, from the hub's flags.
     pub filter: ApiFilter,
 }
 
-/// Reads the hub.
+/// Reads the state of the hub for a proposed placement.
 ///
 /// # Errors
 /// The hub did not answer. A failed selection is part of the result.
@@ -69,11 +69,11 @@ pub async fn read(client: &Client, proposal: Proposal) -> Result<HubState, ApiEr
     read_with(client, proposal, Sight::Fleet).await
 }
 
-/// What a reader can see.
+/// How much of the hub the user may read.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Sight {
     Fleet,
-    /// Only the namespace of a ResourcePlacement. Stand-ins replace its clusters.
+    /// Only the namespace of a ResourcePlacement. Placeholders replace its clusters.
     Namespace,
 }
 
@@ -166,7 +166,7 @@ async fn owned(
     ))
 }
 
-/// The clusters. Like the hub, this skips one that it can't read, unless the placement is on it.
+/// Lists the member clusters. Like the hub, skips a cluster that can't be decoded, unless the placement is on it.
 async fn clusters(
     client: &Client,
     bindings: &[Arc<Binding>],
@@ -254,7 +254,7 @@ fn readable<K>(found: Result<Vec<K>, ApiError>) -> Result<Vec<K>, ApiError> {
     }
 }
 
-/// What the hub's Addons list, so that their envelopes are treated as on the hub.
+/// The envelopes that the hub's Addons list, so that the preview selects them as the hub does.
 async fn renders(client: &Client) -> Result<Renders, ApiError> {
     let all = match list::<Addon>(&Api::all(client.clone()), None).await {
         Err(ApiError::Rejected(_)) => return Ok(Renders::hidden()),
@@ -267,7 +267,7 @@ async fn renders(client: &Client) -> Result<Renders, ApiError> {
     })))
 }
 
-/// The objects that can be read. The hub skips the others, too.
+/// Lists objects, and skips those that can't be decoded, as the hub does.
 async fn list<K>(api: &Api<K>, label: Option<&str>) -> Result<Vec<Arc<K>>, ApiError>
 where
     K: Resource + Clone + DeserializeOwned + Send + Sync + 'static,
@@ -371,8 +371,8 @@ pub async fn left_out(
     Ok(all)
 }
 
-/// The selection with the held objects, as the latest snapshot has it or the next one will; and what waits for the
-/// next one.
+/// Adds the held objects to the selection, as the latest or the next snapshot has them. Also returns the content that
+/// waits for the next snapshot.
 async fn complete(
     resources: &Resources,
     placement: &Placement,
@@ -394,7 +394,7 @@ async fn complete(
     Ok((all, waiting))
 }
 
-/// What the selectors find once the first lists have arrived, and what the rules leave out.
+/// The objects that the selectors find once the first lists have arrived, and those that the rules omit.
 async fn find(
     client: &Client,
     key: &ObjectKey,

@@ -66,7 +66,7 @@ pub struct HubState {
     pub pending: Vec<String>,
     /// Overrides that may be intended for this placement.
     pub meant: Vec<Meant>,
-    /// What can be placed, according to the hub's flags.
+    /// The filter for placeable objects, from the hub's flags.
     pub filter: ApiFilter,
 }
 
@@ -76,17 +76,17 @@ pub struct HubState {
 pub struct Preview {
     /// Kind of the placement.
     pub kind: String,
-    /// Its namespace, if it is namespaced.
+    /// The placement's namespace, if it is namespaced.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,
     /// Name of the placement.
     pub name: String,
-    /// Whether it already exists.
+    /// Whether the placement already exists.
     pub exists: bool,
     /// The effect of its deletion, if it is being deleted. Nothing else is decided then.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub deleting: Option<Deleting>,
-    /// Its exact condition Scheduled; none if it is being deleted.
+    /// The placement's Scheduled condition, as the hub would write it; `None` if the placement is being deleted.
     pub scheduled: Option<Condition>,
     /// The decisions; none if the condition says why there are none, or if the placement is being deleted.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -103,7 +103,7 @@ pub struct Decided {
     pub resources: Vec<ResourceIdentifier>,
     /// All clusters of the fleet, sorted by fate and name.
     pub clusters: Vec<Cluster>,
-    /// What each cluster gets that has the placement in the end. Clusters that get the same are grouped.
+    /// The objects that each selected cluster gets. Clusters with equal objects are grouped.
     pub variants: Vec<Variant>,
     /// Overrides whose current version has no snapshot yet. They are included. Clusters that they change wait until
     /// the hub has created the snapshot.
@@ -121,7 +121,7 @@ pub struct Decided {
     pub conditions: Vec<Condition>,
 }
 
-/// What a group of clusters gets.
+/// A group of clusters, and the objects that they all get.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Variant {
@@ -135,12 +135,12 @@ pub struct Variant {
     /// The complete objects.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub manifests: Option<Vec<Value>>,
-    /// Why these clusters get nothing new. They keep what they have.
+    /// Why these clusters are not updated. They keep their current objects.
     #[serde(flatten)]
     pub fault: Option<Fault>,
 }
 
-/// Why clusters get nothing new.
+/// An error that keeps clusters from being updated.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Fault {
@@ -150,7 +150,7 @@ pub struct Fault {
     pub error_in: Blame,
 }
 
-/// Where an error is.
+/// Whether an error is in the overrides or in the resources.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Blame {
@@ -181,10 +181,10 @@ impl Fault {
 /// An object that a cluster gets.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Resource {
-    /// Its identifier.
+    /// The object's identifier.
     #[serde(flatten)]
     pub id: ResourceIdentifier,
-    /// Whether overrides change it.
+    /// Whether overrides change the object.
     pub changed: bool,
 }
 
@@ -205,39 +205,39 @@ pub struct Version {
     pub name: String,
     /// Its index.
     pub index: u64,
-    /// Whether it would be created because the content differs from that of the latest.
+    /// Whether the snapshot would be created, because the content differs from the latest snapshot.
     pub new: bool,
 }
 
-/// What happens to a cluster.
+/// The scheduling decision for one cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Cluster {
     /// Name of the cluster.
     pub name: String,
-    /// Whether it gets, keeps or loses the placement.
+    /// Whether the cluster gets, keeps or loses the placement.
     pub fate: Fate,
-    /// Sum over the preferred terms; none if nothing was scored.
+    /// The cluster's score from the preferred affinity terms; `None` if nothing was scored.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub affinity_score: Option<i32>,
-    /// Its score for the topology spread.
+    /// The cluster's score for the topology spread.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub topology_spread_score: Option<i32>,
     /// The reason, with the same text as in the placement's status.
     pub reason: String,
 }
 
-/// What happens to a cluster.
+/// Whether a cluster gets, keeps or loses the placement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Fate {
-    /// It gets the placement.
+    /// The cluster gets the placement.
     Picked,
-    /// It has the placement, and keeps it.
+    /// The cluster has the placement, and keeps it.
     Kept,
-    /// It has the placement, and loses it.
+    /// The cluster has the placement, and loses it.
     Dropped,
-    /// It does not have the placement, and does not get it.
+    /// The cluster does not have the placement, and does not get it.
     Unpicked,
 }
 
@@ -269,11 +269,11 @@ pub fn preview(live: &HubState, now: Timestamp) -> Preview {
     }
 }
 
-/// What a cluster has when the rollout is complete.
+/// The state of a cluster when the rollout is complete.
 pub struct Target {
-    /// Its manifests.
+    /// The cluster's rendered manifests.
     pub manifests: Rendered,
-    /// The status of its binding, if that is about these manifests.
+    /// The status of the cluster's binding, if it describes these manifests.
     pub status: Option<BindingStatus>,
 }
 
@@ -363,7 +363,7 @@ fn rejections(content: &Content) -> impl Iterator<Item = String> {
     })
 }
 
-/// What the placement's status says after the rollout, if every cluster gets ready. Update runs have not continued.
+/// The placement's conditions after the rollout, if every cluster becomes ready. Update runs don't advance.
 fn conditions(mut ended: Picture) -> Vec<Condition> {
     ended.runs.clear();
     let status = plan::plan(&ended).status.unwrap_or_default();
@@ -400,7 +400,7 @@ fn idle(live: &HubState, content: &Content, schedule: &Schedule) -> Vec<String> 
         .collect()
 }
 
-/// The condition as it would appear in the status.
+/// The Scheduled condition as it would appear in the status.
 fn scheduled(live: &HubState, scheduling: Scheduling<'_>, now: Timestamp) -> Option<Condition> {
     let status = standing(
         &live.picture.placement,

@@ -14,9 +14,9 @@ use super::HubState;
 pub struct RunStep {
     /// Name of the run.
     pub name: String,
-    /// What its status says then.
+    /// The message in the run's status after the step.
     pub message: String,
-    /// The clusters that it updates next.
+    /// The clusters that the run updates next.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub clusters: Vec<String>,
 }

@@ -31,7 +31,7 @@ use super::HubState;
 /// clusters, one at a time, is not simulated to its end.
 const MAX_DECISIONS: usize = 3_000_000;
 
-/// Clusters that get nothing new, with the reason.
+/// Clusters that can't be updated, with the reason.
 pub type Broken = BTreeMap<String, Refusal>;
 
 /// A simulated rollout.
@@ -41,7 +41,7 @@ pub struct Rollout {
     /// Changes that happen at the same time. Each step starts when the clusters of the earlier steps are ready. In
     /// reality the hub does not wait for whole steps: each ready cluster makes room for the next.
     pub steps: Vec<Vec<Change>>,
-    /// How it ends.
+    /// How the rollout ends.
     pub end: End,
 }
 
@@ -51,7 +51,7 @@ pub struct Rollout {
 pub struct Change {
     /// Name of the cluster.
     pub cluster: String,
-    /// What happens there.
+    /// Whether the resources are added, updated or removed.
     pub kind: Kind,
 }
 
@@ -59,11 +59,11 @@ pub struct Change {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Kind {
-    /// It gets the resources.
+    /// The cluster gets the resources.
     Add,
-    /// It gets another version of them, or another apply strategy.
+    /// The cluster gets another version of the resources, or another apply strategy.
     Update,
-    /// It loses them.
+    /// The cluster loses the resources.
     Remove,
 }
 
@@ -129,7 +129,7 @@ pub fn rollout(live: &HubState, broken: &Broken) -> (Rollout, Picture) {
     (rollout, simulation.ended())
 }
 
-/// What a plan changes on clusters, in the order of its writes.
+/// The changes that a plan makes on clusters, in the order of its writes.
 fn changes(bindings: &Bindings, plan: &PlacementPlan) -> Vec<Change> {
     let change = |binding: &Binding, kind| Change {
         cluster: binding.spec.target_cluster.clone(),
@@ -220,7 +220,7 @@ impl Simulation {
                 Arc::make_mut(binding).metadata.deletion_timestamp = Some(Time(self.picture.now));
             }
         }
-        // A cluster that answers releases what was removed. A cluster outside the fleet has nothing.
+        // A reachable cluster completes a removal at once. A cluster outside the fleet has nothing to remove.
         self.bindings.retain(|_, binding| {
             binding.metadata.deletion_timestamp.is_none()
                 || live

@@ -24,13 +24,13 @@ use super::{HubState, Target, Version, variants};
 /// The state of the hub, as far as the user can read it.
 #[non_exhaustive]
 pub struct Visible {
-    /// The state. If `refusal` is set, its clusters are stand-ins, and its policy names them.
+    /// The hub's state. If `refusal` is set, the clusters are placeholders, and the policy names them.
     pub state: HubState,
     /// Why only the namespace was read; none if everything was.
     pub refusal: Option<String>,
 }
 
-/// What a change does, as far as that does not depend on the clusters.
+/// The effects of a change that don't depend on the clusters.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]

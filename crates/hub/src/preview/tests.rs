@@ -68,7 +68,7 @@ proptest! {
         let is_open = is_any_late && timing_warning(&hub.live(), &reported.rollout).is_some();
         prop_assert!(is_open || set(&steps) == set(&reported.rollout.steps), "{:?}: {:?}", steps, reported.rollout);
 
-        // After the rollout, there is nothing left to report.
+        // After the rollout, another preview shows no changes.
         if reported.rollout.end == End::Complete {
             let again = preview(&in_waves.live(), in_waves.now).decided.unwrap();
             prop_assert_eq!(again.rollout.steps, Vec::<Vec<Change>>::new());

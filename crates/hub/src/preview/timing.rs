@@ -1,4 +1,4 @@
-//! Finds the rollouts whose end the preview can't know.
+//! Finds rollouts whose outcome depends on timing, so that the preview can't predict it.
 //!
 //! A cluster that is in progress serves nothing, so the hub updates it as soon as a slot is free. Once it is ready, it
 //! must wait for the budget like any other. If the budget never recovers, timing decides whether it is updated.

@@ -1,4 +1,4 @@
-//! What each cluster gets: the content after its overrides, as in delivery.
+//! Renders the manifests for each cluster by applying its overrides, as delivery does.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -21,13 +21,13 @@ use windlass_status::kubefleet::ResourceHashes;
 
 use super::{Fault, HubState, Resource, Variant};
 
-/// Identifies what a cluster gets. Clusters with equal forms share a variant.
+/// The digests of a cluster's manifests, or its error. Clusters with equal forms share a variant.
 type Form = Result<Vec<Digest>, Refusal>;
 
-/// What one cluster gets, or why it gets nothing new.
+/// The manifests for one cluster, or why it can't be updated.
 pub type Rendered = Result<Arc<[Arc<Manifest>]>, Refusal>;
 
-/// What each selected cluster gets.
+/// Renders the manifests for each selected cluster.
 pub(super) fn by_cluster<'a>(
     live: &'a HubState,
     schedule: &'a Schedule,
@@ -55,7 +55,7 @@ pub(super) fn by_cluster<'a>(
     })
 }
 
-/// What the selected clusters get. Clusters that get the same are grouped, in the order of their first one.
+/// Groups the selected clusters by their rendered manifests. Groups are ordered by their first cluster.
 pub(super) fn of(live: &HubState, schedule: &Schedule, content: &Content) -> Vec<Variant> {
     let mut variants: Vec<Variant> = Vec::new();
     let mut known: BTreeMap<Form, usize> = BTreeMap::new();

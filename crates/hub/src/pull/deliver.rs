@@ -24,10 +24,10 @@ use crate::caches::works::PullCaches;
 
 /// Minimum time that an agent gets before the placement reports that the hub waits for it.
 const ANSWER: Duration = Duration::from_secs(5);
-/// Maximum of that time. The hub waits longer while answers are slow, because more writes would not help a busy API
-/// server.
+/// Maximum time that an agent gets before the placement reports the wait. The hub waits longer while answers are slow,
+/// because more writes would not help a busy API server.
 const LATE_ANSWER: Duration = Duration::from_secs(20);
-/// The hub waits for this multiple of the usual time.
+/// The hub waits for this multiple of the agents' usual response time.
 const SLOWER: u32 = 3;
 
 /// Delivers bindings to agents through Works. Clones share their state.
@@ -37,20 +37,20 @@ pub struct Pull {
     writer: Writer,
     /// When the Works of a binding were last written, until there is a report.
     written: Arc<DashMap<ObjectKey, Instant>>,
-    /// The current usual time for an answer, in milliseconds.
+    /// The moving average of the agents' response times, in milliseconds.
     usual: Arc<AtomicU64>,
 }
 
-/// What is removed together with a placement's Works.
+/// Whether deleting a placement's Works also deletes their objects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Removing {
-    /// The objects that the agent has applied.
+    /// The objects that the agent has applied are deleted, too.
     Content,
-    /// Nothing.
+    /// Only the Works are deleted, and their objects stay.
     WorkOnly,
 }
 
-/// Desired Works that keep every object of the existing ones, except those with a permit.
+/// Desired Works that drop no object of the existing Works without a permit for its deletion.
 pub(crate) struct Vetted {
     pub desired: DesiredWorks,
     pub permits: Vec<Permit>,
@@ -61,11 +61,11 @@ pub(crate) struct Vetted {
 pub enum Delivered {
     /// The report for the binding.
     Reported(Reading),
-    /// The agent gets a little more time.
+    /// The agent has not answered yet. Check again after this delay.
     Waits(Duration),
     /// The cluster's namespace does not exist yet. The binding is woken when it does.
     NotPrepared,
-    /// The cluster runs what an earlier placement of this name placed there, and keeps it: see [`Plan::kept`].
+    /// The cluster keeps the objects of an earlier placement of the same name: see [`Plan::kept`].
     Kept(String),
 }
 
@@ -81,7 +81,7 @@ impl Pull {
         }
     }
 
-    /// Writes what is missing, and returns the state. `key` identifies the binding.
+    /// Writes the missing or outdated Works, and returns the state of the delivery. `key` identifies the binding.
     ///
     /// # Errors
     /// Errors of the hub's API server.
@@ -98,7 +98,7 @@ impl Pull {
         self.write(key, cluster, desired, report_diff).await
     }
 
-    /// Writes what is missing, and returns the state. `key` identifies the binding.
+    /// Writes the missing or outdated Works, and returns the state of the delivery. `key` identifies the binding.
     pub(crate) async fn deliver_vetted(
         &self,
         key: &ObjectKey,
@@ -157,7 +157,7 @@ impl Pull {
         }
     }
 
-    /// Records how long an answer took.
+    /// Adds an agent's response time to the moving average.
     fn note(&self, answer: Duration) {
         let old = self.usual.load(Ordering::Relaxed);
         let new = u64::try_from(answer.as_millis()).unwrap_or(u64::MAX / 8);
@@ -171,7 +171,7 @@ impl Pull {
         (usual * SLOWER).clamp(ANSWER, LATE_ANSWER)
     }
 
-    /// The writes that are necessary.
+    /// Computes the writes that bring a cluster's Works to the desired state.
     #[must_use]
     pub fn plan(&self, cluster: &str, desired: &DesiredWorks) -> Plan {
         let existing = self.caches.works_of(cluster, &desired.placement);
@@ -186,7 +186,7 @@ impl Pull {
             .get(&ObjectKey::namespaced(namespace, name))
     }
 
-    /// The desired Works are written before others are deleted.
+    /// Carries out a plan. It writes the desired Works before it deletes others.
     async fn execute(&self, desired: &DesiredWorks, plan: &Plan) -> Result<(), ApiError> {
         for item in &plan.items {
             match item.act {
@@ -207,7 +207,7 @@ impl Pull {
     async fn replace(&self, desired: &DesiredWorks, item: &Item) -> Result<(), ApiError> {
         let mut live = self.writer.replace_untracked(build(desired, item)).await?;
         if !is_current(&meta_of(&live), item.digest) {
-            // Somebody had already changed it to the desired content, so the generation has not changed.
+            // If the Work already had the desired content, the write did not change its generation.
             let generation = live.metadata.generation.unwrap_or_default();
             let note = windlass_plan::works::meta::written(generation, item.digest);
             live.annotations_mut()
@@ -339,7 +339,7 @@ impl Pull {
         Ok(())
     }
 
-    /// The content of the members' namespaces.
+    /// The caches of the objects in the members' namespaces.
     #[must_use]
     pub fn caches(&self) -> &PullCaches {
         &self.caches

@@ -32,14 +32,14 @@ pub(crate) struct Ending<'a> {
     pub permits: &'a [Permit],
     /// The last manifests of the objects without a permit.
     pub staying: &'a [Arc<Manifest>],
-    /// The subset that stays permanently, without a placement.
+    /// The objects in `staying` that stay permanently, without a placement.
     pub kept: &'a [ManifestId],
-    /// The subset whose verdict is not final.
+    /// The objects in `staying` whose verdict is not final.
     pub held: Vec<&'a ManifestId>,
 }
 
 impl Ending<'_> {
-    /// Takes the next step.
+    /// Takes the next step in ending the Works: shrinks, empties or deletes them.
     pub async fn step(
         &self,
         (caches, writer): (&PullCaches, &Writer),
@@ -88,7 +88,7 @@ impl Ending<'_> {
         Ok(())
     }
 
-    /// The objects that stay. They are recorded first, because the reason why a Namespace stays may be deleted next.
+    /// The record of objects that stay. It is written first, because the object that keeps a Namespace may be deleted.
     fn left(&self, carried: &[Carried]) -> Left {
         let mut left = Left::default();
         for Carried {

@@ -1,6 +1,6 @@
-//! What placements have left on a cluster with an agent, because it had to stay. Such an object still belongs to the
-//! AppliedWork of its Work's name, and no Work shows it any more. So the cluster's namespace on the hub records those
-//! names, and the Namespaces of the objects. Neither is ever deleted on the cluster after that.
+//! Records objects that placements have left on a cluster with an agent. Such an object still belongs to the
+//! AppliedWork named after its Work, but no Work lists it. So the cluster's namespace on the hub records the names of
+//! those Works, and the Namespaces of the objects. Neither is ever deleted on the cluster after that.
 
 use std::collections::BTreeSet;
 

@@ -30,26 +30,26 @@ const LIST_ABOVE: usize = 50;
 /// Objects per page of a list.
 const PAGE: u32 = 500;
 
-/// A version of an object.
+/// One fetched version of a selected object.
 pub(super) struct Entry {
     kind: Arc<GroupVersionKind>,
     key: ObjectKey,
     uid: Option<String>,
     version: Option<String>,
-    /// None if the object is skipped.
+    /// The object's manifest, or `None` if the object is skipped.
     pub(super) manifest: Option<Arc<Manifest>>,
-    /// Whether Kubernetes' own controllers have created it.
+    /// Whether Kubernetes' own controllers created the object.
     pub(super) is_by_controllers: bool,
     /// Whether a person has written it. This matters only for objects that clusters usually create themselves.
     pub(super) is_hand_written: bool,
     pub(super) former: Option<Former>,
-    /// Its fields that are not placed.
+    /// The object's fields that are not placed.
     pub(super) left_out: Vec<LeftOut>,
 }
 
 /// An object on the hub in the form in which it is placed.
 pub struct HubObject {
-    /// Its generation, if its kind has any.
+    /// The object's generation, if its kind has one.
     pub generation: Option<i64>,
     digest: Digest,
     former: Option<Former>,
@@ -175,7 +175,7 @@ impl Store {
             .collect()
     }
 
-    /// Frees the objects that were fetched for a placement but, with `found`, are not used.
+    /// Drops `found`, and frees the fetched objects that no placement uses.
     fn let_go(&self, found: Vec<Arc<Entry>>) {
         drop(found);
         let mut state = self.state.lock();
@@ -313,7 +313,7 @@ impl Store {
             .is_some_and(|manifest| authored::is_hand_written(&written, &manifest.object));
         let mut state = self.state.lock();
         let of_kind = state.entries.entry((*chosen.kind).clone()).or_default();
-        // The object that others use is shared if only data has changed that is not placed.
+        // Reuse the existing manifest if only fields that are not placed have changed.
         let same = of_kind
             .get(&key)
             .and_then(|old| old.manifest.clone())
@@ -339,7 +339,7 @@ impl Store {
 }
 
 impl Entry {
-    /// Whether this is the version of the metadata or a later one that the watch has not reported yet.
+    /// Whether this entry has the version in `meta`, or a later one that the watch has not reported yet.
     fn is_at_least(&self, meta: &Meta) -> bool {
         let number = |version: &str| version.parse::<u64>().ok();
         let later = |mine: &str, theirs: &str| match (number(mine), number(theirs)) {

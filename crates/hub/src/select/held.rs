@@ -29,7 +29,7 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use super::stored::is_hash_of;
 use super::{Resources, crd_kind};
 
-/// What is known about each placement. Losing it does no harm, because its latest snapshot records the same.
+/// The state for holding each placement's missing objects. It is safe to lose, because the latest snapshot records it.
 #[derive(Default)]
 pub(super) struct Holds {
     slots: Mutex<HashMap<ObjectKey, Slot>>,
@@ -77,7 +77,7 @@ impl Holds {
         self.with(placement, |slot| slot.unserved = kind);
     }
 
-    /// The placements that miss an object. Its changes matter to them even if the rules skip it.
+    /// The placements whose selection lacks this object. Its changes matter to them even if the rules skip it.
     pub(super) fn missed_by(&self, kind: &GroupVersionKind, key: &ObjectKey) -> Vec<ObjectKey> {
         let missing = self.missing.lock();
         if missing.is_empty() {
@@ -151,12 +151,12 @@ fn definition_name(resource: &ApiResource) -> String {
     format!("{}.{}", resource.plural, resource.group)
 }
 
-/// What the API server reports about the CRD of a kind.
+/// The state of a kind's CRD, according to the API server.
 enum Definition {
     Found(Arc<Meta>),
-    /// There is none, and no other server provides the kind.
+    /// The CRD does not exist, and no other server provides the kind.
     Gone,
-    /// There is none, or the hub may not read it, but the kind is served.
+    /// The CRD does not exist or the hub may not read it, but the kind is served.
     Served,
 }
 
@@ -205,7 +205,7 @@ impl Resources {
         Ok(result)
     }
 
-    /// Records on new snapshots what later decisions about their objects need.
+    /// Records the CRDs of custom objects on new snapshots, for later decisions about holding those objects.
     pub(crate) fn record_definitions(&self, placement: &ObjectKey, parts: &mut [Snapshot]) {
         self.inner.holds.with(placement, |slot| {
             let known = &slot.definitions;
@@ -215,7 +215,7 @@ impl Resources {
         });
     }
 
-    /// What stays on the clusters because a flag or a deleted CRD makes the selectors unusable.
+    /// A message about the objects that stay on clusters while a flag or a deleted CRD makes the selectors unusable.
     pub(crate) fn held_while_stuck(&self, placement: &Placement) -> Option<String> {
         let key = ObjectKey::of(placement);
         let unserved = self.inner.holds.with(&key, |slot| slot.unserved.clone());
@@ -258,7 +258,7 @@ impl Resources {
     ) -> Result<Protected, ApiError> {
         let (key, holds) = (ObjectKey::of(placement), &self.inner.holds);
         let missing = missing(&found.manifests, stored);
-        // This comes before the watches are read, so every later change wakes the placement.
+        // Record the missing objects before reading the watches, so that every later change wakes the placement.
         holds.note_missing(&key, &missing);
         let verdicts: Vec<Verdict> = {
             let terms = matcher::read(&placement.spec.resource_selectors).unwrap_or_default();
@@ -402,7 +402,7 @@ impl Slot {
             for (raw, (source, definition)) in part.spec.selected_resources.into_iter().zip(records)
             {
                 let mut object = raw.0;
-                // Other hubs store more. `hash_in` removes that, too, so a held object makes no new version.
+                // Other hubs store more fields. Strip them like `hash_in`, so that a held object makes no new version.
                 if edition != Edition::Latest && !is_vouched(&object) {
                     sanitise::selected(&mut object);
                 }

@@ -25,10 +25,10 @@ use super::BLIND;
 
 /// Time until the first retry after a failure. Each further retry doubles it.
 const FIRST_RETRY: Duration = Duration::from_millis(50);
-/// Maximum of that time, and the minimum after a rejection.
+/// Maximum retry delay after a failure, and minimum retry delay after a rejection.
 const REFUSED_RETRY: Duration = Duration::from_secs(30);
 
-/// What a placement selects, or why that is unknown.
+/// A placement's selection, or the error that prevented it.
 #[derive(Clone, Debug)]
 pub struct Known {
     /// The result of [`super::Resources::select`].
@@ -38,7 +38,7 @@ pub struct Known {
 }
 
 impl Known {
-    /// How long to wait until then.
+    /// How long until the placement must select again.
     #[must_use]
     pub fn wait(&self) -> Option<Duration> {
         let now = clock::monotonic();
@@ -46,7 +46,7 @@ impl Known {
     }
 }
 
-/// The basis of a result, besides the reported changes.
+/// The inputs that a cached selection depends on, besides the changes that watches report.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Basis {
     pub(super) selectors: Vec<ResourceSelectorTerm>,
@@ -123,7 +123,7 @@ impl Kept {
             }
             // No watch reports when a kind appears that another API server provides.
             Err(SelectError::User(_)) => (None, Some(now + BLIND)),
-            // The code that wakes the placement does not report a change: perhaps a list has just been completed.
+            // Don't cache these errors. A completed list wakes the placement without invalidating its selection.
             Err(SelectError::Pending(_) | SelectError::Unwritten(_)) => (None, Some(now)),
             Err(SelectError::Api { retry, .. }) => {
                 let again = now + pause(slot.failures, *retry);
@@ -259,7 +259,7 @@ mod tests {
         assert!(keep(failed(true)).unwrap() <= Duration::from_millis(60));
     }
 
-    /// This holds for a change during or after the selection. A cancelled selection leaves no result either.
+    /// The change may come during or after the selection. A cancelled selection leaves no result either.
     #[test]
     fn reported_change_always_invalidates_the_cached_selection() {
         let (p, now) = (ObjectKey::cluster("p"), clock::monotonic());

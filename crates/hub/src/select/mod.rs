@@ -1,4 +1,4 @@
-//! What placements select on the hub, kept up to date by watches.
+//! Selects the resources of placements on the hub, and keeps the selections up to date with watches.
 //!
 //! | module | purpose |
 //! |---|---|
@@ -115,7 +115,7 @@ struct Inner {
 #[derive(Default)]
 struct Settling {
     groups: BTreeSet<String>,
-    /// Number of changes. Only the task of the last change may end it.
+    /// Number of changes so far. Only the task of the last change may end the settling period.
     changes: u64,
     task: Option<JoinHandle<()>>,
 }
@@ -194,7 +194,7 @@ impl Resources {
         self.inner.store.held(placement)
     }
 
-    /// What a placement selects: the last selection, unless it may have changed. See [`Self::select`].
+    /// A placement's selection: the cached one, unless it may have changed. See [`Self::select`].
     pub async fn selected(
         &self,
         placement: &ObjectKey,
@@ -243,7 +243,7 @@ impl Resources {
         Ok(found.await?.0)
     }
 
-    /// As [`Self::select`], with what the selectors match and the rules leave out.
+    /// Like [`Self::select`], but also lists what the selectors match and the rules omit.
     pub(crate) async fn select_and_list(
         &self,
         placement: &ObjectKey,
@@ -401,7 +401,7 @@ fn group_of<'a>(kind: &GroupVersionKind, change: &'a Change<Meta>) -> Option<&'a
     let either = change.new.as_ref().or(change.old.as_ref())?;
     let defines_kinds = *kind == crd_kind()
         || (*kind == api_service_kind() && !either.labels().contains_key(AUTOMANAGED));
-    // The names of both contain their group: widgets.example.com, v1.example.com.
+    // The names of CRDs and APIServices end with their group: widgets.example.com, v1.example.com.
     let (_, group) = change.key.name.split_once('.').filter(|_| defines_kinds)?;
     Some(group)
 }

@@ -37,7 +37,7 @@ pub(super) struct Pass<'a> {
     absent: HashSet<GroupVersionKind>,
     /// The earlier selection of the placement.
     remembered: &'a [ResourceIdentifier],
-    /// What the selectors match and the rules skip.
+    /// The objects and fields that the selectors match but the rules skip.
     left_out: Vec<LeftOut>,
     /// Chosen objects that are placed only if a person has written them, and why they are skipped otherwise.
     doubtful: HashMap<ManifestId, Reason>,
@@ -45,7 +45,7 @@ pub(super) struct Pass<'a> {
     named: HashSet<ManifestId>,
 }
 
-/// A selector, with what the server reports about its kind.
+/// A selector, with the discovery information for its kind.
 struct Found {
     term: Term,
     known: KnownKind,
@@ -79,7 +79,7 @@ impl<'a> Pass<'a> {
         }
     }
 
-    /// Whether no watch reports some relevant change, so that the hub must select again after a while.
+    /// Whether some relevant change has no watch, so that the hub must select again periodically.
     pub(super) fn is_blind(&self) -> bool {
         !self.absent.is_empty()
     }
@@ -128,7 +128,7 @@ impl<'a> Pass<'a> {
         self.register(&terms, None);
         let crds = self.known(&crd_kind()).await?;
         self.join(&crd_kind(), &crds);
-        // This kind exists on every server that can forward requests to others.
+        // APIServices exist on every API server that supports aggregation.
         if let Some(servers) = self.inner.discovery.known(&api_service_kind()) {
             self.join(&api_service_kind(), &servers);
         }
@@ -164,7 +164,7 @@ impl<'a> Pass<'a> {
         }
     }
 
-    /// Registers what must wake the placement. Without `namespaces`, the earlier ones still apply.
+    /// Registers the changes that must wake the placement. Without `namespaces`, the earlier ones still apply.
     fn register(&self, terms: &[Term], namespaces: Option<&Namespaces>) {
         let mut terms = terms.to_vec();
         // Whether Endpoints are skipped depends on the Services in the same namespace.
@@ -373,7 +373,7 @@ impl<'a> Pass<'a> {
         Ok(namespaces)
     }
 
-    /// All objects in some namespaces that can be placed.
+    /// All placeable objects in the given namespaces.
     async fn contents(
         &mut self,
         whole: &BTreeMap<String, Term>,
@@ -403,8 +403,8 @@ impl<'a> Pass<'a> {
         Ok(chosen)
     }
 
-    /// Objects of a kind were selected before, but discovery now omits the kind, although its server or its CRD
-    /// exists. After a restart of the hub or of the API server, this proves nothing.
+    /// Fails if discovery omits a previously selected kind whose server or CRD still exists. After a restart of the hub
+    /// or of the API server, a missing kind does not prove that its objects are gone.
     async fn refuse_forgotten(
         &self,
         kinds: &[KnownKind],
@@ -520,7 +520,7 @@ pub(super) fn kind_of(known: &KnownKind) -> GroupVersionKind {
     GroupVersionKind::gvk(&resource.group, &resource.version, &resource.kind)
 }
 
-/// Kinds in any version.
+/// The group and kind of each known kind, without the version.
 fn groups_and_kinds(kinds: &[KnownKind]) -> HashSet<(&str, &str)> {
     let resources = kinds.iter().map(|known| &known.resource);
     resources

@@ -36,7 +36,7 @@ use windlass_status::kubefleet::{earlier_digest, earlier_hash, is_namespace};
 use super::Resources;
 use crate::caches::scoped::get_live;
 
-/// What is known about the last checked snapshot of each placement, with the snapshot's UID.
+/// The cached check of each placement's last snapshot, with the snapshot's UID.
 #[derive(Default)]
 pub(super) struct Stored {
     held: Mutex<HashMap<ObjectKey, (String, Held)>>,
@@ -53,7 +53,7 @@ enum Held {
         /// The digest from [`contents`].
         contents: Digest,
     },
-    /// These objects.
+    /// The digests of the snapshot's individual objects.
     Objects(Arc<HashMap<ManifestId, HeldObject>>),
 }
 
@@ -82,7 +82,7 @@ impl Held {
         Self::Objects(Arc::new(objects.collect()))
     }
 
-    /// Whether a snapshot that was made by these rules contains the current selection.
+    /// Whether a snapshot that was made by the rules of `edition` contains the current selection.
     fn is(&self, selection: &Selection, edition: Edition) -> bool {
         let objects = match self {
             Self::Selection { contents: held, .. } => return *held == contents(selection),
@@ -274,7 +274,7 @@ impl Resources {
     }
 }
 
-/// What waits for the next version, if `hash` from [`Resources::hash_in`] is that of the latest snapshot.
+/// The content that waits for the next version, if `hash` from [`Resources::hash_in`] is the latest snapshot's.
 pub(crate) fn waiting_in(
     latest: Option<&Group>,
     selection: &Selection,

@@ -31,17 +31,17 @@ pub(super) type OnHealthChange = Arc<dyn Fn(&GroupVersionKind) + Send + Sync>;
 
 /// Whether a watch is reliable.
 pub(super) enum State {
-    /// Its first list is complete.
+    /// The watch's first list is complete.
     Synced,
-    /// Its first list has failed, for this reason.
+    /// The watch's first list has failed, for this reason.
     Failing(ApiError),
-    /// Its first list is in progress.
+    /// The watch's first list is in progress.
     Waiting,
 }
 
 impl State {
     pub(super) fn of(cache: &Cache<Meta>) -> Self {
-        // In this order, because a failure before the list does not count after it.
+        // Read the failure before the sync state, because a failure no longer counts once the list is complete.
         let failure = cache.failure();
         match (cache.is_synced(), failure) {
             (true, _) => Self::Synced,
@@ -64,7 +64,7 @@ struct Watch {
     resource: ApiResource,
     cache: Cache<Meta>,
     monitor: JoinHandle<()>,
-    /// It worked before, but has been failing for a while.
+    /// Whether the watch worked before, but has been failing for a while.
     stale: Arc<AtomicBool>,
     users: BTreeSet<ObjectKey>,
 }
@@ -85,7 +85,7 @@ impl Watches {
         }
     }
 
-    /// The hub's API server.
+    /// The client for the hub's API server.
     pub(super) const fn client(&self) -> &Client {
         &self.client
     }
@@ -190,7 +190,7 @@ impl Watches {
     fn start(&self, kind: &GroupVersionKind, resource: &ApiResource) -> Watch {
         let (of, notify) = (kind.clone(), Arc::clone(&self.on_change));
         let options = CacheOptions {
-            // Annotations can be larger than all other metadata.
+            // Drop annotations, because they can be larger than all other metadata.
             trim: Some(|meta: &mut Meta| {
                 let annotations = meta.metadata.annotations.take();
                 let of_certificate = annotations.and_then(|mut all| all.remove_entry(CERTIFICATE));

@@ -51,7 +51,7 @@ pub(super) fn bindings_concerned(
     }
 }
 
-/// While an agent has not answered, the clock of its binding is not in the stored status.
+/// Whether a binding may have a running processing clock. The stored status lacks it until the agent answers.
 pub(super) fn may_have_clock(binding: &Binding) -> bool {
     is_under_way(binding) || is_unreported(binding)
 }

@@ -1,4 +1,4 @@
-//! What the objects in the members' namespaces trigger.
+//! The triggers of the objects in the members' namespaces.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -6,9 +6,9 @@ use windlass_plan::overrides::kind::Kind;
 
 use super::Overrides;
 
-/// A kind of overrides, with its caches.
+/// An override kind, with access to its caches.
 pub trait Cached: Kind {
-    /// Overrides, and their snapshots.
+    /// The cache of overrides of this kind, and the cache of their snapshots.
     fn caches(all: &Overrides) -> (&Cache<Self>, &Cache<Self::Snapshot>);
 }
 

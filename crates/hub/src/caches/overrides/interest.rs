@@ -118,7 +118,7 @@ impl Overrides {
         subjects.iter().any(any)
     }
 
-    /// Changes no longer wake a placement.
+    /// Stops waking a placement when overrides change.
     pub fn forget(&self, placement: &ObjectKey) {
         self.asking.forget(placement);
     }
@@ -134,7 +134,7 @@ impl Overrides {
             .into_iter()
             .flat_map(|subject| cache.by_index(BY_SUBJECT, &subject))
             .map(|found| (ObjectKey::of(&*found), found));
-        // Sorted by name, without duplicates.
+        // The map sorts the overrides by name and removes duplicates.
         let found: BTreeMap<_, _> = found.collect_map();
         found.into_values().collect()
     }

@@ -153,7 +153,7 @@ impl Overrides {
         }
     }
 
-    /// Waits until the API server refuses a first list.
+    /// Waits until the API server rejects the initial list of one of the caches.
     pub(crate) async fn refusal(&self) -> ApiError {
         tokio::select! {
             biased;

@@ -12,7 +12,7 @@ use windlass_plan::overrides::plan::{Facts, Fate, plan};
 use super::BY_PARENT;
 use crate::owner::owner_reference;
 
-/// The version that takes effect.
+/// The snapshot for the current version of an override.
 pub(crate) enum Newest<K: Kind> {
     /// The current version has a snapshot.
     Made(Arc<K::Snapshot>),
@@ -20,7 +20,7 @@ pub(crate) enum Newest<K: Kind> {
     Due(K::Snapshot),
 }
 
-/// The version of an override that takes effect, according to all snapshots.
+/// Finds the snapshot for the current version of an override, or builds the one to create.
 pub(crate) fn newest<K: Kind>(of: &K, all: &Cache<K::Snapshot>) -> Newest<K> {
     let snapshots = all.by_index(BY_PARENT, &ObjectKey::of(of).to_string());
     let facts: Vec<Facts> = snapshots
@@ -35,7 +35,7 @@ pub(crate) fn newest<K: Kind>(of: &K, all: &Cache<K::Snapshot>) -> Newest<K> {
     }
 }
 
-/// The first free index from this one on. Others may have created objects with such names.
+/// The first unused snapshot index, starting at `from`. Foreign objects may occupy some snapshot names.
 pub(crate) fn free<K: Kind>(of: &K, all: &Cache<K::Snapshot>, from: u64) -> u64 {
     let ObjectKey { namespace, name } = ObjectKey::of(of);
     let key = |index| ObjectKey::namespaced(&namespace, names::override_snapshot(&name, index));

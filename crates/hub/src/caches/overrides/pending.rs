@@ -15,7 +15,7 @@ use windlass_plan::overrides::missing::{Missing, StoreFailure};
 
 use super::Overrides;
 
-/// Maximum number of bytes that are repeated from the server's message, because it may quote user input.
+/// Maximum number of bytes copied from the API server's error message, which may quote user input.
 const MESSAGE_LIMIT: usize = 300;
 
 /// Why a version could not be stored.
@@ -55,7 +55,7 @@ impl Overrides {
         self.store_failures.0.lock().remove(key);
     }
 
-    /// Records that this version could not be stored. Returns whether that is new.
+    /// Records that the snapshot of an override could not be stored. Returns whether the failure is new.
     pub(crate) fn record_store_failure<K: Kind>(&self, of: &K, error: &ApiError) -> bool {
         let noted = Noted::of(of, classify(error));
         let mut known = self.store_failures.0.lock();
@@ -65,7 +65,7 @@ impl Overrides {
         is_new
     }
 
-    /// Why this version has no snapshot. Errors of other versions don't count.
+    /// Why the current version of an override has no snapshot. Errors of other versions don't count.
     pub(crate) fn store_failure<K: Kind>(&self, of: &K) -> StoreFailure {
         let known = self.store_failures.0.lock();
         let noted = known.get(&ObjectKey::of(of));

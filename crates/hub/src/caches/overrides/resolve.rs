@@ -126,7 +126,7 @@ impl Overrides {
         }
     }
 
-    /// The override whose current version has no snapshot yet, and will get the one with this key.
+    /// The override whose pending snapshot will have this key, if any.
     pub(crate) fn due(&self, snapshot: &ObjectKey) -> Option<Pending> {
         fn of<K: Cached>(all: &Overrides, snapshot: &ObjectKey) -> Option<Pending> {
             let (overrides, snapshots) = K::caches(all);
@@ -168,7 +168,7 @@ impl Overrides {
         found.ok_or_else(|| self.missing(key))
     }
 
-    /// The deleted overrides that bindings still name, each with the last of its named snapshots.
+    /// The deleted overrides that bindings still refer to, each with its newest referenced snapshot.
     pub(crate) fn deleted(
         &self,
         resolved: &Resolved,

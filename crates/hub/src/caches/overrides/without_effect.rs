@@ -40,7 +40,7 @@ fn no_effect_message(name: &str, why: &str) -> String {
     format!("{name} has no effect: {why}")
 }
 
-/// A placement according to its status. The labels are those of all clusters.
+/// Describes a placement from its status. `labels` has the labels of all clusters.
 #[must_use]
 pub fn placed<'a>(placement: &'a Placement, key: &'a ObjectKey, labels: &'a Labels) -> Placed<'a> {
     let status = placement.status.as_ref();
@@ -89,13 +89,13 @@ fn id_of(id: &ResourceIdentifier) -> ObjectId<'_> {
 
 /// An override that may be intended for a placement.
 pub struct Meant {
-    /// Its kind and key.
+    /// The override's kind and key.
     name: String,
     version: Version,
 }
 
 impl Meant {
-    /// A message if it has no effect there, with the reason; none if it has an effect.
+    /// Explains why the override has no effect on a placement. Returns `None` if it has an effect.
     #[must_use]
     pub fn idle(&self, placement: &Placed<'_>) -> Option<String> {
         let why = self
@@ -143,7 +143,7 @@ impl Due {
         self.0.lock().remove(key);
     }
 
-    /// How long until a version is checked. Each is checked once.
+    /// How long until the effect of an override's new version is checked. Each version is checked once.
     pub(crate) fn take(&self, key: &ObjectKey) -> Option<Duration> {
         let mut all = self.0.lock();
         let left = all.get(key)?.saturating_duration_since(clock::monotonic());

@@ -26,7 +26,7 @@ use crate::decisions::Decision;
 
 /// How long a delivery waits for decisions. After that, it reports which placements it waits for, and retries.
 const PATIENCE: Duration = Duration::from_secs(3);
-/// How long a new placement that fails holds up deletions of objects that it does not name.
+/// How long a new, failing placement blocks the deletion of objects that its selectors don't name.
 const FIRST_RETRIES: Duration = Duration::from_mins(5);
 /// How long a new Addon may take to get its placement.
 const FIRST_RENDER: SignedDuration = SignedDuration::from_mins(5);
@@ -130,7 +130,7 @@ impl FleetDemand {
                 assessment.keeps_inherited = self.is_rolled_back(placement, id, &latest).await?;
                 stake.is_in_latest = !assessment.keeps_inherited;
             }
-            // Without the flag, the placement would select the object. So a rename must not delete it either.
+            // If only a hub flag excludes the object, the placement still wants it, so a rename must not delete it.
             if stake.reach == Reach::Direct
                 && stake.selected == Selected::Known
                 && contents.is_excluded(id, &key, &self.placement).await?
@@ -162,7 +162,7 @@ impl FleetDemand {
         }
     }
 
-    /// What a binding asks for, per object. Overrides are applied only if its version contains one of the objects.
+    /// The version of each object that a binding asks for. Overrides are applied only if the snapshot has one of them.
     async fn bound(
         &self,
         placement: &ObjectKey,
@@ -215,7 +215,7 @@ impl FleetDemand {
         Ok(earlier.await?.is_none())
     }
 
-    /// The future placement of a new Addon in the namespace of the asking one. It may be the same chart under a new name.
+    /// The future placement of a new Addon in the same namespace, which may be the same chart under a new name.
     fn coming_addon(&self) -> Option<ObjectKey> {
         let world = &self.delivery.world;
         let own = world.placements.get(&self.placement);

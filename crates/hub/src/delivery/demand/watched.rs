@@ -14,7 +14,7 @@ use windlass_cluster::{ApiError, clock};
 use crate::decisions::Tick;
 use crate::delivery::Delivery;
 
-/// Pauses while a watch catches up. Its events usually arrive before the list does.
+/// Delays between checks while the watch catches up. Its events usually arrive before the list does.
 const PAUSES: [Duration; 3] = [
     Duration::ZERO,
     Duration::from_millis(20),
@@ -26,7 +26,7 @@ const PAUSES: [Duration; 3] = [
 pub(in crate::delivery) struct Watched(Arc<tokio::sync::Mutex<Tick>>);
 
 impl Delivery {
-    /// Checks the cache, unless that was done since the placement last changed.
+    /// Checks that the cache has all placements, unless that was checked since this placement last changed.
     pub(super) async fn see_all_placements(&self, key: &ObjectKey) -> Result<(), ApiError> {
         let Some(placement) = self.world.placements.get(key) else {
             return self.compare_placements().await;
@@ -48,7 +48,7 @@ impl Delivery {
         Ok(())
     }
 
-    /// One comparison serves all callers that asked before it began.
+    /// Compares the cached placements with the API server's. One comparison serves all callers that asked before it.
     async fn compare_placements(&self) -> Result<(), ApiError> {
         let asked = self.world.decisions.tick();
         let mut last = self.watched.0.lock().await;
@@ -63,7 +63,7 @@ impl Delivery {
         for list in join_all(apis.iter().map(|api| api.list_metadata(&params))).await {
             match list.map_err(ApiError::from_kube) {
                 Ok(list) => unseen.extend(list.items.into_iter().map(|item| item.metadata)),
-                // Its CustomResourceDefinition is deleted.
+                // The CustomResourceDefinition of this kind of placement is deleted.
                 Err(ApiError::NotFound(_)) => {}
                 Err(error) => return Err(error),
             }

@@ -29,7 +29,7 @@ use crate::worker::Next;
 /// How long an agent may make no progress if a user has told the hub not to wait for it. The hub can't probe an agent,
 /// and its heartbeats may be much less frequent than this.
 const GRACE: Duration = Duration::from_secs(30);
-/// How often the cluster of such an agent is reconciled.
+/// How often a leaving cluster is reconciled if a user has told the hub not to wait for its agent.
 const FORCED_PERIOD: Duration = Duration::from_secs(5);
 
 impl Members {
@@ -83,7 +83,7 @@ impl Members {
             .iter()
             .any(|binding| binding.metadata.deletion_timestamp.is_none())
         {
-            // Somebody might still write Works for it, which would be deleted with the namespace.
+            // Delivery might still write Works for a live binding, and they would be deleted with the namespace.
             self.report_wait_reason(cluster, &held()).await?;
             return Ok(Next::After(Duration::from_secs(1)));
         }
@@ -107,7 +107,7 @@ impl Members {
         if !self.has_credentials(name) {
             return self.let_go(cluster).await;
         }
-        // The cluster was about to change its delivery mode.
+        // The hub has credentials, so the cluster was about to change its delivery mode.
         let problem = self.reach(name).await;
         self.finish_leave(cluster, problem).await
     }
@@ -125,8 +125,8 @@ impl Members {
         Ok(self.again(cluster))
     }
 
-    /// The agent has left because the cluster was about to change its delivery mode. The hub has the credentials to
-    /// remove what the agent had placed.
+    /// Purges a cluster whose agent already left for a change of the delivery mode. The hub uses its own credentials to
+    /// remove the objects that the agent placed.
     async fn purge_after(
         &self,
         cluster: &MemberCluster,
@@ -185,8 +185,8 @@ impl Members {
         Ok(())
     }
 
-    /// Whether an agent that must leave has made no progress for a while. This applies if the hub need not wait for
-    /// it: somebody already knows that it is dead.
+    /// Whether a leaving agent has made no progress for a while. This applies only if a user has told the hub not to
+    /// wait for the agent.
     fn is_stuck(&self, name: &str) -> bool {
         let works = self
             .world
@@ -212,7 +212,7 @@ impl Members {
             .policy
             .force_delete_wait
             .saturating_sub(waited(cluster));
-        // A little longer than the remaining time, because the deletion time has whole seconds.
+        // Wait a little longer than the remaining time, because the deletion timestamp has whole seconds.
         Next::After((left + Duration::from_secs(1)).min(self.probe_period(cluster)))
     }
 

@@ -31,12 +31,12 @@ use crate::worker::Next;
 
 /// How long an agent may take before the status reports that its cluster is only ready to join.
 const ARRIVAL: Duration = Duration::from_secs(2);
-/// Like [`ARRIVAL`], while the agents of other clusters are joining.
+/// How long an agent may take to join while the agents of other clusters are joining. Replaces [`ARRIVAL`].
 const LATE_ARRIVAL: Duration = Duration::from_secs(60);
 /// Number of missed heartbeats after which an agent counts as silent.
 const MISSED: u32 = 3;
 
-/// What the hub remembers about a cluster with an agent.
+/// The in-memory state of a cluster with an agent.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Agent {
     /// Since when the hub waits for the agent.
@@ -191,13 +191,13 @@ impl Members {
         Ok(())
     }
 
-    /// As [`Self::ensure`]. A binding with another role is recreated, because its role can't be changed.
+    /// Like [`Self::ensure`], for a RoleBinding. One with another role is recreated, because `roleRef` is immutable.
     async fn ensure_bound(&self, wanted: RoleBinding) -> Result<(), ApiError> {
         let cache = &self.world.pull.role_bindings;
         let live = match cache.get(&ObjectKey::of(&wanted)) {
             Some(live) => Some((*live).clone()),
             None => match self.writer.create(&wanted).await {
-                // An existing object without the hub's label, which the cache needs.
+                // The RoleBinding exists, but the cache misses it because it lacks the hub's label.
                 Err(ApiError::AlreadyExists(_)) => {
                     let namespace = wanted.namespace();
                     let name = wanted.name_any();
@@ -274,7 +274,7 @@ impl Members {
         })
     }
 
-    /// For how long at least an agent has been silent, if that is too long; and when to check again.
+    /// Checks an agent's heartbeats. Returns the length of its silence if that is too long, and when to check again.
     pub(super) fn listen(
         &self,
         name: &str,
@@ -282,7 +282,7 @@ impl Members {
     ) -> (Option<Duration>, Duration) {
         let (mut last_heartbeat, now) = (self.world.pull.last_heartbeat(name), clock::monotonic());
         if status::has_reported(cluster) {
-            // Its reports may have stopped before this process started.
+            // The agent's reports may have stopped before this process started.
             last_heartbeat.expect(None, self.agent(name).known_since.moment);
         }
         let period = Duration::from_secs(objects::period(cluster).unsigned_abs().into());
@@ -297,7 +297,7 @@ impl Members {
         self.healthy
             .with_label_values(&[name])
             .set(i64::from(!silent));
-        // A little longer, so that the limit has passed by then.
+        // Add a margin, so that the limit has passed at the next check.
         let check =
             last_heartbeat.until_silent(now, limit).unwrap_or(period) + Duration::from_millis(10);
         (silent.then_some(limit), check)

@@ -21,7 +21,7 @@ use super::super::Members;
 use crate::worker::Next;
 
 impl Members {
-    /// Helps the deletion of the namespace of a cluster that stays. Returns what it waits for.
+    /// Unblocks the deletion of the namespace of a cluster that stays. Returns what the deletion waits for.
     pub(super) async fn await_namespace(
         &self,
         cluster: &MemberCluster,
@@ -39,11 +39,11 @@ impl Members {
         )))
     }
 
-    /// Helps the deletion of a namespace whose cluster no longer exists.
+    /// Unblocks the deletion of a namespace whose cluster no longer exists.
     pub(in crate::members) async fn clear_orphan(&self, cluster: &str) -> Result<Next, ApiError> {
         let name = names::member_namespace(cluster);
         let cached = self.world.pull.namespaces.get(&ObjectKey::cluster(&name));
-        // A cluster that is missing in the cache is really missing only once the cache is complete.
+        // A cluster's absence from the cache proves nothing until the cache is synced.
         if self.writer.gate().is_open()
             && self.world.clusters.is_synced()
             && cached.is_some_and(|cached| is_going(&cached.metadata))
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn owner_uid_tells_this_cluster_from_an_earlier_one() {
+    fn namespace_owner_uid_distinguishes_a_recreated_cluster() {
         let mut cluster = MemberCluster::default();
         cluster.metadata.uid = Some("u1".into());
         for (owner, expected) in [

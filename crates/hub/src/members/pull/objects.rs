@@ -1,4 +1,4 @@
-//! The objects that the hub creates on itself for a member's agent. Pure.
+//! Builds the objects that a member's agent needs on the hub. Pure.
 
 use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::api::rbac::v1::{PolicyRule, Role, RoleBinding, RoleRef, Subject};
@@ -108,7 +108,7 @@ pub fn is_of_another_role(live: &RoleBinding, wanted: &RoleBinding) -> bool {
 
 fn subject(identity: &Identity) -> Subject {
     let some = |text: &Option<String>| text.clone().filter(|text| !text.is_empty());
-    // The server fills this in, so set it, to make the live object equal to the desired one.
+    // Set the API group that the server would default, so that the live object equals the desired one.
     let group = match identity.kind.as_str() {
         "User" | "Group" => Some(RBAC.to_owned()),
         _ => None,
@@ -121,7 +121,7 @@ fn subject(identity: &Identity) -> Subject {
     }
 }
 
-/// The instructions for the agent.
+/// The InternalMemberCluster, which holds the instructions for the agent.
 #[must_use]
 pub fn internal(cluster: &MemberCluster, state: MembershipState) -> InternalMemberCluster {
     let name = cluster.name_any();

@@ -39,13 +39,13 @@ const OWN: [&str; 6] = [
 pub struct Facts<'a> {
     /// The agent's report.
     pub report: Option<&'a InternalMemberClusterStatus>,
-    /// Generation of the object with the agent's instructions.
+    /// Generation of the InternalMemberCluster.
     pub wanted_generation: Option<i64>,
     /// Why the agent can't join, if the hub could not prepare for it.
     pub not_ready: Option<String>,
-    /// Its last heartbeat since this process started.
+    /// The agent's last heartbeat since this process started.
     pub last_heartbeat: Option<Timestamp>,
-    /// For how long, at least, it has sent no heartbeat, if that is too long.
+    /// The minimum length of the agent's silence, if that exceeds the limit.
     pub silent: Option<Duration>,
     /// Minimum time between two heartbeat writes.
     pub heartbeat_every: Duration,
@@ -217,7 +217,7 @@ fn agents(
         AgentStatus {
             type_: agent.type_.clone(),
             conditions: agent.conditions.as_ref().map(|_| conditions.collect()),
-            // The hub's clock determines when it arrived.
+            // The heartbeat time comes from the hub's clock, not from the agent's report.
             last_received_heartbeat: old.and_then(|old| old.last_received_heartbeat.clone()),
         }
     };
@@ -253,7 +253,7 @@ fn taken_over(condition: &Condition, generation: Option<i64>) -> NewCondition<'_
     }
 }
 
-/// Changes that are worth a write of their own.
+/// Copies the agent's observations into the status if they have changed enough to justify a write.
 fn observations(next: &mut MemberClusterStatus, report: &InternalMemberClusterStatus) {
     let values = |status: &Option<BTreeMap<String, windlass_api::member::PropertyValue>>| {
         let properties = status.clone().unwrap_or_default();

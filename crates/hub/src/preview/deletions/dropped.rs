@@ -1,4 +1,4 @@
-//! What each cluster has because of a placement, and no longer gets from it at the end of the rollout. Pure.
+//! Finds the objects that a placement has on each cluster now, but not at the end of the rollout. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -28,7 +28,7 @@ use super::super::simulate::holds;
 use super::super::{HubState, Rendered, variants};
 use super::{Identity, Manifests, identity};
 
-/// The facts that [`HubState`] does not contain.
+/// The inputs for finding dropped objects that [`HubState`] lacks.
 #[derive(Default)]
 pub(super) struct Earlier {
     /// The snapshots that clusters have, by name. The latest one may be missing if it equals the selection.
@@ -37,11 +37,11 @@ pub(super) struct Earlier {
     pub found: Option<Manifests>,
 }
 
-/// The change on one cluster.
+/// The objects that one cluster loses.
 pub(super) struct Loss {
     pub cluster: String,
     pub dropped: Vec<Dropped>,
-    /// What the placement still wants there.
+    /// The objects that the placement still wants on the cluster.
     pub remaining: Manifests,
 }
 
@@ -50,11 +50,11 @@ pub(super) struct Dropped {
     /// The object as the cluster has it.
     pub manifest: Arc<Manifest>,
     pub cause: Cause,
-    /// What its deletion waits for, if the hub has already tried it.
+    /// What the object's deletion waits for, if the hub has already tried it.
     pub waits: Option<String>,
 }
 
-/// The losses, and the clusters whose version is unknown.
+/// The objects that each cluster loses, and the clusters whose version is unknown.
 pub(super) fn losses(live: &HubState, earlier: &Earlier) -> (Vec<Loss>, BTreeSet<String>) {
     let next = Next::of(live);
     let members: BTreeMap<String, &MemberCluster> = live
@@ -114,7 +114,7 @@ pub(super) fn reports_diff(live: &HubState) -> bool {
     EffectiveApply::of(Some(&apply_strategy(live.picture.strategy()))).reports_diff()
 }
 
-/// The end of the rollout.
+/// The desired state at the end of the rollout.
 pub(super) struct Next {
     content: Content,
     /// What each selected cluster gets.
@@ -122,7 +122,7 @@ pub(super) struct Next {
 }
 
 impl Next {
-    /// None if the selection is unknown, or the placement is being deleted.
+    /// Computes the end state. Returns `None` if the selection is unknown, or the placement is being deleted.
     pub fn of(live: &HubState) -> Option<Self> {
         let is_deleted = live.picture.placement.metadata.deletion_timestamp.is_some();
         let selection = live.selection.as_ref().ok().filter(|_| !is_deleted)?;
@@ -138,13 +138,13 @@ impl Next {
 /// What happens to a placement on a cluster.
 #[derive(Clone, Copy)]
 enum Change<'a> {
-    /// It is removed.
+    /// The placement is removed from the cluster.
     Removal(Cause),
-    /// The cluster gets these manifests of that content.
+    /// The cluster is updated to these manifests, rendered from this content.
     Update(&'a Content, &'a Manifests),
 }
 
-/// None if the objects stay as they are.
+/// The change on a binding's cluster, or `None` if its objects stay as they are.
 fn change<'a>(
     live: &HubState,
     next: Option<&'a Next>,
@@ -178,8 +178,8 @@ fn change<'a>(
     is_removed.then_some(Change::Removal(cause))
 }
 
-/// What a binding has delivered of a content. The hub has no record of a cluster's earlier labels. So if they have
-/// changed the effect of the overrides, every object counts: a list that is too long does less harm.
+/// The objects of a snapshot that a binding has delivered. The hub has no record of a cluster's earlier labels. So if
+/// they have changed the effect of the overrides, every object counts: listing too many does less harm.
 fn delivered(
     live: &HubState,
     member: &MemberCluster,
@@ -246,7 +246,7 @@ fn loss(
     }
 }
 
-/// A status names an object, but does not contain it.
+/// Builds a placeholder manifest for a leftover object, because the status has only its identifier.
 fn manifest_of(leftover: &LeftoverResourcePlacement) -> Arc<Manifest> {
     let id = id_of(&leftover.identifier);
     let object = json!({"apiVersion": id.api_version(), "kind": id.kind,
@@ -262,10 +262,10 @@ fn by_identity(manifests: &[Arc<Manifest>]) -> ByIdentity<'_> {
         .collect_map()
 }
 
-/// Finds the causes on one cluster.
+/// Determines why the placement drops or replaces each object on one cluster.
 #[derive(Default)]
 struct Judge<'a> {
-    /// The cause for all objects.
+    /// The cause for all objects, if the placement is removed from the cluster.
     removal: Option<Cause>,
     /// Index of [`Earlier::found`].
     found: Option<ByIdentity<'a>>,

@@ -77,7 +77,7 @@ fn named(names: &BTreeSet<impl Display>) -> String {
     windlass_api::text::some_of(names, NAMED)
 }
 
-/// None if the user may not read it, or if it does not exist.
+/// Turns a forbidden or not-found error into `None`.
 fn permitted<T>(answer: Result<T, ApiError>) -> Result<Option<T>, ApiError> {
     match answer {
         Err(ApiError::Rejected(_) | ApiError::NotFound(_)) => Ok(None),
@@ -213,7 +213,7 @@ async fn existing(
     Ok(all.into_iter().map(proposal).collect_map())
 }
 
-/// What a placement wants on each cluster; none if that is unknown.
+/// The objects that a placement wants on each cluster; `None` if they are unknown.
 async fn wanted(
     client: &Client,
     proposal: Proposal,

@@ -152,7 +152,7 @@ fn deselected_objects_are_deleted_with_data_listed_first() {
 }
 
 #[test]
-fn an_object_that_leaves_an_envelope_is_deleted() {
+fn object_removed_from_an_envelope_is_deleted() {
     let envelope = |data| {
         json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ResourceEnvelope",
             "metadata": {"name": "e", "namespace": "web"}, "data": data})
@@ -267,7 +267,7 @@ fn pending_removal_is_listed_unless_the_cluster_is_reselected() {
 }
 
 #[test]
-fn a_cluster_that_leaves_loses_objects_only_in_a_purge() {
+fn leaving_cluster_loses_objects_only_if_purged() {
     let mut scene = Scene::of(&[claim()]);
     let member = Arc::make_mut(&mut scene.live.picture.clusters[1]);
     member.metadata.deletion_timestamp = Some(Time(NOW));

@@ -1,4 +1,4 @@
-//! A fleet of 1,500 clusters: the decisions, and what the objects show of them.
+//! Tests the decisions for a fleet of 1,500 clusters, and how snapshots and statuses report them.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -30,7 +30,7 @@ fn zone(number: usize) -> &'static str {
     ZONES[number % ZONES.len()]
 }
 
-/// Clusters in five zones.
+/// A hub whose clusters are spread over five zones.
 fn hub(policy: &Value) -> Hub {
     let clusters: Vec<Arc<MemberCluster>> = (0..MANY)
         .map(|n| cluster(&format!("c{n:04}"), zone(n)))

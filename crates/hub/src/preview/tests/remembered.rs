@@ -1,4 +1,4 @@
-//! The earlier objects that the preview and the hub select with.
+//! Tests how the previously selected objects are recovered from a status and a snapshot.
 
 use serde_json::{Value, json};
 use windlass_api::placement::ResourceIdentifier;

@@ -70,7 +70,7 @@ impl Pass<'_> {
         let Some(other) = self.claims.insert(claim, term.clone()) else {
             return true;
         };
-        // Selectors could always overlap in such objects, because earlier rules skipped them.
+        // Allow overlaps for objects that earlier rules skipped, so that existing selectors stay valid.
         if doubt.is_none() {
             self.twice.insert(format!(
                 "{what} is selected by both {other} and {term}; selectors must not overlap, so narrow one of them"
@@ -109,7 +109,7 @@ impl Pass<'_> {
         objects
     }
 
-    /// Omits what software on the hub has created for the selected objects. The placement keeps what it already has.
+    /// Omits objects that controllers or Helm created on the hub, unless they are already placed.
     pub(super) fn without_created(&mut self, mut chosen: Vec<Chosen>) -> Vec<Chosen> {
         let metas = chosen.iter().flat_map(|of_kind| &of_kind.metas);
         let uids: HashSet<String> = metas.filter_map(|meta| meta.uid()).collect();
@@ -145,7 +145,7 @@ impl Pass<'_> {
             let doubt = self.doubtful.get(id).copied();
             let skipped = match doubt {
                 Some(_) if entry.is_hand_written => None,
-                // An account stays after its last setting is removed, so that the clusters lose the setting, too.
+                // A ServiceAccount stays placed after its last setting is removed, so that clusters lose it, too.
                 Some(Reason::Everywhere) if has(self.remembered, id) => None,
                 Some(reason) => Some(reason),
                 None => (entry.is_by_controllers && !has(self.remembered, id))
@@ -163,7 +163,7 @@ impl Pass<'_> {
         (manifests, formers)
     }
 
-    /// Notes the envelopes among the `found` objects that the lists of Addons have removed.
+    /// Records the envelopes in `found` that were omitted because their Addons don't list them.
     pub(in crate::select) fn note_unlisted(
         &mut self,
         found: &[Arc<Manifest>],
@@ -178,8 +178,8 @@ impl Pass<'_> {
         }
     }
 
-    /// The notes for the status, and all that is left out. The notes mention what a person would miss. They omit
-    /// objects that the clusters already have, because the message about held objects names these.
+    /// Returns the notes for the status, and everything that was omitted. The notes name omissions that a user would
+    /// not expect, except objects that the clusters already have, which the message about held objects names.
     pub(in crate::select) fn finish(mut self) -> (Vec<String>, Vec<LeftOut>) {
         self.left_out.stable_sort_by(Ord::cmp);
         self.left_out.dedup();

@@ -60,7 +60,7 @@ impl Fixture {
 
 /// A report of a cluster triggers a reconcile of the placement, but does not change its selection.
 #[tokio::test]
-async fn nothing_is_selected_again_without_a_change() {
+async fn cached_selection_is_reused_until_something_changes() {
     let f = Fixture::new().await;
     f.put("namespaces", "", "web");
     f.put("namespaces", "", "api");

@@ -1,4 +1,4 @@
-//! Which snapshots contain the selection.
+//! Tests whether a snapshot is recognized as containing the selection.
 
 use std::sync::Arc;
 
@@ -116,7 +116,7 @@ async fn snapshot_with_the_same_content_is_reused_in_any_form() {
 /// Earlier versions placed finalizers and the certificates that a controller injects, but no Secrets that request a
 /// token.
 #[tokio::test]
-async fn an_upgrade_of_the_hub_makes_no_new_version() {
+async fn hub_upgrade_creates_no_new_snapshot() {
     let f = Fixture::new().await;
     f.server.add_kind(SNAPSHOTS);
     f.put("namespaces", "", "web");
@@ -186,7 +186,7 @@ async fn an_upgrade_of_the_hub_makes_no_new_version() {
 }
 
 #[tokio::test]
-async fn content_omitted_by_earlier_rules_waits_for_the_next_change() {
+async fn content_that_older_hubs_omitted_waits_for_the_next_snapshot() {
     let f = Fixture::new().await;
     f.server.add_kind(SNAPSHOTS);
     f.put("namespaces", "", "web");
@@ -257,7 +257,7 @@ async fn content_omitted_by_earlier_rules_waits_for_the_next_change() {
 
 /// The hub's autoscaler also sets the replicas. Clusters have their own autoscalers.
 #[tokio::test]
-async fn replicas_that_an_autoscaler_sets_make_no_new_version() {
+async fn autoscaled_replica_changes_create_no_new_snapshot() {
     let deployment = |replicas: u32, image: &str| {
         let spec = json!({"replicas": replicas, "image": image});
         json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "app", "namespace": "web"}, "spec": spec})
