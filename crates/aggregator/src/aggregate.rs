@@ -104,7 +104,7 @@ pub fn aggregate_with(
             out
         }
         Scheduling::Decided { message, .. } if names_nobody(view.policy) => {
-            // The rest of the message is not about omissions.
+            // Keep the notes about omissions, and replace the rest of the message.
             let notes = message
                 .split_once("; ")
                 .map(|(_, notes)| format!("; {notes}"));
@@ -148,7 +148,7 @@ fn names_nobody(policy: Option<&PlacementPolicy>) -> bool {
     })
 }
 
-/// The status while scheduling is not done. It still reports the current state, per cluster and in total.
+/// The status while scheduling is incomplete. It still reports the current state, per cluster and in total.
 fn standing(
     view: &AggregateView<'_>,
     unreachable: &Unreachable<'_>,
@@ -340,7 +340,7 @@ fn order(scope: Scope, list: &mut [Condition]) {
     });
 }
 
-/// The index without regard to clusters. Under External, only the clusters determine it.
+/// The latest snapshot's index. None under External, where the index comes from the clusters.
 fn latest_index<'a>(view: &AggregateView<'a>) -> Option<&'a str> {
     match view.strategy {
         RolloutStrategyType::RollingUpdate => view.latest.map(|latest| latest.index),
@@ -406,7 +406,7 @@ impl Aggregate {
         }
     }
 
-    /// The remaining bytes, given the current content of the status.
+    /// How many bytes of the size budget the status has not used yet.
     fn room(&self, view: &AggregateView<'_>) -> usize {
         let used = view.budget.rest + stored_size(&self.status) + RESERVE;
         view.budget.total.saturating_sub(used)

@@ -18,10 +18,10 @@ use windlass_status::conditions::is_true;
 use crate::view::ALWAYS_LISTED;
 use crate::{reachable, short};
 
-/// The importance of entries. Earlier classes come first.
+/// The priority of an entry when space is short. Earlier classes come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Class {
-    /// A slot without a cluster. There are few, and each is a failure.
+    /// A requested cluster that the scheduler did not find. There are few, and each is a failure.
     Unfilled,
     /// A stage has failed, or a workload can't run.
     Failing,
@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn prefix_counts_the_items_that_fit() {
+    fn prefix_counts_the_items_that_fit_the_byte_limit() {
         let items = ["a", "bb", "c"];
         for (room, count) in [(0, 0), (3, 0), (4, 1), (8, 1), (9, 2), (13, 3), (99, 3)] {
             assert_eq!(prefix(&items, room), count, "{room}");

@@ -31,13 +31,13 @@ pub struct Cluster<'a> {
     pub name: &'a str,
     /// The entry in the status.
     pub entry: PerClusterPlacementStatus,
-    /// Index of the snapshot that it runs.
+    /// Index of the snapshot that the cluster runs.
     pub index: Option<&'a str>,
-    /// Name of that snapshot.
+    /// Name of the snapshot that the cluster runs.
     pub snapshot: Option<&'a str>,
-    /// Name of the snapshot that its binding asks for.
+    /// Name of the snapshot that the cluster's binding asks for.
     pub wanted: Option<&'a str>,
-    /// Its state relative to the latest desired state.
+    /// The cluster's state relative to the latest desired state.
     pub target: Target,
     statuses: [Option<Status>; 6],
 }
@@ -47,9 +47,9 @@ pub struct Cluster<'a> {
 pub enum Target {
     /// There is no binding, or no latest snapshot.
     Unknown,
-    /// It waits for its turn in the rollout.
+    /// The cluster waits for its turn in the rollout.
     Waiting,
-    /// Its binding asks for the latest.
+    /// The cluster's binding asks for the latest desired state.
     Current,
 }
 
@@ -71,7 +71,7 @@ impl Cluster<'_> {
     }
 }
 
-/// The entry of a selected cluster. `previous` is the one in the last status.
+/// The entry of a selected cluster. `previous` is its entry in the last status.
 pub fn selected<'a>(
     view: &AggregateView<'a>,
     decision: &'a ClusterDecision,
@@ -135,7 +135,7 @@ pub fn selected<'a>(
     }
 }
 
-/// Adds a condition that KubeFleet does not have. The last one stays last, because scripts read it as the result.
+/// Adds a condition that KubeFleet lacks. It goes before the last condition, which scripts read as the result.
 pub fn extend(entry: &mut PerClusterPlacementStatus, condition: Condition) {
     let list = entry.conditions.get_or_insert_default();
     list.insert(list.len().saturating_sub(1), condition);
@@ -161,20 +161,20 @@ pub fn unfilled(
     }
 }
 
-/// Extension: a condition of a cluster's entry, and its reason. It exists only while it is True.
+/// Type and reason of a Windlass-only condition in a cluster's entry. The condition exists only while it is True.
 pub const CHANGE_PENDING: &str = "ChangePending";
 
 /// Whether a cluster has the latest snapshot, but waits for changed overrides or a changed apply strategy.
 #[must_use]
 pub fn is_change_pending(entry: &PerClusterPlacementStatus) -> bool {
     match entry.conditions.as_deref().unwrap_or_default() {
-        // The minimal form of an entry.
+        // A minimal entry records the pending change in its only message.
         [only] if only.message == CHANGE_PENDING => true,
         all => conditions::is_true(all, CHANGE_PENDING),
     }
 }
 
-/// Name of the snapshot with that index: the one that a binding asks for, or else the one in its status.
+/// Name of the snapshot with the given index, from the binding's spec or else from its status.
 fn snapshot_with<'a>(binding: &'a Binding, index: &str) -> &'a str {
     let wanted = binding.spec.resource_snapshot_name.as_str();
     let before_index = wanted

@@ -40,7 +40,7 @@ impl State {
     /// All states.
     pub const ALL: [Self; 3] = [Self::Ready, Self::Reconciling, Self::Stalled];
 
-    /// The type of its condition.
+    /// The condition type that represents this state.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
@@ -54,7 +54,7 @@ impl State {
 /// Whether a placement is ready, and why.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Readiness {
-    /// The result.
+    /// Whether the placement is ready, reconciling or stalled.
     pub state: State,
     /// The reason to set on the conditions.
     pub reason: String,
@@ -73,7 +73,7 @@ impl Readiness {
         }
     }
 
-    /// Applies the table above. It reads only the conditions that every status form has.
+    /// Derives the readiness by the module's table. Reads only the conditions that every status form has.
     #[must_use]
     pub fn of(placement: &Placement, status: &PlacementStatus) -> Self {
         let scope = Scope::of(placement);
@@ -152,7 +152,7 @@ impl Readiness {
             .collect();
         clear(status);
         status.observed_generation = placement.metadata.generation;
-        // A fixed position, because another order would count as a change and cause a write.
+        // Use a fixed position, because a different order would count as a change and cause a write.
         let list = status.conditions.get_or_insert_default();
         let chain = list
             .iter()
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn during_a_run_only_the_newest_version_can_time_out() {
+    fn only_the_newest_version_can_time_out_during_a_run() {
         for (late, other, is_stalled) in [("10", "9", true), ("9", "10", false)] {
             let status = json!({"placementStatuses": [
                 {"clusterName": "a", "observedResourceIndex": other},

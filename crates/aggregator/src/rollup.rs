@@ -29,11 +29,11 @@ impl Verdict {
     }
 }
 
-/// The result for all clusters.
+/// The placement's index and conditions, aggregated over all clusters.
 pub struct Rollup<'a> {
-    /// Index that the conditions are about.
+    /// The resource index that the placement's conditions describe.
     pub index: Option<&'a str>,
-    /// Snapshot that the conditions are about.
+    /// Name of the snapshot that the placement's conditions describe.
     pub snapshot: Option<&'a str>,
     /// The conditions after Scheduled, in order.
     pub verdicts: Vec<Verdict>,
@@ -165,7 +165,7 @@ fn holds(stage: Stage, clusters: &[Cluster<'_>]) -> Verdict {
     verdict
 }
 
-/// The conditions if clusters observe different indexes, or none.
+/// The placement's conditions when its clusters have no common index.
 fn unset(view: &AggregateView<'_>, clusters: &[Cluster<'_>]) -> Vec<Verdict> {
     let stages = match view.status_form.external_unset() {
         ExternalUnset::Unknown => view.mode.chain(),

@@ -17,7 +17,7 @@ pub enum Listed {
 }
 
 impl Listed {
-    /// The first list that an entry has.
+    /// The first kind of object list that the entry contains.
     pub fn of(entry: &Entry) -> Option<Self> {
         let lists = [
             (Self::Diffed, entry.diffed_placements.is_some()),
@@ -72,7 +72,7 @@ pub fn drop_repeats(entry: &mut Entry) {
     }
 }
 
-/// The name, the index, the last condition, and the conditions that KubeFleet does not have.
+/// A shortened entry: the name, the index, the last condition, and the conditions that KubeFleet does not have.
 pub fn brief(entry: &Entry) -> Entry {
     let Some((last, earlier)) = entry.conditions.as_deref().and_then(<[_]>::split_last) else {
         return with(entry, None);

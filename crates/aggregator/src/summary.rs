@@ -37,7 +37,7 @@ const ROOM: usize = 660;
 pub struct Summary {
     mode: Mode,
     counts: Counts,
-    /// The largest group first.
+    /// The failing clusters, grouped by problem, with the largest group first.
     failing: Vec<Group>,
     /// The clusters that have the latest version and don't have it available yet.
     updating: Option<Group>,
@@ -69,12 +69,12 @@ pub struct Counts {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Group {
     cause: Option<Cause>,
-    /// The first names, in natural order.
+    /// The names of the first few clusters, in natural order.
     names: Vec<String>,
     size: usize,
     /// The problem as the first cluster reports it.
     text: String,
-    /// Other clusters report other details.
+    /// Whether the clusters in the group report different details.
     varies: bool,
 }
 
@@ -122,7 +122,7 @@ pub fn summarize<'a>(
     }
 }
 
-/// One group per problem. If there are too many for a summary, one per cause.
+/// Groups the failing clusters by problem, or by cause if there are too many problems for a summary.
 fn by_cause(failing: Vec<(Cause, &str, String)>) -> Vec<Group> {
     let mut problems: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for (cause, name, text) in failing {
@@ -169,7 +169,7 @@ impl Group {
         })
     }
 
-    /// "member-2", "a, b and c", "37 clusters" or "2 clusters, such as a".
+    /// Names the group's clusters: "member-2", "a, b and c", "37 clusters" or "2 clusters, such as a".
     fn place(&self) -> String {
         let count = text::count(self.size, "cluster");
         match self.names.as_slice() {
@@ -180,7 +180,7 @@ impl Group {
         }
     }
 
-    /// "on member-2: TEXT", with the text shortened to `bytes`.
+    /// Formats the problem as "on member-2: TEXT", with the text shortened to `bytes`.
     fn explain(&self, bytes: usize) -> String {
         let text = text::shortened(self.text.trim_end_matches('.'), bytes);
         match text.is_empty() {
@@ -226,7 +226,7 @@ impl Summary {
         self.blockers().filter_map(|group| group.cause)
     }
 
-    /// "Blocked on member-2: …."; none if nothing blocks the rollout.
+    /// The sentence "Blocked on member-2: …"; none if nothing blocks the rollout.
     #[must_use]
     pub fn blocked(&self) -> Option<String> {
         Self::sentence(&self.blockers().collect::<Vec<_>>())
@@ -277,7 +277,7 @@ impl Summary {
         let total = text::count(counts.total, "cluster");
         write!(out, "{} of {total} {done}", counts.updated)?;
         for (number, least, state) in [
-            // A single failing cluster has just been named.
+            // Omit a count of one, because the summary has already named that cluster.
             (counts.failing, 2, "failing"),
             (counts.updating, 1, "in progress"),
             (counts.waiting, 1, "waiting"),

@@ -1,4 +1,4 @@
-//! The input of the roll-up.
+//! The input for computing a placement's status.
 
 use std::collections::BTreeMap;
 
@@ -22,11 +22,11 @@ pub struct AggregateView<'a> {
     pub scope: Scope,
     /// Generation of the placement, which every condition gets.
     pub generation: i64,
-    /// Who controls the rollout.
+    /// Whether the hub (RollingUpdate) or something else (External) controls the rollout.
     pub strategy: RolloutStrategyType,
     /// Whether the placement applies or only reports differences.
     pub mode: Mode,
-    /// The policy. It determines how many slots found no cluster.
+    /// The scheduling policy, which determines how many requested clusters are missing.
     pub policy: Option<&'a PlacementPolicy>,
     /// The previous status, for transition times.
     pub previous: Option<&'a PlacementStatus>,
@@ -85,15 +85,15 @@ impl Mode {
 /// The progress of scheduling.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scheduling<'a> {
-    /// The selectors are not usable, for this reason. The earlier decisions still apply.
+    /// The selectors are not usable, for the given reason. The earlier decisions still apply.
     InvalidSelectors(&'a str),
     /// The API server rejects requests or does not answer, for this reason. The earlier decisions still apply.
     Undecided(&'a str),
-    /// Not finished for this generation.
+    /// Scheduling has not finished for the placement's current generation.
     Pending,
-    /// Finished.
+    /// The scheduler has decided for the placement's current generation.
     Decided {
-        /// Whether every slot found a cluster.
+        /// Whether the scheduler found as many clusters as the policy requests.
         fulfilled: bool,
         /// Reason, as in the policy snapshot.
         reason: &'a str,
@@ -114,7 +114,7 @@ impl<'a> Scheduling<'a> {
         let Some(scheduled) = conditions::find(list, SCHEDULED) else {
             return Self::Pending;
         };
-        // None is less than every generation.
+        // `None` compares as less than every generation.
         if scheduled.observed_generation < snapshot.metadata.generation
             || status.observed_crp_generation < placement_generation
         {
@@ -138,16 +138,16 @@ impl<'a> Scheduling<'a> {
 pub struct BindingView<'a> {
     /// The binding.
     pub binding: &'a Binding,
-    /// Digest of what its spec asks for; none if that is unknown.
+    /// Digest of the binding's desired state; none if it is unknown.
     pub desired_digest: Option<Digest>,
-    /// Index of the snapshot that its cluster runs; none if it runs none. Its spec may ask for another one.
+    /// Index of the snapshot that the cluster runs, if any. The binding's spec may ask for a different snapshot.
     pub snapshot_index: Option<&'a str>,
-    /// Whether the latest policy snapshot selected it.
+    /// Whether the latest policy snapshot selected the binding's cluster.
     pub current_policy: bool,
-    /// Whether it uses the latest snapshot but still waits for the rollout of other changes: its overrides or apply
-    /// strategy are outdated.
+    /// Whether the binding uses the latest snapshot but still waits for the rollout of other changes: its overrides or
+    /// apply strategy are outdated.
     pub held_back: bool,
-    /// Whether its cluster has stopped answering.
+    /// Whether the binding's cluster has stopped answering.
     pub unreachable: bool,
 }
 
@@ -161,8 +161,8 @@ impl BindingView<'_> {
     }
 }
 
-/// The bindings that count, by cluster. If a cluster has two, the one with the smallest name counts, so that the
-/// result is always the same.
+/// The live bindings, by cluster. If a cluster has two, the binding with the smaller name wins, so that the result is
+/// deterministic.
 #[must_use]
 pub fn bindings_by_cluster<'a>(
     bindings: impl IntoIterator<Item = BindingView<'a>>,
@@ -183,7 +183,7 @@ pub fn bindings_by_cluster<'a>(
 /// A resource snapshot group.
 #[derive(Clone, Copy, Debug)]
 pub struct SnapshotView<'a> {
-    /// Name of the master.
+    /// Name of the group's master snapshot.
     pub name: &'a str,
     /// The resource index.
     pub index: &'a str,
@@ -219,7 +219,7 @@ impl Default for StatusForm {
 }
 
 impl StatusForm {
-    /// How conditions are shown on which clusters differ (External).
+    /// How the status shows conditions while clusters have different indexes (External).
     #[must_use]
     pub const fn external_unset(self) -> ExternalUnset {
         match self {
@@ -237,7 +237,7 @@ pub(crate) const ALWAYS_LISTED: usize = 4_000;
 pub struct Budget {
     /// Bytes for the whole placement object, as JSON.
     pub total: usize,
-    /// Bytes that metadata and spec use.
+    /// Bytes that the placement's metadata and spec use.
     pub rest: usize,
 }
 

@@ -1,4 +1,4 @@
-//! All reasons and messages.
+//! The reasons and messages of the conditions in a placement's status.
 
 use windlass_api::conditions::{Reason, Stage, Status};
 use windlass_api::text;
@@ -62,17 +62,17 @@ pub fn message(stage: Stage, status: Status, clusters: &str) -> String {
     format!("{what} {clusters}")
 }
 
-/// "5 clusters: a, b, c and 2 more".
+/// Formats a list of clusters, such as "5 clusters: a, b, c and 2 more".
 pub fn clusters(names: &[&str]) -> String {
     format!("{}: {}", count(names.len()), text::some_of(names, NAMED))
 }
 
-/// "5 clusters".
+/// Formats a number of clusters, such as "5 clusters".
 pub fn count(clusters: usize) -> String {
     text::count(clusters, "cluster")
 }
 
-/// "all 5 clusters" or "1 cluster".
+/// Formats the total number of clusters, such as "all 5 clusters" or "1 cluster".
 pub fn all(clusters: usize) -> String {
     format!("{}{}", text::agree(clusters, "", "all "), count(clusters))
 }
@@ -80,7 +80,7 @@ pub fn all(clusters: usize) -> String {
 /// Why a condition of a cluster's entry is Unknown.
 #[derive(Clone, Copy)]
 pub enum Gap {
-    /// The cluster has no binding that counts.
+    /// The cluster has no live binding.
     Unbound,
     /// The binding refers to no snapshot.
     NotRolledOut,

@@ -16,13 +16,13 @@ use crate::selection::rules::ApiFilter;
 #[non_exhaustive]
 #[allow(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Listed {
-    /// The placement is allowed to place it.
+    /// Whether the placement is allowed to place the object.
     pub is_allowed: bool,
-    /// An annotation keeps it on the clusters.
+    /// Whether an annotation keeps the object on the clusters.
     pub is_kept: bool,
-    /// Deleting it may delete data.
+    /// Whether deleting the object may delete data.
     pub holds_data: bool,
-    /// It is in an envelope.
+    /// Whether the object is in an envelope.
     pub is_enveloped: bool,
     /// The start of the UID of the hub's object.
     pub source_uid: Option<String>,
@@ -73,13 +73,13 @@ impl Catalog {
         Self(all)
     }
 
-    /// An object, in any version.
+    /// Looks up an object, regardless of its API version.
     #[must_use]
     pub fn get(&self, id: &ManifestId) -> Option<&Listed> {
         self.0.get(&id.any_version())
     }
 
-    /// Whether it contains an object that the placement is allowed to place.
+    /// Whether the catalog contains the object and the placement is allowed to place.
     #[must_use]
     pub fn places(&self, id: &ManifestId) -> bool {
         self.get(id).is_some_and(|listed| listed.is_allowed)

@@ -26,16 +26,16 @@ use windlass_status::conditions::find;
 /// The changes of a cluster that can affect where resources are placed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ClusterChange {
-    /// It affects all placements.
+    /// The change affects all placements.
     pub to_all: bool,
-    /// It affects placements that use properties.
+    /// The change affects placements that use properties.
     pub to_properties: bool,
-    /// It affects placements in a namespace.
+    /// The change affects namespaced placements.
     pub to_namespaced: bool,
 }
 
 impl ClusterChange {
-    /// Compares a cluster with its earlier version; none: it did not exist before, or no longer exists.
+    /// Compares two versions of a cluster. `None` means that the cluster did not exist before, or no longer exists.
     #[must_use]
     pub fn of(old: Option<&MemberCluster>, new: Option<&MemberCluster>) -> Self {
         let (Some(old), Some(new)) = (old, new) else {
@@ -54,7 +54,7 @@ impl ClusterChange {
         }
     }
 
-    /// Whether a placement with this policy, in a namespace or not, must decide again.
+    /// Whether the change requires rescheduling a placement with this policy and scope.
     #[must_use]
     pub fn to(self, policy: Option<&PlacementPolicy>, is_namespaced: bool) -> bool {
         self.to_all
@@ -62,7 +62,7 @@ impl ClusterChange {
             || self.to_properties && policy.is_some_and(uses_properties)
     }
 
-    /// Whether no placement must decide again.
+    /// Whether the change affects no placement.
     #[must_use]
     pub fn to_none(self) -> bool {
         self == Self::default()
@@ -96,7 +96,7 @@ fn properties_differ(old: &MemberCluster, new: &MemberCluster) -> bool {
     values(&old) != values(&new) || usage(&old) != usage(&new)
 }
 
-/// The names, and whether the cluster reports its namespaces at all.
+/// The names of the cluster's namespaces; none if the cluster does not report them.
 fn namespaces(cluster: &MemberCluster) -> Option<(bool, Option<Vec<&String>>)> {
     let status = cluster.status.as_ref()?;
     let conditions = status.conditions.as_deref().unwrap_or_default();

@@ -17,21 +17,21 @@ use crate::selection::order;
 /// A complete snapshot group with its manifests.
 #[derive(Debug)]
 pub struct Content {
-    /// The placement that it belongs to.
+    /// The placement that the snapshot belongs to.
     pub placement: ObjectKey,
-    /// Name of the master.
+    /// Name of the group's master snapshot.
     pub name: String,
     /// Index of the group.
     pub index: u64,
     /// Hash of the content, as recorded in the snapshot.
     pub hash: String,
-    /// That hash in every form.
+    /// The content's hash in each supported format.
     pub hashes: ResourceHashes,
     /// Every manifest, in order, with envelopes opened. One that can't be read is present as its error.
     pub manifests: Arc<[Arc<Manifest>]>,
     /// The selected objects. Envelopes are listed as envelopes.
     pub selected: Vec<ResourceIdentifier>,
-    /// Faults of envelopes. If there are any, nothing is placed.
+    /// Errors in envelopes. If there are any, nothing is placed.
     pub problems: Vec<String>,
 }
 

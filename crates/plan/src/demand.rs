@@ -10,12 +10,12 @@ use windlass_render::manifest::ManifestId;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Reach {
-    /// They can't.
+    /// The selectors can't match the object.
     #[default]
     No,
-    /// Through an envelope, or a Namespace that they select by labels.
+    /// The selectors can match the object through an envelope, or a Namespace that they select by labels.
     Indirect,
-    /// They name its Namespace or its kind.
+    /// The selectors name the object's Namespace or kind.
     Direct,
 }
 
@@ -92,16 +92,16 @@ pub enum Selected {
     Failing,
 }
 
-/// What a placement's binding for the cluster asks for.
+/// Whether a placement's binding for the cluster includes the object.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Bound {
-    /// There is no such binding, or its version lacks the object.
+    /// The cluster has no binding, or the binding's version lacks the object.
     #[default]
     Without,
-    /// Its version contains the object, but an override leaves it out.
+    /// The binding's version contains the object, but an override leaves it out.
     LeftOut,
-    /// It asks for the object.
+    /// The binding's version includes the object.
     With,
 }
 
@@ -112,28 +112,28 @@ pub enum Picked {
     /// The policy does not select the cluster.
     #[default]
     No,
-    /// The policy may select it, once the cluster is healthy again or its binding can be written.
+    /// The policy may select the cluster, once the cluster is healthy again or its binding can be written.
     Later,
-    /// The policy selects it, and the rollout has yet to update the binding.
+    /// The policy selects the cluster, and the rollout has yet to update the binding.
     Behind,
     /// The policy selects the cluster.
     Yes,
 }
 
-/// What is known about one placement, one object and one cluster.
+/// The facts that decide whether a placement wants one object on one cluster.
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]
 #[allow(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Stake {
     /// Whether the selectors can match the object.
     pub reach: Reach,
-    /// Whether their result is known.
+    /// Whether the placement's current selection is known.
     pub selected: Selected,
-    /// The object is in that result, or else in the latest snapshot.
+    /// The object is in the current selection or, if that is unknown, in the latest snapshot.
     pub is_in_latest: bool,
     /// Nothing was decided for the current spec yet.
     pub is_new: bool,
-    /// Its selection has only just begun to fail, so the next attempt may succeed.
+    /// The selection has only just started to fail, so the next attempt may succeed.
     pub has_just_failed: bool,
     /// The placement has the object now, and its own earlier decision removes it.
     pub must_confirm: bool,
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn selectors_reach_objects_directly_indirectly_or_not_at_all() {
+    fn selectors_match_objects_directly_indirectly_or_not_at_all() {
         use Reach::{Direct, Indirect, No};
         let only = |name, scope| term("Namespace", name, Some(scope));
         // The reach for Namespace shop, Secret shop/s, and Secret other/s.

@@ -1,16 +1,16 @@
-//! Identifiers of objects, in the form of statuses and in the form of plans.
+//! Converts object identifiers between `ResourceIdentifier` (in statuses) and `ManifestId` (in plans).
 
 use serde_json::Value;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_render::manifest::{Manifest, ManifestId};
 
-/// The identifier of a manifest's object in the form of a status.
+/// The identifier of a manifest's object, as statuses show it.
 #[must_use]
 pub fn identifier(manifest: &Manifest) -> ResourceIdentifier {
     identifier_of(&manifest.id)
 }
 
-/// The identifier of an object in the form of a status.
+/// Converts a manifest ID to the identifier that statuses show.
 #[must_use]
 pub fn identifier_of(id: &ManifestId) -> ResourceIdentifier {
     ResourceIdentifier {
@@ -26,7 +26,7 @@ pub fn identifier_of(id: &ManifestId) -> ResourceIdentifier {
     }
 }
 
-/// The identifier of an object in the form of a plan.
+/// Converts an identifier from a status to a manifest ID.
 #[must_use]
 pub fn id_of(object: &ResourceIdentifier) -> ManifestId {
     ManifestId {
@@ -38,7 +38,7 @@ pub fn id_of(object: &ResourceIdentifier) -> ManifestId {
     }
 }
 
-/// The identifier of an object in the form of a status.
+/// The identifier of a JSON object, as statuses show it.
 pub fn identifier_in(object: &Value) -> ResourceIdentifier {
     let id = windlass_render::ObjectId::of(object);
     ResourceIdentifier {

@@ -32,14 +32,14 @@ const DIFFERENCES: usize = 16;
 /// Bytes that are kept of a condition's message if something must be added to it.
 const MAX_MESSAGE_BYTES: usize = 8 * 1024;
 
-/// How much the lists lack.
+/// How much was omitted from a binding's status lists.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Omitted {
     pub objects: usize,
     pub differences: usize,
 }
 
-/// The lists of a binding.
+/// The lists of failed, drifted and differing objects in a binding's status.
 pub struct Lists<'a> {
     /// Objects that failed.
     pub failed: &'a mut Vec<FailedResourcePlacement>,
@@ -56,7 +56,7 @@ impl Lists<'_> {
         self.fit_after(Omitted::default())
     }
 
-    /// As [`Self::fit`], for lists from which something is omitted already.
+    /// As [`Self::fit`], for lists that were already truncated.
     pub(crate) fn fit_after(self, before: Omitted) -> Option<String> {
         let surplus = truncate(self.failed) + truncate(self.drifted) + truncate(self.diffed);
         let more = self.shrink().unwrap_or_default();
@@ -132,7 +132,7 @@ fn truncate<T>(list: &mut Vec<T>) -> usize {
     list.drain(list.len().min(LIMIT)..).count()
 }
 
-/// Objects that can't be deleted, in the form of a status.
+/// Converts objects that can't be deleted to status entries.
 #[must_use]
 pub fn leftovers(stuck: &[(ManifestId, String)]) -> Vec<LeftoverResourcePlacement> {
     let listed = stuck.iter().take(LIMIT);
@@ -144,7 +144,7 @@ pub fn leftovers(stuck: &[(ManifestId, String)]) -> Vec<LeftoverResourcePlacemen
         .collect()
 }
 
-/// A condition's message with something added.
+/// Appends `more` to a condition's message.
 #[must_use]
 pub fn and(message: &str, more: &str) -> String {
     format!("{}; {more}", shortened(message, MAX_MESSAGE_BYTES))

@@ -18,7 +18,7 @@ use crate::overrides::resolved::effects_of;
 use crate::overrides::version::Version;
 use crate::render::{self, Refusal};
 
-/// The input of rendering. Delivery, previews, `recover` and the dashboard all use it, so they get the same manifests.
+/// The input for rendering. Delivery, previews, `recover` and the dashboard all use it, so they get the same manifests.
 #[non_exhaustive]
 pub struct LoadedAssignment<'a> {
     content: &'a Content,

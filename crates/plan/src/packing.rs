@@ -21,7 +21,7 @@ pub type Places = BTreeMap<ManifestId, usize>;
 #[derive(Default)]
 struct Part {
     size: usize,
-    /// Positions in the selection, ascending.
+    /// The positions of the part's objects in the selection, ascending.
     members: Vec<usize>,
 }
 
@@ -118,7 +118,7 @@ fn assign(sizes: &[usize], was: &[Option<usize>]) -> Vec<Vec<usize>> {
         .collect()
 }
 
-/// Whether [`pack`] could move an object. It can't if one part holds everything.
+/// Whether [`pack`] could move an object to another part. It can't if one part holds everything.
 #[must_use]
 pub fn needs_places(manifests: &[Arc<Manifest>], further_parts: usize) -> bool {
     let mut room = PART_LIMIT;
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn previous_places_are_needed_only_with_several_parts() {
+    fn previous_part_assignment_is_needed_only_with_several_parts() {
         let small = [manifest("a", 300), manifest("b", 300)];
         let large = [manifest("a", 500), manifest("b", 500)];
         for (manifests, further, expected) in

@@ -88,11 +88,11 @@ pub fn note(binding: &mut Binding, strategy: Option<&RolloutStrategy>) {
 /// What happens to the objects that a deleted binding placed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
-    /// They are removed or released.
+    /// The objects are removed or released.
     Removed(RemovalMode),
-    /// Nobody requested their removal: they stay as they are, for the placement's next binding.
+    /// Nobody requested a removal, so the objects stay unchanged for the placement's next binding.
     Kept(Unproven),
-    /// The placement is being deleted, and the hub does not know yet whether somebody wants that.
+    /// The placement is being deleted, and the hub has not yet confirmed that a user requested the deletion.
     Undecided,
 }
 
@@ -113,7 +113,7 @@ pub enum Unproven {
 /// deleted it, or its CustomResourceDefinition, by mistake. To remove the objects, a user deletes the placement or
 /// lets the cluster leave, or the hub marks the binding ([`give_up`]).
 ///
-/// | cluster | binding | placement | fate |
+/// | cluster | binding | placement | result |
 /// |---|---|---|---|
 /// | leaves, with purge | | | Purge |
 /// | leaves | | | Leave |
@@ -173,7 +173,7 @@ fn awaits_first_run(placement: &Placement, binding: &Binding) -> bool {
         && !binding.annotations().contains_key(labels::EVICTED)
 }
 
-/// Whether the hub knows that somebody deleted a placement that is being deleted.
+/// Whether the hub has confirmed that a user requested the placement's deletion.
 #[must_use]
 pub fn is_confirmed(placement: &Placement) -> bool {
     let confirmed = placement.annotations().get(labels::DELETION_CONFIRMED);
@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn fate_of_objects_depends_on_cluster_placement_and_binding() {
+    fn object_removal_depends_on_cluster_placement_and_binding() {
         use DeletePropagationPolicy::{Abandon, Delete};
         let going = || Some(Time(jiff::Timestamp::UNIX_EPOCH));
         let stays = MemberCluster::default();

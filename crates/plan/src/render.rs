@@ -1,4 +1,4 @@
-//! From the content of a snapshot to the manifests for one cluster.
+//! Renders the content of a snapshot into the manifests for one cluster.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ use crate::selection::rules::ApiFilter;
 use crate::selection::sanitise::sanitise;
 use crate::snapshots::Group;
 
-/// How many faults a message lists.
+/// How many errors a message lists.
 const NAMED: usize = 5;
 
 /// The content of a snapshot, envelopes opened.
@@ -34,12 +34,12 @@ pub struct Opened {
     pub selected: Vec<ResourceIdentifier>,
     /// The manifests to place. The content of an envelope takes the place of the envelope.
     pub manifests: Arc<[Arc<Manifest>]>,
-    /// Faults of envelopes. If there are any, nothing is placed.
+    /// Errors in envelopes. If there are any, nothing is placed.
     pub problems: Vec<String>,
 }
 
 impl Opened {
-    /// The content of the group with this index, from which it was opened.
+    /// Converts the opened objects to the content of the snapshot group with this index.
     #[must_use]
     pub fn into_content(
         self,
@@ -63,14 +63,14 @@ impl Opened {
 /// Where an object of a snapshot comes from.
 #[derive(Clone, Default)]
 pub struct Origin {
-    /// The part that contains it, numbered from 0.
+    /// The snapshot part that contains the object, numbered from 0.
     pub part: usize,
     /// The hub's object, if the snapshot records it.
     pub source: Option<Source>,
 }
 
 impl Origin {
-    /// In a part of a snapshot that records nothing else.
+    /// The origin of an object for which the snapshot records only the part.
     #[must_use]
     pub const fn in_part(part: usize) -> Self {
         Self { part, source: None }
@@ -145,7 +145,7 @@ pub(crate) fn open_by(
     }
 }
 
-/// Why a cluster gets nothing new.
+/// Why new content is not sent to a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Refusal {
     /// An override can't be applied.
@@ -266,7 +266,7 @@ mod tests {
             "metadata": {"name": "e", "namespace": namespace}, "data": {"a": manifest}})
     }
 
-    /// An envelope of a team can't grant rights in an administrator's placement either.
+    /// A team's envelope can't grant permissions, even in an administrator's placement.
     #[test]
     fn namespaced_envelope_is_confined_even_in_a_cluster_placement() {
         let rbac = "rbac.authorization.k8s.io/v1";

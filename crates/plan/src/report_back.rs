@@ -24,12 +24,12 @@ use windlass_status::conditions::{NewCondition, find};
 use crate::works::meta::{WorkMeta, named};
 use crate::works::plan::envelope_of;
 
-/// What a placement requests.
+/// How a placement wants the statuses of its objects reported back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReportBackMode {
     /// No statuses are copied.
     Off,
-    /// Copy the statuses from its only cluster to the hub's objects.
+    /// Copy the statuses from the placement's only cluster to the hub's objects.
     Mirror,
     /// Like [`Self::Mirror`], but the placement does not select exactly one cluster.
     OfSeveralClusters,
@@ -37,7 +37,7 @@ pub enum ReportBackMode {
     InWorks,
 }
 
-/// Reads what a placement requests.
+/// Determines the report-back mode from a placement's strategy and policy.
 #[must_use]
 pub fn mode(
     policy: Option<&PlacementPolicy>,
@@ -50,7 +50,7 @@ pub fn mode(
         return ReportBackMode::Off;
     };
     match wanted.destination {
-        // The schema rejects that.
+        // The schema rejects this case.
         None => ReportBackMode::Off,
         Some(ReportBackDestination::WorkAPI) => ReportBackMode::InWorks,
         Some(ReportBackDestination::OriginalResource) if selects_one(policy) => {
@@ -60,7 +60,7 @@ pub fn mode(
     }
 }
 
-/// As [`mode`], of a placement.
+/// As [`mode`], with the arguments taken from a placement.
 #[must_use]
 pub fn mode_of(placement: &Placement) -> ReportBackMode {
     let spec = &placement.spec;
@@ -86,7 +86,7 @@ pub struct ReportBackStatus {
     pub status: Status,
     /// The reason, in one word.
     pub reason: &'static str,
-    /// The message for people.
+    /// The human-readable message.
     pub message: String,
 }
 
@@ -188,7 +188,7 @@ pub struct Reported {
     pub id: ManifestId,
     /// The object's `status` field.
     pub status: Value,
-    /// Its generation on the member, if that is known.
+    /// The object's generation on the member, if that is known.
     pub generation: Option<i64>,
 }
 

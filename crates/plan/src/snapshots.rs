@@ -16,14 +16,14 @@ use windlass_api::scoped::{Snapshot, SnapshotMeta};
 /// One version of a placement's resources.
 #[derive(Clone, Debug, Default)]
 pub struct Group {
-    /// The master, once it exists.
+    /// The master snapshot, once it exists.
     pub master: Option<Arc<SnapshotMeta>>,
     /// The further parts by position.
     pub parts: BTreeMap<u64, Arc<SnapshotMeta>>,
 }
 
 impl Group {
-    /// Whether all parts exist that the master counts.
+    /// Whether the group has as many parts as its master records.
     #[must_use]
     pub fn is_complete(&self) -> bool {
         let Some(master) = &self.master else {
@@ -56,7 +56,7 @@ impl Group {
         })
     }
 
-    /// Its snapshot objects, by part number.
+    /// The group's snapshot objects, by part number.
     pub fn objects(&self) -> impl Iterator<Item = &Arc<SnapshotMeta>> {
         // The master is first: without it, the group does not exist for readers.
         self.master.iter().chain(self.parts.values())
@@ -97,7 +97,7 @@ impl Groups {
             .map(|(index, group)| (*index, group))
     }
 
-    /// The renders of Addons in it, as in the annotation of its master.
+    /// The Addon renders in the latest group, from the annotation on its master.
     #[must_use]
     pub fn renders(&self) -> Option<&str> {
         let (_, group) = self.latest()?;
@@ -158,7 +158,7 @@ pub struct LatestSnapshot {
     pub name: String,
     /// Index of the snapshot.
     pub index: u64,
-    /// Hash of its content.
+    /// Hash of the snapshot's content.
     pub hash: String,
 }
 

@@ -18,14 +18,14 @@ use windlass_status::defaults::{Amount, placement_type};
 
 use crate::view::Readiness;
 
-/// The placement of the evictions.
+/// The state of the placement that the evictions refer to.
 #[derive(Clone, Copy, Debug)]
 pub enum EvictionTarget<'a> {
-    /// It does not exist.
+    /// The placement does not exist.
     Missing,
-    /// It is being deleted.
+    /// The placement is being deleted.
     Deleting,
-    /// It exists, with this policy.
+    /// The placement exists, with this policy.
     Stays(Option<&'a PlacementPolicy>),
 }
 
@@ -34,11 +34,11 @@ pub enum EvictionTarget<'a> {
 pub struct EvictionView<'a> {
     /// The state of the placement.
     pub placement: EvictionTarget<'a>,
-    /// All its bindings, in any order.
+    /// All bindings of the placement, in any order.
     pub bindings: &'a [EvictionBinding<'a>],
-    /// Its disruption budget.
+    /// The placement's disruption budget.
     pub budget: Option<&'a DisruptionBudgetSpec>,
-    /// Its evictions, in any order. Those that are over ([`is_over`]) are skipped.
+    /// The placement's evictions, in any order. Finished evictions ([`is_over`]) are skipped.
     pub evictions: &'a [&'a ClusterResourcePlacementEviction],
 }
 
@@ -47,24 +47,24 @@ pub struct EvictionView<'a> {
 pub struct EvictionBinding<'a> {
     /// UID of the binding.
     pub uid: &'a str,
-    /// Its target cluster.
+    /// The binding's target cluster.
     pub cluster: &'a str,
     /// The binding's `spec.state`.
     pub state: BindingState,
-    /// It is Unscheduled, and was Bound before, so its cluster may still have the resources.
+    /// The binding is Unscheduled, and was Bound before, so its cluster may still have the resources.
     pub previously_bound: bool,
-    /// Its deletion was requested.
+    /// The binding's deletion was requested.
     pub deleting: bool,
-    /// Its state with the last content that it was given.
+    /// The binding's readiness with the last content that it was given.
     pub readiness: Readiness,
-    /// It only reports differences, and has done so or failed to do so for the last content that it was given.
+    /// The binding only reports differences, and its report on its last content has succeeded or failed.
     pub diff_reported: bool,
 }
 
-/// What to do, in the order in which the evictions were created.
+/// The decisions about a placement's evictions, in the order in which the evictions were created.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EvictionPlan {
-    /// The decision for each eviction that is not over.
+    /// The decision for each unfinished eviction.
     pub verdicts: Vec<Verdict>,
     /// When to plan again even if nothing changes: an eviction waits, and the waiting period of a binding that can't
     /// be tracked ends.
@@ -113,15 +113,15 @@ impl fmt::Display for Why {
 /// The outcome of an eviction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// It can't be carried out, now or later.
+    /// The eviction can't be carried out, now or later.
     Invalid,
     /// The binding with that UID must be deleted if it has not changed since. The eviction is then executed.
     Evict(String),
     /// The deletion of the binding was requested.
     Executed,
-    /// It was not allowed, and is over.
+    /// The eviction was not allowed, and is finished.
     NotExecuted,
-    /// It is not allowed yet.
+    /// The eviction is not allowed yet.
     Waiting,
 }
 
@@ -465,7 +465,7 @@ fn execution_message(eviction: &ClusterResourcePlacementEviction) -> Option<Stri
     find(conditions, EvictionCondition::Executed.as_str()).map(|c| c.message.clone())
 }
 
-/// The rest of a budget.
+/// The unused part of a disruption budget.
 struct Left {
     number: i64,
     available: i64,

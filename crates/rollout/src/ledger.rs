@@ -1,4 +1,4 @@
-//! The calculations for a rolling plan.
+//! Tracks the availability and surge budgets during one rolling plan.
 
 use std::collections::BTreeSet;
 
@@ -8,11 +8,11 @@ use windlass_api::binding::BindingState;
 use crate::budget::resolve;
 use crate::view::{Readiness, RollingView, RolloutBinding};
 
-/// What is left to use in this plan.
+/// The remaining availability and surge budgets of a rolling plan.
 pub(crate) struct Ledger<'a> {
     /// Clusters that are available now: they have a ready live binding, and no binding that is being deleted.
     available: BTreeSet<&'a str>,
-    /// Those of them that may get their new content at any moment, without another permission.
+    /// Available clusters that may get their new content at any moment, without another permission.
     withheld: BTreeSet<&'a str>,
     /// Clusters with a binding that is being deleted.
     leaving: BTreeSet<&'a str>,
@@ -20,11 +20,11 @@ pub(crate) struct Ledger<'a> {
     held: BTreeSet<&'a str>,
     /// The number of clusters that the placement should have.
     target: usize,
-    /// Those of them that can't get the desired content. Fixing an override may take forever, and the others must not
-    /// wait for that.
+    /// Number of target clusters that can't get the desired content. Fixing an override may take forever, and the other
+    /// clusters must not wait for it.
     refused: usize,
     max_unavailable: usize,
-    /// Number of further bindings that may be not ready on their way to the target.
+    /// How many more bindings may be updating (not ready) at the same time.
     slots: usize,
     /// Number of clusters that may newly get the resources.
     additions: usize,
@@ -89,14 +89,14 @@ impl<'a> Ledger<'a> {
         self.leaving.contains(cluster)
     }
 
-    /// The available clusters are sufficient, whatever happens to the others. So the others, including those in
-    /// progress, are at most maxUnavailable.
+    /// Whether enough clusters are available, whatever happens to the rest. If so, the rest, including clusters in
+    /// progress, number at most maxUnavailable.
     pub(crate) fn is_floor_kept(&self) -> bool {
         self.lasting() >= self.floor()
     }
 
-    /// Gives up a cluster; `false` if it is available and can't be spared. A cluster with withheld content may become
-    /// unavailable anyway, so giving it up does not affect the others.
+    /// Stops counting a cluster as available; `false` if the budget doesn't allow it. A cluster with withheld content
+    /// may become unavailable anyway, so it does not affect the others.
     pub(crate) fn give_up(&mut self, cluster: &str) -> bool {
         if !self.available.contains(cluster) {
             return true;
@@ -135,7 +135,7 @@ impl<'a> Ledger<'a> {
         free
     }
 
-    /// Adds the resources to another cluster.
+    /// Uses the surge budget for one more cluster. Returns whether the budget allows it.
     pub(crate) fn add(&mut self, cluster: &'a str) -> bool {
         if self.additions == 0 || !self.held.insert(cluster) {
             return false;
@@ -155,7 +155,7 @@ fn settled(binding: &RolloutBinding<'_>, now: Timestamp) -> Readiness {
     }
 }
 
-/// Whether the resources may be on the binding's cluster because of it.
+/// Whether the binding may have placed resources on its cluster.
 fn may_hold(binding: &RolloutBinding<'_>) -> bool {
     match binding.state {
         BindingState::Scheduled => false,
@@ -164,7 +164,7 @@ fn may_hold(binding: &RolloutBinding<'_>) -> bool {
     }
 }
 
-/// Whether the binding is on its way to the target, or stuck there.
+/// Whether the binding has the desired content but is not ready with it yet.
 fn is_moving(binding: &RolloutBinding<'_>, now: Timestamp) -> bool {
     binding.state == BindingState::Bound
         && !binding.deleting

@@ -1,4 +1,4 @@
-//! The rolling plan.
+//! Plans the next step of a rolling update.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ use windlass_api::collections::StableSort;
 use crate::ledger::Ledger;
 use crate::view::{Readiness, RollingView, RolloutBinding};
 
-/// What to do now. Each list is sorted by the names of the bindings.
+/// The bindings to change now. Each list is sorted by binding name.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RollingPlan {
     /// Bound bindings that get the desired content.
@@ -118,7 +118,7 @@ pub fn plan_rolling(view: &RollingView<'_>, now: Timestamp) -> RollingPlan {
     plan
 }
 
-/// Steps 1 and 2.
+/// Updates the bindings that no budget limits (steps 1 and 2 of [`plan_rolling`]).
 fn update_unlimited<'a>(
     candidates: &[&RolloutBinding<'a>],
     ledger: &mut Ledger<'a>,
@@ -139,7 +139,7 @@ fn update_unlimited<'a>(
     }
 }
 
-/// Steps 3 to 5. Returns whether any binding must wait.
+/// Removes unscheduled bindings (steps 3 to 5 of [`plan_rolling`]). Returns whether any binding must wait.
 fn remove<'a>(
     bindings: &[&RolloutBinding<'a>],
     ledger: &mut Ledger<'a>,
@@ -180,7 +180,7 @@ fn remove<'a>(
     wait
 }
 
-/// Steps 6 to 8.
+/// Updates outdated bindings within the budget (steps 6 to 8 of [`plan_rolling`]).
 fn update_within_budget<'a>(
     candidates: &[&RolloutBinding<'a>],
     ledger: &mut Ledger<'a>,
@@ -206,7 +206,7 @@ fn update_within_budget<'a>(
     }
 }
 
-/// Step 9.
+/// Binds scheduled bindings within maxSurge (step 9 of [`plan_rolling`]).
 fn bind<'a>(bindings: &[&RolloutBinding<'a>], ledger: &mut Ledger<'a>, plan: &mut RollingPlan) {
     let mut candidates: Vec<_> = bindings
         .iter()

@@ -25,23 +25,23 @@ pub struct RollingView<'a> {
 /// The facts about a binding that the planner needs.
 #[derive(Clone, Debug)]
 pub struct RolloutBinding<'a> {
-    /// Its name, which determines the order.
+    /// The binding's name, which determines the order.
     pub name: &'a str,
-    /// Its target cluster.
+    /// The binding's target cluster.
     pub cluster: &'a str,
     /// The binding's `spec.state`.
     pub state: BindingState,
-    /// It has a deletion timestamp.
+    /// The binding has a deletion timestamp.
     pub deleting: bool,
-    /// Its snapshot, overrides and apply strategy are the desired ones for its cluster.
+    /// The binding's snapshot, overrides and apply strategy are the desired ones for its cluster.
     pub on_target: bool,
-    /// It is off target only by settings for which [`crate::touches_no_object`] holds. It is then updated at once.
+    /// The binding is outdated only in settings for which [`crate::touches_no_object`] holds, so it is updated at once.
     pub settings_only: bool,
-    /// The desired content of its cluster is not known yet, so it stays as it is.
+    /// The cluster's desired content is not known yet, so the binding stays unchanged.
     pub waits: bool,
-    /// Its state with the last content that it was given, not with the desired content.
+    /// The binding's readiness with the last content that it was given, not with the desired content.
     pub readiness: Readiness,
-    /// It is Unscheduled, and was Bound before, so its cluster may still have the resources.
+    /// The binding is Unscheduled, and was Bound before, so its cluster may still have the resources.
     pub previously_bound: bool,
 }
 
@@ -51,13 +51,13 @@ pub struct RolloutBinding<'a> {
 /// [`InProgress`](Self::InProgress), unless the cluster is unreachable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Readiness {
-    /// Available.
+    /// The placed resources are available.
     Ready,
-    /// Available as far as is known. It counts as available from this moment (`unavailablePeriodSeconds`).
+    /// Availability can't be tracked. The binding counts as available from this time (`unavailablePeriodSeconds`).
     ReadyAt(Timestamp),
-    /// The difference was reported, and nothing was applied (ReportDiff). It is ready, and no load on the cluster.
+    /// Differences were reported and nothing was applied (ReportDiff). The binding is ready, and uses no surge budget.
     DiffReported,
-    /// In progress. It may become ready.
+    /// The binding is not ready yet, but may become ready.
     InProgress,
     /// A reachable member has reported a real failure, or has exceeded its timeout.
     Failed,
@@ -69,13 +69,13 @@ pub enum Readiness {
     Withheld,
     /// The member does not report.
     Unreachable,
-    /// Some objects have drifted, and the others are available. It does not count as available, and holds no slot.
+    /// Some objects have drifted, and the rest are available. The binding is unavailable, but uses no update slot.
     Drifted,
 }
 
 impl Readiness {
     /// Converts the readiness of the status crate. `report_diff`: the binding's own apply strategy has the type
-    /// ReportDiff, so being ready is no load.
+    /// ReportDiff, so a ready binding has placed no resources.
     #[must_use]
     pub const fn of(class: ready::Readiness, report_diff: bool) -> Self {
         match class {

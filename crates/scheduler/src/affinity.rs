@@ -14,7 +14,7 @@ fn cluster_affinity(policy: Option<&PlacementPolicy>) -> Option<&ClusterAffinity
     policy?.affinity.as_ref()?.cluster_affinity.as_ref()
 }
 
-/// A term whose selectors were checked.
+/// An affinity term with validated selectors.
 struct Term<'a> {
     labels: Option<Selector<'a>>,
     tests: Vec<Test<'a>>,
@@ -40,7 +40,7 @@ impl<'a> Term<'a> {
         Ok(Term { labels, tests })
     }
 
-    /// The labels and all property tests must match.
+    /// Whether the cluster matches the term's label selector and all its property tests.
     fn matches(&self, cluster: &ClusterView<'_>) -> Result<bool, String> {
         if !self
             .labels
@@ -162,7 +162,7 @@ impl<'a> Preferred<'a> {
         preferred
     }
 
-    /// The sum over all preferences.
+    /// A cluster's affinity score: the sum over all preferences.
     pub(crate) fn score(&self, cluster: &ClusterView<'_>) -> i32 {
         self.weighted_terms.iter().fold(0, |sum: i32, weighted| {
             sum.saturating_add(weighted.score(cluster))

@@ -1,4 +1,4 @@
-//! The view, sorted and indexed, and the filters.
+//! Sorts and indexes the scheduling input, and filters clusters.
 
 use std::collections::BTreeMap;
 
@@ -13,10 +13,10 @@ use crate::reason;
 use crate::taint;
 use crate::view::{ClusterView, ExistingBinding, Namespaces, SchedulingView};
 
-/// The prepared view.
+/// The scheduling input, sorted and indexed.
 pub(crate) struct Context<'a> {
     pub(crate) policy: Option<&'a PlacementPolicy>,
-    /// Sorted by name.
+    /// All clusters, sorted by name.
     pub(crate) clusters: Vec<&'a ClusterView<'a>>,
     /// The binding that selects each cluster: it is live, Scheduled or Bound, and its cluster is in the fleet.
     selected: BTreeMap<&'a str, &'a ExistingBinding<'a>>,

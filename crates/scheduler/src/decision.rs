@@ -11,7 +11,7 @@ pub const MAX_DECISIONS: usize = 1000;
 /// Maximum number of listed clusters that were not selected.
 pub const MAX_UNSELECTED: usize = 20;
 
-/// The clusters of a placement.
+/// The scheduler's result: the selected and unselected clusters of a placement.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Schedule {
     /// Every cluster that the placement should have, by name. The list is complete, because bindings follow from it.
@@ -47,7 +47,7 @@ impl Schedule {
         all.take(MAX_DECISIONS).cloned().collect()
     }
 
-    /// Sorts the selected clusters.
+    /// Creates a schedule, and sorts the selected clusters.
     pub(crate) fn new(
         mut selected: Vec<ClusterDecision>,
         unselected: Vec<ClusterDecision>,

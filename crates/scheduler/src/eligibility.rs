@@ -8,23 +8,23 @@ use crate::view::ClusterView;
 
 /// Maximum age of the last heartbeat.
 pub const HEARTBEAT_TOLERANCE: SignedDuration = SignedDuration::from_mins(5);
-/// How long a cluster can be unhealthy.
+/// How long a cluster can be unhealthy and still get new placements.
 pub const UNHEALTHY_TOLERANCE: SignedDuration = SignedDuration::from_mins(5);
 
 /// Why a cluster gets no new placements.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ineligible {
-    /// It is being deleted. This is the only permanent problem.
+    /// The cluster is being deleted. This is the only permanent problem.
     Leaving,
-    /// Its agent has never reported.
+    /// The cluster's agent has never reported.
     AgentNotOnline,
-    /// Its last heartbeat is too old, or there was none.
+    /// The cluster's last heartbeat is too old, or there was none.
     NoRecentHeartbeat,
-    /// Its agent does not report that it has joined.
+    /// The cluster's agent does not report that it has joined.
     NotJoined,
-    /// Its agent does not report the cluster's health.
+    /// The agent does not report the cluster's health.
     HealthNotReported,
-    /// It has been unhealthy for too long.
+    /// The cluster has been unhealthy for too long.
     UnhealthyTooLong,
 }
 

@@ -10,9 +10,9 @@ use crate::spread::{Signature, Spread};
 /// A cluster that may be selected.
 pub(crate) struct Candidate<'a> {
     pub(crate) rank: Rank<'a>,
-    /// Until when it stays eligible if it does not report again.
+    /// Until when the cluster stays eligible without another heartbeat.
     pub(crate) until: Timestamp,
-    /// Why it is not eligible.
+    /// Why the cluster is not eligible, if it is not.
     pub(crate) ineligible_reason: Option<String>,
 }
 
@@ -22,9 +22,9 @@ pub(crate) struct Rank<'a> {
     /// False for a cluster of an earlier policy with a temporary problem: it is selected only if there is no other
     /// candidate.
     pub(crate) eligible: bool,
-    /// Sum over the preferred terms.
+    /// The affinity score: the sum over the preferred terms.
     pub(crate) affinity: i32,
-    /// An earlier policy selected it, so keeping it moves nothing.
+    /// An earlier policy selected the cluster, so keeping it moves nothing.
     pub(crate) obsolete: bool,
     /// The larger name wins ties, as in KubeFleet. This is the opposite of the order in which clusters are dropped.
     pub(crate) name: &'a str,
@@ -33,7 +33,7 @@ pub(crate) struct Rank<'a> {
 /// Candidates with the same signature. Their spread is always the same, whatever is selected.
 struct Group<'a> {
     signature: Signature,
-    /// The best one is last.
+    /// The group's candidates, with the best one last.
     candidates: Vec<Candidate<'a>>,
 }
 

@@ -69,7 +69,7 @@ enum Comparison {
     Le,
 }
 
-/// A checked property test.
+/// A validated requirement of a property selector.
 #[derive(Clone, Debug)]
 pub(crate) struct Test<'a> {
     name: &'a str,
@@ -140,7 +140,7 @@ impl<'a> Test<'a> {
             (Eq, _) => other.accepts(self.value),
             (_, Eq) => self.accepts(other.value),
             (Ne, _) | (_, Ne) | (Gt | Ge, Gt | Ge) | (Lt | Le, Lt | Le) => true,
-            // There is always another value between two different ones.
+            // If the bounds differ, some value lies between them.
             (Gt | Ge, Lt | Le) if self.value != other.value => self.value < other.value,
             (Lt | Le, Gt | Ge) if self.value != other.value => self.value > other.value,
             (one, another) => matches!((one, another), (Ge, Le) | (Le, Ge)),

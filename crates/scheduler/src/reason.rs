@@ -1,4 +1,4 @@
-//! The texts of decisions.
+//! Messages that explain scheduling decisions.
 
 use windlass_api::member::Taint;
 use windlass_api::placement::TopologySpreadConstraint;
@@ -25,7 +25,7 @@ fn parts(score: ClusterScore) -> (i32, i32) {
     )
 }
 
-/// Picked by PickAll or PickN.
+/// The decision for a cluster that PickAll or PickN selected.
 pub(crate) fn picked(cluster: &str, cluster_score: ClusterScore) -> ClusterDecision {
     let (affinity, spread) = parts(cluster_score);
     ClusterDecision {
@@ -38,7 +38,7 @@ pub(crate) fn picked(cluster: &str, cluster_score: ClusterScore) -> ClusterDecis
     }
 }
 
-/// Picked by PickFixed.
+/// The decision for a cluster that PickFixed selected.
 pub(crate) fn picked_by_name(cluster: &str) -> ClusterDecision {
     ClusterDecision {
         cluster_name: cluster.to_owned(),

@@ -1,4 +1,4 @@
-//! The decision, and the policies that need no scores.
+//! The scheduler's entry point, and the PickAll and PickFixed policies, which need no scores.
 
 use std::collections::BTreeSet;
 

@@ -52,7 +52,7 @@ impl fmt::Display for SelectorError {
 
 impl std::error::Error for SelectorError {}
 
-/// A checked label selector, for use on many objects.
+/// A validated label selector, for use on many objects.
 #[derive(Clone, Debug)]
 pub struct Selector<'a> {
     labels: Option<&'a BTreeMap<String, String>>,

@@ -25,7 +25,7 @@ struct Constraint<'a> {
     hard: bool,
     domains: BTreeMap<&'a str, usize>,
     counts: Vec<i32>,
-    /// Number of domains for each count.
+    /// For each cluster count, the number of domains that have it.
     tally: BTreeMap<i32, usize>,
 }
 
@@ -61,7 +61,7 @@ impl<'a> Spread<'a> {
             .collect()
     }
 
-    /// Adds a selected cluster.
+    /// Counts a selected cluster in its domains.
     pub(crate) fn add(&mut self, signature: &Signature) {
         for (constraint, domain) in self.constraints.iter_mut().zip(signature) {
             if let Some(domain) = *domain {
@@ -70,7 +70,7 @@ impl<'a> Spread<'a> {
         }
     }
 
-    /// Removes a dropped cluster.
+    /// Removes a dropped cluster from the counts of its domains.
     pub(crate) fn remove(&mut self, signature: &Signature) {
         for (constraint, domain) in self.constraints.iter_mut().zip(signature) {
             if let Some(domain) = *domain {

@@ -29,30 +29,30 @@ pub struct SchedulingView<'a> {
 pub struct ClusterView<'a> {
     /// Name of the MemberCluster.
     pub name: &'a str,
-    /// It has a deletion timestamp: it is leaving the fleet.
+    /// The cluster has a deletion timestamp, so it is leaving the fleet.
     pub deleting: bool,
-    /// Its labels.
+    /// The cluster's labels.
     pub labels: &'a BTreeMap<String, String>,
-    /// Its taints.
+    /// The cluster's taints.
     pub taints: &'a [Taint],
-    /// Its properties (`status.properties`).
+    /// The cluster's properties (`status.properties`).
     pub properties: &'a BTreeMap<String, PropertyValue>,
-    /// Its capacity and use (`status.resourceUsage`).
+    /// The cluster's capacity and usage (`status.resourceUsage`).
     pub usage: Option<&'a ResourceUsage>,
-    /// Its namespaces.
+    /// The namespaces that the cluster reports.
     pub namespaces: Namespaces<'a>,
-    /// Whether it currently takes part in the fleet.
+    /// Whether the cluster currently takes part in the fleet.
     pub membership: Membership,
 }
 
 /// The known namespaces of a cluster, for NamespaceAffinity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Namespaces<'a> {
-    /// The cluster does not report them, so they don't exclude it.
+    /// The cluster does not report its namespaces, so namespace affinity does not exclude it.
     NotCollected,
-    /// It announces a report, but there is none yet.
+    /// The cluster collects its namespaces, but has not reported them yet.
     Missing,
-    /// Their names, each with its owner.
+    /// The names of the cluster's namespaces, each with its owner.
     Known(&'a BTreeMap<String, String>),
 }
 
@@ -75,7 +75,7 @@ pub struct Membership {
 /// The agent's Healthy condition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Health {
-    /// Its status is True.
+    /// Whether the condition's status is True.
     pub healthy: bool,
     /// When the status last changed.
     pub since: Timestamp,
@@ -84,15 +84,15 @@ pub struct Health {
 /// An existing binding of the placement.
 #[derive(Clone, Debug)]
 pub struct ExistingBinding<'a> {
-    /// Its target cluster.
+    /// The binding's target cluster.
     pub cluster: &'a str,
-    /// Its state.
+    /// The binding's `spec.state`.
     pub state: BindingState,
-    /// It has a deletion timestamp. Its cluster counts as free.
+    /// The binding has a deletion timestamp, so it no longer selects its cluster.
     pub deleting: bool,
-    /// It was selected under the latest policy snapshot. If not, its cluster must be selected again.
+    /// The binding was selected under the latest policy snapshot. If not, its cluster must be selected again.
     pub current_policy: bool,
-    /// The score in its cluster decision.
+    /// The score in the binding's cluster decision.
     pub score: Option<ClusterScore>,
 }
 

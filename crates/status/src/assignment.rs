@@ -19,7 +19,7 @@ use crate::digest::{BindingInputs, Digest, binding_digest};
 pub struct Assignment<'a> {
     /// Name of the resource snapshot. It is empty until the first rollout.
     pub snapshot: &'a str,
-    /// The overrides that change its content.
+    /// The overrides that change the snapshot's content.
     pub overrides: OverrideSnapshots<'a>,
     /// How the result is applied.
     pub apply: EffectiveApply,
@@ -50,7 +50,7 @@ impl<'a> Assignment<'a> {
         )
     }
 
-    /// Makes a binding ask for this.
+    /// Writes this assignment into a binding's spec.
     pub fn write_to(self, spec: &mut BindingSpec) {
         let Self {
             snapshot,
@@ -131,7 +131,7 @@ impl<'a> OverrideSnapshots<'a> {
         }
     }
 
-    /// Their keys, in the order in which they are applied.
+    /// The snapshots' keys, in the order in which they are applied.
     pub fn keys(self) -> impl Iterator<Item = ObjectKey> {
         let namespaced = self.namespaced.iter();
         let namespaced = namespaced.map(|it| ObjectKey::namespaced(&it.namespace, &it.name));
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn equality_compares_every_part_but_ignores_defaults() {
+    fn assignment_equality_compares_every_field_but_ignores_defaults() {
         let plain = spec(json!({}));
         let verbose = spec(
             json!({"clusterResourceOverrideSnapshots": [], "resourceOverrideSnapshots": [],
@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn digest_depends_on_the_strategy_and_not_on_names() {
+    fn digest_depends_on_the_strategy_and_not_on_snapshot_names() {
         let digest = |spec: &BindingSpec| Assignment::of(spec).digest("hash", &BTreeMap::new());
         let plain = digest(&spec(json!({})));
         assert_eq!(

@@ -18,24 +18,24 @@ use jiff::{SignedDuration, Timestamp};
 use crate::conditions;
 use crate::digest::Digest;
 
-/// A clock in the form of a status.
+/// A processing clock as stored in a status.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Stored<'a> {
     /// `processingSince`; none while the clock is stopped.
     pub since: Option<Timestamp>,
-    /// `processingDigest`; the digest that it is about, or was about last.
+    /// `processingDigest`: the digest that the clock measures, or last measured.
     pub digest: Option<&'a str>,
 }
 
 impl Stored<'_> {
-    /// Since when it has been running for this digest; none if it is stopped or runs for another one.
+    /// When the clock started for this digest; none if it is stopped or runs for another digest.
     #[must_use]
     pub fn running_about(&self, digest: Digest) -> Option<Timestamp> {
         self.since
             .filter(|_| self.digest.is_some_and(|about| digest.is(about)))
     }
 
-    /// Since when it runs for this digest, which is not ready: unchanged if it already does, otherwise from now on.
+    /// The start time for a digest that is not ready: the stored time if the clock runs for it, and otherwise `now`.
     #[must_use]
     pub fn since(&self, digest: Digest, now: Timestamp) -> Timestamp {
         self.running_about(digest)
@@ -43,13 +43,13 @@ impl Stored<'_> {
     }
 }
 
-/// When the time has passed; none if there is no limit, or if the deadline is beyond the latest possible time.
+/// When the timeout expires; none if there is no limit, or if the deadline is beyond the latest possible time.
 #[must_use]
 pub fn deadline(since: Timestamp, timeout: Option<SignedDuration>) -> Option<Timestamp> {
     since.checked_add(timeout?).ok()
 }
 
-/// Whether the time has passed.
+/// Whether the deadline has passed.
 #[must_use]
 pub fn is_over(deadline: Option<Timestamp>, now: Timestamp) -> bool {
     deadline.is_some_and(|deadline| deadline <= now)
@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn clock_restarts_unless_it_runs_for_the_same_digest() {
+    fn processing_clock_restarts_unless_running_for_the_same_digest() {
         let (one, other) = (Digest::of_bytes(b"1"), Digest::of_bytes(b"2"));
         let about = one.to_string();
         let rows = [

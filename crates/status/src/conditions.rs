@@ -17,7 +17,7 @@ pub struct NewCondition<'a> {
     pub status: Status,
     /// Reason, one CamelCase word.
     pub reason: &'a str,
-    /// Message for people.
+    /// The human-readable message.
     pub message: String,
     /// Generation that was processed; none if the object has none.
     pub observed_generation: Option<i64>,

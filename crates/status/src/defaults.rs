@@ -117,9 +117,9 @@ impl EffectiveRolling {
 /// A number or percentage of clusters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Amount {
-    /// A number.
+    /// An absolute number of clusters.
     Count(u32),
-    /// A percentage.
+    /// A percentage of the clusters.
     Percent(u32),
 }
 
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn amounts_parse_as_counts_or_percentages_rounded_up() {
+    fn cluster_amounts_parse_as_counts_or_rounded_up_percentages() {
         let rows = [
             (text("25%"), 5, Some(2)),
             (text("25%"), 4, Some(1)),

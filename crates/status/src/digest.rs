@@ -22,7 +22,7 @@ impl Digest {
         Self(Sha256::digest(bytes).into())
     }
 
-    /// From a SHA-256 hash that was computed elsewhere, for content that does not fit into memory at once.
+    /// Wraps a SHA-256 hash that was computed elsewhere, for content that does not fit into memory at once.
     #[must_use]
     pub const fn of_hash(hash: [u8; 32]) -> Self {
         Self(hash)
@@ -271,7 +271,7 @@ mod tests {
         }
 
         #[test]
-        fn of_json_is_the_digest_of_the_sorted_text(
+        fn json_digest_hashes_the_text_with_sorted_keys(
             fields in proptest::collection::btree_map(".{0,6}", ".{0,6}", 0..6),
         ) {
             let backwards: Map<String, Value> =

@@ -3,7 +3,7 @@
 use jiff::SignedDuration;
 
 const NANOS_PER_SECOND: u128 = 1_000_000_000;
-/// Units in nanoseconds. The longer one comes first, and only flags have it.
+/// Duration units in nanoseconds. `ms` must come before `m`, and only flags accept it.
 const UNITS: [(&str, u128); 4] = [
     ("ms", NANOS_PER_SECOND / 1000),
     ("s", NANOS_PER_SECOND),

@@ -15,11 +15,11 @@ use crate::digest::Digest;
 /// Which conditions of a binding are fresh.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Freshness {
-    /// All of them: the status is about the desired digest.
+    /// All conditions are fresh, because the status is about the desired digest.
     All,
-    /// None: the status is about another digest, there is no status, or the desired state is unknown.
+    /// No condition is fresh: the status is missing or about another digest, or the desired state is unknown.
     Nothing,
-    /// Those with this generation, because another implementation wrote the status.
+    /// Conditions with this generation are fresh, because another implementation wrote the status.
     AtGeneration(i64),
 }
 

@@ -49,7 +49,7 @@ pub enum Override {
 }
 
 impl Override {
-    /// All of them, in the order in which they are checked.
+    /// All overrides, in the order in which they are checked.
     pub const ALL: [Self; 8] = [
         Self::JobMustComplete,
         Self::PodFailed,
@@ -61,7 +61,7 @@ impl Override {
         Self::NotReported,
     ];
 
-    /// Its name, which is also the reason if the object gives none.
+    /// The override's name, which is also the reason if the object gives none.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
@@ -93,7 +93,7 @@ pub struct Health {
 }
 
 impl Health {
-    /// Why it is in progress or failed, in one word; empty if there is no reason.
+    /// Why the object is in progress or failed, in one word; empty if there is no reason.
     #[must_use]
     pub fn reason(&self) -> &str {
         let own = self.verdict.reason.as_ref().map_or("", Reason::as_str);
@@ -103,7 +103,7 @@ impl Health {
         }
     }
 
-    /// Why it is not Current, for people: the object's own reason and message, or a text for the result.
+    /// A message that says why the object is not Current: its own reason and message, or a default text.
     #[must_use]
     pub fn why(&self) -> String {
         let message = self.verdict.message.as_str();
@@ -191,7 +191,7 @@ fn overrule(object: &Value, verdict: &Verdict) -> Option<(Override, Verdict)> {
     if !is_open {
         return None;
     }
-    // This was already read successfully.
+    // kstatus has already parsed the conditions successfully.
     let conditions = Conditions::of(object).unwrap_or_default();
     Override::ALL.into_iter().find_map(|by| {
         let overruled = match by {
@@ -313,7 +313,7 @@ fn unreported(object: &Value, verdict: &Verdict, conditions: &Conditions<'_>) ->
     is_silent.then(|| waiting("its controller has not reported yet whether it is ready"))
 }
 
-/// Whether it is a Windlass kind whose controller always sets a Ready condition.
+/// Whether the kind is a Windlass kind whose controller always sets a Ready condition.
 fn keeps_ready(group: &str, kind: &str) -> bool {
     is_ours(group) && !WITHOUT_CONDITIONS.contains(&(group, kind))
 }

@@ -80,7 +80,7 @@ pub struct ResourceHashes {
 }
 
 impl ResourceHashes {
-    /// From objects in the order of a selection. The result is the same whichever of the two hubs has stored them.
+    /// Hashes objects in selection order. The result is the same whether KubeFleet or Windlass stored them.
     #[must_use]
     pub fn of<'a>(objects: impl IntoIterator<Item = &'a Value> + Clone) -> Self {
         let digests = objects.clone().into_iter().map(earlier_digest);
@@ -208,7 +208,7 @@ pub fn spec_hash(spec: &impl Serialize) -> Digest {
 /// The order of an object's fields.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Order {
-    /// By name: for Go maps.
+    /// Sorted by name, as Go writes maps.
     Sorted,
     /// As in [`FIELDS`], without empty fields: for Go structs.
     Declared,

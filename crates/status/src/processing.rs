@@ -32,9 +32,9 @@ use crate::duration;
 /// The state of the connection to a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Contact {
-    /// Since when it has been reachable; none while it is not.
+    /// Since when the cluster has been reachable; none while it is unreachable.
     pub reachable_since: Option<Timestamp>,
-    /// When it last sent a sign of life; none if it never did.
+    /// When the cluster last reported; none if it never did.
     pub heard: Option<Timestamp>,
 }
 
@@ -46,7 +46,7 @@ pub fn reachable_since(cluster: &MemberCluster) -> Option<Timestamp> {
     (conditions::status(healthy) == Status::True).then_some(healthy.last_transition_time.0)
 }
 
-/// The input of the clock.
+/// The inputs for computing a binding's processing clock.
 #[derive(Clone, Copy, Debug)]
 pub struct Facts<'a> {
     /// The last written status.
@@ -55,7 +55,7 @@ pub struct Facts<'a> {
     pub digest: Option<Digest>,
     /// The conditions that must be True, in order.
     pub chain: &'a [Stage],
-    /// How long that may take; none: without a limit.
+    /// How long the conditions may take to become True; `None` means no limit.
     pub timeout: Option<SignedDuration>,
     /// The state of the connection.
     pub contact: Contact,
@@ -68,20 +68,20 @@ pub struct Facts<'a> {
 /// When to check a clock again if nothing changes before.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Wake {
-    /// Only on an event.
+    /// Check again only when an event arrives.
     Event,
-    /// At this moment.
+    /// Check again at the given time.
     At(Timestamp),
-    /// The time has passed. It is only unknown whether the cluster is still reachable.
+    /// Check again when the cluster reports. The deadline has passed, but the cluster may be unreachable.
     WhenHeard,
 }
 
 /// The state of a clock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Clock {
-    /// Since when it has been running, in whole seconds; none while it is stopped.
+    /// When the clock started, in whole seconds; none while it is stopped.
     pub since: Option<Timestamp>,
-    /// The digest that it is about, while it runs.
+    /// The digest that the clock measures; none while it is stopped.
     pub digest: Option<String>,
     /// The first condition that is not True, if it has exceeded the timeout.
     pub timed_out: Option<Stage>,

@@ -14,7 +14,7 @@ use crate::processing::is_timeout;
 /// The reason with which members report that the availability of a Work can't be tracked.
 const WORK_NOT_TRACKABLE: &str = "WorkNotTrackable";
 
-/// How a binding counts.
+/// The readiness of a binding, for rollouts, evictions and update runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Readiness {
     /// The desired state is available, or its differences are reported.
@@ -32,7 +32,7 @@ pub enum Readiness {
     Withheld,
     /// The member does not report, so it is unavailable, whatever its last report was.
     Unreachable,
-    /// Everything else.
+    /// The binding is not ready yet, and has not failed.
     InProgress,
 }
 
@@ -41,9 +41,9 @@ pub enum Readiness {
 pub struct Facts<'a> {
     /// The binding to classify.
     pub binding: &'a Binding,
-    /// Digest of what its spec asks for; none if that is unknown.
+    /// Digest of the binding's desired state; none if it is unknown.
     pub desired_digest: Option<Digest>,
-    /// Whether its cluster has stopped reporting.
+    /// Whether the binding's cluster has stopped reporting.
     pub unreachable: bool,
     /// How long to wait for resources that can't be tracked.
     pub unavailable_period: SignedDuration,
@@ -83,7 +83,7 @@ pub fn classify(facts: &Facts<'_>, now: Timestamp) -> Readiness {
         .find(|stage| get(*stage).is_some_and(|condition| is_failure(*stage, condition)));
     let is_left = |why| get(Stage::Available).is_some_and(|condition| is_unknown(condition, why));
     match failed {
-        // Delivery keeps that condition when it leaves a cluster unchanged, because it is about the running content.
+        // Delivery keeps Available when it leaves a cluster unchanged, because it describes the running content.
         Some(Stage::Overridden) if was_available(facts.binding) => return Readiness::Undisturbed,
         Some(Stage::Overridden) if is_left(BindingReason::NotAllWorkAreAvailable) => {
             return Readiness::Failed(Stage::Available);
@@ -136,11 +136,11 @@ pub fn only_drifted(binding: &Binding) -> Option<usize> {
 /// The content of a cluster that is left unchanged because its new content can't be built.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Left {
-    /// Its last content was available.
+    /// The cluster's last content was available.
     Available,
-    /// It received content that is not known to be available.
+    /// The cluster received content that is not known to be available.
     Unavailable,
-    /// As far as is known, it has none: nothing was applied there.
+    /// As far as is known, nothing was ever applied on the cluster.
     Nothing,
 }
 
@@ -199,7 +199,7 @@ fn is_untrackable(available: &Condition) -> bool {
             == Some(BindingReason::NotAllWorkAreAvailabilityTrackable)
 }
 
-/// In the order in which they are checked.
+/// The stages, in the order in which they are checked.
 const STAGES: [Stage; 6] = [
     Stage::RolloutStarted,
     Stage::Overridden,
@@ -221,7 +221,7 @@ pub fn is_failure(stage: Stage, condition: &Condition) -> bool {
     let reason = BindingReason::parse(&condition.reason);
     match stage {
         Stage::Overridden => true,
-        // What is being removed never becomes ready.
+        // A binding that is being removed never becomes ready.
         Stage::WorkSynchronized => {
             reason == Some(BindingReason::SyncWorkFailed) || condition.reason == REMOVAL_IN_PROGRESS
         }
@@ -426,7 +426,7 @@ mod tests {
     }
 
     #[test]
-    fn previous_content_is_available_only_by_a_recent_report() {
+    fn previous_content_counts_as_available_only_if_recently_reported() {
         use Stage::{Applied, Available, DiffReported, Overridden, WorkSynchronized};
         // Columns: conditions, how many changes ago they were written, the result.
         let available = (Available, "True", "AllWorkAreAvailable");
@@ -447,7 +447,7 @@ mod tests {
             ),
             (&[available], 0, Left::Available),
             (&[available], 1, Left::Available),
-            // The content from in between may have been sent.
+            // The status is two generations old, so another version may have been applied since.
             (&[available], 2, Left::Unavailable),
             (
                 &[(Available, "Unknown", "OverriddenFailed")],

@@ -68,7 +68,7 @@ pub struct Transition {
     pub reason: String,
     /// The action that was taken or has failed, one CamelCase word.
     pub action: &'static str,
-    /// What happened.
+    /// The event's message.
     pub note: String,
     /// The cluster of a placement that the event is about.
     pub cluster: Option<String>,
@@ -398,7 +398,7 @@ pub fn failing_entry(entry: &PerClusterPlacementStatus) -> Option<(Stage, &Condi
     )
 }
 
-/// Availability that was lost although nothing was rolled out.
+/// Detects a cluster that became unavailable although nothing was rolled out.
 fn lost<'a>(
     old: Option<&PerClusterPlacementStatus>,
     new: &'a PerClusterPlacementStatus,

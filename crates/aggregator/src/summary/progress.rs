@@ -44,7 +44,7 @@ pub enum Progress {
     },
     /// The cluster does not answer.
     Unreachable {
-        /// When the hub noticed it.
+        /// When the hub noticed that the cluster was unreachable.
         since: Timestamp,
         /// The cluster was assigned the latest version, and has not reported that it runs it.
         is_awaited: bool,
@@ -66,7 +66,7 @@ impl<'a> Report<'a> {
         Self { binding, fresh }
     }
 
-    /// Applies the table above. `is_latest` says whether the spec asks for the latest version.
+    /// Derives the progress by the module's table. `is_latest` says whether the spec asks for the latest version.
     #[must_use]
     pub fn progress(self, is_latest: bool, unreachable_since: Option<Timestamp>) -> Progress {
         let reported = self.reported(is_latest);

@@ -62,7 +62,7 @@ fn unreachable_cluster_blocks_only_if_others_wait_for_it() {
 }
 
 #[test]
-fn summary_names_what_blocks_and_counts_the_rest() {
+fn summary_names_blocking_clusters_and_counts_the_rest() {
     use Progress::{Updated, Waiting};
     let image = || failing(Cause::ImagePull, IMAGE);
     let updating = |text: &str| Progress::Updating(text.to_owned());

@@ -10,7 +10,7 @@ fn example() -> World {
 }
 
 #[test]
-fn each_cluster_reports_its_own_index() {
+fn each_cluster_reports_its_own_snapshot_index() {
     let result = check(
         "observed form",
         &example(),
@@ -67,7 +67,7 @@ fn pick_fixed_without_names_is_pending() {
 
 /// 4 is the latest index, and the clusters are at 2, 2 and 3.
 #[test]
-fn external_has_no_index_while_clusters_differ() {
+fn external_strategy_reports_no_index_while_snapshots_differ() {
     let mut world = World::external("4");
     for (name, index) in [("a", 2), ("b", 2), ("c", 3)] {
         world = world.bound(&format!("{name} snap={index} RS=T OV=T WS=T AP=T AV=T"));
@@ -85,7 +85,7 @@ fn external_has_no_index_while_clusters_differ() {
 }
 
 #[test]
-fn external_ranks_unknown_over_false_over_true() {
+fn external_strategy_ranks_unknown_over_false_over_true() {
     let rows = [
         ("T", "T", "True"),
         ("T", "F", "False"),

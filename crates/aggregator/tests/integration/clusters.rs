@@ -28,56 +28,56 @@ fn check(row: &str, world: World, binding: &str, expected: &str) {
 fn entry_copies_conditions_up_to_the_first_that_is_not_true() {
     let none = "idx= | Sch=T RS=U/RolloutStartedUnknown";
     let rows = [
-        ("P1", "", none),
+        ("no binding", "", none),
         // Unlike in KubeFleet, the entry has the cluster's own index, and the binding's reason and message.
         (
-            "P2",
+            "old snapshot, not started",
             "snap=0 RS=F",
             "idx=0 | Sch=T RS=F/RolloutNotStartedYet",
         ),
         // Unlike in KubeFleet, the entry shows the cluster's own index, and the state of that version.
         (
-            "P3",
+            "old snapshot, started",
             "snap=0 RS=T",
             "idx=0 | Sch=T RS=T OV=U/OverriddenPending",
         ),
         (
-            "P4",
+            "available with overrides",
             "snap=1 RS=T OV=T WS=T AP=T AV=T cro ro",
             "idx=1 | Sch=T RS=T OV=T WS=T AP=T AV=T | cro ro",
         ),
         (
-            "P5",
+            "stale RolloutStarted",
             "snap=1 RS=T@0 OV=T",
             "idx=1 | Sch=T RS=U/RolloutStartedUnknown",
         ),
         (
-            "P6",
+            "override failed",
             "snap=1 RS=T OV=F WS=T cro ro",
             "idx=1 | Sch=T RS=T OV=F/OverriddenFailed | cro ro",
         ),
         (
-            "P7",
+            "sync unknown",
             "snap=1 RS=T OV=T WS=U AP=T",
             "idx=1 | Sch=T RS=T OV=T WS=U/WorkSynchronizedUnknown",
         ),
         (
-            "P8",
+            "apply failed",
             "snap=1 RS=T OV=T WS=T AP=F AV=T failed",
             "idx=1 | Sch=T RS=T OV=T WS=T AP=F/NotAllWorkHaveBeenApplied | failed=a,b",
         ),
         (
-            "P9",
+            "not available",
             "snap=1 RS=T OV=T WS=T AP=T AV=F failed",
             "idx=1 | Sch=T RS=T OV=T WS=T AP=T AV=F/NotAllWorkAreAvailable | failed=a,b",
         ),
         (
-            "P10",
+            "apply failed with differences",
             "snap=1 RS=T OV=T WS=T AP=F failed drifted diffed",
             "idx=1 | Sch=T RS=T OV=T WS=T AP=F/NotAllWorkHaveBeenApplied | failed=a,b drifted=a,b diffed=a,b",
         ),
         (
-            "P11",
+            "available with drift",
             "snap=1 RS=T OV=T WS=T AP=T AV=T drifted",
             "idx=1 | Sch=T RS=T OV=T WS=T AP=T AV=T | drifted=a,b",
         ),
@@ -168,22 +168,22 @@ fn timeout_is_reported_in_the_clusters_entry() {
 fn report_diff_entry_shows_diff_reported_instead_of_applied() {
     let rows = [
         (
-            "P12",
+            "diff reported",
             "snap=1 RS=T OV=T WS=T AP=F DR=T diffed failed",
             "DR=T | diffed=a,b",
         ),
         (
-            "P13 missing",
+            "DiffReported missing",
             "snap=1 RS=T OV=T WS=T diffed",
             "DR=U/DiffReportingPending",
         ),
         (
-            "P13 stale",
+            "DiffReported stale",
             "snap=1 RS=T OV=T WS=T DR=T@0 diffed",
             "DR=U/DiffReportingPending",
         ),
         (
-            "P14",
+            "diff failed",
             "snap=1 RS=T OV=T WS=T DR=F diffed",
             "DR=F/NotAllWorkHaveDiffReported",
         ),
@@ -195,25 +195,25 @@ fn report_diff_entry_shows_diff_reported_instead_of_applied() {
 }
 
 #[test]
-fn external_entry_shows_the_clusters_own_index() {
+fn external_strategy_shows_each_clusters_own_snapshot_index() {
     let rows = [
         (
-            "P15",
+            "no binding",
             String::new(),
             "idx= | Sch=T RS=U/RolloutStartedUnknown",
         ),
         (
-            "P16",
+            "not started",
             "snap=0 RS=F".to_owned(),
             "idx=0 | Sch=T RS=F/RolloutNotStartedYet",
         ),
         (
-            "P17",
+            "stale Overridden",
             "snap=0 RS=T OV=T@0".to_owned(),
             "idx=0 | Sch=T RS=T OV=U/OverriddenPending",
         ),
         (
-            "P18",
+            "available",
             format!("snap=0 {FULFILLED}"),
             "idx=0 | Sch=T RS=T OV=T WS=T AP=T AV=T",
         ),
@@ -285,7 +285,7 @@ fn unfilled_slots_are_capped_by_the_number_of_rejected_clusters() {
     }
 }
 
-/// This includes unfilled slots, although they have no name.
+/// Unfilled slots keep their transition times, too, although they have no name.
 #[test]
 fn transition_times_are_kept_while_the_status_is_unchanged() {
     let world = World::rolling("0")

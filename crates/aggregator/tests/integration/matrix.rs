@@ -12,10 +12,10 @@ fn scheduling_is_pending_without_a_current_decision() {
     let pending = "idx=0 res=r0 | Sch=U/SchedulePending";
     let mut no_status = World::rolling("0").chosen("member-1");
     no_status.policy_snapshot.status = None;
-    check("1", &no_status, pending, &[]);
+    check("no snapshot status", &no_status, pending, &[]);
 
     check(
-        "2",
+        "Scheduled Unknown",
         &World::rolling("0").scheduled("Unknown", 1),
         pending,
         &[],
@@ -25,11 +25,11 @@ fn scheduling_is_pending_without_a_current_decision() {
     if let Some(status) = &mut old_placement.policy_snapshot.status {
         status.observed_crp_generation -= 1;
     }
-    check("3", &old_placement, pending, &[]);
+    check("old placement generation", &old_placement, pending, &[]);
 
     let mut old_snapshot = World::rolling("0");
     old_snapshot.policy_snapshot.metadata.generation = Some(2);
-    check("4", &old_snapshot, pending, &[]);
+    check("old snapshot generation", &old_snapshot, pending, &[]);
 }
 
 #[test]
@@ -42,18 +42,23 @@ fn rollout_is_unknown_until_selected_clusters_have_bindings() {
         .pick_n(Some(3))
         .chosen("member-2 member-1 member-3");
     check(
-        "5",
+        "three unbound clusters",
         &three_chosen,
         "idx=0 res=r0 | Sch=T RS=U/RolloutStartedUnknown",
         &[&member(1), &member(2), &member(3)],
     );
-    check("6", &World::rolling("0"), no_cluster, &[]);
+    check("no cluster", &World::rolling("0"), no_cluster, &[]);
     // Unlike in KubeFleet, there is no index: under External, it comes from the clusters alone.
-    check("7", &World::external("0"), "idx= res=r0 | Sch=T", &[]);
+    check(
+        "External, no cluster",
+        &World::external("0"),
+        "idx= res=r0 | Sch=T",
+        &[],
+    );
 
     let unfulfilled = World::rolling("0").pick_n(Some(3)).scheduled("False", 1);
     check(
-        "8",
+        "one of three found",
         &unfulfilled
             .clone()
             .chosen("member-1")
@@ -61,9 +66,14 @@ fn rollout_is_unknown_until_selected_clusters_have_bindings() {
         "idx=0 res=r0 | Sch=F/SchedulingPolicyUnfulfilled RS=U/RolloutStartedUnknown",
         &[&member(1), slot, slot],
     );
-    check("9", &World::rolling("0").pick_n(Some(0)), no_cluster, &[]);
     check(
-        "10",
+        "PickN of zero",
+        &World::rolling("0").pick_n(Some(0)),
+        no_cluster,
+        &[],
+    );
+    check(
+        "none of three found",
         &unfulfilled.refused("member-2 member-3"),
         "idx=0 res=r0 | Sch=F/SchedulingPolicyUnfulfilled",
         &[slot, slot],
@@ -74,7 +84,7 @@ fn rollout_is_unknown_until_selected_clusters_have_bindings() {
 fn placement_is_complete_when_all_clusters_are_available() {
     let one_cluster = World::rolling("0").bound(&format!("member-1 snap=0 {FULFILLED} cro ro"));
     let result = check(
-        "11",
+        "one cluster with overrides",
         &one_cluster,
         "idx=0 res=r0 | Sch=T RS=T OV=T/OverriddenSucceeded WS=T AP=T AV=T",
         &["member-1 idx=0 | Sch=T RS=T OV=T WS=T AP=T AV=T | cro ro"],
@@ -85,7 +95,7 @@ fn placement_is_complete_when_all_clusters_are_available() {
         .bound(&format!("member-1 snap=0 {FULFILLED}"))
         .bound(&format!("member-2 snap=0 {FULFILLED}"));
     let result = check(
-        "12",
+        "two clusters",
         &two_clusters,
         "idx=0 res=r0 | Sch=T RS=T OV=T/NoOverrideSpecified WS=T AP=T AV=T",
         &[
@@ -121,7 +131,7 @@ fn cluster_on_an_old_snapshot_makes_rollout_started_false() {
     // Unlike in KubeFleet, False takes precedence over Unknown: f is not on the latest snapshot, so RolloutStarted is
     // False.
     check(
-        "13",
+        "one cluster on an old snapshot",
         &seven,
         "idx=1 res=r1 | Sch=T RS=F/RolloutNotStartedYet",
         &entries,
@@ -130,7 +140,7 @@ fn cluster_on_an_old_snapshot_makes_rollout_started_false() {
     let mut without_f = entries;
     without_f.remove(5);
     check(
-        "13, no f",
+        "no cluster on an old snapshot",
         &six,
         "idx=1 res=r1 | Sch=T RS=U/RolloutStartedUnknown",
         &without_f,
@@ -140,14 +150,14 @@ fn cluster_on_an_old_snapshot_makes_rollout_started_false() {
 #[test]
 fn false_cluster_condition_makes_the_placement_condition_false() {
     check(
-        "14",
+        "rollout not started",
         &World::rolling("1").bound("member-1 snap=0 RS=F"),
         "idx=1 res=r1 | Sch=T RS=F/RolloutNotStartedYet",
         // Unlike in KubeFleet, the entry shows the cluster's own index.
         &["member-1 idx=0 | Sch=T RS=F/RolloutNotStartedYet"],
     );
     check(
-        "15",
+        "apply failed",
         &World::rolling("0")
             .bound("a snap=0 RS=T OV=T WS=T AP=F failed")
             .bound("b snap=0 RS=T OV=T WS=T AP=T"),
@@ -159,7 +169,7 @@ fn false_cluster_condition_makes_the_placement_condition_false() {
     );
     check(
         // Unlike in KubeFleet, a cluster that has not reported does not hide one that failed.
-        "15, with Unknown",
+        "apply failed, another cluster Unknown",
         &World::rolling("0")
             .bound("a snap=0 RS=T OV=T WS=T AP=F failed")
             .bound("b snap=0 RS=T OV=T WS=T"),
@@ -170,7 +180,7 @@ fn false_cluster_condition_makes_the_placement_condition_false() {
         ],
     );
     check(
-        "16",
+        "not available",
         &World::rolling("0").bound("a snap=0 RS=T OV=T WS=T AP=T AV=F failed"),
         "idx=0 res=r0 | Sch=T RS=T OV=T/NoOverrideSpecified WS=T AP=T AV=F/ResourceNotAvailableYet",
         &["a idx=0 | Sch=T RS=T OV=T WS=T AP=T AV=F/NotAllWorkAreAvailable | failed=a,b"],
@@ -184,7 +194,7 @@ fn status_of_an_older_snapshot_is_replaced() {
         .run(900);
     assert_eq!(old.status.observed_resource_index.as_deref(), Some("-1"));
     check(
-        "17",
+        "new snapshot",
         &World::rolling("0").chosen("member-1").previous(&old),
         "idx=0 res=r0 | Sch=T RS=U/RolloutStartedUnknown",
         &["member-1 idx= | Sch=T RS=U/RolloutStartedUnknown"],
@@ -201,18 +211,23 @@ fn unfilled_slots_get_entries_without_a_name() {
         .chosen("member-1")
         .refused("member-2");
     check(
-        "18",
+        "PickFixed",
         &base.clone().pick_fixed("member-1 member-2"),
         expected,
         &[member, slot],
     );
     let pick_three = base.pick_n(Some(3));
-    check("19", &pick_three, expected, &[member, slot]);
+    check("PickN", &pick_three, expected, &[member, slot]);
     let old = World::rolling("-1")
         .bound(&format!("member-1 snap=-1 {FULFILLED} cro"))
         .bound("member-2 snap=-1 RS=T OV=T WS=T AP=F failed")
         .run(900);
-    check("20", &pick_three.previous(&old), expected, &[member, slot]);
+    check(
+        "after a failure",
+        &pick_three.previous(&old),
+        expected,
+        &[member, slot],
+    );
 }
 
 #[test]
@@ -220,13 +235,13 @@ fn report_diff_replaces_applied_and_available_with_diff_reported() {
     let base = || World::rolling("0").report_diff();
     let start = "idx=0 res=r0 | Sch=T RS=T OV=T/NoOverrideSpecified";
     check(
-        "21",
+        "all diffs reported",
         &base().bound("a snap=0 RS=T OV=T WS=T DR=T AP=F diffed failed"),
         &format!("{start} WS=T DR=T"),
         &["a idx=0 | Sch=T RS=T OV=T WS=T DR=T | diffed=a,b"],
     );
     check(
-        "22",
+        "one diff pending",
         &base()
             .bound("a snap=0 RS=T OV=T WS=T DR=T")
             .bound("b snap=0 RS=T OV=T WS=T AP=T"),
@@ -237,13 +252,13 @@ fn report_diff_replaces_applied_and_available_with_diff_reported() {
         ],
     );
     check(
-        "23",
+        "diff failed",
         &base().bound("a snap=0 RS=T OV=T WS=T DR=F diffed"),
         &format!("{start} WS=T DR=F/DiffReportingIncompleteOrFailed"),
         &["a idx=0 | Sch=T RS=T OV=T WS=T DR=F/NotAllWorkHaveDiffReported"],
     );
     check(
-        "24",
+        "sync failed",
         &base().bound("a snap=0 RS=T OV=T WS=F DR=T"),
         &format!("{start} WS=F/WorkNotSynchronizedYet"),
         &["a idx=0 | Sch=T RS=T OV=T WS=F/SyncWorkFailed"],
@@ -256,13 +271,13 @@ fn report_diff_replaces_applied_and_available_with_diff_reported() {
         .bound("a snap=0 RS=T OV=T WS=T DR=T diffed")
         .previous(&applied);
     let reported = check(
-        "25",
+        "Apply to ReportDiff",
         &after_apply,
         &format!("{start} WS=T DR=T"),
         &["a idx=0 | Sch=T RS=T OV=T WS=T DR=T | diffed=a,b"],
     );
     check(
-        "26",
+        "ReportDiff to Apply",
         &World::rolling("0")
             .bound(&format!("a snap=0 {FULFILLED}"))
             .previous(&reported),
@@ -286,13 +301,13 @@ fn check_unset(row: &str, world: &World, entries: &[&str]) -> String {
 }
 
 #[test]
-fn external_conditions_are_unknown_while_indexes_differ() {
+fn external_strategy_conditions_are_unknown_while_snapshots_differ() {
     let old = World::external("0")
         .bound(&format!("a snap=0 {FULFILLED}"))
         .run(900);
     let none_bound = World::external("0").bound("a snap=").previous(&old);
     let message = check_unset(
-        "27",
+        "no cluster has a snapshot",
         &none_bound,
         &["a idx= | Sch=T RS=U/RolloutStartedUnknown"],
     );
@@ -304,7 +319,7 @@ fn external_conditions_are_unknown_while_indexes_differ() {
     let rolled = format!("a snap=0 {FULFILLED}");
     let one_bound = World::external("0").bound(&rolled).bound("b snap=");
     let message = check_unset(
-        "28",
+        "one cluster has no snapshot",
         &one_bound,
         &[
             "a idx=0 | Sch=T RS=T OV=T WS=T AP=T AV=T",
@@ -321,7 +336,7 @@ fn external_conditions_are_unknown_while_indexes_differ() {
         .bound(&format!("b snap=0 {FULFILLED}"))
         .bound(&format!("c snap=0 {FULFILLED}"));
     let message = check_unset(
-        "29",
+        "two indexes",
         &two_indexes,
         &[
             "a idx=1 | Sch=T RS=T OV=T WS=T AP=T AV=T",
@@ -336,9 +351,9 @@ fn external_conditions_are_unknown_while_indexes_differ() {
 }
 
 #[test]
-fn external_diff_reported_is_unknown_while_indexes_differ() {
+fn external_strategy_diff_reported_is_unknown_while_snapshots_differ() {
     check(
-        "29, ReportDiff",
+        "ReportDiff, one cluster unbound",
         &World::external("1")
             .report_diff()
             .bound("a snap=1 RS=T")
@@ -353,8 +368,8 @@ fn external_diff_reported_is_unknown_while_indexes_differ() {
 }
 
 #[test]
-fn external_status_uses_the_index_that_all_clusters_share() {
-    for (row, index) in [("30", "1"), ("31", "0")] {
+fn external_strategy_reports_the_clusters_common_snapshot_index() {
+    for (row, index) in [("latest index", "1"), ("older index", "0")] {
         let world = World::external("1")
             .bound(&format!("a snap={index} {FULFILLED}"))
             .bound(&format!("b snap={index} {FULFILLED}"));
@@ -372,7 +387,7 @@ fn external_status_uses_the_index_that_all_clusters_share() {
 
 /// All clusters have the same index, and one of them has a condition that is Unknown.
 #[test]
-fn external_unknown_cluster_takes_precedence_over_a_failed_one() {
+fn external_strategy_ranks_an_unknown_cluster_over_a_failed_one() {
     let failing = "a snap=0 RS=T OV=T WS=T AP=F failed";
     let failed = "a idx=0 | Sch=T RS=T OV=T WS=T AP=F/NotAllWorkHaveBeenApplied | failed=a,b";
     check(

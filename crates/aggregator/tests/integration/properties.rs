@@ -1,4 +1,4 @@
-//! Properties that hold in every test world.
+//! Property tests for the status of randomly generated placements.
 
 use std::collections::BTreeMap;
 
@@ -156,7 +156,7 @@ proptest! {
     }
 
     #[test]
-    fn external_has_an_index_only_if_all_clusters_share_it(mut world in world()) {
+    fn external_strategy_reports_only_a_snapshot_index_that_all_share(mut world in world()) {
         world.strategy = RolloutStrategyType::External;
         let status = world.run(1_000).status;
         let entries = status.placement_statuses.unwrap_or_default();

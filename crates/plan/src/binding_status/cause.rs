@@ -68,7 +68,7 @@ impl Report<'_> {
         explained
     }
 
-    /// What the status has said about the availability of this generation of an object.
+    /// The previous status's message about the availability of this generation of an object.
     fn previous_message(&self, object: &ManifestOutcome) -> Option<String> {
         let mut identifier = identifier_of(&object.id);
         identifier.envelope = object.envelope.as_deref().cloned();

@@ -1,4 +1,4 @@
-//! A binding's clock: when a delivery started, and whether it has taken too long.
+//! Tracks when a binding's delivery started, and whether it has timed out.
 
 use jiff::{SignedDuration, Timestamp};
 use windlass_aggregator::Mode;
@@ -15,7 +15,7 @@ use super::report::Report;
 use super::{kept, refused};
 use crate::content::Content;
 
-/// What a status is about.
+/// The content that a binding's status describes, and whether it was delivered.
 #[derive(Clone, Copy)]
 pub enum About<'a> {
     /// The desired content was sent to the cluster.
@@ -24,7 +24,7 @@ pub enum About<'a> {
     NotTaken(Digest),
     /// The content can't be built, so it is not sent to the cluster.
     Refused(Digest, &'a Content),
-    /// Nothing that a status can describe.
+    /// There is no content for the status to describe.
     Nothing,
 }
 
@@ -39,7 +39,7 @@ impl<'a> About<'a> {
         }
     }
 
-    /// The digest that is in progress. There is none if the cluster is left alone, because nothing waits for it then.
+    /// The digest being delivered. None if the cluster is left unchanged, because no timeout applies then.
     const fn under_way(self) -> Option<Digest> {
         match self {
             Self::Given(digest, _) | Self::NotTaken(digest) => Some(digest),
@@ -48,11 +48,11 @@ impl<'a> About<'a> {
     }
 }
 
-/// What determines a binding's clock.
+/// The inputs for checking whether a binding has timed out.
 pub struct Terms {
-    /// How long the cluster may take; none: without a limit.
+    /// How long the cluster may take to become ready; `None` means no limit.
     pub timeout: Option<SignedDuration>,
-    /// When the cluster last sent a sign of life.
+    /// Whether the cluster is reachable, and when it last reported.
     pub contact: Contact,
     /// The current time.
     pub now: Timestamp,
@@ -74,7 +74,7 @@ impl Terms {
         (status, wake)
     }
 
-    /// Puts the clock into a status that is otherwise complete.
+    /// Adds the processing clock and any timeout to an otherwise complete status.
     fn time(&self, binding: &Binding, digest: Option<Digest>, status: &mut BindingStatus) -> Wake {
         let none = BindingStatus::default();
         let facts = Facts {
@@ -134,12 +134,12 @@ pub fn trouble(
     after_transient_error(binding, digest, why, terms)
 }
 
-/// How long a placement's clusters may take; none: without a limit.
+/// How long a placement's clusters may take to become ready; `None` means no limit.
 pub fn timeout_of(placement: &Placement) -> Option<SignedDuration> {
     timeout(placement.spec.strategy.as_ref())
 }
 
-/// Whether a binding's clock runs.
+/// Whether a binding's processing clock is running.
 pub fn is_under_way(binding: &Binding) -> bool {
     let status = binding.status.as_ref();
     status.is_some_and(|status| status.processing_since.is_some())

@@ -16,7 +16,7 @@ use windlass_status::conditions::time;
 use crate::identifier::identifier_of;
 use crate::works::read::{Reading, diffs_message};
 
-/// The condition DiffReported.
+/// Builds the DiffReported condition.
 pub(super) fn diff_reported(
     manifests: &[ManifestOutcome],
     differences: &[ObjectDiff],

@@ -27,7 +27,7 @@ pub fn lists_all_differences(status: &BindingStatus) -> bool {
             .iter()
             .any(|words| reported.message.contains(words))
     };
-    // The cluster has a leftover and the hub does not, but it is in no list of differences.
+    // A leftover exists on the cluster but not on the hub, yet no list of differences contains it.
     let has_leftovers = status.leftover_placements.iter().flatten().next().is_some();
     diff_reported(status).is_some_and(|reported| !has_legacy_omission(reported))
         && !is_true(conditions, DIFF_INCOMPLETE)
@@ -35,7 +35,7 @@ pub fn lists_all_differences(status: &BindingStatus) -> bool {
 }
 
 impl Report<'_> {
-    /// Notes whether the lists lack something of what the hub has found.
+    /// Records whether the status lists omit any difference that the hub found.
     pub(super) fn check_against(&mut self, found: &[ObjectDiff]) {
         let fields = found.iter().map(|object| &object.fields);
         if fields.clone().any(|fields| fields.is_degraded) {
@@ -45,7 +45,7 @@ impl Report<'_> {
         self.check_counts(differing.map(|fields| fields.listed.len() + fields.omitted));
     }
 
-    /// Notes whether the lists lack something of what an agent has found. Call it after [`Self::reading`].
+    /// Records whether the status lists omit any difference that an agent found. Call it after [`Self::reading`].
     pub fn check_against_works<'w>(&mut self, works: impl Iterator<Item = &'w WorkMeta> + Clone) {
         let statuses = works.filter_map(|work| work.status.as_ref());
         if statuses

@@ -54,8 +54,7 @@ pub fn readiness(binding: &Binding, found: Readiness) -> Readiness {
     }
 }
 
-/// Keeps the condition that the cluster keeps a version. It holds until something has been delivered, whatever else
-/// the status says.
+/// Carries over the VersionKept condition. It holds until something is delivered, regardless of the rest of the status.
 pub fn carry_over(binding: &Binding, status: &mut BindingStatus) {
     let conditions = status.conditions.get_or_insert_default();
     if let Some(kept) = condition(binding)
@@ -66,7 +65,7 @@ pub fn carry_over(binding: &Binding, status: &mut BindingStatus) {
     }
 }
 
-/// Whether a binding's cluster runs what another placement of the same name placed there, as far as the hub knows.
+/// Whether the cluster is known to run the objects of a different placement with the same name.
 pub fn has_other_placement(binding: &Binding) -> bool {
     condition(binding).is_some_and(|synced| synced.reason == reason_of(Unknown::Placement))
 }
@@ -91,7 +90,7 @@ pub const fn reason_of(why: Unknown) -> &'static str {
     }
 }
 
-/// Explains what the cluster runs and what to do.
+/// A message that names the version that the cluster runs, and tells the user what to do.
 #[must_use]
 pub fn explain(binding: &Binding, placement: &ObjectKey, kept: &Kept) -> String {
     let cluster = &binding.spec.target_cluster;
@@ -132,7 +131,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn kept_record_is_read_from_the_field_or_legacy_message() {
+    fn kept_version_is_read_from_its_field_or_legacy_message() {
         for (message, field) in [
             ("other words", Some("d/u/5/h")),
             ("The cluster keeps what it records as d/u/5/h", None),

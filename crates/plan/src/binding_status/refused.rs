@@ -1,4 +1,4 @@
-//! The status of a binding whose cluster gets nothing new. The preview reports the same.
+//! The status of a binding whose new content is not sent to its cluster. The preview reports the same status.
 
 use jiff::Timestamp;
 use windlass_api::binding::BindingStatus;
@@ -82,7 +82,7 @@ pub fn filled(
     fill(&mut report);
     let mut status = report.status;
     status.observed_digest = about.map(|(digest, _)| digest.to_string());
-    // The cluster runs what it ran before, until it reports on the new version.
+    // The cluster counts as running its previous version until it reports on the new version.
     let reached = about.filter(|_| result(&status).is_some());
     status.observed_resource_snapshot_name = reached
         .map(|(_, snapshot)| snapshot.to_owned())
@@ -120,8 +120,8 @@ impl Report<'_> {
         self.left(None);
     }
 
-    /// Records whether the previous version was available if nothing has been sent since. The rollout counts the
-    /// cluster accordingly. Nothing else is known about it.
+    /// Records whether the previous version was available, if nothing has been sent since. The rollout counts the
+    /// cluster accordingly. The hub knows nothing else about that version.
     fn left(&mut self, refused: Option<BindingReason>) {
         let (reason, was) = match (left(self.binding), refused) {
             (Left::Available, Some(refused)) => (refused, "The previous version was available"),
@@ -184,7 +184,7 @@ mod tests {
         binding
     }
 
-    /// The difference matters because only the first prevents a change of the cluster's delivery mode.
+    /// Only unbuildable content prevents a change of the cluster's delivery mode.
     #[test]
     fn unbuildable_content_is_distinguished_from_a_failed_delivery() {
         let bad_override = Refusal::Override("no such path".to_owned());
@@ -242,7 +242,7 @@ mod tests {
             let mut binding = binding(before);
             refuse(&mut binding, refusal, 10);
             let first = binding.status.clone().unwrap();
-            // The result is the same however often it is rejected.
+            // Rejecting the content again does not change the result.
             refuse(&mut binding, refusal, 20);
             assert_eq!(binding.status, Some(first.clone()), "{before:?}");
             let conditions = first.conditions.unwrap();

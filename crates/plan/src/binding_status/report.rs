@@ -26,11 +26,11 @@ use crate::works::read::Reading;
 /// The result of copying statuses to the hub's objects.
 #[derive(Clone, Copy, Debug)]
 pub enum Copied<'a> {
-    /// Nothing is copied.
+    /// The placement does not copy statuses.
     Off,
-    /// There is no new result.
+    /// The copy has no new result, so the previous result stays.
     Unknown,
-    /// There is a result.
+    /// The result of the latest copy.
     ReportBackStatus(&'a ReportBackStatus),
 }
 
@@ -74,7 +74,7 @@ impl Report<'_> {
         self.status.conditions.get_or_insert_default().push(built);
     }
 
-    /// RolloutStarted and Overridden follow from the spec.
+    /// Sets RolloutStarted and Overridden, which follow from the binding's spec.
     pub(crate) fn begun(&mut self) {
         self.started();
         let overrides = named_by(&self.binding.spec).len();
@@ -138,8 +138,8 @@ impl Report<'_> {
         );
     }
 
-    /// The result of a push delivery. `leftovers` are texts for people; `stuck` are objects that somebody should
-    /// check.
+    /// Reports the result of a push delivery. `leftovers` are human-readable messages; `stuck` are objects that a user
+    /// should check.
     pub fn delivered(
         &mut self,
         manifests: &[ManifestOutcome],
@@ -226,7 +226,7 @@ impl Report<'_> {
     }
 }
 
-/// The condition in which the cluster reports the result of applying or comparing a version, good or bad.
+/// The condition that reports whether applying or comparing a version succeeded on the cluster.
 pub(super) fn result(status: &BindingStatus) -> Option<&Condition> {
     use BindingReason::{ApplyInProgress, DiffReportInProgress, Timeout};
     status.conditions.iter().flatten().find(|condition| {
@@ -254,7 +254,7 @@ pub fn ignored(placement: &Placement) -> Vec<IgnoredDifferences> {
 }
 
 impl Report<'_> {
-    /// What the agent, or the hub itself, has found on the cluster.
+    /// Reports the conditions and object lists that the agent or the hub found on the cluster.
     pub fn reading(&mut self, mut reading: Reading, refused: &[ManifestOutcome]) {
         let refused = report::conditions(refused, &[]);
         reading.refuse(refused.failed_placements(self.previous_failures(), self.now));

@@ -32,7 +32,7 @@ pub fn index(placement: &str, binding: &Binding, fresh: Freshness) -> Option<u64
     names::master_snapshot_index(placement, name)
 }
 
-/// Whether a cluster keeps a version whose index means other content on this hub.
+/// Whether a cluster keeps a version whose index refers to different content on this hub.
 pub(crate) fn is_ambiguous(binding: &Binding, groups: &Groups) -> bool {
     let kept = kept_record(binding).and_then(|record| Record::parse(record).revision);
     kept.is_some_and(|kept| {

@@ -43,8 +43,8 @@ pub fn copy_of(binding: &Binding, key: &ObjectKey) -> Option<Version> {
     Some(Version::Namespaced(Arc::new(snapshot)))
 }
 
-/// Replaces the copies on a binding with these versions. If they are too large, it gets none: without its overrides,
-/// the cluster then keeps what it has and gets no changes.
+/// Replaces the override copies on a binding. If they are too large, the binding gets no copies: if the originals are
+/// then deleted, the cluster keeps its current objects and gets no changes.
 pub(crate) fn set(binding: &mut Binding, versions: impl Iterator<Item = Version>) {
     let copies: Vec<Copied> = versions
         .filter_map(|version| match version {

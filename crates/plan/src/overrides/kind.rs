@@ -1,4 +1,4 @@
-//! What the two kinds of overrides have in common.
+//! The interface that ClusterResourceOverride and ResourceOverride share.
 
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -34,9 +34,9 @@ impl<K> Object for K where
 {
 }
 
-/// A kind of overrides.
+/// An override kind: ClusterResourceOverride or ResourceOverride.
 pub trait Kind: Object {
-    /// Its snapshots.
+    /// The snapshot type of this override kind.
     type Snapshot: Object;
 
     /// A snapshot of the current version.

@@ -6,7 +6,7 @@ use windlass_api::ObjectKey;
 
 use super::version::Version;
 
-/// Why a version has no snapshot.
+/// Why an override's current version has no snapshot.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum StoreFailure {
     /// No problem is known: the snapshot is about to be created.

@@ -28,7 +28,7 @@ pub enum Effect {
 }
 
 impl Effect {
-    /// From the result of `effects_of`.
+    /// Computes the effect from the result of `effects_of`.
     #[must_use]
     pub fn of(effects: &BTreeMap<String, String>) -> Self {
         if effects.is_empty() {
@@ -38,7 +38,7 @@ impl Effect {
         }
     }
 
-    /// As a part of a binding's digest.
+    /// The effect as input variables for a binding's digest.
     #[must_use]
     pub fn variables(self) -> BTreeMap<String, String> {
         match self {

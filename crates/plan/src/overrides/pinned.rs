@@ -24,7 +24,7 @@ const LARGEST: usize = 128 * 1024;
 
 pub(crate) type Labels = BTreeMap<String, String>;
 
-/// The record on a binding.
+/// The cluster labels that are recorded on a binding.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Record {
     /// Identifies the snapshots that the binding named. If another tool changes them, that is a rollout, too, and the
@@ -43,7 +43,7 @@ fn version_of(spec: &BindingSpec) -> String {
     text
 }
 
-/// The record for the version that a binding asks for.
+/// The recorded labels, if they apply to the binding's current version.
 pub(crate) fn record_of(binding: &Binding) -> Option<Record> {
     let record: Record = serde_json::from_str(binding.annotations().get(CLUSTER_LABELS)?).ok()?;
     (record.version == version_of(&binding.spec)).then_some(record)
@@ -78,7 +78,7 @@ pub(crate) fn unpin(binding: &mut Binding) {
     }
 }
 
-/// Clusters with the same labels, in the record on a run.
+/// A group of clusters with the same labels, as recorded on an update run.
 #[derive(Serialize, Deserialize)]
 struct Alike {
     labels: Labels,

@@ -8,36 +8,36 @@ use windlass_api::collections::StableSort;
 /// Number of snapshots kept per override.
 pub const HISTORY: usize = 10;
 
-/// The facts about a snapshot that matter here.
+/// The facts about an override snapshot that planning needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Facts {
     /// Index of the snapshot.
     pub index: u64,
     /// Whether the snapshot contains the current version.
     pub is_current: bool,
-    /// Whether it is labelled as the latest.
+    /// Whether the snapshot is labelled as the latest.
     pub is_labelled: bool,
-    /// Whether the override owns it.
+    /// Whether the override owns the snapshot.
     pub is_owned: bool,
-    /// Whether a binding or an update run refers to it.
+    /// Whether a binding or an update run refers to the snapshot.
     pub in_use: bool,
 }
 
-/// What happens to the override.
+/// Whether the override exists or is deleted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
     /// The override exists and is not being deleted.
     Stays,
-    /// It is being deleted, or no longer exists.
+    /// The override is being deleted, or no longer exists.
     Goes,
 }
 
-/// What to write, in this order. Positions refer to the list of facts.
+/// The snapshot writes for one override, in order. Positions refer to the list of facts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Plan {
     /// Index of a new snapshot. It is labelled as the latest, and the override owns it.
     pub create: Option<u64>,
-    /// Snapshots whose marks change: position, whether it is the latest, whether it is owned.
+    /// Snapshots to update: the position, whether it is the latest, and whether the override owns it.
     pub mark: Vec<(usize, bool, bool)>,
     /// Snapshots to delete.
     pub expired: Vec<usize>,

@@ -43,7 +43,7 @@ pub struct Resolved {
     /// The current versions of the overrides that apply to the placement and select something in its latest content,
     /// in order.
     current: Vec<Version>,
-    /// Those, and every other version that a binding refers to.
+    /// The current versions, and every other version that a binding refers to.
     known: BTreeMap<ObjectKey, Version>,
     /// The member clusters, by name.
     clusters: Vec<Arc<MemberCluster>>,
@@ -53,17 +53,17 @@ pub struct Resolved {
     waiting: BTreeSet<String>,
     /// Messages about deleted overrides.
     remarks: Vec<String>,
-    /// In a rollback, what clusters get back in the place of the current overrides and labels.
+    /// In a rollback, the overrides and labels that each cluster gets instead of the current ones.
     restored: BTreeMap<String, (Lists, Option<Labels>)>,
-    /// Why they can't get it back.
+    /// Why a rollback can't restore the earlier overrides, if it can't.
     lost: Option<String>,
 }
 
 /// What a binding refers to while the current version of an override has no snapshot.
 enum Instead<'a> {
-    /// Nothing: the version has no effect on its cluster.
+    /// No snapshot, because the version has no effect on the binding's cluster.
     Nothing,
-    /// An earlier version with the same effect there, or one that can't be stored.
+    /// An earlier version with the same effect on the cluster, or a version that can't be stored.
     Named(&'a Version),
     /// The binding must wait.
     Waits,
@@ -112,7 +112,7 @@ impl Lists {
 }
 
 impl Resolved {
-    /// Combines the facts. `current` are current versions in any order; `named` are those that bindings refer to.
+    /// Resolves the overrides. `current` are the current versions in any order; `named` are those that bindings use.
     #[must_use]
     pub fn new(
         placement: ObjectKey,

@@ -115,7 +115,7 @@ fn history_limit_expires_the_oldest_unused_snapshot() {
     assert_eq!(plan.expired, [1], "the oldest that nothing uses");
 }
 
-/// An override with its snapshots, as the plans leave them.
+/// A simulated override with its snapshots, to which the test applies plans.
 #[derive(Default)]
 struct Life {
     version: u8,

@@ -62,7 +62,7 @@ impl Version {
         }
     }
 
-    /// Its rules, as JSON.
+    /// The override's rules, as JSON.
     pub(super) fn rules_text(&self) -> String {
         let policy = match self {
             Self::Cluster(snapshot) => &snapshot.spec.override_spec.policy,

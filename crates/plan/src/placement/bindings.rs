@@ -59,7 +59,7 @@ struct Inputs<'a> {
     members: BTreeSet<String>,
 }
 
-/// What to write.
+/// The bindings to create, replace and delete.
 #[derive(Debug, Default)]
 pub struct BindingPlan {
     /// New bindings.
@@ -159,7 +159,7 @@ pub fn digest_of(
 /// longer than any other decision about a cluster, so each is computed once.
 #[derive(Debug, Default)]
 pub struct Digests {
-    /// By hash of the snapshot and effect of the overrides. There are only a few strategies for each.
+    /// Cached digests, by snapshot hash and override effect. Each key has only a few apply strategies.
     known: BTreeMap<(String, Effect), Vec<Known>>,
 }
 
@@ -167,7 +167,7 @@ pub struct Digests {
 type Known = (Option<ApplyStrategy>, Digest);
 
 impl Digests {
-    /// As [`digest_of`].
+    /// As [`digest_of`], but cached.
     pub fn of(
         &mut self,
         binding: &Binding,
@@ -193,7 +193,7 @@ impl Digests {
     }
 }
 
-/// Decides what to write.
+/// Decides which bindings to create, replace and delete.
 #[must_use]
 pub fn plan(picture: &Picture, desired: &Desired<'_>) -> BindingPlan {
     let inputs = &Inputs {
@@ -260,7 +260,7 @@ fn desired_bindings(inputs: &Inputs<'_>) -> Vec<Wanted> {
     for binding in &inputs.picture.bindings {
         let cluster = binding.spec.target_cluster.as_str();
         if removal::can_be_called_off(binding, inputs.picture.strategy()) {
-            // Its removal stops when the cluster has another binding, which takes over what is still there.
+            // A new binding for the cluster stops this removal, and takes over the remaining objects.
             ending.entry(cluster).or_default().push(binding);
         } else {
             taken.insert(cluster);
@@ -406,7 +406,7 @@ fn roll(inputs: &Inputs<'_>, wanted: &[Wanted]) -> RollingPlan {
         .iter()
         .zip(&names)
         .filter(|(binding, _)| !binding.gone)
-        // Such a binding is never removed, so it must not use up the room of the clusters that replace it.
+        // Protection keeps these bindings, so they must not use the surge budget of their replacements.
         .filter(|(binding, _)| !holds_deselected(&inputs.picture.placement, &binding.next))
         .map(|(binding, name)| rollout_binding(inputs, &apply, &mut digests, (binding, name)))
         .collect();
@@ -440,7 +440,7 @@ fn rollout_binding<'a>(
     let spec = &binding.next.spec;
     let (picture, latest) = (inputs.picture, inputs.desired.latest);
     let mut digest = |binding| digests.of(binding, &picture.groups, latest, &picture.overrides);
-    // The binding on the API server asks for the same: the scheduler's decision does not change it.
+    // The stored binding has the same digest, because the scheduler's decision does not change it.
     let current = digest(&binding.next);
     // The desired state of the binding. Its status does not matter here.
     let mut target = Binding {

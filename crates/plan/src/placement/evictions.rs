@@ -20,7 +20,7 @@ use super::open::OpenEvictions;
 use super::picture::Picture;
 use crate::snapshots::LatestSnapshot;
 
-/// Decides about the evictions of a placement. Its bindings count as they are in the picture.
+/// Decides the evictions of a placement, from the bindings in the picture.
 #[must_use]
 pub fn plan(picture: &Picture, latest: &LatestSnapshot) -> EvictionPlan {
     let open = &picture.evictions;
@@ -46,7 +46,7 @@ pub fn plan(picture: &Picture, latest: &LatestSnapshot) -> EvictionPlan {
     decide(target, &views, open, picture.now)
 }
 
-/// For evictions of a placement that does not exist.
+/// Decides the evictions of a placement that does not exist.
 #[must_use]
 pub fn of_missing(evictions: &[Arc<Eviction>], now: Timestamp) -> EvictionPlan {
     let open = OpenEvictions {

@@ -25,7 +25,7 @@ use crate::overrides::version::Version;
 use crate::owner::placement_of_run;
 use crate::removal::is_selected;
 
-/// Annotation on an update run, with the name of a run: clusters get the overrides that they had before that one.
+/// Annotation on an update run that names another run. Clusters get the overrides that they had before the named run.
 pub const OVERRIDES_BEFORE: &str = "windlass.dev/overrides-before";
 
 /// A version that a cluster has run.
@@ -33,20 +33,20 @@ pub const OVERRIDES_BEFORE: &str = "windlass.dev/overrides-before";
 pub struct Ran {
     index: u64,
     lists: Lists,
-    /// The labels that its overrides saw, if they are recorded.
+    /// The labels that the version's overrides used, if they are recorded.
     labels: Option<Labels>,
-    /// Position of the first run that came after it.
+    /// Position of the first run after this version.
     until: usize,
 }
 
 impl Ran {
-    /// Keys of its override snapshots.
+    /// Keys of the version's override snapshots.
     #[must_use]
     pub fn snapshots(&self) -> Vec<ObjectKey> {
         self.lists.keys()
     }
 
-    /// The part that a placement of this scope may bring back.
+    /// The part of the version that a placement of this scope may restore.
     fn within(mut self, scope: Scope) -> Self {
         if scope == Scope::Namespaced {
             (self.lists.cluster, self.labels) = (None, None);
@@ -62,9 +62,9 @@ impl Ran {
 /// The versions of one cluster.
 #[derive(Default)]
 struct Timeline {
-    /// Oldest first, without those that a run started but did not finish there.
+    /// The cluster's versions, oldest first, except those that a run started but did not finish.
     good: Vec<Ran>,
-    /// The last one that a run started.
+    /// The last version that a run started on the cluster.
     last: Option<Ran>,
 }
 
@@ -90,10 +90,10 @@ impl Timeline {
 pub struct History<'a> {
     placement: String,
     scope: Scope,
-    /// In the order in which they started; those that have not started come last.
+    /// The update runs in the order in which they started. Runs that have not started come last.
     runs: Vec<&'a UpdateRun>,
     clusters: BTreeMap<&'a str, Timeline>,
-    /// What the bindings ask for.
+    /// The version that each cluster's binding currently asks for.
     now: BTreeMap<&'a str, Ran>,
     /// Indexes that runs have started to roll out.
     started: BTreeSet<u64>,
@@ -247,7 +247,7 @@ impl<'a> History<'a> {
         None
     }
 
-    /// Whether a cluster that the run has changed has other overrides now than before it.
+    /// Whether a cluster that the run changed now has different overrides than before the run.
     fn differs_from_before(&self, index: u64, position: usize, run: &UpdateRun) -> bool {
         let moved = clusters(run).filter(|cluster| cluster.previous.is_some());
         moved
@@ -326,7 +326,7 @@ pub fn overrides_for(
     overrides
 }
 
-/// Times have whole seconds. Within one, the run that was written last is the later one.
+/// Sort key for runs. Times have whole seconds, so within one second the run that was written last sorts last.
 fn order(run: &UpdateRun) -> impl Ord + use<> {
     let starts =
         clusters(run).filter_map(|cluster| runs::find(&cluster.conditions, RunCondition::Started));

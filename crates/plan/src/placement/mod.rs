@@ -1,4 +1,4 @@
-//! The decision about one placement.
+//! Plans the snapshots, bindings, update runs and status of one placement.
 
 pub mod bindings;
 pub mod evictions;

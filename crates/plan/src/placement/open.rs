@@ -16,13 +16,13 @@ use crate::overrides::resolved::Resolved;
 pub struct OpenRun {
     /// The update run as stored on the hub.
     pub run: Arc<UpdateRun>,
-    /// The approval requests that apply to it.
+    /// The approval requests that apply to the run.
     pub requests: Vec<Arc<ApprovalRequest>>,
-    /// Its strategy, if that exists and the run still has to read it.
+    /// The run's strategy, if it exists and the run still has to read it.
     pub strategy: Option<UpdateStrategy>,
-    /// The overrides for the snapshot that it names; none if it rolls out the latest one.
+    /// The overrides for the snapshot that the run names; none if the run rolls out the latest one.
     pub overrides: Option<Resolved>,
-    /// It takes no step now, because its status can't be written or something that it needs can't be read.
+    /// Whether the run is blocked, because its status can't be written or an object that it needs can't be read.
     pub is_stuck: bool,
 }
 

@@ -30,8 +30,8 @@ pub struct OtherClusters {
 }
 
 impl OtherClusters {
-    /// From a plan for the whole fleet, and the clusters that were not eligible in it. None while the bindings differ
-    /// from the selection.
+    /// Builds the cache from a plan for the whole fleet and that plan's ineligible clusters. None while the bindings
+    /// differ from the selection.
     #[must_use]
     pub fn of(
         picture: &Picture,
@@ -83,7 +83,7 @@ impl OtherClusters {
         &self.ineligible
     }
 
-    /// Adds the other clusters to a schedule for the bound ones.
+    /// Adds the unselected clusters to a schedule that was computed only for the bound clusters.
     pub(super) fn complete(&self, schedule: &mut Schedule) {
         schedule.unselected.clone_from(&self.unselected);
         schedule.wake_at = self.wake_at;
@@ -96,7 +96,7 @@ fn bound(picture: &Picture) -> BTreeSet<&str> {
     bindings.map(|one| &*one.spec.target_cluster).collect()
 }
 
-/// Covers everything that the selection depends on, except the clusters and the time.
+/// Hashes everything that scheduling depends on, except the clusters and the time.
 fn inputs(picture: &Picture) -> u64 {
     let mut hasher = DefaultHasher::new();
     let placement = &picture.placement.metadata;

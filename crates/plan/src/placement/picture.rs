@@ -28,7 +28,7 @@ const DEFAULT_HISTORY: i32 = 10;
 /// The input of all decisions about a placement. The hub reads it once per reconcile, `windlass plan` once per call.
 #[derive(Clone, Debug)]
 pub struct Picture {
-    /// The placement to decide about.
+    /// The placement to plan for.
     pub placement: Arc<Placement>,
     /// Why the selection is unknown, if it is.
     pub unselected: Option<SelectError>,
@@ -38,21 +38,21 @@ pub struct Picture {
     pub hash: Digest,
     /// Messages about the selection: selectors that match nothing, and kinds that can't be listed.
     pub idle: Vec<String>,
-    /// Names the objects that stay on the clusters although the selectors no longer match them.
+    /// A message that names the objects that stay on the clusters although the selectors no longer match them.
     pub kept: Option<String>,
-    /// Whether the API server confirms that the selection is up to date; none: nobody has asked it.
+    /// Whether the API server confirms that the selection is up to date; none if the hub has not asked.
     pub is_current: Option<bool>,
     /// In which parts of the latest snapshot the objects are, if that can matter ([`crate::packing::needs_places`]).
     pub places: Places,
-    /// A snapshot was made a moment ago: the next one waits, and until then the old one is the latest.
+    /// Whether the next snapshot must wait because one was just created. Until then, the existing one is the latest.
     pub snapshot_waits: bool,
     /// Why the API server rejects a new snapshot, if it does.
     pub refused: Option<String>,
     /// Contents of snapshots that have been read, by name; none: there is no such snapshot.
     pub contents: BTreeMap<String, Option<Arc<Content>>>,
-    /// Its resource snapshots.
+    /// The placement's resource snapshots.
     pub groups: Groups,
-    /// Its policy snapshots.
+    /// The placement's policy snapshots.
     pub policies: Vec<Arc<PolicySnapshot>>,
     /// The bindings of the placement.
     pub bindings: Vec<Arc<Binding>>,
@@ -60,7 +60,7 @@ pub struct Picture {
     pub clusters: Vec<Arc<MemberCluster>>,
     /// Names of clusters that exist but can't be read.
     pub unreadable: BTreeSet<String>,
-    /// Last heartbeats of clusters that are later than those in their statuses.
+    /// The last heartbeat of each cluster, if it is newer than the heartbeat in the cluster's status.
     pub heartbeats: BTreeMap<String, Timestamp>,
     /// Clusters that are unreachable.
     pub unreachable: BTreeSet<String>,
@@ -70,15 +70,15 @@ pub struct Picture {
     pub overrides: Resolved,
     /// Names of the resource snapshots that update runs need.
     pub pinned: BTreeSet<String>,
-    /// Under strategy External, names of those that update runs have rolled out to clusters.
+    /// Under strategy External, names of the snapshots that update runs have rolled out to clusters.
     pub brought: BTreeSet<String>,
-    /// Its unfinished update runs.
+    /// The placement's unfinished update runs.
     pub runs: Vec<OpenRun>,
-    /// Its unfinished evictions, and their budget.
+    /// The placement's unfinished evictions, and their budget.
     pub evictions: OpenEvictions,
     /// Whether bindings can be written.
     pub writes: Writes,
-    /// A status was written a moment ago: the next one waits.
+    /// Whether the next status write must wait because a status was just written.
     pub status_waits: bool,
     /// The form of the status while clusters have different versions.
     pub status_form: StatusForm,
@@ -92,9 +92,9 @@ pub enum Writes {
     /// No write has failed, so the plan reports them as written.
     #[default]
     Expected,
-    /// Some could not be written. The plan reports all as they are.
+    /// Some bindings could not be written. The plan reports all bindings as they are stored.
     Failed,
-    /// The same, because the API server rejects them, for this reason.
+    /// Like `Failed`, and the API server rejected the writes for the given reason.
     Rejected(String),
 }
 
@@ -191,7 +191,7 @@ impl Picture {
         classify(&facts, self.now)
     }
 
-    /// Whether others control the rollout.
+    /// Whether the rollout strategy is External.
     #[must_use]
     pub fn is_external(&self) -> bool {
         rollout_type(self.strategy()) == RolloutStrategyType::External

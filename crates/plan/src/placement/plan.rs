@@ -31,7 +31,7 @@ use super::{bindings, evictions, policy, readiness, runs, status, summary};
 use crate::selection::error::SelectError;
 use crate::snapshots::LatestSnapshot;
 
-/// Decides everything.
+/// Plans all writes for a placement.
 #[must_use]
 pub fn plan(picture: &Picture) -> PlacementPlan {
     plan_with(picture, None)
@@ -87,7 +87,7 @@ pub fn readiness(picture: &Picture, plan: &PlacementPlan) -> Readiness {
     readiness::of_plan(&after(picture, &plan.bindings), plan, status)
 }
 
-/// Decides about snapshots, clusters and bindings alone. This is what a simulation of the rollout repeats.
+/// Plans only snapshots, clusters and bindings. A rollout simulation repeats this step.
 #[must_use]
 pub fn rollout(picture: &Picture) -> PlacementPlan {
     let (snapshots, latest) = content(picture);
@@ -179,7 +179,7 @@ fn report(after: &Picture, plan: &PlacementPlan) -> Option<status::Draft> {
     Some(status::undecided(after, scheduling, plan))
 }
 
-/// The snapshots, unless a new one must wait.
+/// Plans the resource snapshots, unless a new snapshot must wait.
 fn content(picture: &Picture) -> (Option<SnapshotPlan>, LatestSnapshot) {
     let plan = versions::plan(picture);
     if picture.snapshot_waits
@@ -208,7 +208,7 @@ pub fn ineligible(picture: &Picture) -> BTreeSet<String> {
     paused.map(|cluster| cluster.name.to_owned()).collect()
 }
 
-/// Selects the clusters. `policy_snapshot` is the name of the latest one.
+/// Selects the clusters. `policy_snapshot` names the latest policy snapshot.
 #[must_use]
 pub fn schedule_on(picture: &Picture, policy_snapshot: &str) -> Schedule {
     let clusters: Vec<ClusterView<'_>> = clusters(picture).collect();

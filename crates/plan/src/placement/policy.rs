@@ -17,7 +17,7 @@ use windlass_status::kubefleet::policy_hash;
 
 use super::picture::Picture;
 
-/// What to write, in this order.
+/// The writes of policy snapshots, in order.
 #[derive(Debug, Default)]
 pub struct PolicyPlan {
     /// A new snapshot.
@@ -28,7 +28,7 @@ pub struct PolicyPlan {
     pub expired: Vec<Arc<PolicySnapshot>>,
     /// Name of the latest snapshot after these writes.
     pub latest: String,
-    /// Its status with the scheduler's decisions; none if nothing was decided.
+    /// The latest snapshot's status with the scheduler's decisions; none if nothing was decided.
     pub status: Option<PolicySnapshotStatus>,
 }
 
@@ -200,7 +200,7 @@ fn annotations(
     existing
 }
 
-/// The policy without the parts that do not make a new version.
+/// The policy without the fields whose change creates no new snapshot.
 fn unnumbered(policy: Option<&PlacementPolicy>) -> Option<PlacementPolicy> {
     policy.cloned().map(|policy| PlacementPolicy {
         number_of_clusters: None,

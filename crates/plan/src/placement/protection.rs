@@ -101,7 +101,7 @@ pub struct Protected {
 }
 
 impl Protected {
-    /// Nothing has to be kept.
+    /// A selection for which protection keeps no objects.
     pub fn nothing(found: Arc<Selection>) -> Self {
         Self {
             selection: Arc::clone(&found),

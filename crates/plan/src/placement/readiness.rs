@@ -37,7 +37,7 @@ use crate::snapshots::LatestSnapshot;
 pub const SNAPSHOT_REJECTED: &str = "SnapshotRejected";
 const ROLLOUT_PENDING: &str = "RolloutPending";
 
-/// The readiness of a status that was computed from this picture. It does not name update runs, unlike
+/// The readiness of a status computed from this picture. It does not name update runs, unlike
 /// [`super::plan::readiness`].
 #[must_use]
 pub fn of(picture: &Picture, latest: &LatestSnapshot, status: &PlacementStatus) -> Readiness {
@@ -123,7 +123,7 @@ fn unfulfilled<'a>(picture: &Picture, status: &'a PlacementStatus) -> Option<&'a
         .filter(|scheduled| conditions::status(scheduled) != Status::True)
 }
 
-/// Why the latest snapshot is not what the user waits for.
+/// Why the placement is not ready despite a finished rollout: a snapshot is pending, or no object is selected.
 fn pending(picture: &Picture) -> Option<Readiness> {
     let (reason, message) = if picture.snapshot_waits {
         let message = "The selected resources have changed; waiting for their snapshot";

@@ -78,8 +78,8 @@ pub(super) fn note_relabelled<'a>(
     }
 }
 
-/// Records on a binding that a run moves which labels count from now on. `live` is the binding before the move, and
-/// `labels` are those that the run rolls out.
+/// Records the cluster labels on a binding that a run updates. `live` is the binding before the update, and `labels`
+/// are the labels that the run rolls out.
 pub(super) fn pin_moved(
     (run, is_back): (&UpdateRun, bool),
     live: &Binding,
@@ -117,7 +117,7 @@ fn previous_version(binding: &Binding) -> Option<ClusterVersion> {
 fn still_runs_previous(binding: &Binding) -> bool {
     let status = binding.status.as_ref();
     let runs = status.and_then(|status| status.observed_resource_snapshot_name.as_ref());
-    // If only overrides have changed, the name proves nothing. Then only a version that can't be built counts.
+    // If only overrides changed, the snapshot name is the same, so only a version that can't be built counts.
     let has_failed = match runs == Some(&binding.spec.resource_snapshot_name) {
         true => refused::is_refused(binding),
         false => refused::why(binding).is_some(),
@@ -127,7 +127,7 @@ fn still_runs_previous(binding: &Binding) -> bool {
             .is_some_and(|previous| previous.resource_snapshot_name.as_ref() == runs)
 }
 
-/// Adds the clusters that ran another version before a run than the one that it found in their bindings.
+/// Adds the clusters whose running version before a run differed from the version in their bindings.
 pub(super) fn note_ran<'a>(picture: &'a Picture, run: &UpdateRun, exceptions: &mut Exceptions<'a>) {
     let found: HashMap<&str, &ClusterVersion> = clusters(run)
         .filter_map(|cluster| Some((cluster.cluster_name.as_str(), cluster.previous.as_ref()?)))

@@ -14,11 +14,11 @@ use super::waiting::wait_reason;
 use crate::removal::is_selected;
 use crate::removal::{self, Fate};
 
-/// How many clusters a note names with what they wait for.
+/// For how many clusters a note explains what the removal waits for.
 const EXPLAINED: usize = 10;
-/// How many further clusters it names. The length of a condition's message is limited.
+/// How many further clusters a note names. The length of a condition's message is limited.
 const NAMED: usize = 100;
-/// Bytes of what one cluster waits for.
+/// Maximum length of one cluster's wait reason, in bytes.
 const LONGEST: usize = 600;
 
 /// The notes about removals; none if there is no removal.

@@ -42,7 +42,7 @@ pub struct RunFacts<'a> {
     pub selected: BTreeSet<&'a str>,
     /// Why the policy is not fulfilled, if it is not.
     pub unfulfilled: Option<&'a str>,
-    /// Why the latest snapshot may have outdated content, if that is possible: no run starts with it.
+    /// Why the latest snapshot may be outdated. While this is set, no run starts with that snapshot.
     pub outdated: Option<String>,
     /// Whether runs can start. They can't if the selection will be known in a moment.
     pub may_begin: bool,
@@ -53,7 +53,7 @@ pub struct RunFacts<'a> {
 }
 
 impl<'a> RunFacts<'a> {
-    /// For a placement whose clusters are selected. `policy_snapshot`: the name of the latest one.
+    /// The facts for a scheduled placement. `policy_snapshot` names the latest policy snapshot.
     #[must_use]
     pub fn decided(
         picture: &'a Picture,
@@ -135,7 +135,7 @@ fn outdated(picture: &Picture) -> Option<String> {
     }
 }
 
-/// Whether somebody has to act before the selection is known. Otherwise the hub knows it in a moment.
+/// Whether the selection error needs a user's action. Otherwise the selection will be known soon.
 pub fn is_final(why: &SelectError) -> bool {
     !matches!(why, SelectError::Pending(_) | SelectError::Unwritten(_))
 }
@@ -255,7 +255,7 @@ impl<'a> Views<'a> {
     }
 }
 
-/// How long after a run the objects that it refers to may still be created.
+/// How long after its creation a run waits for the objects that it refers to.
 const GRACE: SignedDuration = SignedDuration::from_secs(10);
 
 /// Why a placement can't have update runs.
@@ -297,7 +297,7 @@ pub fn is_initialized_by(status: &UpdateRunStatus) -> bool {
     runs::is(&status.conditions, RunCondition::Initialized)
 }
 
-/// Until when the objects that a run refers to may still be created, as with one `kubectl apply` of all of them.
+/// Until when a run waits for the objects that it refers to, which the same `kubectl apply` may still create.
 pub fn grace(run: &UpdateRun) -> Option<Timestamp> {
     let created = run.metadata.creation_timestamp.as_ref()?.0;
     created.checked_add(GRACE).ok()

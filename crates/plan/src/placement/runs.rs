@@ -25,7 +25,7 @@ pub use super::run_facts::{
 use crate::overrides::{permission, pinned};
 use crate::selection::error::SelectError;
 
-/// What to write for the update runs, in this order.
+/// The writes for a placement's update runs, in order.
 #[derive(Debug, Default)]
 pub struct RunsPlan {
     /// The next step of each run.
@@ -34,9 +34,9 @@ pub struct RunsPlan {
     pub rolling: Option<String>,
     /// When to continue even if nothing changes.
     pub wake_at: Option<Timestamp>,
-    /// A run would start with the latest snapshot, and nobody has asked the API server whether that is up to date.
+    /// Whether a run needs the API server to confirm that the latest snapshot is up to date before it starts.
     pub needs_current: bool,
-    /// The statuses of these steps allow a further step at once. Writing a status triggers no reconcile by itself.
+    /// Whether a further step can follow these steps at once. A status write triggers no reconcile by itself.
     pub continues: bool,
 }
 
@@ -98,7 +98,7 @@ pub fn plan(facts: &RunFacts<'_>) -> RunsPlan {
         });
     }
     let must_yield = |open: &OpenRun| open.is_stuck && by(&open.run).is_some();
-    // A run that takes over waits until the other one has ended.
+    // A run that takes over waits until the superseded run has ended.
     if !picture.runs.iter().any(must_yield) {
         for open in last {
             let decided = views.advance(&open.run, &open.requests, None);
@@ -322,7 +322,7 @@ pub fn with_labels(picture: &Picture, step: &RunStep) -> Option<UpdateRun> {
     pinned::on_run(&step.run, labels)
 }
 
-/// The earlier of two moments.
+/// The earlier of two times.
 #[must_use]
 pub fn sooner(one: Option<Timestamp>, other: Option<Timestamp>) -> Option<Timestamp> {
     one.into_iter().chain(other).min()

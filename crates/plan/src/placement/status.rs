@@ -41,7 +41,7 @@ use crate::selection::error::SelectError;
 use crate::selection::held::some_of;
 use crate::snapshots::LatestSnapshot;
 
-/// Bytes of status per second and placement.
+/// Maximum write rate for the status of one placement, in bytes per second.
 const RATE: u64 = 256 * 1024;
 /// The longest time for which a status is delayed.
 const LONGEST: Duration = Duration::from_secs(10);
@@ -158,7 +158,7 @@ pub(super) fn undecided(
         };
     };
     let mut contents = Contents::of(picture);
-    // The selection is remembered, because missing content proves nothing.
+    // If the snapshot's content is unavailable, keep the resources from the previous status.
     let resources = contents.get(&latest.name);
     let resources = resources.unwrap_or_else(|| selected_before(placement).to_vec());
     let others = contents.shared(None, latest);
@@ -182,7 +182,7 @@ pub(super) fn undecided(
     };
     let mut status = roll_up(picture, &outcome).status;
     set_reported_back(picture, &mut status);
-    // Without a selection, the hub can't tell that nothing is held any more.
+    // Without a selection, the hub can't tell whether objects are still held, so it never clears the condition.
     if picture.kept.is_some() {
         set_deletion_held(picture, &mut status);
     }
@@ -236,7 +236,7 @@ pub struct Outcome<'a> {
     pub scheduling: Scheduling<'a>,
     /// While scheduling is incomplete: the generation of the decisions that still apply, if any.
     pub in_force: Option<i64>,
-    /// Its decisions, selected and not.
+    /// The scheduler's decisions for selected and unselected clusters.
     pub decisions: &'a [ClusterDecision],
     /// Name of the latest policy snapshot; if none, the bindings of all policy snapshots count.
     pub policy_snapshot: Option<&'a str>,
@@ -254,7 +254,7 @@ pub struct Outcome<'a> {
     pub run: Option<&'a str>,
 }
 
-/// Aggregates the bindings.
+/// Aggregates the bindings into the placement's status.
 #[must_use]
 pub fn roll_up(picture: &Picture, outcome: &Outcome<'_>) -> Aggregate {
     let spec = &picture.placement.spec;
@@ -315,8 +315,8 @@ pub fn roll_up(picture: &Picture, outcome: &Outcome<'_>) -> Aggregate {
     aggregate_with(&view, &unreachable, picture.now)
 }
 
-/// The mode that the status reports. A new generation for which nothing was decided yet does not say what the bindings
-/// do.
+/// The mode (apply or report differences) that the status reports. An undecided new generation does not change it,
+/// because the bindings have not changed.
 fn mode((picture, outcome): (&Picture, &Outcome<'_>)) -> Mode {
     let wanted = picture.placement.spec.strategy.as_ref();
     let wanted = wanted.and_then(|strategy| strategy.apply_strategy.as_ref());
@@ -401,7 +401,7 @@ fn pushed(picture: &Picture) -> Vec<&str> {
         .collect()
 }
 
-/// Reports what is kept on the clusters, if anything is.
+/// Sets the condition that reports objects that are kept on the clusters, if there are any.
 fn set_deletion_held(picture: &Picture, status: &mut PlacementStatus) {
     let type_ = placement_deletion_held(Scope::of(&*picture.placement));
     let list = status.conditions.get_or_insert_default();
@@ -486,7 +486,7 @@ fn decisions_of(picture: &Picture) -> Vec<ClusterDecision> {
     counted.map(decision).collect()
 }
 
-/// Snapshots that are used by the bindings that count, which are those of clusters that the current policy selects.
+/// The snapshots that the bindings of currently selected clusters use.
 fn snapshots_in_use<'a>(bindings: &'a [Arc<Binding>], policy: Option<&str>) -> BTreeSet<&'a str> {
     bindings
         .iter()
@@ -570,7 +570,7 @@ mod tests {
     }
 
     #[test]
-    fn deselected_cluster_is_not_counted_and_is_noted_under_external() {
+    fn external_strategy_mentions_but_does_not_count_deselected_clusters() {
         let bindings = [
             binding("a", "p-1-snapshot", BindingState::Bound),
             binding("b", "p-0-snapshot", BindingState::Unscheduled),

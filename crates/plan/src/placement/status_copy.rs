@@ -7,11 +7,11 @@ use windlass_api::scoped::{Placement, Scope};
 /// Where a status is copied to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Target<'a> {
-    /// Nowhere: the placement does not request a copy.
+    /// The placement does not request a copy.
     None,
-    /// Into this namespace.
+    /// The status is copied into this namespace.
     Namespace(&'a str),
-    /// Unknown: no namespace is selected by name.
+    /// The target is unknown, because no namespace is selected by name.
     Unclear,
 }
 
@@ -39,8 +39,8 @@ pub fn target(placement: &Placement) -> Target<'_> {
     }
 }
 
-/// Why the copy of the status prevents acting on a placement's selectors. `copied` is the namespace that already has
-/// a copy.
+/// Why the status copy makes a placement's selectors unusable, if it does. `copied` is the namespace that already has a
+/// copy.
 #[must_use]
 pub fn problem(placement: &Placement, copied: Option<&str>) -> Option<String> {
     let wanted = match target(placement) {
@@ -73,7 +73,7 @@ pub fn trouble(placement: &Placement, copied: Option<&str>) -> Option<String> {
     problem(placement, copied)
 }
 
-/// The content of the copy: all but the condition that reports the copy itself.
+/// The status to copy, without the condition that reports on the copy itself.
 #[must_use]
 pub fn content(status: &PlacementStatus) -> PlacementStatus {
     let mut content = status.clone();

@@ -16,7 +16,7 @@ use crate::selection::former::RULES;
 use crate::selection::renders;
 use crate::snapshots::{Group, LatestSnapshot, annotation};
 
-/// What to write, in this order.
+/// The writes of resource snapshots, in order.
 #[derive(Debug, Default)]
 pub struct SnapshotPlan {
     /// Parts of unfinished groups, to be deleted first.
@@ -47,11 +47,11 @@ impl SnapshotPlan {
 
 /// Names of snapshots that must not be deleted, or not be reused.
 struct Named {
-    /// Those that bindings or update runs refer to.
+    /// Snapshots that bindings or update runs refer to.
     in_use: BTreeSet<String>,
-    /// Under strategy External, those that have reached a cluster: only they are versions to go back to.
+    /// Under strategy External, snapshots that have reached a cluster. Only these are rollback targets.
     rolled_out: BTreeSet<String>,
-    /// Those that statuses of bindings mention.
+    /// Snapshots that the statuses of bindings mention.
     observed: BTreeSet<String>,
 }
 

@@ -79,7 +79,7 @@ pub fn waiting(placement: &Placement, bindings: &[Arc<Binding>]) -> NewCondition
     condition(reason, message)
 }
 
-/// Whether a removal is in its normal course: the deletion of the objects was requested, and nothing blocks it.
+/// Whether a removal is progressing normally: the deletion of the objects was requested, and nothing blocks it.
 fn is_routine(binding: &Binding) -> bool {
     removal(binding).is_none_or(|condition| condition.reason == REMOVAL_IN_PROGRESS)
 }

@@ -11,7 +11,7 @@ use super::runs::RunsPlan;
 use super::versions::SnapshotPlan;
 use crate::snapshots::LatestSnapshot;
 
-/// What to write, in this order. Each prefix of the writes is a valid state.
+/// The writes for a placement, in order. Each prefix of the writes is a valid state.
 #[derive(Debug)]
 pub struct PlacementPlan {
     /// Resource snapshots; none while a new one must wait.
@@ -30,7 +30,7 @@ pub struct PlacementPlan {
     pub status: Option<PlacementStatus>,
     /// The decisions about the placement's evictions.
     pub evictions: EvictionPlan,
-    /// A fact that is missing in the picture. The hub writes a plan only if this is none.
+    /// A fact that the picture lacks. The hub executes the plan only if this is `None`.
     pub missing: Option<Missing>,
 }
 

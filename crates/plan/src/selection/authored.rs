@@ -23,7 +23,7 @@ use super::rules::asks_for_token;
 use super::sanitise::{ANNOTATIONS, METADATA, RESTORED, sanitise};
 use super::written::{Evidence, Step, Written};
 
-/// The keys that a cluster fills into the Secret of a token.
+/// The keys that a cluster fills into a service account token's Secret.
 const OF_A_TOKEN: [&str; 4] = ["token", "ca.crt", "namespace", "service-ca.crt"];
 
 /// A field that the rules have removed.
@@ -36,7 +36,7 @@ struct Removed<'a> {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Fate {
     Placed,
-    /// It is placed if it is certain that the author chose the value.
+    /// The field is placed only if the author clearly chose its value.
     Address,
     Reported(Reason),
 }
@@ -61,7 +61,7 @@ pub fn restore(written: &Written, live: &Value, placed: &mut Value) -> Vec<(Stri
                 left_out.push((field.name(), Reason::UnclearPort));
             }
             Fate::Placed | Fate::Address => field.put_into(placed),
-            // Operators write finalizers and certificates, too, and nobody misses these.
+            // Operators also write finalizers and certificates, so report only those that a person wrote.
             Fate::Reported(reason) if written.is_by_hand(live, &field.path) => {
                 left_out.push((field.name(), reason));
             }
@@ -136,7 +136,7 @@ pub fn is_hand_written(written: &Written, placed: &Value) -> bool {
     }
 }
 
-/// Whether an object has more than an identity.
+/// Whether an object has content besides its identity. Labels and annotations count as content.
 pub(super) fn has_content(object: &Value) -> bool {
     let fields = object.as_object().into_iter().flatten();
     let fields = fields.filter(|(name, _)| !["apiVersion", "kind", "metadata"].contains(&&***name));
@@ -181,7 +181,7 @@ fn is_empty(value: &Value) -> bool {
     }
 }
 
-/// The fields that `written` has and `placed` lacks, except those that nobody can miss.
+/// The fields of `written` that `placed` lacks and that are worth restoring or reporting.
 fn removed<'a>(written: &'a Value, placed: &Value) -> Vec<(Removed<'a>, Fate)> {
     let mut found = Vec::new();
     compare(written, placed, &mut Vec::new(), &mut found);
@@ -221,7 +221,7 @@ fn compare<'a>(
     }
 }
 
-/// Whether a field is what a server or a tool records about an object.
+/// Whether a field is bookkeeping that a server or a tool adds to an object.
 fn is_record(path: &[Step<'_>]) -> bool {
     use Step::Field;
     match *path {
@@ -234,7 +234,7 @@ fn is_record(path: &[Step<'_>]) -> bool {
 }
 
 impl Removed<'_> {
-    /// None if nothing is lost, because each cluster fills in the same.
+    /// What happens to the removed field; none if each cluster fills in the same value, so nothing is lost.
     fn fate(&self, object: &Value) -> Option<Fate> {
         use Step::{Field, Item};
         let is_service = is_core(object, "Service");
@@ -252,7 +252,7 @@ impl Removed<'_> {
             }
             [Field("spec"), Field("clusterIP" | "clusterIPs")] if is_service => Fate::Address,
             [Field("spec"), Field("volumeName")] if is_claim => Fate::Placed,
-            // `Written::keep` removes it only if nobody chose it.
+            // `Written::keep` removes the storage class only if no author chose it.
             [Field("spec"), Field("storageClassName")] if is_claim => return None,
             [Field("data"), Field(key)] if asks_for_token(object) && !OF_A_TOKEN.contains(&key) => {
                 Fate::Placed

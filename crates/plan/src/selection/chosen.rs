@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use kube_core::{ApiResource, DynamicObject, GroupVersionKind, PartialObjectMeta};
 
-/// The metadata that is known of candidates.
+/// The metadata of an object that selectors may match.
 pub type Meta = PartialObjectMeta<DynamicObject>;
 
 /// The selected objects of one kind in one namespace (none: cluster-scoped).
@@ -13,10 +13,10 @@ pub struct Chosen {
     pub kind: Arc<GroupVersionKind>,
     /// The API resource of that kind, for requests.
     pub resource: ApiResource,
-    /// Their namespace; `None` if they are cluster-scoped.
+    /// The objects' namespace; `None` if they are cluster-scoped.
     pub namespace: Option<String>,
     /// The metadata of each selected object.
     pub metas: Vec<Arc<Meta>>,
-    /// How many there are, selected or not.
+    /// How many objects of the kind exist in the namespace, selected or not.
     pub population: usize,
 }

@@ -40,7 +40,7 @@ impl ApiFilter {
         // A claim in an envelope is not bound to a volume on the hub.
         let is_claim = id.group.is_empty() && id.kind == "PersistentVolumeClaim";
         let meta = meta_of(&id, manifest);
-        // Whatever an envelope contains, an author has written it.
+        // An author has written everything that an envelope contains.
         let is_skipped = match edition == Edition::Latest && has_content(manifest) {
             true => self.skips(&kind, &meta).is_some(),
             false => self.passes_over(&kind, &meta),

@@ -11,7 +11,7 @@ pub enum SelectError {
     Unwritten(String),
     /// The API server does not answer, or rejects the request.
     Api {
-        /// What happened.
+        /// The error message.
         message: String,
         /// Whether a retry in a short time can help.
         retry: bool,

@@ -68,7 +68,7 @@ impl Rules {
     }
 }
 
-/// The earlier forms of an object that the current rules store differently.
+/// How earlier selection rules stored an object that the current rules store differently.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Former {
     first: Digest,
@@ -76,7 +76,7 @@ pub struct Former {
     third: Digest,
     /// The oldest rules that placed the object.
     since: Edition,
-    /// The rules, from these to the third, that removed a field that is placed today.
+    /// The oldest rules that removed a field that is placed today. Later rules up to the third removed it, too.
     lacking_from: Edition,
 }
 
@@ -102,7 +102,7 @@ impl Former {
         }
     }
 
-    /// The digest of the object in a snapshot; none if it is not in there.
+    /// The object's digest in a snapshot of this edition; none if the edition omits the object.
     #[must_use]
     pub fn in_edition(&self, edition: Edition, today: Digest) -> Option<Digest> {
         (edition >= self.since).then_some(match edition {
@@ -113,7 +113,7 @@ impl Former {
         })
     }
 
-    /// As [`Self::in_edition`].
+    /// As [`Self::in_edition`], for [`Rules`].
     #[deprecated(note = "use `in_edition`")]
     pub fn by(&self, rules: Rules, today: Digest) -> Option<Digest> {
         let edition = match rules {
@@ -124,12 +124,12 @@ impl Former {
         self.in_edition(edition, today)
     }
 
-    /// Whether the digest is that of the object according to any rules.
+    /// Whether `digest` is the object's digest under any edition of the rules.
     pub fn is(&self, digest: Digest) -> bool {
         [self.first, self.second, self.third].contains(&digest)
     }
 
-    /// Whether a snapshot lacks something of the object that an author has written.
+    /// Whether a snapshot of this edition lacks a part of the object that an author wrote.
     pub(super) fn is_lacking_in(&self, edition: Edition) -> bool {
         (self.lacking_from..Edition::Latest).contains(&edition)
     }
@@ -163,14 +163,14 @@ pub fn keep(written: &Written, mut object: Value) -> (Manifest, Option<Former>) 
     (manifest, Some(former))
 }
 
-/// A selected object.
+/// A selected object in its current and earlier stored forms.
 #[non_exhaustive]
 pub struct Forms {
-    /// The form in which it is placed.
+    /// The object as it is placed.
     pub manifest: Manifest,
-    /// Its earlier forms, if they differ.
+    /// The object's forms under earlier rules, if they differ.
     pub former: Option<Former>,
-    /// The fields that people have written into it, or into its contents, and that are not placed.
+    /// The fields that people have written into the object or its contents, and that are not placed.
     pub left_out: Vec<LeftOut>,
 }
 

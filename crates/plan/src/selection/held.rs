@@ -43,17 +43,17 @@ const NAMED: usize = 5;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Why {
-    /// The lists of kinds exclude it.
+    /// The hub's flags exclude the object's kind.
     KindExcluded,
-    /// It is a claim, and the hub's cluster runs its own apps.
+    /// The object is a PersistentVolumeClaim, and the hub's cluster runs its own workloads.
     HubWorkloads,
-    /// Its namespace is reserved.
+    /// The object's namespace is reserved.
     NamespaceExcluded,
-    /// A namespaced placement may not carry its kind.
+    /// A namespaced placement may not contain the object's kind.
     Confined,
-    /// A selection rule skips it.
+    /// A selection rule skips the object.
     Rule,
-    /// It is a CRD that was deleted, or its own CRD was.
+    /// The object is a deleted CRD, or the CRD of its kind was deleted.
     Definition,
 }
 
@@ -87,11 +87,11 @@ impl Why {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum Sighting {
-    /// The placement has no watch of its kind.
+    /// The placement has no watch of the object's kind.
     Unwatched,
-    /// It does not exist, or is being deleted.
+    /// The object does not exist, or is being deleted.
     Gone,
-    /// It exists.
+    /// The object exists.
     Present(Arc<Meta>),
 }
 
@@ -99,15 +99,15 @@ pub enum Sighting {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Verdict {
-    /// It leaves the placement.
+    /// The object leaves the placement.
     Goes,
-    /// It stays.
+    /// The object stays in the placement.
     Stays(Why),
-    /// It was deleted, and [`went_with_definition`] decides.
+    /// The object was deleted. [`went_with_definition`] decides whether it stays.
     AskDefinition,
 }
 
-/// Decides about the missing objects of one placement.
+/// Decides which missing objects stay in a placement.
 pub struct Judge<'a> {
     placement: &'a ObjectKey,
     terms: &'a [Term],
@@ -117,7 +117,7 @@ pub struct Judge<'a> {
 }
 
 impl<'a> Judge<'a> {
-    /// `stored` are the objects of the latest snapshot.
+    /// Creates the judge for one placement. `stored` are the objects of the latest snapshot.
     #[must_use]
     pub const fn new(
         (placement, terms): (&'a ObjectKey, &'a [Term]),
@@ -189,7 +189,7 @@ impl<'a> Judge<'a> {
             })
     }
 
-    /// None if the Namespace was deleted.
+    /// The labels of a Namespace; none if it was deleted.
     fn labels_of_namespace(&self, name: &str) -> Option<BTreeMap<String, String>> {
         let id = ManifestId {
             version: "v1".to_owned(),
@@ -250,7 +250,7 @@ pub fn went_with_definition(
     }
 }
 
-/// Records the CRDs of its objects on a new part of a snapshot.
+/// Records on a new snapshot part the CRD of each of its objects.
 pub fn record_definitions<'a>(part: &mut Snapshot, of: impl Fn(&ManifestId) -> Option<&'a str>) {
     let objects = part.spec.selected_resources.iter();
     let ids = objects.map(|raw| id_of(&identifier_in(&raw.0)).any_version());

@@ -14,14 +14,14 @@ use super::matcher::{Choice, Term};
 /// A set of placement keys.
 pub type Placements = BTreeSet<ObjectKey>;
 
-/// What a placement selects, or would select.
+/// The selectors and namespaces that determine which objects a placement selects.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Interest {
-    /// Its selectors. Those of namespaced kinds apply only in `bound`.
+    /// The placement's selectors. Selectors of namespaced kinds apply only in `bound`.
     pub terms: Vec<Term>,
-    /// Namespaces that it selects with all their objects.
+    /// Namespaces that the placement selects with all their objects.
     pub whole: BTreeSet<String>,
-    /// The namespace in which its selectors of namespaced kinds apply.
+    /// The namespace in which the placement's selectors of namespaced kinds apply.
     pub bound: Option<String>,
 }
 
@@ -30,7 +30,7 @@ pub struct Interest {
 pub struct Object<'a> {
     /// The object's group, version and kind.
     pub kind: &'a GroupVersionKind,
-    /// Its namespace; none for cluster-scoped ones.
+    /// The object's namespace; none if it is cluster-scoped.
     pub namespace: Option<&'a str>,
     /// The object's name.
     pub name: &'a str,

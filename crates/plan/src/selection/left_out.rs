@@ -15,33 +15,33 @@ const NAMED: usize = 5;
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub enum Reason {
-    /// The latest version was made by rules that left it out.
+    /// Earlier selection rules, which made the latest version, left out the object or field.
     EarlierRules,
-    /// It is a cluster IP that its author may have left empty.
+    /// The field is a cluster IP that its author may have left empty.
     UnclearAddress,
-    /// It is a node port that the hub's cluster may have allocated.
+    /// The field is a node port that the hub's cluster may have allocated.
     UnclearPort,
-    /// It is a claim, and the hub's cluster runs its own apps.
+    /// The object is a PersistentVolumeClaim, and the hub's cluster runs its own workloads.
     HubWorkloads,
-    /// Objects of its kind are not placed.
+    /// Objects of this kind are not placed.
     Kind,
-    /// It contains the credentials of a member cluster.
+    /// The object contains the credentials of a member cluster.
     Credentials,
     /// The hub needs an object of this name on the clusters.
     HubsOwn,
-    /// It is a list of finalizers.
+    /// The field is a list of finalizers.
     Finalizers,
-    /// Its value is valid on one cluster only.
+    /// The field's value is valid on one cluster only.
     OneCluster,
-    /// It is Helm's record of a release.
+    /// The object is Helm's record of a release.
     HelmRelease,
-    /// It is an envelope that an Addon owns, and not part of this placement's render.
+    /// The object is an envelope that an Addon owns, and not part of this placement's render.
     OfAddon,
-    /// A controller on the hub has created it.
+    /// A controller on the hub has created the object.
     ByController,
     /// Every cluster has such an object.
     Everywhere,
-    /// It is being deleted.
+    /// The object is being deleted.
     Deleting,
 }
 
@@ -87,7 +87,7 @@ impl Reason {
         }
     }
 
-    /// Whether a person has probably written what is left out, so that the status must mention it.
+    /// Whether a person probably wrote the omitted object or field, so that the status must mention it.
     #[must_use]
     pub const fn is_surprising(self) -> bool {
         !matches!(
@@ -105,7 +105,7 @@ impl Reason {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub struct LeftOut {
-    /// Why clusters don't get it.
+    /// Why clusters don't get the object or field.
     pub reason: Reason,
     /// Identifier of the object.
     pub id: ManifestId,
@@ -114,7 +114,7 @@ pub struct LeftOut {
 }
 
 impl LeftOut {
-    /// A whole object.
+    /// An entry for an object that is left out entirely.
     #[must_use]
     pub const fn object(id: ManifestId, reason: Reason) -> Self {
         Self {

@@ -24,7 +24,7 @@ const ASK_FOR_CA: [&str; 4] = [
     "cert-manager.io/inject-apiserver-ca",
     OPENSHIFT_CA,
 ];
-/// OpenShift's annotation also requests one in ConfigMaps.
+/// OpenShift's annotation that requests a CA certificate. It also applies to ConfigMaps.
 const OPENSHIFT_CA: &str = "service.beta.openshift.io/inject-cabundle";
 /// Prefixes of Rancher's labels and annotations on a Namespace.
 const RANCHER: [&str; 3] = [
@@ -37,13 +37,13 @@ pub const CERTIFICATE: &str = "cert-manager.io/certificate-name";
 /// ConfigMaps that exist in each namespace.
 const PUBLISHED: [&str; 2] = ["istio-ca-root-cert", "openshift-service-ca.crt"];
 
-/// Whether an object may contain such data.
+/// Whether an object may contain cluster-specific data from cert-manager, OpenShift or Rancher.
 pub fn has_any(object: &Value, written: &Written) -> bool {
     let asks = ASK_FOR_CA.iter().any(|name| has_annotation(object, name));
     asks || !written.by_others.is_empty() || (is_namespace(object) && is_of_rancher(object))
 }
 
-/// Removes such data.
+/// Removes the cluster-specific data of cert-manager, OpenShift and Rancher.
 pub fn forget(object: &mut Value, written: &Written) {
     if ASK_FOR_CA.iter().any(|name| has_annotation(object, name)) {
         forget_ca(object);
@@ -109,7 +109,7 @@ fn remove(parent: Option<&mut Value>, field: &str) {
 pub struct Certificates(HashSet<(Option<String>, String)>);
 
 impl Certificates {
-    /// Those among the objects that selectors choose.
+    /// Collects the Certificates among the selected objects.
     #[must_use]
     pub fn among(chosen: &[Chosen]) -> Self {
         let is =

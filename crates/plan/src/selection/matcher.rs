@@ -13,7 +13,7 @@ use windlass_scheduler::selector::{Selector, matches};
 pub enum Choice {
     /// The object of that name.
     Name(String),
-    /// Objects with such labels.
+    /// Objects that match the label selector.
     Labels(LabelSelector),
     /// Every object.
     All,
@@ -35,11 +35,11 @@ impl Choice {
 /// A selector of a placement.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Term {
-    /// Its index in the placement's list, for messages.
+    /// The selector's index in the placement's list, for messages.
     pub index: usize,
-    /// The kind that it names.
+    /// The kind that the selector names.
     pub kind: GroupVersionKind,
-    /// What it chooses.
+    /// Which objects of the kind the selector chooses.
     pub choice: Choice,
     /// For Namespaces: whether their objects are selected, too. None for other kinds, for which the API ignores the
     /// field.
@@ -61,7 +61,7 @@ impl fmt::Display for Term {
 /// Parses a placement's selectors.
 ///
 /// # Errors
-/// The fault of the first selector that is not clear.
+/// Describes the first invalid selector.
 pub fn read(selectors: &[ResourceSelectorTerm]) -> Result<Vec<Term>, String> {
     selectors
         .iter()

@@ -2,7 +2,7 @@
 
 use windlass_render::manifest::ManifestId;
 
-/// Kinds in their order, regardless of the group.
+/// Kinds in sort order, regardless of their API group.
 const KINDS: [&str; 32] = [
     "PriorityClass",
     "Namespace",

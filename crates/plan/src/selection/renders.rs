@@ -36,7 +36,7 @@ pub const OWNED: &str = "addons.windlass.dev/owned";
 pub struct Listing {
     /// Name of the Addon.
     pub addon: String,
-    /// Its envelopes; none if it has not rendered yet according to its status.
+    /// The Addon's envelopes; none if its status lists no render yet.
     pub envelopes: Option<Vec<RenderedEnvelope>>,
 }
 
@@ -119,7 +119,7 @@ impl Renders {
 }
 
 impl Default for Renders {
-    /// There are no Addons.
+    /// A lookup that finds no Addons.
     fn default() -> Self {
         Self::new(Arc::new(|_| Vec::new()))
     }
@@ -202,7 +202,7 @@ pub fn settle(
                 whole.insert((&listing.addon, listed));
                 settled.push(Arc::new(vouched(&manifest, addon, &identity(list))));
             }
-            // The count below does not include it.
+            // An envelope with different content is not counted below, so the render is incomplete.
             Some(_) => {}
             None => settled.extend(Some(manifest).filter(|manifest| !is_owned(manifest))),
         }

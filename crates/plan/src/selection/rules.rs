@@ -1,4 +1,4 @@
-//! What is never placed: kinds and namespaces.
+//! The kinds and namespaces that are never placed.
 
 use std::collections::BTreeSet;
 
@@ -39,7 +39,7 @@ impl Api {
         match self {
             Self::Group(group) => *group == kind.group,
             Self::Version(group, version) => *group == kind.group && *version == kind.version,
-            // Upper and lower case are equal, as in KubeFleet's flags.
+            // Kinds are case-insensitive, as in KubeFleet's flags.
             Self::Kind(wanted) => {
                 wanted.group == kind.group
                     && wanted.version == kind.version
@@ -51,9 +51,9 @@ impl Api {
 
 #[derive(Clone, Debug)]
 enum Kinds {
-    /// Everything except these and what is never placed by default.
+    /// All APIs except the listed ones and the default exclusions.
     AllBut(Vec<Api>),
-    /// Only these. The defaults do not apply.
+    /// Only the listed APIs. The default exclusions do not apply.
     Only(Vec<Api>),
 }
 
@@ -200,7 +200,7 @@ fn is_hub_control(group: &str, kind: &str) -> bool {
     }
 }
 
-/// What can be placed only if an allow list contains it.
+/// Whether a kind is excluded by default, so that only an allow list can include it.
 fn is_denied(group: &str, kind: &str) -> bool {
     match group {
         "events.k8s.io" | "coordination.k8s.io" | "metrics.k8s.io" => true,
@@ -210,7 +210,7 @@ fn is_denied(group: &str, kind: &str) -> bool {
                 "ServiceImport" | "TrafficManagerProfile" | "TrafficManagerBackend"
             )
         }
-        // Events are a log, in both groups.
+        // Events are logs, so they are excluded in both of their API groups.
         "" => matches!(kind, "Pod" | "Node" | "Event"),
         _ => false,
     }
@@ -514,7 +514,7 @@ mod tests {
     }
 
     proptest! {
-        /// One list skips exactly what the same list allows, apart from the built-in exclusions.
+        /// A skip list excludes exactly what the same list includes as an allow list, apart from built-in exclusions.
         #[test]
         fn skip_list_and_allow_list_are_complements(
             list in "(a|b)(/v1(/(K|L)(,(K|L))?)?)?(;v1/(K|L))?",

@@ -20,7 +20,7 @@ pub(super) const METADATA: [&str; 8] = [
 ];
 pub(super) const ANNOTATIONS: [&str; 5] = [
     OWNED,
-    // Only the hub can vouch, and it does so later.
+    // Only the hub may set this annotation, and it does so later.
     labels::ADDON_VOUCHED,
     labels::KUBECTL_LAST_APPLIED,
     "deployment.kubernetes.io/revision",

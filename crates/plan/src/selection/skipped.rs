@@ -10,7 +10,7 @@ use super::rules::ApiFilter;
 
 /// Label of an EndpointSlice: who maintains it. People who write a slice set a value of their own.
 const SLICE_MANAGER: &str = "endpointslice.kubernetes.io/managed-by";
-/// The end of the values that Kubernetes' own controllers use.
+/// The suffix of the [`SLICE_MANAGER`] values that Kubernetes' own controllers use.
 const OF_KUBERNETES: &str = "-controller.k8s.io";
 
 impl ApiFilter {

@@ -40,9 +40,9 @@ const OF_A_VOLUME: [&str; 4] = [
     "volume.beta.kubernetes.io/storage-provisioner",
     "volume.kubernetes.io/selected-node",
 ];
-/// Managers that are no authors: the API server, and its stand-in for whatever an object had without managed fields.
+/// Field managers that are not authors: the API server, and its placeholder for fields that predate managed fields.
 const SERVER: [&str; 2] = ["kube-apiserver", "before-first-apply"];
-/// The start of the names of tools that only send what people have written, in lower case.
+/// Lower-case name prefixes of field managers that send only what people have written.
 const TOOLS: [&str; 6] = [
     "kubectl",
     "helm",
@@ -55,14 +55,14 @@ const TOOLS: [&str; 6] = [
 /// Managers that send the stored object with changes, and so also send what the server has allocated.
 const EDITORS: [&str; 2] = ["kubectl-edit", "kubectl-patch"];
 
-/// One step on the way to a field.
+/// One element of the path to a field.
 #[derive(Clone, Copy)]
 pub(super) enum Step<'a> {
     Field(&'a str),
     Item(usize),
 }
 
-/// What shows that an author has written a field. What the API server allocates has no manager.
+/// Evidence that an author wrote a field. Values that the API server allocates have no manager.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Evidence {
     None,
@@ -78,14 +78,14 @@ pub struct Written {
     by_controllers: Fields,
     /// Fields set by server-side apply.
     applied: Fields,
-    /// Fields set by other requests. They include the server's defaults.
+    /// Fields set by requests other than server-side apply. They include the server's defaults.
     updated: Fields,
-    /// Fields set by controllers that distributions add. The two fields above include them.
+    /// Fields set by controllers that distributions add. `applied` and `updated` include them.
     pub by_others: Fields,
     last_applied: Option<Value>,
     /// Fields that managers other than the cluster's own have set by requests other than server-side apply.
     sent: Fields,
-    /// Fields that they have set by server-side apply.
+    /// Fields that managers other than the cluster's own have set by server-side apply.
     authors_applied: Fields,
     /// Fields that [`TOOLS`] have set.
     by_tools: Fields,
@@ -159,7 +159,7 @@ impl Written {
         !self.sent.is_empty() || !self.authors_applied.is_empty() || self.last_applied.is_some()
     }
 
-    /// What shows that an author has written a field of an object.
+    /// The evidence that an author wrote a field of an object, if there is any.
     pub(super) fn evidence(&self, object: &Value, path: &[Step<'_>]) -> Evidence {
         if self.is_recorded(object, path) || owns(&self.sent, object, path) {
             Evidence::Sent
@@ -191,7 +191,7 @@ impl Written {
         recorded.is_some() && recorded == at(object, path)
     }
 
-    /// Removes what people have not written from an object.
+    /// Removes the fields that no person wrote from an object.
     pub fn keep(&self, object: &mut Value) {
         let Some(map) = object.as_object_mut() else {
             return;
@@ -259,7 +259,7 @@ fn owns(fields: &Fields, object: &Value, path: &[Step<'_>]) -> bool {
     below.is_some_and(|below| owns(below, value, rest))
 }
 
-/// Whether a controller has created an object for one of these.
+/// Whether a controller created an object for an owner whose UID `is_one` accepts.
 pub fn is_created_for(owners: &[OwnerReference], is_one: impl Fn(&str) -> bool) -> bool {
     owners
         .iter()

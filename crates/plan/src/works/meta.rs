@@ -112,7 +112,7 @@ impl From<Work> for WorkMeta {
     }
 }
 
-/// Removes what nobody needs. In a settled fleet that is almost everything that agents report.
+/// Removes the data that the hub never reads. In a healthy fleet, that is almost everything that agents report.
 pub fn trim(work: &mut WorkMeta) {
     trim_marks(work);
     let Some(status) = &mut work.status else {
@@ -157,7 +157,7 @@ pub fn parent_of(work: &WorkMeta) -> ObjectKey {
     )
 }
 
-/// The value of [`labels::WRITTEN`], which records how the hub left a Work.
+/// The value of [`labels::WRITTEN`], which records the generation and digest that the hub wrote.
 #[must_use]
 pub fn written(generation: i64, digest: Digest) -> String {
     format!("{generation}/{digest}")
@@ -181,7 +181,7 @@ pub fn is_untouched(work: &WorkMeta) -> bool {
     generation.is_some() && generation == work.metadata.generation
 }
 
-/// The object that an agent refers to, in any version.
+/// Converts an agent's object identifier to a manifest ID that ignores the API version.
 pub(crate) fn named(id: &WorkResourceIdentifier) -> ManifestId {
     let text = |field: &Option<String>| field.clone().unwrap_or_default();
     ManifestId {
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn trim_keeps_hub_marks_readable_and_foreign_labels_unchanged() {
+    fn trim_keeps_hub_labels_readable_and_other_labels_unchanged() {
         let whole: WorkMeta = serde_json::from_value(json!({ "metadata": {
             "name": "w", "generation": 3,
             "labels": { labels::PARENT_BINDING: "b", labels::PARENT_PLACEMENT: "web",
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn a_work_that_somebody_changed_is_not_current() {
+    fn externally_edited_work_is_not_current() {
         let digest = Digest::of_bytes(b"a");
         let mut work = WorkMeta::default();
         work.metadata.generation = Some(2);

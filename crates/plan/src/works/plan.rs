@@ -44,11 +44,11 @@ pub struct Group {
     pub part: usize,
     /// The envelope that contains them.
     pub envelope: Option<EnvelopeIdentifier>,
-    /// In order. Clusters that get them unchanged share them.
+    /// The manifests, in order. Clusters that get them unchanged share the allocations.
     pub manifests: Vec<Arc<Manifest>>,
 }
 
-/// What a binding asks for.
+/// The Works that a binding asks for.
 #[derive(Clone, Debug)]
 pub struct DesiredWorks {
     /// The member's namespace.
@@ -73,44 +73,44 @@ pub struct DesiredWorks {
     pub cluster_overrides_hash: String,
     /// How the manifests are applied.
     pub strategy: Option<ApplyStrategy>,
-    /// Where their statuses go.
+    /// Where the statuses of the applied objects are reported.
     pub report_back: Option<ReportBackStrategy>,
     /// Whether the usual names are known to belong to another placement, according to the cluster.
     pub is_hashed: bool,
-    /// One per Work.
+    /// One group of manifests per Work.
     pub groups: Vec<Group>,
 }
 
 /// What happens to a Work.
 #[derive(Clone, Debug)]
 pub enum Act {
-    /// It has the desired content.
+    /// The Work already has the desired content.
     Keep,
-    /// It does not exist.
+    /// The Work does not exist, and must be created.
     Create,
-    /// It is replaced.
+    /// The existing Work must be replaced.
     Replace(Arc<WorkMeta>),
-    /// It belongs to an earlier binding, and is being deleted.
+    /// The Work belongs to an earlier binding, and is being deleted.
     Wait,
 }
 
-/// One Work.
+/// The plan for one Work.
 #[derive(Clone, Debug)]
 pub struct Item {
     /// Name of the Work.
     pub name: String,
-    /// The index of the group that it contains.
+    /// The index of the manifest group that the Work contains.
     pub group: usize,
-    /// Digest of its spec.
+    /// Digest of the Work's spec.
     pub digest: Digest,
-    /// What to do.
+    /// Whether to keep, create, replace or wait for the Work.
     pub act: Act,
 }
 
 /// The writes that give a binding its Works.
 #[derive(Clone, Debug, Default)]
 pub struct Plan {
-    /// One per group.
+    /// One item per group of manifests.
     pub items: Vec<Item>,
     /// Works that are no longer needed, and not being deleted yet.
     pub delete: Vec<Arc<WorkMeta>>,
@@ -189,7 +189,7 @@ fn is_of(work: &WorkMeta, desired: &DesiredWorks) -> bool {
 fn is_earlier(work: &WorkMeta, desired: &DesiredWorks) -> bool {
     match work.mark(labels::PLACEMENT_UID) {
         Some(uid) => uid != desired.placement_uid,
-        // Both times are by the hub's clock.
+        // Both times come from the hub's clock.
         None => work.metadata.creation_timestamp < desired.created,
     }
 }

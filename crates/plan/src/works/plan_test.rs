@@ -234,7 +234,7 @@ fn works_of_an_earlier_placement_are_taken_over_or_kept() {
 
 /// Accepting one version does not accept another.
 #[test]
-fn kept_record_depends_on_the_content_of_the_works() {
+fn accepting_a_replacement_applies_only_to_the_same_work_content() {
     let key = ObjectKey::cluster("web");
     let kept = |data: &str| {
         let mut server = Server::default();

@@ -50,7 +50,7 @@ pub struct Seen<'a> {
     pub name: &'a str,
     /// The cached Work; `None` if the cache does not have it.
     pub live: Option<&'a WorkMeta>,
-    /// Whether its spec has the content that the binding asks for.
+    /// Whether the Work's spec has the content that the binding asks for.
     pub is_current: bool,
 }
 
@@ -78,13 +78,13 @@ impl Seen<'_> {
 /// The status of a binding, as derived from its Works.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Reading {
-    /// In their fixed order.
+    /// The binding's conditions, in their fixed order.
     pub conditions: Vec<(Stage, Status, Reason, String)>,
-    /// Sorted, at most 100.
+    /// The objects that failed: sorted, at most 100.
     pub failed: Vec<FailedResourcePlacement>,
-    /// Sorted, at most 100.
+    /// The objects that drifted: sorted, at most 100.
     pub drifted: Vec<DriftedResourcePlacement>,
-    /// Sorted, at most 100.
+    /// The objects that differ: sorted, at most 100.
     pub diffed: Vec<DiffedResourcePlacement>,
     /// Whether there is a report for every Work.
     pub is_complete: bool,

@@ -94,7 +94,7 @@ fn binding_conditions_aggregate_the_work_conditions() {
         (&[&[APPLIED, AVAILABLE], &[]], vec![waits], false),
         (&[&[STALE, AVAILABLE]], vec![waits], false),
         (&[&[STALE_FAILURE]], vec![waits], false),
-        // A certain failure is reported before all reports are there.
+        // A known failure is reported even while other reports are missing.
         (&[&[NOT_APPLIED], &[]], vec![failed], false),
         (
             &[&[APPLIED, NOT_AVAILABLE], &[NOT_APPLIED]],

@@ -39,7 +39,7 @@ pub struct Carried {
 }
 
 impl Carried {
-    /// From a Work as the API server has it.
+    /// Converts a Work as stored by the API server.
     #[must_use]
     pub fn of(mut work: Work) -> Self {
         let objects = work
@@ -126,7 +126,7 @@ pub fn with(
         });
         let group = &mut next.groups[at].manifests;
         group.extend(kept);
-        // In the present order, a Work that only keeps what it has needs no write.
+        // Keep the current order, so that a Work with unchanged objects needs no write.
         let places: HashMap<ManifestId, usize> = manifests
             .iter()
             .map(|m| m.id.any_version())
@@ -298,7 +298,7 @@ pub fn inhabitant<'a>(
     namespace: &str,
 ) -> Option<&'a Arc<WorkMeta>> {
     works.iter().find(|work| {
-        // Earlier versions did not record this.
+        // Earlier releases did not record the namespaces of a Work.
         let within = work
             .mark(labels::WORK_IN_NAMESPACES)
             .or(work.mark(labels::PARENT_NAMESPACE));

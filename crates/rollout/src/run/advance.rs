@@ -242,7 +242,7 @@ fn conclude(pass: &Pass<'_>, status: &mut UpdateRunStatus, verdict: Verdict) {
         message += &format!(". {blocked}");
     }
     let list = &mut status.conditions;
-    // If numbers are unknown for a moment, the message stays.
+    // While the selection is unknown, the counts are unreliable, so keep the previous message.
     let is_set = stamp::find(list, RunCondition::Progressing).is_some_and(|condition| {
         condition.status == state.as_str() && condition.reason == reason.as_str()
     });
@@ -252,7 +252,7 @@ fn conclude(pass: &Pass<'_>, status: &mut UpdateRunStatus, verdict: Verdict) {
     }
 }
 
-/// The run is over.
+/// Records the end of a run in its status.
 pub(super) fn end(stamp: Stamp, status: &mut UpdateRunStatus, how: Result<(), String>) {
     let (done, reason, message) = match how {
         Ok(()) => {
@@ -328,7 +328,7 @@ fn stuck(found: &Found) -> String {
     parts.join(", ")
 }
 
-/// What has changed since the run was initialized. In KubeFleet, a run then fails.
+/// Describes what has changed since the run was initialized. In KubeFleet, such a change fails the run.
 fn changed(view: &RunView<'_>, status: &UpdateRunStatus) -> Option<String> {
     if status.policy_snapshot_index_used.as_deref() != Some(view.policy_index) {
         return Some(format!(

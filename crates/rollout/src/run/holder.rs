@@ -34,7 +34,7 @@ pub fn holder<'a>(runs: &[&'a UpdateRun]) -> Option<&'a UpdateRun> {
     contenders(runs).pop()
 }
 
-/// The runs that control their placement, or would. The last one does.
+/// The runs that compete for control of their placement. The last one wins.
 fn contenders<'a>(runs: &[&'a UpdateRun]) -> Vec<&'a UpdateRun> {
     let should_run = |run: &UpdateRun| run.spec.state == Some(RunState::Run);
     let mut open: Vec<&UpdateRun> = runs

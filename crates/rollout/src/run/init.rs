@@ -1,4 +1,4 @@
-//! The start of a run, which fixes its stages, clusters and overrides.
+//! Initializes a run, which determines its stages, clusters and overrides.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,7 +30,7 @@ pub struct InitView<'a> {
     pub run: &'a UpdateRun,
     /// Why the placement can't have runs, if it can't.
     pub unfit: Option<&'a str>,
-    /// What must exist first, if anything must.
+    /// What the run must wait for before it can be initialized, if anything.
     pub waits: Option<&'a str>,
     /// The strategy; none if it does not exist.
     pub strategy: Option<&'a UpdateStrategySpec>,
@@ -60,7 +60,7 @@ pub type Overrides = (Option<Vec<String>>, Option<Vec<NamespacedName>>);
 pub enum Snapshot<'a> {
     /// The snapshot with that index.
     Found(u64),
-    /// It does not exist. These are the existing indexes.
+    /// The requested snapshot does not exist. Contains the indexes that do.
     Missing(&'a [u64]),
 }
 
@@ -69,7 +69,7 @@ pub enum Snapshot<'a> {
 pub enum Init {
     /// The status to write, whether the initialization succeeded or failed.
     Status(Box<UpdateRunStatus>),
-    /// Something must exist first. The status to write reports that.
+    /// The run must wait for a prerequisite, and the status says so.
     Waits(Box<UpdateRunStatus>),
 }
 
@@ -268,7 +268,7 @@ fn stage(view: &InitView<'_>, run: &str, config: &StageConfig, clusters: &[&str]
     }
 }
 
-/// The fault of a strategy, if it has one.
+/// Validates a strategy, and returns its first error.
 fn check(strategy: &UpdateStrategySpec) -> Result<(), String> {
     let mut names = BTreeSet::new();
     for stage in &strategy.stages {

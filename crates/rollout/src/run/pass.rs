@@ -32,7 +32,7 @@ pub(super) enum Verdict {
     Exceeded(String, OnExceeded),
 }
 
-/// The facts that do not change during a pass.
+/// The inputs that stay constant during one reconcile of a run.
 pub(super) struct Pass<'a> {
     pub view: &'a RunView<'a>,
     pub clusters: Clusters<'a>,

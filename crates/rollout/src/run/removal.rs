@@ -11,7 +11,7 @@ use super::stamp;
 use super::view::{RunBinding, RunPlan};
 use super::walk::{Found, is_open, is_started, note_time, start};
 
-/// The next step of that stage. If the run is stopped before the stage begins, the stop is complete at once.
+/// The next step of the deletion stage. If the run is stopped before the stage begins, the stop is complete at once.
 pub fn step(pass: &Pass<'_>, stage: &mut StageStatus, plan: &mut RunPlan) -> Verdict {
     if stamp::is(&stage.conditions, RunCondition::Succeeded) {
         return Verdict::Done;
@@ -20,7 +20,7 @@ pub fn step(pass: &Pass<'_>, stage: &mut StageStatus, plan: &mut RunPlan) -> Ver
         finish(pass.stamp, stage, RunReason::StageUpdatingSucceeded, "");
         return Verdict::Done;
     }
-    // The selection is unknown, which proves nothing.
+    // Remove nothing while the selection is unknown.
     let found = if pass.view.is_settled {
         remove(pass, stage, plan)
     } else {
@@ -92,7 +92,7 @@ fn remove(pass: &Pass<'_>, stage: &mut StageStatus, plan: &mut RunPlan) -> Found
     found
 }
 
-/// A cluster that has no binding left to delete.
+/// Finishes the entry of a cluster that has no binding left to delete.
 fn close(pass: &Pass<'_>, cluster: &mut ClusterStatus) {
     let (type_, reason, message) = if pass.clusters.is_bound(&cluster.cluster_name) {
         (

@@ -27,12 +27,12 @@ const ENTRIES: usize = 1_000_000;
 const PLAIN_ENTRIES: usize = 1_200_000;
 /// Maximum total size of messages about single clusters in one direction, in bytes.
 const MESSAGES: usize = 130_000;
-/// What the times and the variety of conditions add to a compressed entry, in bytes.
+/// How many bytes timestamps and differing conditions add to a compressed entry.
 const VARIETY: usize = 24;
 /// Below this size, entries fit even if they don't shrink, so there is no need to compress them.
 const SMALL: usize = 100_000;
 
-/// Maximum length of a message about one of that many clusters, in bytes of JSON.
+/// Maximum length of a message about one cluster in a run with `total` clusters, in bytes of JSON.
 pub fn message_of(total: usize) -> usize {
     (MESSAGES / total.max(1)).clamp(32, 256)
 }

@@ -13,7 +13,7 @@ use super::view::{RunBinding, RunPlan, is_fresh, version_of};
 use super::walk::{self, Found, Walk, Way, finished_at};
 use super::{room, tasks};
 
-/// The forward direction of a walk, as opposed to a rollback.
+/// The forward direction of an update run, as opposed to a rollback.
 struct Forward<'a> {
     pass: &'a Pass<'a>,
 }
@@ -78,7 +78,7 @@ fn over(
     ))
 }
 
-/// One stage, from its first task to its last.
+/// Advances one stage, including the tasks before and after it.
 pub(super) fn step(
     pass: &Pass<'_>,
     config: &StageConfig,
@@ -136,7 +136,7 @@ pub(super) fn step(
     under_way(pass, stage, found, "Clusters are being updated")
 }
 
-/// A stage in which some cluster has not finished.
+/// Advances a stage that has unfinished clusters.
 pub(super) fn under_way(
     pass: &Pass<'_>,
     stage: &mut StageStatus,
@@ -158,8 +158,8 @@ pub(super) fn under_way(
     Verdict::Stopping { stage: name, found }
 }
 
-/// A stage in which every cluster has finished. A run that must stop also stops here, and later continues from its
-/// records.
+/// Advances a stage in which every cluster has finished. A stopping run also stops here, and later resumes from its
+/// status.
 fn after(
     pass: &Pass<'_>,
     config: &StageConfig,
@@ -227,12 +227,12 @@ fn progress(
     stamp.set(list, RunCondition::Progressing, status, reason, message);
 }
 
-/// A stage that has finished.
+/// Marks a stage as finished.
 pub(super) fn finish(stamp: Stamp, stage: &mut StageStatus, reason: RunReason, message: &str) {
     close(stamp, stage, Status::True, reason, message);
 }
 
-/// A stage that has failed.
+/// Marks a stage as failed.
 pub(super) fn fail_stage(stamp: Stamp, stage: &mut StageStatus, message: &str) {
     let reason = RunReason::StageUpdatingFailed;
     close(stamp, stage, Status::False, reason, message);

@@ -46,7 +46,7 @@ pub fn after(
     Ok(waits)
 }
 
-/// The time starts when the last cluster of the stage has finished. Neither a stop nor a restart extends it.
+/// Checks a timed wait, which starts when the stage's last cluster finishes. Neither a stop nor a restart extends it.
 fn wait(
     stamp: Stamp,
     config: &StageConfig,
@@ -151,7 +151,7 @@ pub(super) fn request_name(run: &str, stage: &str, before: bool) -> String {
     format!("{run}-{when}-{stage}")
 }
 
-/// The request belongs to an earlier run of the same name. Its approval does not count for this one.
+/// Whether the request belongs to an earlier run of the same name, whose approvals don't count for this run.
 fn is_of_another(view: &RunView<'_>, request: &ApprovalRequest) -> bool {
     let owners = request.metadata.owner_references.as_deref();
     let created = |time: &Option<windlass_api::Time>| time.as_ref().map(|time| time.0);
@@ -182,7 +182,7 @@ fn answer(request: &ApprovalRequest) -> Option<bool> {
     holds(RunCondition::Approved).then_some(false)
 }
 
-/// When it was approved, and by whom if that was recorded.
+/// A message that says when the request was approved, and by whom if that was recorded.
 fn approval_message(request: &ApprovalRequest) -> String {
     let status = request.status.as_ref();
     let by = status.and_then(|status| status.approved_by.as_deref());

@@ -19,11 +19,11 @@ const SETTLES: SignedDuration = SignedDuration::from_secs(5);
 /// The state of a cluster with the run's version.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Judgement {
-    /// It has the version.
+    /// The cluster is ready with the run's version.
     Done,
-    /// It has failed, for this reason.
+    /// The cluster has failed, for the given reason.
     Failed(String),
-    /// Neither. The time is when that may change even if nothing changes before.
+    /// The cluster is still in progress. Contains the time at which to check again, if there is one.
     Going(Option<Timestamp>),
 }
 
@@ -36,7 +36,7 @@ pub fn judge(
     now: Timestamp,
 ) -> Judgement {
     let kind = match binding.readiness {
-        // A cluster that can't be tracked counts at once.
+        // A cluster whose availability can't be tracked counts as done at once.
         Readiness::Ready | Readiness::ReadyAt(_) => return Judgement::Done,
         Readiness::Unreachable => return Judgement::Going(None),
         Readiness::InProgress => FailureKind::Unavailable,
@@ -105,7 +105,7 @@ pub fn pending_message<'a>(binding: &RunBinding<'a>) -> &'a str {
     }
 }
 
-/// What happens if that many of `total` clusters have failed; none if that is allowed.
+/// The action to take if `failed` of `total` clusters have failed; none if the threshold allows that many.
 pub fn exceeded(threshold: &FailureThreshold, failed: usize, total: usize) -> Option<OnExceeded> {
     (failed > allowed(&threshold.max_failures, total))
         .then(|| threshold.on_exceeded.unwrap_or_default())

@@ -41,13 +41,13 @@ pub struct RunView<'a> {
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Exceptions<'a> {
-    /// The run's labels change the effect of their overrides, so it updates them even if they have its snapshots.
+    /// Clusters to update even if they have the run's snapshots, because the run's labels change their overrides.
     pub relabelled: BTreeSet<&'a str>,
-    /// The run has changed the effect of their overrides in that way, so a rollback must undo that.
+    /// Clusters whose overrides the run changed through labels, so that a rollback must restore the labels.
     pub relabelled_back: BTreeSet<&'a str>,
-    /// The run found a version in their bindings that had never reached them. This is what they ran instead.
+    /// The version that each cluster really ran before the run, if the version in its binding never reached it.
     pub ran: BTreeMap<&'a str, ClusterVersion>,
-    /// They are no longer selected, but protection keeps their resources.
+    /// Clusters that are no longer selected, but whose resources protection keeps.
     pub protected: BTreeSet<&'a str>,
     /// A sentence about the clusters in progress that report a problem.
     pub blocked: Option<String>,
@@ -69,9 +69,9 @@ pub struct RunBinding<'a> {
     pub name: &'a str,
     /// The binding's current spec.
     pub spec: &'a BindingSpec,
-    /// It is being deleted.
+    /// The binding is being deleted.
     pub deleting: bool,
-    /// UID of the last run that changed it.
+    /// UID of the last run that changed the binding.
     pub moved_by: Option<&'a str>,
     /// The cluster's state with this spec.
     pub readiness: Readiness,
@@ -130,7 +130,7 @@ pub fn version_of(spec: &BindingSpec, apply: &ApplyStrategy) -> ClusterVersion {
     Assignment::of(spec).to_record(apply)
 }
 
-/// What to write, in this order. The state is valid after each write.
+/// The writes for an update run, in order. The state is valid after each write.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct RunPlan {
     /// Names of approval requests that belong to an earlier run of the same name, to be deleted.
@@ -150,7 +150,7 @@ pub struct RunPlan {
 }
 
 impl RunPlan {
-    /// Continues at that moment, if not before.
+    /// Schedules the next reconcile for `at`, unless an earlier one is scheduled.
     pub(super) fn wake(&mut self, at: Timestamp) {
         self.wake_at = Some(self.wake_at.map_or(at, |known| known.min(at)));
     }
@@ -161,9 +161,9 @@ impl RunPlan {
 pub struct Ask {
     /// Name of the request.
     pub name: String,
-    /// The stage that it is for.
+    /// The stage that the request is for.
     pub stage: String,
-    /// Whether it must be approved before the stage starts.
+    /// Whether the request must be approved before the stage starts.
     pub before: bool,
 }
 
@@ -172,7 +172,7 @@ pub struct Ask {
 pub struct Move {
     /// Name of the binding.
     pub binding: String,
-    /// The version that it should ask for.
+    /// The version that the binding should ask for.
     pub target: Target,
 }
 

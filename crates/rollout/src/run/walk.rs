@@ -15,7 +15,7 @@ use super::stamp::{self, Stamp};
 use super::threshold::{Judgement, judge, pending_message};
 use super::view::{Exceptions, Move, RunBinding, RunPlan, RunView, is_bound_to, is_fresh};
 
-/// A cluster that takes longer is reported.
+/// A cluster that is in progress for longer than this is reported as stuck.
 const STUCK_AFTER: SignedDuration = SignedDuration::from_mins(5);
 /// A failed delivery is retried within this time.
 const TRIED_AGAIN: SignedDuration = SignedDuration::from_secs(65);
@@ -31,11 +31,11 @@ pub struct Clusters<'a> {
 
 /// Whether a cluster takes part in a run, and with which binding.
 pub enum Place<'a> {
-    /// It has a binding.
+    /// The cluster has a binding.
     Bound(&'a RunBinding<'a>),
-    /// It will get one.
+    /// The cluster will get a binding.
     Coming,
-    /// It no longer takes part, for this reason.
+    /// The cluster no longer takes part in the run, for the given reason.
     Out(RunReason, &'static str),
 }
 
@@ -104,7 +104,7 @@ impl<'a> Clusters<'a> {
     }
 }
 
-/// The parameters of a walk.
+/// The parameters of one pass over the clusters of a stage.
 pub struct Walk<'a> {
     /// The clusters of the placement.
     pub clusters: &'a Clusters<'a>,
@@ -114,7 +114,7 @@ pub struct Walk<'a> {
     pub limit: usize,
     /// Whether another cluster may start.
     pub may_begin: bool,
-    /// What counts as failed.
+    /// The failure threshold, which defines when a cluster counts as failed.
     pub threshold: Option<&'a FailureThreshold>,
     /// Whether this is the way forward. In a rollback, an unreachable cluster does not count as in progress, so that
     /// it does not keep others on a version that has failed.
@@ -135,23 +135,23 @@ impl Walk<'_> {
     }
 }
 
-/// The direction of a walk.
+/// The direction in which clusters are updated: forward, or back in a rollback.
 pub trait Way {
     /// The version that a cluster should get.
     fn version<'a>(&'a self, cluster: &'a ClusterStatus) -> Assignment<'a>;
-    /// Starts with a cluster that has this version now. Returns the reason if that is not allowed.
+    /// Starts a cluster whose binding currently has the spec `has`. Returns the reason if that is not allowed.
     fn begin(&self, cluster: &mut ClusterStatus, has: &BindingSpec) -> Result<(), &'static str>;
     /// For a cluster that was started but does not have its version: whether the version was never written, or the
     /// cluster has a new binding since. If neither, somebody has changed it.
     fn is_unwritten(&self, cluster: &ClusterStatus, binding: &RunBinding<'_>) -> bool;
 }
 
-/// The result of a walk.
+/// The result of one pass over the clusters of a stage.
 #[derive(Debug, Default)]
 pub struct Found {
     /// Clusters that have neither finished nor failed, and were not skipped.
     pub unfinished: usize,
-    /// Those of them that were started.
+    /// Unfinished clusters that were started.
     pub under_way: usize,
     /// Unreachable clusters that don't count as in progress.
     pub unreachable: usize,
@@ -198,7 +198,7 @@ pub fn begin(
     }
 }
 
-/// A cluster that was started before.
+/// Checks the progress of a cluster that was already started.
 fn follow(
     walk: &Walk<'_>,
     way: &dyn Way,
@@ -282,8 +282,8 @@ fn give_time(
     }
 }
 
-/// Records what keeps a cluster from getting the run's version, if anything does. Returns since when nothing does,
-/// because earlier time does not count against the cluster.
+/// Sets InReach, which says whether a cluster can get the run's version. Returns since when it can, because earlier
+/// time does not count against the cluster.
 fn in_reach(walk: &Walk<'_>, cluster: &mut ClusterStatus, out: Option<RunReason>) -> Timestamp {
     let list = &mut cluster.conditions;
     let begun = stamp::since(list, RunCondition::Started).unwrap_or(walk.stamp.now);
@@ -300,7 +300,7 @@ fn out_of_reach(binding: &RunBinding<'_>) -> Option<RunReason> {
     (binding.readiness == Readiness::Unreachable).then_some(RunReason::ClusterUnreachable)
 }
 
-/// A cluster that was not started yet.
+/// Starts a cluster that was not started yet.
 fn begin_with(
     walk: &Walk<'_>,
     way: &dyn Way,
@@ -338,7 +338,7 @@ fn begin_with(
         }
         plan.moves.push(Move::new(binding, way.version(cluster)));
     } else if let Readiness::Failed(_) = binding.readiness {
-        // It has already failed with that version, and may not report again.
+        // The cluster has already failed with this version, and may not report again.
         plan.wake(now.checked_add(TRIED_AGAIN).unwrap_or(Timestamp::MAX));
     }
     start(walk.stamp, cluster);
@@ -348,7 +348,7 @@ fn begin_with(
     plan.wake(stuck_at(now));
 }
 
-/// Records that a cluster takes too long, or when it will.
+/// Reports a cluster as stuck, or schedules a check for when it would be.
 pub fn note_time(
     stamp: Stamp,
     cluster: &ClusterStatus,
@@ -432,7 +432,7 @@ fn skip(walk: &Walk<'_>, cluster: &mut ClusterStatus, reason: RunReason, message
         .set_true(list, RunCondition::Skipped, reason, message);
 }
 
-/// Removes the middle of a text, so that it has at most that many bytes in JSON.
+/// Removes the middle of a text, so that it has at most `longest` bytes in JSON.
 fn short(why: &str, longest: usize) -> String {
     let mut bytes = longest;
     loop {

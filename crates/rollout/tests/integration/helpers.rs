@@ -148,7 +148,7 @@ fn harmless_apply_strategy_changes_are_recognized() {
 }
 
 #[test]
-fn status_class_maps_to_rollout_readiness() {
+fn binding_readiness_maps_to_rollout_readiness() {
     use windlass_status::ready::Readiness as Class;
     let rows = [
         (Class::Ready, false, Readiness::Ready),

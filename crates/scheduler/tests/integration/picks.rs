@@ -277,7 +277,7 @@ fn zoned(name: &str, zone: &str) -> Cluster {
 }
 
 #[test]
-fn spread_is_hard_by_default_with_skew_one() {
+fn spread_defaults_to_do_not_schedule_with_max_skew_one() {
     let fleet = [
         zoned("a1", "a"),
         zoned("a2", "a"),

@@ -10,7 +10,7 @@ use super::text;
 /// How long to wait for a pod that can't be scheduled.
 const WINDOW: SignedDuration = SignedDuration::from_secs(15);
 
-/// Whether an object is younger than that. An object without a creation time counts as old.
+/// Whether an object is younger than [`WINDOW`]. An object without a creation time counts as old.
 pub(super) fn is_young(object: &Value, now: Timestamp) -> bool {
     let created = text(object, "/metadata/creationTimestamp").and_then(parse);
     created.is_some_and(|created| now.duration_since(created) < WINDOW)

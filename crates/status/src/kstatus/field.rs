@@ -34,7 +34,7 @@ fn nested<'a>(object: &'a Value, path: [&'static str; 2]) -> Result<Option<&'a V
     }
 }
 
-/// A text; any other type is an error.
+/// Reads a nested string; any other type is an error.
 pub(super) fn nested_text<'a>(
     object: &'a Value,
     path: [&'static str; 2],
@@ -44,7 +44,7 @@ pub(super) fn nested_text<'a>(
         .transpose()
 }
 
-/// A whole number; any other type is an error.
+/// Reads a nested integer; any other type is an error.
 pub(super) fn nested_integer(
     object: &Value,
     path: [&'static str; 2],
@@ -58,7 +58,7 @@ pub(super) fn nested_integer(
         .transpose()
 }
 
-/// A list; any other type is an error.
+/// Reads a nested list; any other type is an error.
 pub(super) fn nested_list<'a>(
     object: &'a Value,
     path: [&'static str; 2],
@@ -109,7 +109,7 @@ impl<'a> Condition<'a> {
         })
     }
 
-    /// Its reason, in the form of a verdict.
+    /// The condition's reason, as the reason of a verdict.
     pub(crate) fn reported(&self) -> Reason {
         Reason::Reported(self.reason.to_owned())
     }
@@ -134,12 +134,12 @@ impl<'a> Conditions<'a> {
         }
     }
 
-    /// In the order of the list.
+    /// The conditions, in the order of the list.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Condition<'a>> {
         self.0.iter()
     }
 
-    /// The first one of this type and status.
+    /// The first condition of this type and status.
     pub(crate) fn find(&self, kind: &str, status: &str) -> Option<&Condition<'a>> {
         self.iter()
             .find(|condition| condition.kind == kind && condition.status == status)

@@ -37,7 +37,7 @@ fn number(object: &Value, pointer: &str) -> i64 {
     integer(object, pointer).unwrap_or(0)
 }
 
-/// InProgress if there are fewer than desired.
+/// InProgress if there are fewer replicas or pods than desired.
 fn short(reason: Reason, what: &str, have: i64, want: i64) -> Option<Verdict> {
     (have < want).then(|| Verdict::in_progress(reason, format!("{have} of {want} {what}")))
 }

@@ -44,20 +44,20 @@ use field::{Malformed, nested_integer, nested_text};
 /// The status of an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Status {
-    /// It matches its spec, or nothing indicates otherwise.
+    /// The object matches its spec, or nothing indicates otherwise.
     Current,
-    /// Its controller is processing it, or has not started.
+    /// The object's controller is processing it, or has not started.
     InProgress,
-    /// It reports a failure. Somebody may have to act.
+    /// The object reports a failure. A user may have to act.
     Failed,
-    /// It is being deleted.
+    /// The object is being deleted.
     Terminating,
     /// Unknown: the object does not have the form that its kind requires.
     Unknown,
 }
 
 impl Status {
-    /// The library's name for it.
+    /// The Go library's name for the status.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
@@ -84,7 +84,7 @@ pub struct Verdict {
     /// The reason of the library's condition Reconciling (for InProgress) or Stalled (for Failed). None for the other
     /// statuses.
     pub reason: Option<Reason>,
-    /// The message for people: the object's own message if one of its conditions decided.
+    /// The human-readable message: the object's own message if one of its conditions decided.
     pub message: String,
 }
 

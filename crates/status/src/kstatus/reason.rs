@@ -12,7 +12,7 @@ macro_rules! reasons {
             Reported(String),
         }
         impl Reason {
-            /// The library's name for it.
+            /// The Go library's name for the reason.
             #[must_use]
             pub fn as_str(&self) -> &str {
                 match self { $(Self::$variant => $text,)* Self::Reported(reason) => reason }
@@ -22,7 +22,7 @@ macro_rules! reasons {
 }
 
 reasons! {
-    /// Its controller has not seen the latest generation.
+    /// The object's controller has not seen the latest generation.
     LatestGenerationNotObserved = "LatestGenerationNotObserved",
     /// A DaemonSet without `metadata.generation`.
     NoGeneration = "NoGeneration",
@@ -50,15 +50,15 @@ reasons! {
     ProgressDeadlineExceeded = "ProgressDeadlineExceeded",
     /// Fewer replicas exist than desired.
     LessReplicas = "LessReplicas",
-    /// Fewer are up to date.
+    /// Fewer replicas than desired are up to date.
     LessUpdated = "LessUpdated",
-    /// Fewer are available.
+    /// Fewer replicas than desired are available.
     LessAvailable = "LessAvailable",
-    /// Fewer are ready.
+    /// Fewer replicas than desired are ready.
     LessReady = "LessReady",
-    /// Fewer have all labels.
+    /// Fewer replicas than desired have all labels.
     LessLabelled = "LessLabelled",
-    /// Fewer have the current revision, or are scheduled.
+    /// Fewer replicas than desired have the current revision, or are scheduled.
     LessCurrent = "LessCurrent",
     /// More replicas exist than desired.
     ExtraPods = "ExtraPods",

@@ -380,7 +380,7 @@ fn timeout_is_reported_on_the_first_condition_that_is_not_true() {
 }
 
 #[test]
-fn a_cluster_is_reachable_since_it_became_healthy() {
+fn reachable_since_is_the_healthy_transition_time() {
     for (status, expected) in [("True", Some(5)), ("False", None), ("Unknown", None)] {
         let mut cluster = MemberCluster::default();
         let mut healthy = condition(Available, status, 5);

@@ -25,7 +25,7 @@ use crate::owner::{named_by, parent_of_named};
 use crate::removal::selected;
 
 impl Resolved {
-    /// The overrides that bindings name but that no longer apply, each with the last of its named snapshots.
+    /// The overrides that no longer apply but that bindings still name, each with its last named snapshot.
     #[must_use]
     pub fn dropped(&self, bindings: &[Arc<Binding>]) -> BTreeMap<ObjectKey, ObjectKey> {
         let pending = self.pending.iter().map(|pending| &pending.version);
@@ -57,7 +57,7 @@ impl Resolved {
         })
     }
 
-    /// Lets a deleted override apply in the version of that snapshot. If the snapshot is lost, its clusters wait.
+    /// Keeps applying a deleted override from the given snapshot. If the snapshot is lost, its clusters wait.
     pub fn keep(
         &mut self,
         (parent, snapshot): (&ObjectKey, &ObjectKey),
@@ -79,7 +79,7 @@ impl Resolved {
         self.current.stable_sort_by_key(Version::precedence);
     }
 
-    /// Lets the clusters that have a deleted override wait.
+    /// Postpones changes to the clusters that still use a deleted override.
     pub fn defer(&mut self, parent: &ObjectKey, bindings: &[Arc<Binding>]) {
         self.hold_clusters(parent, bindings);
         self.remarks.push(format!(

@@ -38,12 +38,12 @@ impl Resolved {
         self.restored.insert(cluster.to_owned(), (lists, labels));
     }
 
-    /// Records why the earlier overrides can't come back.
+    /// Records why the earlier overrides can't be restored.
     pub(crate) fn lose(&mut self, why: String) {
         self.lost.get_or_insert(why);
     }
 
-    /// Why the earlier overrides can't come back, if they can't.
+    /// Why the earlier overrides can't be restored, if they can't.
     pub(crate) fn lost(&self) -> Option<&str> {
         self.lost.as_deref()
     }

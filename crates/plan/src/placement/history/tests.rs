@@ -92,7 +92,7 @@ fn overrides(history: &History<'_>, index: u64, run: Option<&str>) -> String {
 }
 
 #[test]
-fn rollback_restores_the_overrides_that_the_index_last_had() {
+fn rollback_restores_the_overrides_last_used_with_the_snapshot() {
     let rows: [(&[&str], &str); 8] = [
         (&["r1 0 a:o-0", "r2 1 a:o-1"], "a:o-0"),
         (&["r1 0 a:-", "r2 1 a:o-0"], "a:-"),
@@ -166,7 +166,7 @@ fn history_of_a_deleted_run_is_recovered_from_the_next() {
 }
 
 #[test]
-fn index_that_succeeded_on_no_cluster_is_marked_as_failed() {
+fn snapshot_that_succeeded_on_no_cluster_is_marked_as_failed() {
     let fleet = Fleet::after(&["r1 0 a:-", "r2 1 a:-!", "r3 2 a:-"]);
     let history = fleet.history(&web());
     let failed = [0, 1, 2, 3].map(|index| history.has_only_failed(index));

@@ -1,4 +1,4 @@
-//! The writes for the clusters that the scheduler selected.
+//! Tests the binding writes for the clusters that the scheduler selected.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -358,7 +358,7 @@ fn removed_binding_finalizer_is_restored() {
     assert_eq!(plan.replace[0].finalizers(), [labels::WORK_FINALIZER]);
 }
 
-/// This depends only on the clusters, not on anything else about the placement.
+/// The deletion depends only on the clusters, not on the placement's state.
 #[test]
 fn bindings_of_leaving_or_missing_clusters_are_deleted() {
     let binding = |cluster: &str, state: BindingState, is_going: bool| {

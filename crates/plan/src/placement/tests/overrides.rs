@@ -383,7 +383,7 @@ fn broken_cluster_still_uses_the_budget_after_an_override_fails() {
     say_refused(&mut fleet, "a", &bad);
     assert!(is_quiet(&fleet.plan()), "b and c are all that serve");
 
-    // The same holds if the cluster never reported on the version in between.
+    // The cluster also counts if it never reported on the intermediate version.
     let mut fleet = rolling();
     fleet.carry_out();
     fleet.report(&["a", "b", "c"]);
@@ -541,7 +541,7 @@ fn clusters_wait_for_a_kept_override_whose_snapshot_is_lost() {
 
 /// While nothing is decided for a placement, its status lists the clusters that still need a change from the rollout.
 #[test]
-fn bindings_with_outdated_overrides_or_strategy_are_behind() {
+fn bindings_with_outdated_overrides_or_strategy_still_need_a_rollout() {
     let mut fleet = rolling();
     fleet.overrides = resolved(&[cro("o-0", &[rule(&["a", "b"], "1")])], &[]);
     fleet.carry_out();

@@ -145,7 +145,7 @@ fn rejected_override_snapshot_stops_only_the_affected_clusters() {
         assert!(said[0].contains(part), "{said:?}");
         assert!(notes(&fleet)[0].contains(part), "{:?}", notes(&fleet));
     }
-    // After a crash, the rejection is not known yet. Nothing changes, and above all, nothing is reverted.
+    // After a crash, the rejection is not known yet. Nothing changes or is reverted.
     fleet.overrides = pending(v1.clone(), StoreFailure::None, &[]);
     assert!(is_quiet(&fleet.plan()));
     // The snapshot is finally stored. Delivery still waits until the rollout permits its effect.

@@ -211,7 +211,7 @@ fn empty_selection_gets_a_snapshot() {
 }
 
 #[test]
-fn going_back_to_earlier_content_is_a_new_version() {
+fn reverting_to_earlier_content_creates_a_new_snapshot() {
     let mut store = Store::new();
     for content in [1, 2, 1] {
         settle(&mut store, &[manifest("a", content)], 10, &[]);

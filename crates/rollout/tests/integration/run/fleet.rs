@@ -80,7 +80,7 @@ pub fn condition(type_: &str, status: Status, reason: &str, message: &str) -> Co
         reason: reason.to_owned(),
         message: message.to_owned(),
         observed_generation: None,
-        // Old enough for a failure to count.
+        // The condition is old enough for a failure to count.
         last_transition_time: Time(START - SignedDuration::from_secs(60)),
     }
 }
@@ -228,7 +228,7 @@ impl Fleet {
     }
 
     pub fn fails(&mut self, cluster: &str, message: &str) {
-        // Long enough for a failure to count.
+        // Wait long enough for a failure to count.
         self.later(5);
         let binding = self.binding(cluster);
         binding.readiness = Readiness::Failed(Stage::Applied);

@@ -145,7 +145,7 @@ fn accepted_approval_cannot_be_withdrawn() {
     assert_eq!(conditions[0].type_, Approved.as_str());
     conditions[0].status = "False".into();
     assert_eq!(fleet.pass(), ["b-a1"]);
-    // After it is recorded, the request can be deleted.
+    // Once the run has recorded the approval, the request can be deleted.
     fleet.requests.clear();
     fleet.works(&["a1"]);
     fleet.pass();
@@ -203,7 +203,7 @@ fn approval_request_of_an_earlier_run_is_replaced() {
         assert!(plan.discard.is_empty() && plan.ask.is_empty(), "{name}");
         assert!(finalized.pass().is_empty(), "{name}");
     }
-    // A request that the run owns together with others is its own.
+    // A request belongs to the run even if it has other owners, too.
     let mut fleet = Fleet::new(&[("a", 1, before())]).begun();
     fleet.request("r-before-a", "a");
     fleet.requests[0].metadata.owner_references = Some(vec![owner("other"), owner(UID)]);

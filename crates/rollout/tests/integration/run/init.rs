@@ -21,7 +21,7 @@ fn one_stage(fields: Value) -> Fleet {
     Fleet::new(&[("a", 2, fields)])
 }
 
-/// These are faults that the author of the run must fix. The run ends, and reports the fault.
+/// The run's author must fix these errors. The run ends, and reports the error.
 #[test]
 fn invalid_run_fails_initialization_with_a_reason() {
     type Change = fn(&mut Fleet);

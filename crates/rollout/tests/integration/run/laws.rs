@@ -17,7 +17,7 @@ use super::fleet::{NEW, find, says};
 use super::world::World;
 
 impl World {
-    /// Checks before a binding is written.
+    /// Checks the invariants before a binding is written.
     pub fn check_move(&self, cluster: &str, snapshot: &str, back: bool) {
         let status = self.fleet.status();
         assert!(
@@ -82,7 +82,7 @@ impl World {
         }
     }
 
-    /// Checks before a status is written.
+    /// Checks the invariants before a status is written.
     pub fn check_status(&self, old: &UpdateRunStatus, new: &UpdateRunStatus) {
         let pairs = |old: &[StageStatus], new: &[StageStatus], back: bool| {
             assert_eq!(old.len(), new.len());

@@ -136,7 +136,7 @@ fn skipped_cluster_that_returns_counts_as_newly_joined() {
         Some(&["a1".to_owned()][..])
     );
     assert_eq!(fleet.asking(NEW), ["a2"]);
-    // If it is back before the run gets to it, it takes part.
+    // A cluster that returns before the run reaches it takes part.
     let mut fleet = Fleet::new(&[("a", 1, json!({})), ("b", 1, json!({}))]).begun();
     fleet.pass();
     fleet.unselect("b1");

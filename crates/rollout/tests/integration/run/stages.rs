@@ -137,7 +137,7 @@ fn cluster_is_done_only_when_ready_with_the_new_version() {
     for (readiness, done) in rows {
         let mut fleet = Fleet::new(&[("a", 1, json!({}))]).begun();
         fleet.binding("a1").readiness = readiness;
-        // Its state with the old version does not count.
+        // The cluster's state with the old version does not count.
         assert_eq!(fleet.pass(), ["b-a1"], "{readiness:?}");
         assert!(!is_over(&fleet.run), "{readiness:?}");
         fleet.binding("a1").readiness = readiness;
@@ -273,7 +273,7 @@ fn recreated_binding_gets_the_new_version() {
     assert_eq!(fleet.pass(), ["b-a1"]);
     fleet.works(&["a1"]);
     assert_eq!(fleet.pass(), ["b-a2"]);
-    // This also holds before the cluster is started: the next one does not wait for it.
+    // The next cluster also doesn't wait for a cluster that loses its binding before it is started.
     let mut fleet = Fleet::new(&[("a", 2, json!({}))]).begun();
     fleet.bindings.remove(0);
     assert_eq!(fleet.pass(), ["b-a2"]);
@@ -287,7 +287,7 @@ fn recreated_binding_gets_the_new_version() {
 
 /// The order in which the bindings are listed does not matter.
 #[test]
-fn run_updates_the_live_binding_of_a_cluster_with_two() {
+fn run_updates_the_live_binding_if_a_cluster_has_two() {
     let states = [
         (BindingState::Unscheduled, false),
         (BindingState::Bound, true),
@@ -314,7 +314,7 @@ fn run_with_only_empty_stages_still_removes_clusters() {
         fleet.unselect(cluster);
     }
     let mut fleet = fleet.begun();
-    // All at once, in the order of the bindings' clusters.
+    // All bindings are removed at once, in the order of their clusters.
     assert_eq!(fleet.pass(), ["-b-x", "-b-y"]);
     for stage in ["a", "b"] {
         let list = fleet.stage(stage).conditions.as_ref();
@@ -439,7 +439,7 @@ fn superseded_run_fails_and_stays_failed() {
         fleet.message(Superseded),
         "Update run r2 has taken over placement p"
     );
-    // It stays over when the other run is deleted.
+    // The run stays failed when the other run is deleted.
     fleet.superseded_by = None;
     assert!(fleet.writes(&fleet.plan()).is_empty());
 }

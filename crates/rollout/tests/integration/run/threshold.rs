@@ -80,7 +80,7 @@ fn allowed_failure_frees_its_slot_and_is_reported() {
     fleet.pass();
     fleet.fails("a1", "no such kind");
     assert_eq!(fleet.pass(), ["b-a2"]);
-    // It stays failed, even if it recovers later.
+    // The cluster stays failed, even if it recovers later.
     fleet.works(&["a1"]);
     fleet.pass();
     fleet.works(&["a2"]);
@@ -254,7 +254,7 @@ fn threshold_counts_only_the_listed_kinds_of_failure() {
 }
 
 #[test]
-fn cluster_fails_when_unavailable_after_has_elapsed() {
+fn unavailable_cluster_fails_after_the_configured_time() {
     let threshold = json!({"maxFailures": 0, "unavailableAfter": "1m30s"});
     let mut fleet = Fleet::new(&[("a", 1, with(&threshold))]).begun();
     fleet.pass();

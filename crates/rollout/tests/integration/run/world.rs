@@ -153,7 +153,7 @@ impl World {
         self.changed = true;
         self.fleet.members.remove(&cluster);
         self.in_flux.remove(&cluster);
-        // Its bindings are deleted a little later, when the placement notices.
+        // The cluster's bindings are deleted a little later, when the placement notices.
         if at.is_multiple_of(2) {
             self.fleet.selected.remove(&cluster);
             let others = |b: &super::fleet::Binding| b.spec.target_cluster != cluster;

@@ -37,12 +37,12 @@ fn waiting(binding: RolloutBinding<'_>) -> RolloutBinding<'_> {
     }
 }
 
-/// Bound with old content.
+/// A Bound binding with outdated content.
 fn old(name: &str, readiness: Readiness) -> RolloutBinding<'_> {
     binding(name, Bound, readiness)
 }
 
-/// Bound with the desired content.
+/// A Bound binding with the desired content.
 fn current(name: &str, readiness: Readiness) -> RolloutBinding<'_> {
     RolloutBinding {
         on_target: true,

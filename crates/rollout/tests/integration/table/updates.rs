@@ -7,7 +7,7 @@ use windlass_rollout::{RollingPlan, RollingView, RolloutBinding, plan_rolling};
 use super::{LATER, NOW, current, number, old, percent, plan, quarter, row, scheduled};
 
 #[test]
-fn first_placement_binds_everything_at_once() {
+fn first_rollout_binds_all_clusters_at_once() {
     row(
         "N=3",
         quarter(3),

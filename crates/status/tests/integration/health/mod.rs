@@ -73,7 +73,7 @@ fn health_message_explains_why_an_object_is_not_ready() {
 }
 
 #[test]
-fn scaled_to_zero_needs_ready_true_with_that_reason() {
+fn scaled_to_zero_requires_a_ready_condition_with_matching_reason() {
     for (status, reason, expected) in [
         ("True", "ScaledToZero", true),
         ("True", "RuntimeReady", false),

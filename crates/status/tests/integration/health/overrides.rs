@@ -458,9 +458,9 @@ fn overrides_skip_deleted_unobserved_and_unreadable_objects() {
     ]);
 }
 
-/// Checks all recorded objects.
+/// Checks the overrides against all objects with a recorded kstatus result.
 #[test]
-fn override_only_ever_worsens_the_kstatus_result() {
+fn health_overrides_never_improve_the_kstatus_result() {
     let recorded = [
         include_str!("../../kstatus/vectors.jsonl"),
         include_str!("../../kstatus/found.jsonl"),

@@ -18,13 +18,13 @@ impl World {
         }
     }
 
-    /// Nothing was sent there, and the previous content is known to serve.
+    /// Whether the cluster's previous content is known to serve, because nothing new was sent.
     fn serves_on(&self, binding: &Binding) -> bool {
         self.answer(binding) == Answer::Withholds
             && binding.said == Said::Available(binding.changes)
     }
 
-    /// Members that could not get their content and never had any. They don't count.
+    /// How many members could not get their content and never had any. The budget ignores them.
     fn refused(&self) -> usize {
         let leaving = |b: &Binding| {
             let mut same = self.bindings.iter().filter(|o| o.member == b.member);

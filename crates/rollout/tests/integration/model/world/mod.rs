@@ -27,7 +27,7 @@ pub enum Quality {
     Bad,
     /// An override can't be applied on the members with odd numbers. The version works on the others.
     Patchy,
-    /// It can't be placed anywhere, until the hub's flags change.
+    /// The version can't be placed anywhere, until the hub's flags change.
     Unplaceable,
 }
 
@@ -35,7 +35,7 @@ pub enum Quality {
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Answer {
     Takes(Quality),
-    /// Its override can't be applied, so nothing is sent.
+    /// The member's override can't be applied, so nothing is sent.
     Refuses,
     /// Nothing is sent to any cluster.
     Withholds,
@@ -53,17 +53,17 @@ enum Said {
 #[derive(Clone, Debug)]
 pub struct Member {
     name: String,
-    /// Whether it is connected.
+    /// Whether the member is connected.
     up: bool,
-    /// Since when the hub sees it as reachable; none while it does not.
+    /// Since when the hub sees the member as reachable; none while it does not.
     known_up: Option<Timestamp>,
-    /// When the hub last heard from it.
+    /// When the hub last heard from the member.
     heard: Timestamp,
     /// Whether the resources are really serving there, regardless of what the hub knows.
     serving: bool,
     /// Whether an update or removal by the hub has stopped the resources from serving.
     disturbed: bool,
-    /// Its desired content is not known yet.
+    /// The member's desired content is not known yet.
     waits: bool,
 }
 
@@ -87,12 +87,12 @@ pub struct Binding {
 }
 
 impl Binding {
-    /// The digest of its desired content.
+    /// The digest of the binding's desired content.
     fn digest(&self) -> Digest {
         Digest::of_bytes(&self.changes.to_le_bytes())
     }
 
-    /// Whether its current content has timed out.
+    /// Whether the binding's current content has timed out.
     fn is_late(&self) -> bool {
         running_since(&self.status, self.digest()).is_some() && has_timed_out(&self.status)
     }
