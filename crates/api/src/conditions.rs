@@ -166,7 +166,7 @@ pub const fn placement_reported_back(scope: Scope) -> &'static str {
 }
 
 words! {
-    /// Reasons on placements and on cluster entries.
+    /// Condition reasons for placements and their per-cluster entries.
     Reason {
         /// The resource selectors are invalid.
         InvalidResourceSelectors = "InvalidResourceSelectors",
@@ -228,7 +228,7 @@ words! {
 }
 
 words! {
-    /// Reasons on bindings.
+    /// Condition reasons for bindings.
     BindingReason {
         /// The rollout has started on the cluster.
         RolloutStarted = "RolloutStarted",
@@ -279,7 +279,7 @@ words! {
 }
 
 words! {
-    /// Reasons on an eviction.
+    /// Condition reasons for an eviction.
     EvictionReason {
         /// The checks passed.
         Valid = "ClusterResourcePlacementEvictionValid",
@@ -295,7 +295,7 @@ words! {
 }
 
 words! {
-    /// Reasons on one object on a member.
+    /// Condition reasons for one object on a member cluster.
     ManifestReason {
         /// The object was applied.
         Applied = "Applied",
@@ -347,8 +347,8 @@ words! {
         Started = "Started",
         /// Cluster (extension): the run skips it.
         Skipped = "Skipped",
-        /// Cluster (extension): the run's version reaches the cluster, and the cluster reports. This is recorded only
-        /// if that was not the case at some point during its update.
+        /// Cluster (extension): the cluster receives the run's version and reports its status. The condition appears
+        /// only if that was false at some point during the cluster's update.
         InReach = "InReach",
         /// Run (extension): another run has taken over.
         Superseded = "Superseded",
@@ -368,7 +368,7 @@ words! {
 }
 
 words! {
-    /// Reasons on an update run, its stages, clusters, tasks and approval requests.
+    /// Condition reasons for an update run, its stages, clusters, tasks and approval requests.
     RunReason {
         /// The stages are computed.
         UpdateRunInitializedSuccessfully = "UpdateRunInitializedSuccessfully",
@@ -436,9 +436,9 @@ words! {
         ClusterChangedByOthers = "ClusterChangedByOthers",
         /// Extension: the cluster has no previous version to roll back to.
         NothingToGoBackTo = "NothingToGoBackTo",
-        /// The request exists.
+        /// The approval request exists.
         StageTaskApprovalRequestCreated = "StageTaskApprovalRequestCreated",
-        /// The request was approved.
+        /// The approval request was approved.
         StageTaskApprovalRequestApproved = "StageTaskApprovalRequestApproved",
         /// The wait time has elapsed.
         AfterStageTaskWaitTimeElapsed = "AfterStageTaskWaitTimeElapsed",

@@ -25,13 +25,13 @@ pub const PLACED_VALUE: &str = "true";
 
 /// Placement generation that a policy snapshot is valid for.
 pub const PLACEMENT_GENERATION: &str = "kubernetes-fleet.io/CRP-generation";
-/// PickN's number, on the policy snapshot.
+/// On a policy snapshot: the number of clusters that a PickN policy requests.
 pub const NUMBER_OF_CLUSTERS: &str = "kubernetes-fleet.io/number-of-clusters";
 /// Hash of all selected resources, on the master resource snapshot.
 pub const RESOURCE_HASH: &str = "kubernetes-fleet.io/resource-hash";
 /// On the master resource snapshot: the number of snapshots in its group.
 pub const NUMBER_OF_RESOURCE_SNAPSHOTS: &str = "kubernetes-fleet.io/number-of-resource-snapshots";
-/// How many envelopes were selected, on the master.
+/// On the master resource snapshot: the number of selected envelopes.
 pub const NUMBER_OF_ENVELOPED_OBJECT: &str = "kubernetes-fleet.io/number-of-enveloped-object";
 /// Position of a part, on snapshots that are not the master.
 pub const SUBINDEX: &str = "kubernetes-fleet.io/subindex-of-resource-snapshot";
@@ -97,7 +97,7 @@ pub const DELETION_CONFIRMED: &str = "windlass.dev/deletion-confirmed";
 /// On a binding: the cluster's record of a version that the hub does not know. The hub may replace exactly that version
 /// with its own.
 pub const REPLACE_VERSION: &str = "windlass.dev/replace-version";
-/// On a binding: SHA-256 of the effect that its overrides may currently have on its cluster, or `none`.
+/// On a binding: SHA-256 of the override effects that are currently allowed on its cluster, or `none`.
 pub const OVERRIDES_MAY: &str = "windlass.dev/overrides-may";
 /// Value of [`DELETE_STRATEGY`].
 pub const ABANDON: &str = "Abandon";
@@ -118,7 +118,7 @@ pub const CORDON_VALUE: &str = "cordon-value";
 pub const PLACEMENT_FINALIZER: &str = "kubernetes-fleet.io/crp-cleanup";
 /// On a placement, written by other implementations: its bindings are cleaned up first.
 pub const SCHEDULER_FINALIZER: &str = "kubernetes-fleet.io/scheduler-cleanup";
-/// On a binding, written by other implementations.
+/// The scheduler's finalizer on a binding. Only other implementations write it.
 pub const SCHEDULER_BINDING_FINALIZER: &str = "kubernetes-fleet.io/scheduler-crb-cleanup";
 /// On a binding: its objects on the member are removed first.
 pub const WORK_FINALIZER: &str = "kubernetes-fleet.io/work-cleanup";

@@ -2,7 +2,7 @@
 
 use crate::text;
 
-/// Where the hub keeps its credentials and lease.
+/// The namespace of the hub's credentials and lease.
 pub const HUB_NAMESPACE: &str = "fleet-system";
 /// Name of the hub's ServiceAccount, ClusterRole and ClusterRoleBinding on a member.
 pub const SERVICE_ACCOUNT: &str = "windlass-hub";
@@ -146,7 +146,7 @@ pub fn member_role_binding(cluster: &str) -> String {
     format!("fleet-rolebinding-{cluster}")
 }
 
-/// Name of the RoleBinding that lets a member's agent past the guard rails in its namespace.
+/// Name of the RoleBinding that exempts a member's agent from the guard rails in its namespace.
 #[must_use]
 pub fn member_bypass(cluster: &str) -> String {
     format!("fleet-guard-rails-{cluster}")

@@ -9,9 +9,9 @@ pub struct Quantity(i128);
 /// Why a text is not a quantity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum QuantityError {
-    /// It is not a number with an optional suffix.
+    /// The text is not a number with an optional suffix.
     Malformed,
-    /// It is larger than about 10²⁹.
+    /// The amount is larger than about 10²⁹.
     OutOfRange,
 }
 

@@ -63,7 +63,7 @@ pub fn stored_size(value: &impl Serialize) -> usize {
 struct Size(usize);
 
 impl io::Write for Size {
-    // This crate is optimised less than its callers.
+    // Inline this, because this crate is optimised less than its callers.
     #[inline]
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0 += bytes.len();

@@ -16,7 +16,7 @@ pub use self::stored::compressed_size;
 use crate::placement::{ApplyStrategy, NamespacedName};
 use crate::schema;
 
-/// Name of the stage that removes what is no longer placed.
+/// Name of the stage that removes the placement from clusters that it no longer selects.
 pub const DELETION_STAGE: &str = "kubernetes-fleet.io/deleteStage";
 /// Form of the durations in this API.
 pub const DURATION_PATTERN: &str = "^(?:(?:0|[1-9][0-9]*)(\\.[0-9]+)?(?:s|m|h))+$";

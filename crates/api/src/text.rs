@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn long_text_keeps_its_start_and_end() {
+    fn shortened_text_keeps_its_start_and_end() {
         for (text, bytes, expected) in [
             ("abcdefghij", 10, "abcdefghij"),
             ("abcdefghij", 9, "abc…hij"),

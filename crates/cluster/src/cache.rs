@@ -53,11 +53,11 @@ pub use windlass_api::ObjectKey;
 /// An object on the server whose current state can't be read.
 #[derive(Clone, Debug)]
 pub struct Unreadable {
-    /// Plural of its kind.
+    /// The plural name of the object's kind.
     pub resource: String,
     /// The object's namespace and name.
     pub key: ObjectKey,
-    /// Its metadata. Labels and owner references identify its owner.
+    /// The object's metadata. Labels and owner references identify its owner.
     pub metadata: Box<ObjectMeta>,
     /// Which field can't be read, and why. This does not quote texts from the object.
     pub error: String,
@@ -82,7 +82,7 @@ pub struct Change<K> {
     pub old: Option<Arc<K>>,
     /// The new state; none if it was deleted.
     pub new: Option<Arc<K>>,
-    /// Whether it comes from the first list.
+    /// Whether the change comes from the cache's first list.
     pub initial: bool,
 }
 
@@ -264,7 +264,7 @@ where
         )
     }
 
-    /// The keys of the objects that have `value` in an index. This and the next three methods unpack nothing.
+    /// The keys of the objects that have `value` in an index. This does not decode packed objects.
     #[must_use]
     pub fn keys_by_index(&self, index: &'static str, value: &str) -> Vec<ObjectKey> {
         self.content.by_index(index, value, |key, _| key.clone())

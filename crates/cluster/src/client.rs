@@ -25,7 +25,7 @@ use crate::requests::RequestCounter;
 pub use crate::target::ConnectError;
 use crate::{clock, simulated, target};
 
-/// A server, whatever the connection to it.
+/// An HTTP service for an API server, independent of the connection type.
 type GenericService = BoxService<Request<Body>, Response<Box<DynBody>>, BoxError>;
 
 /// A watch may be silent for minutes. The server ends it after five at most.

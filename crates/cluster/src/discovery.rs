@@ -35,11 +35,11 @@ const SHARED_SETS: usize = 32;
 /// A kind that a server knows.
 #[derive(Clone, Debug, PartialEq)]
 pub struct KnownKind {
-    /// Its API resource.
+    /// The kind's API resource.
     pub resource: ApiResource,
-    /// Whether it is namespaced.
+    /// Whether the kind is namespaced.
     pub namespaced: bool,
-    /// Whether it can be listed and watched.
+    /// Whether the kind can be listed and watched.
     pub watchable: bool,
     /// Whether this is the version that the server prefers for the kind.
     pub preferred: bool,
@@ -85,7 +85,7 @@ fn shared(known: Known) -> Arc<Known> {
 #[derive(Clone, Default)]
 struct Kinds {
     known: Arc<Known>,
-    /// Group versions whose own server does not report their kinds.
+    /// Group versions whose aggregated API server does not respond to discovery.
     silent: Vec<GroupVersion>,
     /// Whether everything was fetched, and no other kind was found since.
     complete: bool,
@@ -93,14 +93,14 @@ struct Kinds {
     fetched: bool,
 }
 
-/// The last request and its result. Callers that waited for the same use that result.
+/// The last discovery request and its result. Callers that waited for the same request reuse the result.
 #[derive(Default)]
 struct Asked {
     all: Option<(Instant, Result<(), ApiError>)>,
     versions: HashMap<(String, String), (Instant, Answer)>,
 }
 
-/// The kind of any answer.
+/// Decodes only the `kind` field of a response.
 #[derive(Deserialize)]
 struct Typed {
     #[serde(default)]
@@ -213,7 +213,7 @@ impl Discovery {
         self.generation()
     }
 
-    /// Forgets everything. The next lookup asks the server.
+    /// Clears the cached kinds. The next lookup asks the server.
     pub fn invalidate(&self) {
         // Increment first, so that the response to an earlier request no longer counts as complete.
         self.generation.fetch_add(1, Ordering::AcqRel);
@@ -275,7 +275,7 @@ impl Discovery {
         Ok(fetched)
     }
 
-    /// Requests everything, and stores nothing.
+    /// Fetches all kinds without caching them.
     async fn ask_all(&self) -> Result<Kinds, ApiError> {
         let groups = [self.groups("/apis").await?, self.groups("/api").await?];
         let (mut known, mut silent) = (HashMap::new(), Vec::new());

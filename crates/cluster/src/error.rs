@@ -49,9 +49,9 @@ impl ApiError {
     pub fn from_kube(error: kube::Error) -> Self {
         use kube::Error;
         match error {
-            // Its message contains the status a second time, in debug format.
+            // kube's own message would repeat the status in debug format.
             Error::Api(status) => Self::from_status(&status),
-            // Its message may quote the content, which may be a secret.
+            // The decoder's message may quote the content, which may be a secret.
             Error::SerdeError(error) => Self::unreadable(&error),
             // Nothing was sent, and nothing will be until the request or the configuration changes.
             error @ (Error::BuildRequest(_)
@@ -106,7 +106,7 @@ impl ApiError {
         }
     }
 
-    /// An outage without a hint.
+    /// Creates a transient error without a retry delay.
     #[must_use]
     pub fn transient(message: impl Into<String>) -> Self {
         Self::Transient {
@@ -126,7 +126,7 @@ impl ApiError {
         ))
     }
 
-    /// Adds a hint from outside the status. A hint in the status takes precedence.
+    /// Adds a retry delay from outside the status, such as a header. A delay in the status takes precedence.
     pub(crate) fn hinted(mut self, hint: Option<Duration>) -> Self {
         if let Self::Transient { retry_after, .. } = &mut self {
             *retry_after = retry_after.or(hint);

@@ -43,7 +43,7 @@ const NAME_LIMIT: usize = 200;
 /// Namespace of events about cluster-scoped objects, as required by the API server.
 const CLUSTER_SCOPED: &str = "default";
 
-/// Whether somebody may have to act.
+/// The type of an event: Normal or Warning.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Severity {
     /// Everything is normal.
@@ -70,7 +70,7 @@ pub struct NewEvent {
     pub regarding: ObjectReference,
     /// A related object.
     pub related: Option<ObjectReference>,
-    /// Whether somebody may have to act.
+    /// The event's type: Normal or Warning.
     pub severity: Severity,
     /// The reason, one CamelCase word.
     pub reason: String,

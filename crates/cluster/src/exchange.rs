@@ -14,7 +14,7 @@ use serde::Deserialize;
 use crate::clock;
 use crate::error::ApiError;
 
-/// A misconfigured proxy must not stop a controller for hours.
+/// The longest accepted `Retry-After`. A misconfigured proxy must not stop a controller for hours.
 pub(crate) const LONGEST_HINT: Duration = Duration::from_secs(300);
 
 /// How a request failed.
@@ -22,14 +22,14 @@ pub(crate) const LONGEST_HINT: Duration = Duration::from_secs(300);
 pub(crate) enum Failure {
     /// Nothing was sent.
     Unsent(ApiError),
-    /// The server rejected it, and did nothing.
+    /// The server rejected the request, and changed nothing.
     Refused(Box<Status>, Option<Duration>),
-    /// It is unknown whether it was executed.
+    /// It is unknown whether the server executed the request.
     Lost(ApiError),
 }
 
 impl Failure {
-    /// For requests that can be sent again without harm.
+    /// Converts the failure to an error. Use this only for requests that are safe to repeat.
     pub(crate) fn into_error(self) -> ApiError {
         match self {
             Self::Refused(status, hint) => ApiError::from_status(&status).hinted(hint),

@@ -127,7 +127,7 @@ impl Files {
                 text => format!("{}: {text}", file.display()),
             };
             let mut next = Kubeconfig::read_from(file).map_err(wrong)?;
-            // `kubectl config unset` sets it to an empty text.
+            // `kubectl config unset` sets the current context to an empty string.
             next.current_context = next.current_context.filter(|context| !context.is_empty());
             merged = Some(match merged {
                 Some(first) => first.merge(next).map_err(wrong)?,
@@ -151,7 +151,7 @@ pub fn find(path: Option<&Path>) -> Result<Kubeconfig, String> {
     Files::of_process(path, None).read()
 }
 
-/// This contains paths, not contents, because the kubelet replaces the token, and the client then reads it again.
+/// Builds a Pod's kubeconfig. It refers to files, so that the client rereads the token after the kubelet rotates it.
 fn account(host: &str, port: &str, dir: &Path) -> Kubeconfig {
     const NAME: &str = "in-cluster";
     // An IPv6 address needs brackets.

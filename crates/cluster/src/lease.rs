@@ -47,7 +47,7 @@ pub enum Leadership {
     },
     /// This process is the leader.
     Leading {
-        /// At least until then, by the local monotonic clock. A renewal extends it.
+        /// Leadership lasts at least until this time, by the local monotonic clock. A renewal extends it.
         until: Instant,
     },
     /// This process was the leader and no longer is, for this reason.
@@ -208,7 +208,7 @@ impl Elector {
         self.state.acts_until(clock::monotonic())
     }
 
-    /// Limit for an attempt that starts now. For a leader it ends at the deadline, so that it is on standby by then.
+    /// The timeout of an attempt that starts now. A leader's attempt ends at its renew deadline at the latest.
     fn limit(&self) -> Duration {
         match self.acts_until() {
             Some(until) => self

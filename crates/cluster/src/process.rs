@@ -26,7 +26,7 @@ use crate::requests::RequestCounter;
 use crate::writer::Writer;
 use crate::{clock, kubeconfig};
 
-/// How long pending events may take at the end.
+/// How long shutdown waits for pending events.
 const EVENTS_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// Why a process can't start or continue.
@@ -52,9 +52,9 @@ pub enum ProcessError {
 /// The names of a controller.
 #[derive(Clone, Copy, Debug)]
 pub struct Identity {
-    /// Field manager of its writes, and name of its lease.
+    /// The field manager of the controller's writes, and the name of its lease.
     pub field_manager: &'static str,
-    /// `reportingController` of its events.
+    /// The `reportingController` of the controller's events.
     pub reporter: &'static str,
 }
 
@@ -94,11 +94,11 @@ pub struct Setup {
     pub client: Client,
     /// The metrics that the process serves.
     pub registry: Registry,
-    /// Counts requests, also of further clients.
+    /// Counts requests, including those of additional clients.
     pub requests: RequestCounter,
     /// Sends events.
     pub events: Events,
-    /// The process is ready when these are in sync, and stops them when it ends.
+    /// The process is ready when these caches are in sync. It stops them at shutdown.
     pub caches: CacheSet,
     identity: Identity,
     kubeconfig: Kubeconfig,
@@ -204,7 +204,7 @@ impl Setup {
     }
 }
 
-/// The work of a process.
+/// The controllers that a process runs.
 pub trait Controllers {
     /// Why the process can't run.
     type Error: From<ProcessError>;
@@ -222,11 +222,11 @@ pub trait Controllers {
 
 /// A process that has started.
 pub struct Process {
-    /// Its client, metrics, events and caches.
+    /// The process's client, metrics, events and caches.
     pub setup: Setup,
-    /// Whether it leads.
+    /// The process's leader election state.
     pub lead: Lead,
-    /// Writes only while it leads.
+    /// A writer that works only while the process is the leader.
     pub writer: Writer,
 }
 

@@ -183,7 +183,7 @@ fn is_within(range: IpAddr, bits: u8, address: IpAddr) -> bool {
 pub(crate) fn parse(text: &str) -> Result<Uri, String> {
     let text = match text.split_once("://") {
         None => format!("http://{text}"),
-        // With this scheme the proxy resolves names, which it always does.
+        // `socks5h` makes the proxy resolve names. Our `socks5` does that too, so the two are equivalent.
         Some(("socks5h", rest)) => format!("socks5://{rest}"),
         Some(_) => text.to_owned(),
     };

@@ -19,7 +19,7 @@ use crate::clock::{self, Instant};
 const BASE_DELAY: Duration = Duration::from_millis(5);
 /// Up to this value, the backoff doubles with each failure.
 const DOUBLES_UNTIL: Duration = Duration::from_secs(1);
-/// After that, it is this fraction of the time since the first failure.
+/// After [`DOUBLES_UNTIL`], the backoff is the time since the first failure divided by this number.
 const PART: u32 = 4;
 /// Maximum backoff, apart from the jitter.
 const MAX_DELAY: Duration = Duration::from_secs(60);
@@ -409,7 +409,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn earliest_of_several_delays_wins() {
+    async fn key_with_several_delays_is_queued_at_the_earliest() {
         let queue = Queue::new();
         let began = clock::monotonic();
         queue.add_after("a", Duration::from_secs(60));
@@ -437,7 +437,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn failures_back_off_per_key_and_honour_the_hint() {
+    async fn retries_back_off_per_key_and_respect_the_minimum_delay() {
         let queue = Queue::new();
         let began = clock::monotonic();
         for failure in 0..200 {

@@ -80,7 +80,7 @@ impl<S> Layer<S> for RateLayer {
     }
 }
 
-/// The service of a [`RateLayer`]. The client has one, and checks it for one request after the other.
+/// The service of a [`RateLayer`]. A client has one, which admits requests one at a time.
 pub(crate) struct Limited<S> {
     inner: S,
     bucket: Option<Bucket>,

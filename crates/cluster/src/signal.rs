@@ -42,12 +42,12 @@ impl Signal {
 }
 
 impl Waiter {
-    /// Marks all changes so far as known.
+    /// Marks all changes so far as seen.
     pub fn mark_seen(&mut self) {
         self.seen = self.signal.0.changes.load(Ordering::SeqCst);
     }
 
-    /// Waits for a change that is not known yet.
+    /// Waits for a change that this waiter has not seen yet.
     pub async fn changed(&mut self) {
         let before = self.seen;
         loop {
@@ -83,7 +83,7 @@ impl Flag {
         self.changes.notify();
     }
 
-    /// Waits until it has this value.
+    /// Waits until the flag has this value.
     pub async fn wait_for(&self, is_set: bool) {
         let mut waiter = self.changes.waiter();
         while self.get() != is_set {

@@ -14,7 +14,7 @@ use tokio::task::AbortHandle;
 use tokio::time::Instant;
 use tower::BoxError;
 
-/// A future answer.
+/// The future response of a simulated server.
 pub type Exchange = Pin<Box<dyn Future<Output = Result<Response<Box<DynBody>>, BoxError>> + Send>>;
 /// Replaces the connection to a server.
 pub type Wire = Arc<dyn Fn(Request<Body>) -> Exchange + Send + Sync>;

@@ -1,4 +1,4 @@
-//! From a kubeconfig to the parameters of a connection: server, authorities, credentials, proxy.
+//! Converts a kubeconfig to connection parameters: server, certificate authorities, credentials and proxy.
 //!
 //! kube also reads kubeconfigs, but has its own rules for proxies from the environment: it compares `NO_PROXY` with
 //! the proxy instead of the server, and an unknown entry is an error.
@@ -54,7 +54,7 @@ pub(crate) fn of(kubeconfig: &Kubeconfig, proxies: &Proxies) -> Result<Config, C
         .as_deref()
         .map(authorities)
         .transpose()?;
-    // kube reads that file again every minute, so the authority can be rotated.
+    // kube rereads the CA file every minute, so the CA can be rotated.
     if cluster.certificate_authority_data.is_none() && config.root_cert.is_some() {
         config.root_cert_file = cluster.certificate_authority.as_ref().map(Into::into);
     }

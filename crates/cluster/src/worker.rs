@@ -1,4 +1,4 @@
-//! The loop of every actor: take a key, reconcile, and schedule the next reconcile.
+//! The loop of every worker: take a key, reconcile, and schedule the next reconcile.
 
 use std::future::Future;
 use std::hash::Hash;
@@ -15,7 +15,7 @@ use crate::queue::Queue;
 /// When a key is reconciled again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Next {
-    /// After a change.
+    /// Reconcile again only after a change.
     Event,
     /// After a delay, or after a change.
     After(Duration),
@@ -49,7 +49,7 @@ pub async fn work<K, F>(
     while let Some(key) = queue.next().await {
         let span = span_of(&key);
         let begun = clock::monotonic();
-        // On the heap while it runs, because many workers are idle, and the future of a reconcile is large.
+        // Box the future, because it is large and idle workers should not reserve memory for it.
         let reconcile = Box::pin(async { process(key.clone()).await });
         let reconcile = AssertUnwindSafe(reconcile.instrument(span.clone())).catch_unwind();
         // A bug that affects one key must not stop all others.

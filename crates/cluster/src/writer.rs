@@ -54,11 +54,11 @@ const JSON_PATCH: &str = "application/json-patch+json";
 /// What happens to the dependents of a deleted object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Propagation {
-    /// They are deleted later.
+    /// The dependents are deleted after the object.
     Background,
-    /// They are deleted first.
+    /// The dependents are deleted before the object.
     Foreground,
-    /// They stay.
+    /// The dependents are kept.
     Orphan,
 }
 

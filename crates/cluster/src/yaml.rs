@@ -17,7 +17,7 @@ pub const LARGEST: usize = 96 * 1024 * 1024;
 /// Estimated size of a value in addition to its text. A small map needs more, a large one less.
 const EACH: usize = 64;
 
-/// Reads every document in a text, within what is left of [`LARGEST`].
+/// Reads every document in a text. `left` is the remaining size budget, out of [`LARGEST`].
 ///
 /// # Errors
 /// The text is not valid YAML, has tags, or is too large.

@@ -55,19 +55,19 @@ pub trait Component:
 /// The settings of a component.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Settings {
-    /// Default namespace of its objects. Defaults to the component's namespace.
+    /// Default namespace of the generated objects. Defaults to the component's namespace.
     pub namespace: Option<String>,
     /// Name passed to the generator. Defaults to the component's name.
     pub name: Option<String>,
-    /// How long it may take to become ready. `None` or zero means the requeue interval.
+    /// How long the component may take to become ready. `None` or zero means the requeue interval.
     pub timeout: Option<Duration>,
-    /// Interval between reconciles while it is ready. Defaults to [`REQUEUE`].
+    /// Interval between reconciles while the component is ready. Defaults to [`REQUEUE`].
     pub requeue: Option<Duration>,
     /// Delay before a retry after a transient error. Defaults to the requeue interval.
     pub retry: Option<Duration>,
-    /// Default policies of its objects.
+    /// Default policies of the generated objects.
     pub policies: Policies,
-    /// Kinds that it provides in addition to those of its CRDs. Its deletion waits while others use them.
+    /// Kinds that the component provides besides those of its CRDs. Its deletion waits while others use these kinds.
     pub managed_types: Vec<ProvidedType>,
     /// Suspends reconciliation. Deletion still works.
     pub is_suspended: bool,
@@ -77,9 +77,9 @@ pub struct Settings {
 pub struct Context<'a, C> {
     /// The component.
     pub component: &'a C,
-    /// Default namespace of its objects.
+    /// Default namespace of the generated objects.
     pub namespace: &'a str,
-    /// Name for its objects.
+    /// Name for the generated objects.
     pub name: &'a str,
     /// Digest of all inputs to the desired state. `None` during deletion, or before it is computed.
     pub digest: Option<Digest>,
@@ -87,7 +87,7 @@ pub struct Context<'a, C> {
     pub revision: i64,
     /// Name of the reconciler.
     pub reconciler: &'static str,
-    /// The loaded references of its spec.
+    /// The loaded references of the component's spec.
     pub loaded: &'a Loaded,
     /// A client for reads.
     pub client: &'a Client,

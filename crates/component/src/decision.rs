@@ -17,22 +17,22 @@ use crate::status::InventoryItem;
 /// What an object needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Need {
-    /// Nothing.
+    /// Leave the object unchanged.
     Nothing,
-    /// Create it.
+    /// Create the object.
     Create,
-    /// Update it.
+    /// Update the object.
     Change {
         /// The update reverts somebody else's change or takeover.
         put_back: bool,
     },
-    /// Apply it again. It is up to date, but the reapply interval has passed.
+    /// Apply the object again. It is up to date, but the reapply interval has passed.
     Again,
-    /// Delete it, then recreate it.
+    /// Delete the object, then recreate it.
     Delete,
-    /// It is terminating. Recreate it when it is gone.
+    /// The object is terminating. Recreate it when it is gone.
     Wait,
-    /// Leave it alone, because it belongs to somebody else. The message names the owner.
+    /// Leave the object unchanged, because it has another owner. The message names the owner.
     Refused(String),
 }
 

@@ -23,25 +23,25 @@ pub struct ProvidedType {
 }
 
 impl ProvidedType {
-    /// Whether it matches the kind of an object.
+    /// Whether this type matches the kind of an object.
     #[must_use]
     pub fn has(&self, id: &ManifestId) -> bool {
         self.is(&id.group, &id.kind)
     }
 
-    /// Whether it matches this group and kind.
+    /// Whether this type matches the group and kind.
     #[must_use]
     pub fn is(&self, group: &str, kind: &str) -> bool {
         self.group == group && (self.kind == "*" || self.kind == kind)
     }
 
-    /// Whether it covers a whole group, as an APIService does.
+    /// Whether this type covers a whole group, as an APIService does.
     #[must_use]
     pub fn is_of_service(&self) -> bool {
         self.kind == "*"
     }
 
-    /// Formats it for the inventory.
+    /// Formats the type for the inventory.
     #[must_use]
     pub fn text(&self) -> String {
         format!("{}.{}", self.kind, self.group)
@@ -63,13 +63,13 @@ impl ProvidedType {
 pub struct Dependent {
     /// The object.
     pub manifest: Manifest,
-    /// Its policies and waves.
+    /// The object's policies and waves.
     pub treatment: Treatment,
-    /// The value of its digest annotation.
+    /// The value of the object's digest annotation.
     pub digest: String,
-    /// Kinds that it provides.
+    /// Kinds that the object provides.
     pub provides: Vec<ProvidedType>,
-    /// Whether the component also provides its kind.
+    /// Whether the component also provides the object's kind.
     pub is_instance: bool,
 }
 
@@ -96,7 +96,7 @@ impl Dependent {
         &self.manifest.id
     }
 
-    /// Its position in the apply order.
+    /// The object's position in the apply order.
     #[must_use]
     pub fn rank(&self) -> Rank {
         let id = self.id();

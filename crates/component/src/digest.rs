@@ -33,15 +33,15 @@ pub fn key(reconciler: &str) -> String {
 /// The inputs of a component's digest.
 #[derive(Clone, Copy, Debug)]
 pub struct Inputs<'a> {
-    /// All its annotations.
+    /// All annotations of the component.
     pub annotations: Option<&'a BTreeMap<String, String>>,
-    /// Its generation.
+    /// The component's generation.
     pub generation: i64,
-    /// Its spec.
+    /// The component's spec.
     pub spec: &'a Value,
-    /// Digests of its references. Each key is a path as a JSON list.
+    /// Digests of the component's references. Each key is a path as a JSON list.
     pub references: &'a BTreeMap<String, String>,
-    /// Version of its generator.
+    /// Version of the component's generator.
     pub renderer: Option<&'a str>,
 }
 

@@ -46,7 +46,7 @@ pub(crate) struct Work<'a> {
     pub key: &'a ObjectKey,
     pub owner: &'a Owner,
     pub now: Timestamp,
-    /// Kinds that it provides besides those of its CRDs and APIServices.
+    /// Kinds that the component provides besides those of its CRDs and APIServices.
     pub managed: &'a [ProvidedType],
     /// Starts as the stored inventory, and tracks the progress.
     pub inventory: Vec<InventoryItem>,

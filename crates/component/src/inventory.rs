@@ -96,19 +96,19 @@ fn leaving(item: &InventoryItem) -> InventoryItem {
 }
 
 impl InventoryItem {
-    /// Whether it is scheduled for deletion or being deleted.
+    /// Whether the object is scheduled for deletion or being deleted.
     #[must_use]
     pub fn is_leaving(&self) -> bool {
         matches!(self.phase, Phase::ScheduledForDeletion | Phase::Deleting)
     }
 
-    /// The kinds that it provides.
+    /// The kinds that the object provides.
     pub fn provided(&self) -> impl Iterator<Item = ProvidedType> {
         let types = self.managed_types.iter();
         types.filter_map(|text| ProvidedType::parse(text))
     }
 
-    /// Records that it was applied.
+    /// Records that the object was applied.
     pub(crate) fn applied(&mut self, created: bool, now: Timestamp) {
         self.phase = if created {
             Phase::Creating
@@ -126,7 +126,7 @@ impl InventoryItem {
         }
     }
 
-    /// When it was last applied.
+    /// When the object was last applied.
     #[must_use]
     pub fn applied_at(&self) -> Option<&Time> {
         self.last_applied_at.as_ref()

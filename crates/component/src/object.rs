@@ -22,11 +22,11 @@ use crate::decision::Need;
 pub(crate) trait Desired: Sync {
     /// What the object needs, given its state on the cluster.
     fn need(&self, live: Option<&DynamicObject>) -> Need;
-    /// Whether creating it reverts a deletion by somebody else.
+    /// Whether creating the object reverts a deletion by another client.
     fn was_deleted(&self) -> bool;
     /// Whether changes use server-side apply. Otherwise they replace the object.
     fn is_merged(&self) -> bool;
-    /// What to send, or why the manifest is not usable.
+    /// The content of the next write, or why the manifest is invalid.
     fn request(&self, live: Option<&DynamicObject>) -> Result<Request, String>;
 }
 
@@ -48,11 +48,11 @@ pub(crate) struct Target<'a> {
 
 /// The state of an object on the cluster.
 pub(crate) enum Live {
-    /// From a watch: it may be outdated, and lacks the field managers.
+    /// The object from a watch. It may be outdated, and lacks the field managers.
     Cached(Arc<DynamicObject>),
-    /// From the server.
+    /// The object as read from the server.
     Read(Arc<DynamicObject>),
-    /// It does not exist, as far as the caller knows.
+    /// The object does not exist, as far as the caller knows.
     Absent,
 }
 
@@ -67,15 +67,15 @@ impl Live {
 
 /// What happened to an object.
 pub(crate) enum Step {
-    /// It needs nothing.
+    /// The object is up to date.
     Kept(Arc<DynamicObject>),
-    /// It is being deleted, and can be created after that.
+    /// The object is being deleted, and can be created afterwards.
     Terminating,
-    /// The caller must delete it, so that it can be created again.
+    /// The caller must delete the object, so that it can be created again.
     Recreate,
     /// Somebody must act, for this reason.
     Refused(String),
-    /// Somebody else keeps changing it. The next revert is allowed after this time.
+    /// Another client keeps changing the object. The next revert is allowed after this delay.
     Backoff(Duration),
     /// A write was sent.
     Sent(Box<Sent>),
@@ -84,7 +84,7 @@ pub(crate) enum Step {
 /// A write and its answer.
 pub(crate) struct Sent {
     pub need: Need,
-    /// None for a create.
+    /// The object before the write; `None` for a create.
     pub before: Option<Arc<DynamicObject>>,
     pub answer: Result<DynamicObject, Refusal>,
 }

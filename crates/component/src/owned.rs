@@ -30,13 +30,13 @@ const MUTATED: &str = "mutated";
 /// How long a mutated object is left alone, unless it or its manifest changes.
 const MUTATED_RETRY: Duration = Duration::from_secs(10 * 60);
 
-/// An object of a resource, with the operator's rules for it.
+/// An object that a custom resource owns, with the operator's rules for it.
 pub trait OwnedObject: Sync {
-    /// Its kind.
+    /// The object's API resource.
     fn kind(&self) -> ApiResource;
-    /// Its manifest, with the label of the [`Selector`] and an owner reference.
+    /// The object's manifest, with the label of the [`Selector`] and an owner reference.
     fn manifest(&self) -> &Manifest;
-    /// Decides what it needs, using the table in [`windlass_member::decision`].
+    /// Decides the action for the object, using the table in [`windlass_member::decision`].
     fn need(&self, live: Option<&DynamicObject>) -> Need;
     /// A JSON pointer to a part that the next change replaces as a whole, with everything that others have added.
     fn reset(&self, live: &DynamicObject) -> Option<&'static str>;
@@ -53,7 +53,7 @@ pub enum Obstacle {
     Refused(String),
     /// A request failed.
     Failed(ApiError),
-    /// Somebody else keeps changing it. The next revert is allowed after this time.
+    /// Another client keeps changing the object. The next revert is allowed after this delay.
     Backoff(Duration),
     /// The cluster changes a field on each apply, for example by an admission webhook.
     Mutated {
@@ -65,7 +65,7 @@ pub enum Obstacle {
 }
 
 impl Obstacle {
-    /// When to try again, if the object exists and those after it can be applied in the meantime.
+    /// The retry delay, if the obstacle does not block the remaining objects.
     const fn retry(&self) -> Option<Duration> {
         match self {
             Self::Backoff(retry) | Self::Mutated { retry, .. } => Some(*retry),
@@ -79,7 +79,7 @@ impl Obstacle {
 pub struct Incomplete {
     /// The object that stopped the rest, or else the first one with an obstacle.
     pub object: ManifestId,
-    /// Its obstacle.
+    /// Why the object is not in its desired state.
     pub obstacle: Obstacle,
     /// When to retry. `None` means that the remaining objects were skipped: retry with backoff.
     pub retry: Option<Duration>,
@@ -209,7 +209,7 @@ impl OwnedObjects {
         Ok(())
     }
 
-    /// The same apply would be mutated in the same way.
+    /// Returns a remembered mutation of the object. Repeating the same apply would only cause it again.
     fn known_mutation(&self, one: &dyn OwnedObject, live: &DynamicObject) -> Option<Obstacle> {
         let (memory, manifest) = (&self.objects.memory, one.manifest());
         let (_, retry) = memory.held(MUTATED, &manifest.id, manifest.digest, clock::monotonic())?;

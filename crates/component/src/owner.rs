@@ -16,11 +16,11 @@ pub struct Owner {
 /// Who owns an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum OwnedBy {
-    /// This component owns it.
+    /// This component owns the object.
     Ours,
-    /// The named component or controller owns it.
+    /// The named component or controller owns the object.
     Others(String),
-    /// It has no owner.
+    /// The object has no owner.
     Nobodys,
 }
 

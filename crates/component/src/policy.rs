@@ -155,9 +155,9 @@ impl Default for Policies {
 pub struct Treatment {
     /// The policies.
     pub policies: Policies,
-    /// Wave in which it is applied.
+    /// The wave in which the object is applied.
     pub apply_order: i32,
-    /// Wave in which it is deleted.
+    /// The wave in which the object is deleted.
     pub delete_order: i32,
 }
 

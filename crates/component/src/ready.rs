@@ -10,11 +10,11 @@ use windlass_status::kstatus::{self, Status};
 /// The readiness of an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Readiness {
-    /// Its status according to kstatus.
+    /// The object's status according to kstatus.
     pub status: Status,
-    /// Whether it is ready.
+    /// Whether the object is ready.
     pub is_ready: bool,
-    /// Why it is not ready.
+    /// Why the object is not ready.
     pub message: String,
 }
 
@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     fn of(group: &str, kind: &str, status: &Value) -> (Status, bool) {
-        // Like a list item, it has no apiVersion or kind.
+        // Like a list item, the live object has no apiVersion or kind.
         let live = json!({"metadata": {"name": "a"}, "status": status});
         let live: DynamicObject = serde_json::from_value(live).unwrap();
         let id = ManifestId {

@@ -86,7 +86,7 @@ impl<'a> Referrer<'a> {
         }
     }
 
-    /// Its namespace.
+    /// The component's namespace.
     #[must_use]
     pub const fn namespace(&self) -> &'a str {
         self.namespace

@@ -86,11 +86,11 @@ pub enum Outcome {
     },
     /// All objects are ready, and nothing had to be done.
     Ready,
-    /// Something went wrong.
+    /// The reconcile failed.
     Failed(Error),
     /// The component is suspended.
     Suspended,
-    /// It is being deleted.
+    /// The component is being deleted.
     Deletion(Deletion),
 }
 
@@ -106,7 +106,7 @@ pub enum Deletion {
     },
     /// Somebody else blocks the deletion.
     Blocked(String),
-    /// Something went wrong.
+    /// The deletion failed.
     Failed(Error),
 }
 
@@ -137,8 +137,8 @@ pub struct Decision {
     pub next: Next,
 }
 
-/// Rows 1 to 3. Returns a decision if the reconcile ends before it applies anything. `loaded` is the component's
-/// digest, or the error from loading its references.
+/// Evaluates rows 1 to 3 of the module's table. Returns a decision if the reconcile ends before it applies anything.
+/// `loaded` is the component's digest, or the error from loading its references.
 #[must_use]
 pub fn open(view: &View<'_>, loaded: &Result<Digest, Error>) -> Option<Decision> {
     if view.previous.observed_generation.unwrap_or(0) <= 0 {
@@ -183,7 +183,7 @@ pub fn open(view: &View<'_>, loaded: &Result<Digest, Error>) -> Option<Decision>
     }
 }
 
-/// Rows 4 to 14. Call it with a `view` for which [`open`] returned `None`.
+/// Evaluates rows 4 to 14 of the module's table. Call it with a `view` for which [`open`] returned `None`.
 #[must_use]
 pub fn close(view: &View<'_>, outcome: &Outcome) -> Decision {
     match outcome {

@@ -57,7 +57,7 @@ impl fmt::Display for State {
 /// The reason of a component's Ready condition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Reason {
-    /// Seen for the first time.
+    /// The controller sees the component for the first time.
     FirstSeen,
     /// Everything is ready.
     Ready,
@@ -69,13 +69,13 @@ pub enum Reason {
     Retrying,
     /// A permanent error occurred.
     Error,
-    /// It did not become ready in time. Every timeout has this reason, regardless of the state.
+    /// The component did not become ready in time. Every timeout has this reason, regardless of the state.
     Timeout,
     /// The component is suspended.
     Suspended,
-    /// Its objects are being deleted.
+    /// The component's objects are being deleted.
     DeletionProcessing,
-    /// Its deletion waits for somebody else.
+    /// Another owner or its objects block the component's deletion.
     DeletionBlocked,
     /// A transient error occurred during deletion.
     DeletionRetrying,

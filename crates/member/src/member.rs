@@ -30,11 +30,11 @@ use crate::watch::watchers::Watchers;
 
 /// Options for the connection to a member.
 pub struct MemberOptions {
-    /// Its name.
+    /// The cluster's name.
     pub cluster: String,
-    /// Its client.
+    /// The client for the cluster's API server.
     pub client: Client,
-    /// The gate that its writes must pass.
+    /// The gate that writes to the cluster must pass.
     pub gate: Gate,
     /// Called with the name of the Work whose objects have changed.
     pub wake: Wake,
@@ -96,7 +96,7 @@ impl Member {
         })
     }
 
-    /// What is known about the workloads that were not available in the last delivery of a Work.
+    /// The known failure causes of the workloads that were unavailable in the last delivery of a Work.
     #[must_use]
     pub fn diagnoses(&self, work: &str) -> Diagnoses {
         self.watchers.causes.diagnoses(work)
@@ -121,8 +121,8 @@ impl Member {
         self.claimant.act_for(hub);
     }
 
-    /// Which other hub manages the cluster. If none does, this one claims it. This costs no request as long as
-    /// nothing changes.
+    /// Returns the other hub that manages the cluster. If there is none, this hub claims the cluster. This sends no
+    /// request while the claim is unchanged.
     ///
     /// # Errors
     /// The cluster or the hub did not answer.
@@ -140,10 +140,10 @@ impl Member {
         Box::pin(self.claimant.remove_rights()).await
     }
 
-    /// Does what is missing. This is level-triggered: call it whenever something may have changed.
+    /// Brings the cluster to the desired state. This is level-triggered: call it whenever something may have changed.
     pub async fn deliver(&self, desired: &Desired) -> Outcome {
         let result = self.pass(desired, None, None).run().await;
-        // Without a comparison, no version can be unknown.
+        // No known versions are passed, so the delivery can't stop at an unknown version.
         result.unwrap_or_else(|Kept { record, .. }| {
             let why = format!("the cluster runs an unknown version: {record}");
             Outcome::unsupported(why, None)
@@ -171,7 +171,7 @@ impl Member {
         self.pass(desired, Some(known), Some(demand)).run().await
     }
 
-    /// Answers a question about the placement with that UID. Objects that need nothing may have neither version.
+    /// Previews the differences or the delivery of a placement. Up-to-date objects may have neither version set.
     ///
     /// # Errors
     /// The cluster did not answer.
@@ -260,7 +260,7 @@ impl Member {
         Box::pin(self.promised.check(&self.connection)).await
     }
 
-    /// Moves each share of an AppliedWork to another one. Objects that are in no share stay.
+    /// Moves each group of an AppliedWork's objects to another AppliedWork. Objects that are in no group stay.
     ///
     /// # Errors
     /// See [`ApiError`]. A retry continues where it stopped.

@@ -55,7 +55,7 @@ impl Controller {
         }
     }
 
-    /// Works until the queue is closed.
+    /// Reconciles Runtimes until the queue is closed.
     pub(crate) async fn work(self) {
         let span_of = |key: &ObjectKey| tracing::error_span!("work", runtime = %key);
         let on_done = |took, has_failed| self.metrics.reconciled(took, has_failed);
@@ -178,7 +178,7 @@ impl Controller {
         Ok(())
     }
 
-    /// A process that is no longer the leader reports no failure, because another one continues.
+    /// Reports a failed reconcile. A former leader reports nothing, because the new leader continues the work.
     fn report_failure(&self, runtime: &Runtime, why: &str) {
         if self.writer.gate().is_open() {
             self.send_event(runtime, events::failure(why));

@@ -82,7 +82,7 @@ pub enum Pass {
 /// Whether a failure is transient. The operator retries in both cases.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Failure {
-    /// It may be transient, such as an outage or missing credentials.
+    /// The failure may be transient, such as an outage or missing credentials.
     Passing,
     /// Somebody must act: the object has another owner, a selector is immutable, or the server rejects the request.
     Standing,
@@ -95,13 +95,13 @@ pub struct View<'a> {
     pub runtime: &'a Runtime,
     /// The outcome of the reconcile.
     pub pass: &'a Pass,
-    /// Its own Deployment as it was last seen.
+    /// The Runtime's Deployment as it was last seen.
     pub deployment: Option<&'a Deployment>,
-    /// Whether its own Service exists.
+    /// Whether the Runtime's Service exists.
     pub has_service: bool,
 }
 
-/// A row of the table, 2 to 12.
+/// A row of the status table in the module's documentation, 2 to 12.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Row {
     /// The operator can't check whether the Secrets exist.
@@ -128,7 +128,7 @@ pub enum Row {
     RolledOut = 12,
 }
 
-/// Returns the matching row, or `None` for row 1.
+/// Returns the matching row of the status table, or `None` if the Runtime is being deleted.
 #[must_use]
 pub fn row(view: &View<'_>) -> Option<Row> {
     if view.runtime.metadata.deletion_timestamp.is_some() {
@@ -167,7 +167,7 @@ pub fn row(view: &View<'_>) -> Option<Row> {
     })
 }
 
-/// Returns the whole status, or `None` for row 1. A transition time changes only with its condition's status.
+/// Returns the whole status, or `None` during deletion. A transition time changes only with its condition's status.
 #[must_use]
 pub fn evaluate(view: &View<'_>, now: Timestamp) -> Option<RuntimeStatus> {
     let row = row(view)?;

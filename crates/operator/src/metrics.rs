@@ -20,7 +20,7 @@ pub(crate) struct Metrics {
 
 /// The values of the label `state`.
 const STATES: [&str; 5] = ["ready", "degraded", "progressing", "unknown", UNREADABLE];
-/// The stored object is not a valid Runtime.
+/// The state of a stored object that is not a valid Runtime.
 const UNREADABLE: &str = "unreadable";
 
 impl Metrics {

@@ -52,7 +52,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// All of them, in order.
+    /// All kinds, in apply order.
     pub const ALL: [Self; 5] = [
         Self::ConfigMap,
         Self::ServiceAccount,
@@ -61,7 +61,7 @@ impl Kind {
         Self::PodDisruptionBudget,
     ];
 
-    /// Its name in the API.
+    /// The kind's name in the API.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
@@ -73,7 +73,7 @@ impl Kind {
         }
     }
 
-    /// Its API resource.
+    /// The kind's API resource.
     pub(crate) fn resource(self) -> ApiResource {
         match self {
             Self::ConfigMap => ApiResource::erase::<ConfigMap>(&()),
@@ -84,7 +84,7 @@ impl Kind {
         }
     }
 
-    /// Its apiVersion.
+    /// The kind's apiVersion.
     #[must_use]
     pub const fn api_version(self) -> &'static str {
         match self {
@@ -98,16 +98,16 @@ impl Kind {
 /// An object that a Runtime needs.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Owned {
-    /// Its kind.
+    /// The object's kind.
     pub kind: Kind,
-    /// Its desired state.
+    /// The object's desired state.
     pub manifest: Value,
 }
 
 /// How long a Deployment may make no progress before it counts as failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Deadline(
-    /// Seconds.
+    /// The deadline in seconds.
     pub i32,
 );
 

@@ -1,4 +1,4 @@
-//! What happens to one object of a Runtime. Pure.
+//! Decides the action for one object of a Runtime. Pure.
 //!
 //! The table in [`windlass_member::decision`] decides. This module classifies the object for it:
 //!
@@ -35,15 +35,15 @@ use crate::objects::{APPLIED, Deadline, Kind, MANAGED_BY, OPERATOR, Variables, o
 /// The action for one object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Decision {
-    /// Nothing.
+    /// Leave the object unchanged.
     Leave,
-    /// Wait until it is gone. Its deletion triggers a reconcile.
+    /// Wait until the object is gone. Its deletion triggers a reconcile.
     Wait,
-    /// Create it.
+    /// Create the object.
     Create,
-    /// Update it, and keep the fields that others have added.
+    /// Update the object, and keep the fields that others have added.
     Apply,
-    /// Update it, and remove the fields that others have added.
+    /// Update the object, and remove the fields that others have added.
     Reclaim,
     /// Do nothing, because somebody must act. The message explains the problem and the fix.
     Refuse(String),
@@ -52,9 +52,9 @@ pub enum Decision {
 /// The Runtime that is being reconciled.
 #[derive(Clone, Copy, Debug)]
 pub struct Owner<'a> {
-    /// Its name.
+    /// The Runtime's name.
     pub name: &'a str,
-    /// Its UID.
+    /// The Runtime's UID.
     pub uid: &'a str,
 }
 
@@ -113,7 +113,7 @@ impl OwnedObject for RuntimeObject<'_> {
         }
     }
 
-    /// The whole Pod template, so that the change is one rollout.
+    /// Resets the whole Pod template, so that the change causes only one rollout.
     fn reset(&self, live: &DynamicObject) -> Option<&'static str> {
         let decision = decide(self.kind, &self.manifest, Some(live), self.owner);
         (decision == Decision::Reclaim).then_some("/spec/template")
@@ -420,7 +420,7 @@ mod tests {
 
     /// Existing Pods get the new variables with their next change.
     #[test]
-    fn an_upgrade_restarts_no_pods() {
+    fn operator_upgrade_restarts_no_pods() {
         let runtime: Runtime = serde_json::from_value(json!({
             "metadata": {"name": "chat", "namespace": "ai", "uid": "u"},
             "spec": {"image": {"repository": "i", "tag": "1"}, "provider": {"type": "openai", "model": "m"}},

@@ -29,7 +29,7 @@ const QUANTITY: &str = r"^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[n
 /// Longest qualified name: a DNS subdomain, a slash and 63 characters more.
 const QUALIFIED: usize = 317;
 
-/// For both kinds of placement.
+/// The CEL rules for both kinds of placement.
 const PLACEMENT: [Row; 17] = [
     // The name becomes the value of a label.
     (

@@ -19,7 +19,7 @@ mod tests {
         let inner = inner.map(|(mark, key)| (mark, &schema[key]));
         for (name, field) in properties
             .chain(inner)
-            // Only very large update runs need it, and the API server rejects their status if it lacks the field.
+            // Only very large runs need `compressedClusters`. If the CRD lacks it, their status is rejected.
             .filter(|(name, field)| field.is_object() && *name != "compressedClusters")
         {
             text.push_str(&format!("{}{name}\n", " ".repeat(depth)));

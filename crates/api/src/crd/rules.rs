@@ -8,14 +8,14 @@ type Row = (&'static str, &'static str, &'static str, &'static str);
 const NAMESPACE: &str = "x.group == '' && x.version == 'v1' && x.kind == 'Namespace'";
 
 const ROWS: [Row; 14] = [
-    // Ours: `addon-NAME` is the name of a placement.
+    // Windlass only: the Addon's placement is named `addon-NAME`.
     (
         "Addon",
         "",
         "size(self.metadata.name) < 58",
         "metadata.name must be shorter than 58 characters",
     ),
-    // Ours: it becomes the name of a Service, which is a DNS label that begins with a letter (RFC 1035).
+    // Windlass only: the name is also a Service's name, a DNS label that begins with a letter (RFC 1035).
     (
         "Runtime",
         "",

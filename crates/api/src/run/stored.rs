@@ -25,7 +25,7 @@ use crate::raw::stored_size;
 
 /// The largest status that is stored uncompressed, in bytes. Every run from a release without compression fits.
 const PLAIN: usize = 1_500_000;
-/// Clusters are shown next to their compressed entries up to this size of the status.
+/// A compressed status keeps a readable summary of its clusters up to this size, in bytes.
 const WITH_SUMMARY: usize = 1_300_000;
 /// The most bytes that compressed entries may expand to.
 const EXPANDED: u64 = 128 << 20;

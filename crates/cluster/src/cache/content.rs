@@ -15,7 +15,7 @@ use super::store::{Delta, ListOutcome, Listed, Source, Store, version_of};
 use crate::error::ApiError;
 use crate::signal::{Flag, Signal};
 
-/// What the clones of a [`super::Cache`] and its feed share.
+/// The state that the clones of a [`super::Cache`] share with its watch task.
 pub(super) struct Content {
     name: &'static str,
     pub(super) kind: Arc<dyn Kind>,

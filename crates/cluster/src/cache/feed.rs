@@ -29,13 +29,13 @@ use crate::error::ApiError;
 /// How long the watch may take to report an object that this process has written during a list, and that the list
 /// lacks.
 const DOUBT: Duration = Duration::from_secs(10);
-/// A watch may end this much before its time, which the server counts from when it receives the request.
+/// A watch may end this much before its timeout, which the server counts from when it receives the request.
 const EARLY: Duration = Duration::from_secs(1);
-/// A watch may end this much after its time.
+/// A watch may end this much after its timeout.
 const LATE: Duration = Duration::from_secs(5);
 /// A watch that has lasted this long works, even if it has reported nothing.
 const WORKS: Duration = Duration::from_secs(5);
-/// A load balancer may hold a request while the server restarts. A server that is only busy answers sooner.
+/// A slower response suggests that a load balancer held the request during a restart. A busy server answers sooner.
 const HELD: Duration = Duration::from_secs(5);
 
 /// Objects that are uncertain after a list, and until when the watch may report them.
@@ -46,13 +46,13 @@ struct Doubt {
 
 /// How a watch ended.
 enum End {
-    /// After its normal time.
+    /// The watch reached its timeout.
     InTime,
-    /// Early, with the reason if it is known.
+    /// The watch ended early, with the reason if it is known.
     Early(Option<ApiError>),
-    /// Because the server asks for fewer requests.
+    /// The server throttled the watch (429).
     Throttled(ApiError),
-    /// In a way that requires another list.
+    /// The watch can't resume, so another list is necessary.
     Stale(Option<ApiError>),
 }
 
@@ -82,7 +82,7 @@ struct Feed {
     source: Source,
     cache: Arc<Content>,
     outage: Outage,
-    /// A server that answers 429 is not down, so this time is not part of an outage.
+    /// The duration of throttling. A server that returns 429 is not down, so this is separate from the outage.
     overload: Outage,
     doubt: Option<Doubt>,
 }

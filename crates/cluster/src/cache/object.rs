@@ -18,7 +18,7 @@ impl<K: Resource + Send + Sync + 'static> Object for K {
     }
 }
 
-/// Everything that a cache does with the type of its objects.
+/// The operations of a cache that depend on the type of its objects.
 pub(super) trait Kind: Send + Sync {
     /// Decodes and trims an object.
     fn decode(&self, text: &str) -> serde_json::Result<Arc<dyn Object>>;
@@ -36,7 +36,7 @@ pub(super) fn typed<K: Send + Sync + 'static>(object: Arc<dyn Object>) -> Option
 /// Removes what no reader of a cache needs.
 pub(super) fn trim_metadata(metadata: &mut ObjectMeta) {
     metadata.managed_fields = None;
-    // A decoded list has room for four entries.
+    // Decoding allocates room for at least four entries, so free the unused capacity.
     if let Some(finalizers) = &mut metadata.finalizers {
         finalizers.shrink_to_fit();
     }

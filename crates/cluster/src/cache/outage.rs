@@ -12,7 +12,7 @@ const SHORTEST: Duration = Duration::from_millis(500);
 const LONGEST: Duration = Duration::from_secs(30);
 /// Fraction by which a pause varies randomly.
 const JITTER: f64 = 0.3;
-/// A restore includes a start of the API server, which takes longer than this.
+/// A shorter outage can't be a restore, because restarting an API server takes longer.
 const RESTORED: Duration = Duration::from_secs(1);
 
 /// Tracks the length of an outage, which determines the delay before the next attempt.

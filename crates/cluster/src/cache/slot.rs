@@ -32,9 +32,9 @@ static RECENT: Mutex<VecDeque<Weak<Slot>>> = Mutex::new(VecDeque::new());
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub enum Similar {
-    /// Those with the same namespace and name, in the caches of different clusters.
+    /// Objects with the same namespace and name, in the caches of different clusters.
     ByKey,
-    /// Those with the same namespace and the same value of this label.
+    /// Objects with the same namespace and the same value of this label.
     ByLabel(&'static str),
 }
 
@@ -106,7 +106,7 @@ pub(super) struct Slot {
     forms: Mutex<Forms>,
 }
 
-/// At least one form exists.
+/// The decoded and the packed form of an object. At least one of them exists.
 struct Forms {
     decoded: Option<Arc<dyn Object>>,
     packed: Option<Packed>,
@@ -154,7 +154,7 @@ impl Slot {
         let packed = self.codec.as_ref().zip(forms.packed.as_ref());
         let object = packed
             .and_then(|(codec, packed)| (codec.decode)(str::from_utf8(&packed.text()).ok()?).ok());
-        // A missing object could cause a deletion, so a bug must not look like one.
+        // Panic instead of returning nothing: a caller could treat a missing object as deleted.
         #[allow(clippy::expect_used, reason = "the text was encoded from this type")]
         let object = object.expect("a packed object can be decoded");
         forms.decoded = Some(Arc::clone(&object));

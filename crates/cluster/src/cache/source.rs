@@ -26,7 +26,7 @@ const WATCH_SECONDS: u32 = 290;
 /// The metadata that can be read from any object.
 pub(super) type Bare = PartialObjectMeta<DynamicObject>;
 
-/// An object in the form in which it was sent.
+/// An object from the server, decoded or unreadable.
 pub(super) enum Sent {
     Object(Arc<dyn Object>),
     Unreadable(Unreadable),

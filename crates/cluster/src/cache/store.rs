@@ -205,7 +205,7 @@ impl Store {
         self.unreadable.contains_key(key)
     }
 
-    /// Records an object that can't be read. False if the cache already knows that or has a later state.
+    /// Records an unreadable object. Returns false if the cache already has this version or a later one.
     pub(super) fn put_unreadable(&mut self, object: &Unreadable) -> bool {
         let at = version_of(&object.metadata);
         let known = self.objects.get(&object.key).filter(|entry| {

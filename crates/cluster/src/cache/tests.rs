@@ -211,7 +211,7 @@ fn removing_the_last_finalizer_removes_the_object() {
     f.cache.observe(object("a", "1", 1, "x"));
     assert!(f.cache.is_empty());
 
-    // With one more finalizer it still exists, and so does an object with graceful deletion.
+    // An object with a remaining finalizer still exists, and so does an object with graceful deletion.
     let held = |change: fn(&mut ConfigMap)| {
         let f = Fixture::new();
         let mut held = last.clone();

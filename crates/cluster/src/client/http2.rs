@@ -34,7 +34,7 @@ const PING_AFTER: Duration = Duration::from_secs(25);
 const PING_TIMEOUT: Duration = Duration::from_secs(15);
 /// The longest pause between two checks for the server's settings. hyper has no way to wait for them.
 const SETTINGS_CHECK: Duration = Duration::from_millis(16);
-/// So large that a stream which nobody reads does not stop the others.
+/// The flow-control window of a connection. It is large so that an unread stream does not block the others.
 const CONNECTION_WINDOW: u32 = 1 << 30;
 /// If a request is cancelled after this long, and the connection was silent the whole time, it may be dead.
 const SUSPECT: Duration = Duration::from_secs(1);
@@ -68,7 +68,7 @@ pub(super) struct Pool {
 struct Connection {
     sender: SendRequest<Body>,
     limit: Arc<AtomicUsize>,
-    /// Has one more reference for each open stream.
+    /// The reference count tracks the number of open streams.
     streams: Arc<()>,
     answers: AtomicUsize,
     /// A retired connection gets no new requests. Its streams continue.
@@ -192,7 +192,7 @@ impl Pool {
         let announced = Arc::clone(&limit);
         let task = poll_fn(move |context| {
             announced.store(task.current_max_send_streams().max(1), Relaxed);
-            // The requests get the connection's errors.
+            // Ignore the result: each request gets the connection's error itself.
             Pin::new(&mut task).poll(context).map(drop)
         });
         clock::spawn("connection", task);
@@ -221,7 +221,7 @@ impl Connection {
 struct Waiting<'a> {
     connection: &'a Connection,
     answers: usize,
-    /// None after the request has ended.
+    /// When the request started to wait; none after it has ended.
     since: Option<Instant>,
 }
 

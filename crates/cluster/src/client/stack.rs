@@ -56,7 +56,7 @@ fn take_token_file(config: &mut Config) -> Result<Option<Arc<TokenFile>>, String
 }
 
 struct Connections {
-    /// None without TLS, whose handshake chooses the protocol.
+    /// The HTTP/2 connections; none without TLS, because the TLS handshake negotiates the protocol.
     http2: Option<Arc<Pool>>,
     http1: Client<Connector, Body>,
 }

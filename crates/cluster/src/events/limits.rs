@@ -66,9 +66,9 @@ pub(super) enum Admission {
     First,
     /// The count of the event with that name is updated.
     Repeat { name: String, count: i32 },
-    /// It is counted but not sent.
+    /// The event is counted but not sent.
     Counted,
-    /// It is dropped.
+    /// The event is dropped.
     Refused,
 }
 
@@ -103,7 +103,7 @@ pub(super) struct Limits {
 }
 
 impl Limits {
-    /// Decides about an event.
+    /// Decides whether to create, repeat, count or drop an event.
     pub(super) fn admit(&mut self, key: &Key, now: Instant) -> Admission {
         self.admissions += 1;
         if self.admissions.is_multiple_of(SWEEP) {
@@ -142,7 +142,7 @@ impl Limits {
         self.series.insert(key.clone(), series);
     }
 
-    /// The event no longer exists, so the next one of its kind is a new one.
+    /// Ends the series of an event that no longer exists, so that the next occurrence creates a new event.
     pub(super) fn forget(&mut self, key: &Key) {
         self.series.remove(key);
     }
@@ -236,7 +236,7 @@ mod tests {
         let mut limits = Limits::default();
         let start = clock::monotonic();
         let (mut sent, mut counted, mut last) = (0, 0, 0);
-        // For ten minutes, it becomes unhealthy and healthy again twice a second.
+        // For ten minutes, the object becomes unhealthy and healthy again twice a second.
         for half in 0..1200u64 {
             let now = start + Duration::from_millis(500 * half);
             let key = key("a", if half % 2 == 0 { "down" } else { "up" });

@@ -1,4 +1,4 @@
-//! Which of several processes acts: the holder of a Lease, or without an election, this one.
+//! Decides which process is the leader: the holder of a Lease or, without an election, this process.
 
 use std::future::Future;
 use std::time::Duration;

@@ -15,7 +15,7 @@ use crate::clock::{self, Instant};
 use crate::error::ApiError;
 use crate::signal::Signal;
 
-/// What is known about the Lease. Clones share it.
+/// The observed state of another program's Lease. Clones share the state.
 #[derive(Clone)]
 pub(crate) struct Rival {
     key: ObjectKey,
@@ -56,7 +56,7 @@ impl Rival {
         ))
     }
 
-    /// Logs what keeps this process from acting, or from knowing whether it may.
+    /// Logs why the other program's Lease blocks this process, or why the Lease can't be read.
     pub(crate) async fn report(&self) {
         let mut reported = None;
         self.first_read(|error| {
@@ -124,7 +124,7 @@ impl Rival {
         }
     }
 
-    /// Waits until somebody holds the Lease, and returns the objection.
+    /// Waits until the other program holds the Lease, and returns why this process must stop.
     pub(crate) async fn wait_until_held(&self) -> String {
         let mut changes = self.changed.waiter();
         loop {

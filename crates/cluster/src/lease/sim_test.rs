@@ -21,15 +21,15 @@ fn contender(identity: &str) -> Contender {
 /// The clock and the faults of a contender in one run.
 #[derive(Clone, Debug)]
 struct Life {
-    /// The speed of its clock in thousandths.
+    /// The speed of the contender's clock, in thousandths.
     rate: u64,
-    /// The error of its wall clock.
+    /// The offset of the contender's wall clock.
     skew: i64,
-    /// When it starts.
+    /// When the contender starts.
     starts: u64,
-    /// When it is paused (SIGSTOP), and for how long.
+    /// When the contender is paused (SIGSTOP), and for how long.
     pauses: Vec<(u64, u64)>,
-    /// When it is killed, if it is.
+    /// When the contender is killed, if ever.
     dies: Option<u64>,
 }
 
@@ -117,7 +117,7 @@ struct Sim {
     leaders: Vec<usize>,
 }
 
-/// From here on, the network works well.
+/// After this time, the network has no faults.
 const CALM: u64 = 100_000;
 const END: u64 = 160_000;
 /// The timeout of an attempt: a third of the renew deadline.
@@ -286,7 +286,7 @@ impl Sim {
                 return self.at(wakes, Event::Wake { who, turn });
             }
             Step::StepDown(_) => {
-                // Its process restarts without any knowledge.
+                // The contender's process restarts with no state.
                 let fresh = contender(&format!("node-{who}-{turn}"));
                 self.nodes[who].state = LeaseState::new(fresh);
                 return self.at(self.now + 500, Event::Wake { who, turn });

@@ -34,7 +34,7 @@ pub struct Contender {
     pub name: String,
     /// A unique name. Even the same process has another one after a restart.
     pub identity: String,
-    /// The durations.
+    /// The lease duration, renew deadline and retry period.
     pub timing: Timing,
 }
 
@@ -73,15 +73,15 @@ pub struct LeaseState {
     contender: Contender,
     /// The last read lease; none if there was none.
     lease: Option<Lease>,
-    /// When it was read; none if it may have changed since.
+    /// When the lease was read; none if it may have changed since.
     observed_at: Option<Instant>,
     /// The last record. It is kept after the lease is deleted, because the holder may still be the leader.
     seen: Option<Seen>,
     /// When our last successful write was sent.
     led: Option<Instant>,
-    /// The time in that write.
+    /// The renew time in our last successful write.
     renewed: Option<Timestamp>,
-    /// No attempt before that time, after a failure.
+    /// After a failure, the earliest time for the next attempt.
     pause: Option<Instant>,
     /// The last attempts got no answer. The server may have been restored in the meantime.
     is_away: bool,
@@ -92,11 +92,11 @@ pub struct LeaseState {
 pub enum Failed {
     /// Another process was faster. The lease must be read again.
     Raced,
-    /// No answer, or a rejection.
+    /// The server did not respond, or rejected the request.
     Outage,
 }
 
-/// Why a leader no longer is one.
+/// Why a process has lost leadership.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Loss {
     /// Another process holds the lease, or none does.
@@ -117,7 +117,7 @@ pub enum Loss {
 /// What to do next.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Step {
-    /// Nothing before that moment, unless the lease changes.
+    /// Wait until this time, or until the lease changes.
     Wait(Instant),
     /// Read the lease, then call [`LeaseState::observe`] or [`LeaseState::failed`].
     Look,
@@ -251,7 +251,7 @@ impl LeaseState {
         });
     }
 
-    /// Why this process was the leader and no longer is.
+    /// Why this process has lost leadership, if it has.
     fn lost(&self, now: Instant) -> Option<Loss> {
         let deadline = self.leads_until()?;
         if self.holder() != Some(&self.contender.identity) {

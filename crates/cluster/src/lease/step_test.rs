@@ -43,13 +43,13 @@ fn lease(holder: &str, version: &str, promised: i32) -> Lease {
 /// An event for a contender, at a given second.
 #[derive(Clone, Copy)]
 enum On {
-    /// It read a lease with this holder, version and duration in seconds.
+    /// The contender read a lease with this holder, version and duration in seconds.
     Read(&'static str, &'static str, i32),
-    /// It read its own lease from before its last renewal, with this version.
+    /// The contender read its own lease from before its last renewal, with this version.
     Earlier(&'static str),
-    /// It found no lease.
+    /// The contender found no lease.
     None,
-    /// A write that it sent at that time has succeeded, and has that version.
+    /// The contender's write, sent at the event's time, succeeded and returned this version.
     Wrote(&'static str),
     Raced,
     Outage,

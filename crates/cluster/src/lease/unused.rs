@@ -34,7 +34,7 @@ fn renewed(lease: &Lease) -> Option<Timestamp> {
     Some(lease.spec.as_ref()?.renew_time.as_ref()?.0)
 }
 
-/// When to mark a Lease, and its mark. A write before it expires would disturb its holder.
+/// When to mark a Lease as unused, and the mark's value. A write before the Lease expires would disturb its holder.
 fn due(lease: &Lease) -> Option<(Timestamp, String)> {
     let renewed = renewed(lease).filter(|_| !is_marked(lease))?;
     let seconds = lease
@@ -110,7 +110,7 @@ impl Marker {
         drop(tokio::time::timeout(pause, changed.notified()).await);
     }
 
-    /// Another process that still runs sees this, and marks the Lease again.
+    /// Removes the mark. Another process that still runs without the Lease sees this, and marks it again.
     async fn remove(&self) {
         let Some(lease) = self.cache.get(&self.key).filter(|lease| is_marked(lease)) else {
             return;

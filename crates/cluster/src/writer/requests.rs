@@ -50,7 +50,7 @@ impl Writer {
             .boxed()
     }
 
-    /// None if the object does not exist.
+    /// Reads an object; none if it does not exist.
     pub(super) fn read<'a>(
         &'a self,
         url: &'a str,
@@ -91,7 +91,7 @@ impl Writer {
         })
     }
 
-    /// An answer that is not a `T`, such as a proxy's page, does not show what the API server has done.
+    /// Sends a write. A response that is not a `T`, such as a proxy's error page, leaves the result unknown.
     async fn send_checked<T: DeserializeOwned>(
         &self,
         method: Method,

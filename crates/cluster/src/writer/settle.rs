@@ -1,4 +1,4 @@
-//! What a live object shows about a write whose answer was lost.
+//! Decides from the live object whether a write with a lost response was executed.
 
 use serde_json::Value;
 

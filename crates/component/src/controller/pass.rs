@@ -109,7 +109,7 @@ impl<C: Component> Shared<C> {
         let is_watched = self.references.claim(&pass.key, &found);
         let referrer = Referrer::new(&pass.key.namespace, Some(&pass.object));
         let loaded = load_for(&found, &self.loaders, &self.writer, referrer, is_deleting).await;
-        // Only the initial list of a watch shows changes between this read and that list.
+        // If a watch has not synced yet, keep waiting: only its initial list shows changes since this read.
         if loaded.is_ok() && is_watched {
             self.references.waits(&pass.key, false);
         }

@@ -42,7 +42,7 @@ pub enum Wakes {
     /// Every change.
     #[default]
     OnChange,
-    /// Its creation, its deletion, and its replacement by another object of the same name.
+    /// Only the object's creation, deletion, or replacement by another object of the same name.
     OnIdentity,
 }
 

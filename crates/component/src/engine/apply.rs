@@ -32,13 +32,13 @@ const NOT_ESTABLISHED: Duration = Duration::from_secs(1);
 /// The effect of a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Written {
-    /// It created the object.
+    /// The write created the object.
     Created,
-    /// It changed the object.
+    /// The write changed the object.
     Changed,
-    /// It changed nothing.
+    /// The write changed nothing.
     Same,
-    /// It was a periodic reapply of an object that was up to date.
+    /// The write was a periodic reapply of an object that was up to date.
     Again,
 }
 
@@ -70,7 +70,7 @@ struct ObjectResult {
     uid: Option<String>,
     /// `None` if the object does not exist.
     readiness: Option<Readiness>,
-    /// The wait reason, if it is not ready.
+    /// The wait reason, if the object is not ready.
     waits_for: Option<String>,
 }
 
@@ -79,7 +79,7 @@ struct ObjectResult {
 pub(crate) enum Applied {
     /// Everything is ready, and nothing had to be changed.
     Ready,
-    /// The wait reason.
+    /// Some objects are not ready. The text says what the component waits for.
     Waits(String),
 }
 

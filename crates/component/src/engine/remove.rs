@@ -37,11 +37,11 @@ pub(crate) struct Progress {
 
 /// The removal state of one object.
 enum RemovalState {
-    /// It is gone, or no longer ours. `wrote` is true if our write caused that.
+    /// The object is gone, or no longer ours. `wrote` is true if our write caused that.
     Removed { wrote: bool },
-    /// It is terminating.
+    /// The object is terminating.
     Terminating { wrote: bool, finalizers: String },
-    /// Somebody else blocks its deletion.
+    /// Another owner or its objects block the deletion.
     Blocked(String),
 }
 

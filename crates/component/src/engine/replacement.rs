@@ -1,4 +1,4 @@
-//! What an object keeps when the update policy Replace overwrites it.
+//! Preserves selected fields of an object when the update policy Replace overwrites it.
 
 use kube::ResourceExt;
 use kube::core::DynamicObject;

@@ -14,9 +14,9 @@ const PAGE: u32 = 50;
 /// A kind that an operator creates.
 #[derive(Clone, Debug)]
 pub struct OwnedKind {
-    /// Its name in logs and on `/readyz`.
+    /// The kind's name in logs and on `/readyz`.
     pub name: &'static str,
-    /// Its API resource.
+    /// The kind's API resource.
     pub resource: ApiResource,
     /// Whether the operator reads the status. If not, the cache drops it.
     pub has_status: bool,
@@ -27,7 +27,7 @@ pub struct OwnedKind {
 pub struct Selector<'a> {
     /// The namespace to watch. `None` means all.
     pub namespace: Option<&'a str>,
-    /// Key and value of a label that all its objects have.
+    /// Key and value of a label that all of the operator's objects have.
     pub label: (&'static str, &'static str),
 }
 
@@ -124,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn packed_object_is_restored_with_or_without_its_status() {
+    fn packing_round_trips_with_or_without_the_status() {
         let whole: DynamicObject = serde_json::from_value(json!({"metadata": {"name": "chat"},
             "spec": {"a": [1, "x", null]}, "status": {"b": true}}))
         .unwrap();

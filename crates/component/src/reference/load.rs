@@ -28,7 +28,7 @@ use crate::reference::{
 
 /// Shorter values are not redacted, because they could be ordinary words.
 const SHORTEST_SECRET: usize = 4;
-/// The same limit for single lines of a value.
+/// Shorter lines of a multi-line value are not redacted on their own.
 const SHORTEST_LINE: usize = 12;
 /// Replaces a redacted value. It also ends a truncated message.
 const HIDDEN: &str = "…";

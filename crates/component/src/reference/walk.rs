@@ -18,24 +18,24 @@ const MAX_DEPTH: usize = 512;
 /// A reference and its location.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Found {
-    /// Its kind ([`crate::reference::Reference::KIND`], or one of the built-in ones).
+    /// The reference's kind ([`crate::reference::Reference::KIND`], or a built-in kind).
     pub kind: &'static str,
-    /// Its path: field names, map keys and list indexes.
+    /// The path in the spec: field names, map keys and list indexes.
     pub path: Vec<String>,
     /// The reference as JSON.
     pub value: Value,
-    /// Whether it may be missing once the component is being deleted.
+    /// Whether the referenced object may be missing while the component is being deleted.
     pub not_on_deletion: bool,
 }
 
 impl Found {
-    /// Its path as a JSON list, for the digest.
+    /// The reference's path as a JSON list, for the digest.
     #[must_use]
     pub fn path_text(&self) -> String {
         Value::from(self.path.clone()).to_string()
     }
 
-    /// Its path in readable form.
+    /// The reference's path in readable form.
     #[must_use]
     pub fn place(&self) -> String {
         format!("spec.{}", self.path.join("."))

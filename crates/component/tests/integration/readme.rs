@@ -112,7 +112,7 @@ mod tests {
 
     /// The operator is a child process that runs this test again.
     #[test]
-    fn the_operator_of_an_earlier_readme_works() {
+    fn operator_from_an_older_readme_still_runs() {
         if std::env::var_os(OPERATOR).is_some() {
             main().unwrap();
         } else {
@@ -123,7 +123,7 @@ mod tests {
     }
 
     fn start_operator(kubeconfig: &Path) -> Operator {
-        let name = "readme::tests::the_operator_of_an_earlier_readme_works";
+        let name = "readme::tests::operator_from_an_older_readme_still_runs";
         let child = Command::new(std::env::current_exe().unwrap())
             .args(["--exact", name])
             .env(OPERATOR, "1")

@@ -171,7 +171,7 @@ fn a_spec_that_is_nested_too_deeply_is_an_error() {
     }
     let error = references(&value).unwrap_err();
     assert!(error.to_string().contains("nested deeper"), "{error}");
-    // Dropping it level by level keeps the stack small.
+    // Drop the value level by level, to avoid a stack overflow.
     while let serde_json::Value::Array(mut items) = value {
         value = items.pop().unwrap();
     }

@@ -19,7 +19,7 @@ use crate::rules::{merge, ownership};
 /// How an apply failed.
 #[derive(Debug)]
 pub enum Refusal {
-    /// The server's answer.
+    /// The server returned an error.
     Answer(ApiError),
     /// The object has changed since it was read. The next pass sees the change.
     Raced,
@@ -31,9 +31,9 @@ impl From<ApiError> for Refusal {
     }
 }
 
-/// One apply.
+/// The inputs of one apply.
 pub struct Application<'a> {
-    /// The API resource of its kind.
+    /// The API resource of the object's kind.
     pub kind: &'a ApiResource,
     /// The object's identifier.
     pub id: &'a ManifestId,
@@ -60,7 +60,7 @@ impl Applier {
         Self { writer }
     }
 
-    /// Applies an object. Returns it as the server then has it.
+    /// Applies an object, and returns the stored result.
     ///
     /// # Errors
     /// See [`Refusal`].
@@ -78,7 +78,7 @@ impl Applier {
             object: moved_on.as_ref().unwrap_or(what.object),
             ..*what
         };
-        // The record of a merge means that fields are owned by updates. They must first be owned by apply.
+        // A last-applied annotation means that updates own the fields. Move them to the apply entry first.
         let merged = what
             .live
             .is_some_and(|live| annotation(live, labels::LAST_APPLIED).is_some());
@@ -140,7 +140,7 @@ impl Applier {
             .await
     }
 
-    /// Returns the new resourceVersion, if there was anything to do.
+    /// Sends the ownership migration patch, if there is one, and returns the new resourceVersion.
     async fn migrate(
         &self,
         what: &Application<'_>,
@@ -161,7 +161,7 @@ impl Applier {
         }
     }
 
-    /// For objects that can't be applied because a list in them repeats a key.
+    /// Merges an object on the client. The server can't apply an object if a list in it repeats a key.
     async fn merge(&self, what: &Application<'_>) -> Result<DynamicObject, Refusal> {
         let wanted = merge::recorded(as_json(what.object));
         let Some(live) = self.read(what).await? else {

@@ -61,7 +61,7 @@ impl Connection {
             .await
     }
 
-    /// Whether the server answers.
+    /// Checks that the API server responds.
     pub async fn answers(&self) -> Result<(), ApiError> {
         match tokio::time::timeout(PROBE_TIMEOUT, self.writer.client().apiserver_version()).await {
             Ok(Ok(_)) => Ok(()),

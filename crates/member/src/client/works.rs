@@ -19,14 +19,14 @@ use crate::watch::placed::{AT_ONCE, SYNC_TIMEOUT, Wake};
 pub(crate) struct Works {
     writer: MemberWriter,
     cache: Cache<AppliedWork>,
-    /// resourceVersions by UID from answers to this engine's own writes.
+    /// The resourceVersion that this engine last wrote, by the object's UID.
     own: Arc<DashMap<String, String>>,
     /// Locks, because a Work can't be delivered and removed at the same time.
     locks: DashMap<String, Arc<tokio::sync::Mutex<()>>>,
 }
 
 impl Works {
-    /// Starts the watch. Changes by others wake the Work of that name.
+    /// Starts the watch. When another client changes an AppliedWork, the Work with the same name is woken.
     pub fn start(writer: MemberWriter, wake: Wake) -> Self {
         let own = Arc::<DashMap<String, String>>::default();
         let written = Arc::clone(&own);
@@ -61,7 +61,7 @@ impl Works {
     }
 
     pub fn remove_lock(&self, work: &str) {
-        // Somebody who waits for the lock must not get it while the next caller gets a new one.
+        // Keep a lock that a task waits for. Otherwise, the next caller would get a second lock for the name.
         self.locks
             .remove_if(work, |_, lock| Arc::strong_count(lock) == 1);
     }
@@ -136,7 +136,7 @@ impl Works {
         }
     }
 
-    /// The AppliedWork that was found, labelled with its placement, or else a new one.
+    /// Returns the given AppliedWork, labelled with its placement, or creates one if there is none.
     pub async fn own_or_create(
         &self,
         known: Option<AppliedWork>,
@@ -160,8 +160,8 @@ impl Works {
         Ok(work)
     }
 
-    /// The AppliedWork with labels that identify its owner, if two placements may claim the name. This must happen
-    /// before anything else is done with it.
+    /// Labels an AppliedWork with its placement if two placements may claim its name. Call this before any other use of
+    /// the AppliedWork.
     pub async fn marked(
         &self,
         mut work: AppliedWork,
@@ -192,7 +192,7 @@ impl Works {
         Ok(live)
     }
 
-    /// Adds the server's answer to the cache. It wakes nobody.
+    /// Adds a write response to the cache without waking a Work.
     pub fn observe(&self, work: AppliedWork) {
         let (uid, version) = state_of_meta(&work.metadata);
         self.own.insert(uid.clone(), version);

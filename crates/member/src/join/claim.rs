@@ -41,10 +41,10 @@ const SESSION: &str = "windlass.dev/hub-session";
 const CONTESTED: &str = "windlass.dev/contested-by";
 const LEAVES: &str = "windlass.dev/leaves";
 
-/// A hub, as its engines know it.
+/// The identity and leader state of the hub that claims clusters.
 #[derive(Clone)]
 pub struct Hub {
-    /// See [`hub_name`].
+    /// The hub's name in claims ([`hub_name`]).
     pub name: String,
     /// This process, and whether it is the leader.
     pub seat: Seat,
@@ -69,7 +69,7 @@ impl Hub {
 pub struct Claim {
     /// The hub: the UID of its namespace `kube-system`, plus a suffix if copies of the hub exist.
     pub hub: String,
-    /// URL of the hub's API server, for people.
+    /// URL of the hub's API server, for messages.
     pub server: Option<String>,
     /// The name of the cluster on that hub.
     pub cluster: String,
@@ -96,7 +96,7 @@ impl Claim {
         })
     }
 
-    /// The AppliedWork with this content, based on the one that was read.
+    /// Returns the AppliedWork that stores this claim, based on the one that was read.
     pub(super) fn onto(
         &self,
         read: Option<&AppliedWork>,
@@ -129,8 +129,8 @@ impl Claim {
         work
     }
 
-    /// Writes the claim in place of the one that was read; none: there was none. With an owner, it is deleted with
-    /// that.
+    /// Replaces the claim that was read, or creates one if there was none. If an owner is given, the claim is deleted
+    /// with that owner.
     ///
     /// # Errors
     /// See [`ApiError`]: `Conflict` or `AlreadyExists` if somebody else has written in the meantime.
@@ -147,7 +147,7 @@ impl Claim {
         }
     }
 
-    /// The hub in a form for messages.
+    /// Describes the claiming hub for messages.
     #[must_use]
     pub fn whose(&self) -> String {
         let uid = format!("UID {} of its namespace kube-system", uid_of(&self.hub));
@@ -158,8 +158,8 @@ impl Claim {
     }
 }
 
-/// The hub's account on a member as an owner, by the UID of its ClusterRole. Objects with this owner are deleted with
-/// the hub's rights.
+/// An owner reference to the hub's ClusterRole on a member. Objects with this owner are deleted when the hub's
+/// permissions are removed.
 #[must_use]
 pub fn account(role: &str) -> OwnerReference {
     OwnerReference {
@@ -171,7 +171,7 @@ pub fn account(role: &str) -> OwnerReference {
     }
 }
 
-/// The UID in a hub's name. Copies share it.
+/// The UID in a hub's name. Copies of a hub have the same UID.
 pub(super) fn uid_of(hub: &str) -> &str {
     hub.split('/').next().unwrap_or(hub)
 }
@@ -188,9 +188,9 @@ pub fn hub_name(uid: &str, copy: Option<&str>) -> String {
 /// The process that evaluates the claim.
 #[derive(Clone, Copy, Debug)]
 pub struct Me<'a> {
-    /// The hub.
+    /// The name of this process's hub.
     pub hub: &'a str,
-    /// This process.
+    /// The signature of this process.
     pub session: &'a str,
     /// Whether this process has signed an earlier state of the claim.
     pub has_signed: bool,
@@ -203,7 +203,7 @@ pub struct Me<'a> {
 pub enum Verdict {
     /// This process may write.
     Ours,
-    /// It may write after it has signed.
+    /// This process may write after it has signed the claim.
     Sign,
     /// Another process of the same hub has replaced this one's signature. If this one is still the leader, there are
     /// two hubs.
@@ -245,7 +245,7 @@ pub fn decide(me: Me<'_>, claim: Option<&Claim>) -> Verdict {
     }
 }
 
-/// The claim to write after a verdict, for a cluster of that name.
+/// The claim to write for `cluster` after a verdict.
 #[must_use]
 pub fn next(me: Me<'_>, verdict: Verdict, claim: Option<&Claim>, cluster: &str) -> Claim {
     let old = claim.cloned().unwrap_or_default();
@@ -278,7 +278,7 @@ impl Elsewhere {
     /// The reason for a member that is the hub's own cluster.
     pub const IS_THE_HUB: &'static str = "ClusterIsTheHub";
 
-    /// The member of that name is the hub's own cluster.
+    /// Reports that the member `cluster` is the hub's own cluster.
     #[must_use]
     pub fn the_hub(cluster: &str) -> Self {
         let message = format!(

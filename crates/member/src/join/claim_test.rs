@@ -14,7 +14,7 @@ fn claim(hub: &str, session: &str) -> Claim {
 }
 
 #[test]
-fn verdict_depends_on_the_claims_hub_and_session() {
+fn write_access_depends_on_the_hub_and_session_in_the_claim() {
     let contested = Claim {
         contested_by: Some("p1".into()),
         ..claim("hub", "p2")
@@ -47,7 +47,7 @@ fn verdict_depends_on_the_claims_hub_and_session() {
 }
 
 #[test]
-fn refusal_names_the_other_hub_and_the_next_command() {
+fn claim_conflict_message_names_the_other_hub_and_the_fix() {
     let me = Me {
         hub: "hub",
         session: "p1",
@@ -106,9 +106,9 @@ struct Process {
 #[derive(Clone, Debug)]
 enum At {
     Rest,
-    /// It has read this version of the claim.
+    /// The process has read this version of the claim.
     Read(usize, Option<Claim>),
-    /// After that, it learned that it holds its hub's lease.
+    /// The process has read the claim, and then confirmed that it holds its hub's lease.
     Holds(usize, Option<Claim>),
 }
 
@@ -126,8 +126,8 @@ struct History {
 impl History {
     fn begin(&mut self, hub: usize) {
         let session = format!("p{}", self.processes.len());
-        // The previous holder has released it, or an administrator has deleted it. In the second case, the holder may
-        // not know.
+        // The previous holder has released the lease, or an administrator has deleted it. In the second case, the
+        // holder may not know.
         self.holders[hub] = Some(session.clone());
         self.processes.push(Process {
             hub,
@@ -148,7 +148,7 @@ impl History {
         fits
     }
 
-    /// One request of a process. `dies`: its answer never arrives, and the request may arrive late.
+    /// Sends a process's next request. With `dies`, the response is lost, and the request may arrive late.
     fn act(&mut self, number: usize, dies: bool) {
         let mut process = self.processes[number].clone();
         if process.stopped {
@@ -239,12 +239,12 @@ proptest! {
     }
 
     #[test]
-    fn two_copies_of_a_hub_stop_after_a_few_writes(events in events()) {
+    fn two_copies_of_a_hub_stop_writing_after_a_few_conflicts(events in events()) {
         let mut history = play(&events, 2);
         history.begin(0);
         history.begin(1);
         let pair = [history.processes.len() - 2, history.processes.len() - 1];
-        // Both continue to work, in turns.
+        // Both hubs keep running, and take turns.
         for _ in 0..12 {
             for number in pair {
                 history.act(number, false);

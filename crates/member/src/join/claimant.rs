@@ -36,7 +36,7 @@ const TRIES: usize = 5;
 pub(crate) enum Intent {
     /// Only read, and claim the cluster if nobody manages it.
     Read,
-    /// To write.
+    /// Write to the cluster.
     Write,
     /// Remove or release objects. The claim is read again first.
     Remove,
@@ -70,7 +70,7 @@ impl Claimant {
         *self.hub.lock() = Some(hub);
     }
 
-    /// Call this before each write.
+    /// Checks that this hub may write to the cluster. Call this before each write.
     ///
     /// # Errors
     /// `Rejected`, with a message for people, if another hub manages the cluster.
@@ -81,12 +81,12 @@ impl Claimant {
         }
     }
 
-    /// Returns why this hub must not do what it intends, if it must not.
+    /// Returns why this hub must not carry out `intent`, or `None` if it may.
     pub async fn verify(&self, intent: Intent) -> Result<Option<Elsewhere>, ApiError> {
         let Some(hub) = self.hub.lock().clone() else {
             return Ok(None);
         };
-        // The hub's account and its claim are no sources, and must not stay after the cluster has left.
+        // Leaving is allowed even on the hub's own cluster, so that the hub's account and claim get removed.
         if intent != Intent::Leave && self.cluster_uid().await? == Some(uid_of(&hub.name)) {
             return Ok(Some(Elsewhere::the_hub(&self.connection.cluster)));
         }
@@ -142,7 +142,7 @@ impl Claimant {
                 return Ok(None);
             }
             if held.is_none() {
-                // If many callers find this at the same time, only one writes.
+                // If several callers need to write the claim at once, the lock lets only one of them write.
                 held = Some(work_lock.lock().await);
                 continue;
             }

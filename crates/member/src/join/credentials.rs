@@ -25,7 +25,7 @@ pub const KUBECONFIG_KEY: &str = "kubeconfig";
 const ISSUED: &str = "windlass.dev/token-issued";
 /// When the token expires.
 const EXPIRES: &str = "windlass.dev/token-expires";
-/// The value for a token that does not expire.
+/// The expiry annotation's value for a token that does not expire.
 const NEVER: &str = "never";
 const DAY: i64 = 24 * 3600;
 /// Requested lifetime of a token, in seconds. The server may grant less or more.
@@ -93,7 +93,7 @@ pub fn token_secret(account: &ServiceAccount) -> Value {
     })
 }
 
-/// The token in such a Secret; none until the member has created it.
+/// The token in a Secret from [`token_secret`]; none until the member has filled it in.
 #[must_use]
 pub fn made_token(secret: &Secret) -> Option<String> {
     let token = secret.data.as_ref()?.get("token")?;
@@ -111,7 +111,7 @@ fn expiry_here(status: &TokenRequestStatus, granted: Option<i64>, now: Timestamp
         .unwrap_or(status.expiration_timestamp.0)
 }
 
-/// The lifetime of a token in seconds: the difference between its two times, which are by the same clock.
+/// The lifetime of a token in seconds, from its issue and expiry times. Both come from the cluster's clock.
 fn life(token: &str) -> Option<i64> {
     let claims = token.split('.').nth(1)?;
     let mut base64 = claims.replace('-', "+").replace('_', "/");
@@ -132,7 +132,7 @@ pub struct Endpoint {
     pub tls_server_name: Option<String>,
     /// The certificate is not verified.
     pub insecure_skip_tls_verify: bool,
-    /// URL of the proxy on the way.
+    /// URL of the proxy through which the hub connects.
     pub proxy_url: Option<String>,
 }
 
@@ -162,7 +162,7 @@ pub fn kubeconfig(cluster: &str, endpoint: &Endpoint, token: &str) -> Value {
     })
 }
 
-/// The Secret for a member.
+/// Builds the Secret on the hub that stores a member's kubeconfig.
 #[must_use]
 pub fn secret(cluster: &str, kubeconfig: &Value, token: &Token, now: Timestamp) -> Secret {
     let mut secret = Secret {
@@ -182,7 +182,7 @@ pub fn secret(cluster: &str, kubeconfig: &Value, token: &Token, now: Timestamp) 
     secret
 }
 
-/// Records on the Secret for a member which cluster accepts it, by the UID of the namespace `kube-system`.
+/// Records in a credentials Secret which cluster it is for, by the UID of the cluster's namespace `kube-system`.
 pub fn note_cluster(secret: &mut Secret, uid: &str) {
     let key = labels::CLUSTER_UID.to_owned();
     secret.annotations_mut().insert(key, uid.to_owned());

@@ -48,9 +48,9 @@ pub fn own_rights() -> Value {
 /// The progress of [`crate::Member::remove_rights`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rights {
-    /// They are being removed. The last one still exists.
+    /// The hub's permissions are being removed. Its ClusterRole still exists.
     Going,
-    /// They are removed.
+    /// The hub's permissions are removed.
     Gone,
 }
 
@@ -120,7 +120,7 @@ pub fn guard(role_uid: &str) -> [Value; 2] {
 
 const BY_A_PERSON: &str = "!request.userInfo.username.startsWith('system:serviceaccount:') && \
     request.userInfo.username != 'system:kube-controller-manager'";
-/// An AppliedWork that owns nothing, or whose objects must stay.
+/// A CEL expression that allows deleting an AppliedWork if it owns nothing, or if its objects are kept.
 const LETS_GO: &str = "request.resource.resource != 'appliedworks' || \
     !has(oldObject.status) || !has(oldObject.status.appliedResources) || \
     size(oldObject.status.appliedResources) == 0 || \

@@ -115,7 +115,7 @@ impl WaveApplier<'_> {
         let mut object = prepared(&manifest, &self.facts.work)
             .ok_or_else(|| ApiError::Rejected("the manifest's metadata is malformed".to_owned()))?;
         if item.is_conditional || matches!(manifest, Cow::Owned(_)) {
-            // The cluster may have changed the object since it was compared, or changed ignored fields again.
+            // Make the apply conditional: the object or its ignored fields may have changed since it was read.
             object.metadata.resource_version =
                 live.and_then(|live| live.metadata.resource_version.clone());
         }
@@ -144,8 +144,8 @@ impl WaveApplier<'_> {
         }
     }
 
-    /// Some fields can't be changed in an existing object, but can differ in a new one. This deletes the old object,
-    /// but only if the cluster would accept the new one. To find out, it sends a dry run with another name.
+    /// Deletes an object so that it can be recreated with a new value in an immutable field. A dry run under another
+    /// name first checks that the cluster would accept the new object.
     async fn delete_former(
         &self,
         application: &Application<'_>,

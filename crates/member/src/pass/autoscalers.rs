@@ -1,4 +1,4 @@
-//! Replicas that autoscalers on the cluster have set.
+//! Preserves the replica counts that autoscalers on the cluster have set.
 
 use std::collections::{HashMap, HashSet};
 

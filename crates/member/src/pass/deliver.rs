@@ -31,7 +31,7 @@ use crate::removal::release::ensure_work;
 use crate::removal::remover::Remover;
 use crate::watch::watchers::Watchers;
 
-/// How long to wait for a cluster that is not prepared.
+/// Retry delay for a cluster that is not set up for deliveries.
 const UNPREPARED: Duration = Duration::from_secs(30);
 
 /// How a pass ended, if the cluster answered.
@@ -50,7 +50,7 @@ pub(crate) struct Pass<'a> {
 }
 
 impl Pass<'_> {
-    /// Holds the lock of the Work, and tries once more if the AppliedWork has changed.
+    /// Runs the pass under the Work's lock. Retries once if the AppliedWork has changed.
     pub async fn run(&self) -> Passed {
         let work_lock = self.works.lock(&self.desired.work_name);
         let _guard = work_lock.lock().await;
@@ -133,7 +133,7 @@ impl Pass<'_> {
         self.converge(items, facts).await.map(Ok)
     }
 
-    /// Applies, prunes and records.
+    /// Applies the objects, prunes obsolete ones, and records the result.
     async fn converge(
         &self,
         mut items: Vec<Item<'_>>,
@@ -220,7 +220,7 @@ impl Pass<'_> {
         Ok(elsewhere.map(|elsewhere| Outcome::unsupported(elsewhere.message, None)))
     }
 
-    /// The AppliedWork for the desired state, or why there can't be one.
+    /// The AppliedWork for the desired state, or the outcome to report if it can't be created.
     async fn work_for(&self) -> Result<Result<AppliedWork, Outcome>, ApiError> {
         let (name, namespace) = (&self.desired.work_name, &self.desired.work_namespace);
         let work = ensure_work(&self.remover, &self.desired.parent, name, namespace).await?;

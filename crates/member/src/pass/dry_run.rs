@@ -57,7 +57,7 @@ impl From<ComparisonOption> for Against {
     }
 }
 
-/// The two versions of an object, in [`comparable`] form.
+/// The hub's and the cluster's version of an object, in [`comparable`] form.
 pub(crate) struct Sides {
     pub hub: Value,
     pub member: Value,
@@ -73,7 +73,7 @@ pub(crate) struct Comparer<'a> {
 }
 
 impl Comparer<'_> {
-    /// Compares some items that have a live object. Returns each with whether that worked.
+    /// Compares items with their live objects. Returns each item with the result of its comparison.
     ///
     /// # Errors
     /// The cluster no longer accepts the credentials.
@@ -124,7 +124,7 @@ impl Comparer<'_> {
         Ok(())
     }
 
-    /// Both versions of an object. If it changes meanwhile, they describe its newer state.
+    /// The hub's and the cluster's version of an object. If the object changes meanwhile, its newer state is used.
     pub async fn sides(
         &self,
         item: &Item<'_>,
@@ -160,7 +160,7 @@ impl Comparer<'_> {
                 Ok(hub) => (hub, None),
                 // A forced dry run has no conflicts with other managers.
                 Err(ApiError::Conflict(why)) if is_forced || why.contains(MODIFIED) => continue,
-                // A real apply works around these two.
+                // A real apply works around these two errors.
                 Err(error) if repeats_a_key(&error) || needs_last_version(&error) => {
                     (estimate(&manifest, &live), None)
                 }
@@ -233,7 +233,7 @@ impl Comparer<'_> {
     }
 }
 
-/// What an apply would make of an object.
+/// Returns the object that an apply would produce.
 async fn dry_run(
     subject: Subject<'_>,
     (item, manifest): (&Item<'_>, &Manifest),
@@ -242,7 +242,7 @@ async fn dry_run(
     let live = subject.live;
     let mut object = sendable(manifest, &Marks::default())
         .ok_or_else(|| ApiError::Rejected("the manifest's metadata is malformed".to_owned()))?;
-    // The answer must be based on the state that it is compared with.
+    // The dry run must start from the same resourceVersion that its result is compared with.
     object
         .metadata
         .resource_version
@@ -272,7 +272,7 @@ async fn without_stamps(
         };
         unstamped(Schema::of(subject.id), ("", ""), &answer, versions)
     };
-    // Most answers have nothing that could be a stamp.
+    // Most responses have no field that a webhook could have added, so they need no second dry run.
     if without(None) == answer {
         return Ok(answer);
     }

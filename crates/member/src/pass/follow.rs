@@ -45,8 +45,8 @@ pub(crate) fn follow_availability(watchers: &Watchers, work: &str, items: &mut [
     watchers.causes.note(work, seen.collect());
 }
 
-/// Remembers the comparisons of a pass, and watches its unmarked objects. Returns when to retry if that is
-/// not enough.
+/// Remembers the comparisons of a pass, and watches the objects that lack the hub's label. Returns a retry delay if the
+/// watches may miss a change.
 pub(crate) async fn follow(
     watchers: &Watchers,
     items: &[Item<'_>],

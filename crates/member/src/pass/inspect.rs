@@ -1,4 +1,4 @@
-//! Finds out what each manifest needs. The caches settle most of them; this reads and compares the other objects.
+//! Decides the action for each manifest. The caches suffice for most objects; the others are read and compared.
 
 use std::collections::HashSet;
 
@@ -33,7 +33,7 @@ impl Inspector<'_> {
         resolve(discovery, memory, items, self.facts).await
     }
 
-    /// Finds out what each item needs.
+    /// Decides the action for each item.
     ///
     /// # Errors
     /// The cluster did not answer.
@@ -107,7 +107,7 @@ impl Inspector<'_> {
         }
     }
 
-    /// Compares the objects that need it, and decides about them.
+    /// Compares the objects that need a comparison, and decides the action for each.
     async fn inspect_differences(&self, items: &mut [Item<'_>]) -> Result<(), ApiError> {
         let is_due = |item: &Item<'_>| matches!(item.todo, Todo::Compare);
         let comparer = self.comparer();
@@ -145,7 +145,7 @@ impl Inspector<'_> {
     }
 }
 
-/// A failed request may be due to that object (its webhook is down) or to the whole cluster.
+/// Checks whether a request failed because of one object (its webhook is down) or because the cluster is down.
 pub(crate) async fn rule_out_outage(
     connection: &Connection,
     items: &mut [Item<'_>],

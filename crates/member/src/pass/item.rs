@@ -35,32 +35,32 @@ pub(crate) const WAIT: Duration = Duration::from_millis(500);
 /// Interval between comparisons of objects that can't be watched.
 pub(crate) const COMPARE_INTERVAL: Duration = Duration::from_secs(30);
 
-/// What an item needs.
+/// The next action for an item.
 pub(crate) enum Todo {
-    /// Nothing: it is up to date, or nothing can be done now.
+    /// The object is up to date, or no action is possible now.
     Nothing,
     /// The object itself must be read.
     Read,
-    /// What it needs depends on how it differs from its manifest.
+    /// The action depends on how the object differs from its manifest.
     Compare,
-    /// It must be applied.
+    /// The manifest must be applied.
     Apply(Basis),
-    /// It has drifted, and stays as it is. The origin must be recorded if the inventory lacks the object.
+    /// The object has drifted, and is left unchanged. Its origin must be recorded if the inventory lacks the object.
     KeepDrift(Option<Origin>),
 }
 
-/// The starting point of an apply.
+/// The state of an object before an apply.
 #[derive(Default)]
 pub(crate) struct Basis {
     /// The object does not exist.
     pub absent: bool,
-    /// The origin to record first.
+    /// The origin to record in the inventory before the apply.
     pub note: Option<Origin>,
     /// A patch that first moves the ownership of fields to the hub.
     pub migration: Option<json_patch::Patch>,
-    /// It reverts a change by somebody else.
+    /// The apply reverts a change by another client.
     pub put_back: bool,
-    /// Somebody had removed its owner reference.
+    /// Another client removed the object's owner reference.
     pub disowned: bool,
     /// The object already existed, and the hub takes over the manifest's fields.
     pub takes_fields: bool,
@@ -74,18 +74,18 @@ pub(crate) struct Item<'a> {
     pub comparison: Option<Comparison>,
     /// The list in which the status shows the differences.
     pub listed_as: Option<DiffKind>,
-    /// It may be applied only if the object is still as it was read.
+    /// The manifest may be applied only if the object has not changed since it was read.
     pub is_conditional: bool,
     /// The object lacks the hub's marks, but its changes matter.
     pub is_unmarked: bool,
-    /// It is a Namespace that another placement owns ([`crate::pass::share`]).
+    /// The object is a Namespace that another placement owns ([`crate::pass::share`]).
     pub is_shared: bool,
-    /// It is a Job that has run and was deleted.
+    /// The final state of a Job that has run and was deleted.
     pub deleted_job: Option<JobState>,
     pub kind: Option<KnownKind>,
     pub live: Option<Arc<DynamicObject>>,
     pub todo: Todo,
-    /// It was applied in this pass.
+    /// The manifest was applied in this pass.
     pub applied: bool,
     /// The object existed although the hub expected to create it.
     pub met: bool,
@@ -94,7 +94,7 @@ pub(crate) struct Item<'a> {
     pub problem: Option<Problem>,
     /// When to retry even if nothing changes.
     pub retry: Option<Duration>,
-    /// An error that may mean that the cluster is unreachable.
+    /// Whether the item failed with an error that may mean that the cluster is unreachable.
     pub outage: bool,
 }
 
@@ -178,7 +178,7 @@ impl Item<'_> {
         self.stop(ManifestReason::PreparingToProcess, message, Some(WAIT));
     }
 
-    /// Records that a request for it failed, and delays the retry.
+    /// Records a failed request for the item, and delays the retry.
     pub fn fail(
         &mut self,
         memory: &Memory,
@@ -216,7 +216,7 @@ impl Item<'_> {
         Ok(())
     }
 
-    /// For a failed comparison that does not decide whether the object counts as applied.
+    /// Schedules a retry of a failed comparison. The object still counts as applied.
     pub fn compare_later(&mut self, error: &ApiError) {
         (self.todo, self.retry, self.outage) =
             (Todo::Nothing, Some(COMPARE_INTERVAL), error.is_outage());
@@ -240,7 +240,7 @@ impl Item<'_> {
         decide(&case)
     }
 
-    /// The manifest with the cluster's values in the fields that are left to it.
+    /// The manifest with the live object's values in the ignored fields.
     pub fn manifest_for(&self, live: &DynamicObject) -> Cow<'_, Manifest> {
         self.ignored
             .with_live_values(self.manifest, live, Extent::InManifest)
@@ -262,8 +262,8 @@ impl Item<'_> {
             .is_some_and(|digest| self.manifest.digest.is(digest) || self.digest().is(digest))
     }
 
-    /// The digest for its entry. If drift is kept, the manifest's own digest comes first, so that other rules for
-    /// ignored fields don't look like another manifest.
+    /// The digest for the item's inventory entry. If drift is kept, the manifest's own digest comes first, so that a
+    /// change of the ignore rules doesn't look like a new manifest.
     pub fn record(&self, apply: EffectiveApply) -> String {
         match apply.keeps_drift() && self.ignored.has_rules() {
             true => format!("{}/{}", self.manifest.digest, self.digest()),
@@ -299,7 +299,7 @@ impl Item<'_> {
         self.id().kind == "Namespace" && self.id().group.is_empty()
     }
 
-    /// Whether its object was applied, and is not available.
+    /// Whether the item's object was applied, and is not available.
     pub fn is_unavailable(&self) -> bool {
         let available = self.outcome().available;
         matches!(
@@ -308,7 +308,7 @@ impl Item<'_> {
         )
     }
 
-    /// Its result.
+    /// The item's result.
     pub fn outcome(&self) -> ManifestOutcome {
         let live = self.live.as_deref();
         let problem = self.problem.clone().or_else(|| self.drift_problem());
@@ -325,7 +325,7 @@ impl Item<'_> {
         }
     }
 
-    /// Drift is a problem only in the result. For the inventory, the manifest was applied.
+    /// The drift to report in the result. In the inventory, a drifted object still counts as applied.
     fn drift_problem(&self) -> Option<Problem> {
         let fields = self
             .differences()
@@ -343,13 +343,13 @@ impl Item<'_> {
         })
     }
 
-    /// The fields that differ, if it was compared and there are any.
+    /// The fields that differ, if the object was compared and any do.
     pub fn differences(&self) -> Option<&Arc<FieldDiffs>> {
         let fields = &self.comparison.as_ref()?.fields;
         (!fields.is_empty()).then_some(fields)
     }
 
-    /// Its entry for the lists of drifted and differing objects.
+    /// The item's entry in the lists of drifted and differing objects.
     pub fn object_diff(&self) -> Option<ObjectDiff> {
         let kind = self.listed_as?;
         Some(ObjectDiff {

@@ -36,7 +36,7 @@ pub struct Desired {
 /// The result of a delivery.
 #[derive(Debug, Default)]
 pub struct Outcome {
-    /// One per manifest, in order.
+    /// One result per manifest, in order.
     pub manifests: Vec<ManifestOutcome>,
     /// Objects that have drifted or differ, in order.
     pub differences: Vec<ObjectDiff>,
@@ -54,7 +54,7 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    /// Nothing was changed, for this reason.
+    /// An outcome that reports why nothing was changed.
     pub(crate) fn unsupported(why: String, retry: Option<Duration>) -> Self {
         Self {
             unsupported: Some(why),

@@ -1,4 +1,4 @@
-//! Applies a manifest over whatever the cluster has, and removes the [`Additions`] that are in its way.
+//! Applies a manifest over the live object, and removes the [`Additions`] that conflict with it.
 //!
 //! Only the cluster knows which fields exclude each other, also in custom resources. So if it rejects an apply, dry
 //! runs find a smallest set of additions without which it accepts the manifest. The object is never recreated.
@@ -26,7 +26,7 @@ pub(crate) struct Subject<'a> {
     pub live: &'a DynamicObject,
 }
 
-/// How the cluster accepts a manifest that it has rejected.
+/// The removals that make the cluster accept a rejected manifest.
 struct Room {
     /// The additions to remove, besides the obsolete ones.
     removed: Vec<Path>,
@@ -69,7 +69,7 @@ pub(crate) async fn overwrite(
     };
     match subject.make_room(&found).await {
         Ok(Some(Room { removed, .. })) if !removed.is_empty() => {
-            // The first attempt has done the migration.
+            // The first attempt has already migrated the field ownership.
             let what = Application {
                 migration: None,
                 ..*what
@@ -135,7 +135,7 @@ impl Subject<'_> {
         let Some(mut room) = found else {
             return Ok(None);
         };
-        // Puts back as many as possible. One may need another, so this repeats until no more can return.
+        // Keep as many additions as possible. One may depend on another, so repeat until no more can be kept.
         loop {
             let before = room.removed.len();
             let mut groups = vec![room.removed.clone()];
@@ -177,7 +177,7 @@ impl Subject<'_> {
             .await
     }
 
-    /// What [`overwrite`] would make of an object, given the cluster's answer to a dry run of the plain apply.
+    /// The object that [`overwrite`] would produce, given the response to a dry run of the plain apply.
     pub async fn overwritten(
         self,
         additions: &Additions<'_>,

@@ -1,4 +1,4 @@
-//! Decides what each manifest needs, from what is known about its object. This sends no request.
+//! Decides the action for each manifest from the known state of its object. This sends no request.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -93,7 +93,7 @@ impl Planner<'_> {
         item.is_shared
     }
 
-    /// Decides what an existing object needs, after a comparison if the apply strategy depends on one.
+    /// Decides the action for an existing object, or requests a comparison first if the apply strategy needs one.
     fn check(&self, item: &mut Item<'_>, live: &Arc<DynamicObject>, existing: Existing) {
         item.live = Some(Arc::clone(live));
         let is_ours = existing.is_ours();
@@ -128,7 +128,7 @@ impl Planner<'_> {
         }
     }
 
-    /// Decides what an existing object needs: nothing if it is up to date.
+    /// Decides the action for an existing object. An up-to-date object needs none.
     fn needs(
         &self,
         item: &mut Item<'_>,
@@ -174,7 +174,7 @@ impl Planner<'_> {
         }
     }
 
-    /// Decides again about an object that was to be applied, because more fields are left to the cluster.
+    /// Decides the action for an object again, after more of its fields became ignored.
     pub fn decide_again(&self, item: &mut Item<'_>) {
         let todo = std::mem::replace(&mut item.todo, Todo::Nothing);
         if let (Todo::Apply(basis), Some(live)) = (todo, item.live.clone()) {
@@ -183,7 +183,7 @@ impl Planner<'_> {
         }
     }
 
-    /// Reverts changes that somebody repeats, but at longer and longer intervals.
+    /// Schedules an apply. If another client keeps changing the object, the reverts back off.
     fn apply_with_backoff(&self, item: &mut Item<'_>, basis: Basis) {
         let rest = basis
             .put_back
@@ -251,7 +251,7 @@ impl Planner<'_> {
         })
     }
 
-    /// What an object needs after it was read.
+    /// Decides the action for an object after it was read.
     pub fn decide(&self, item: &mut Item<'_>, found: Result<Option<DynamicObject>, ApiError>) {
         let live = match found {
             Err(error) => {
@@ -269,12 +269,12 @@ impl Planner<'_> {
         }
     }
 
-    /// What an object needs that exists and is not shared.
+    /// Decides the action for an object that exists and is not shared.
     pub fn decide_existing(&self, item: &mut Item<'_>, live: &Arc<DynamicObject>) {
         self.check(item, live, self.existing(item, live));
     }
 
-    /// Who owns an object, and what an apply of it starts from.
+    /// Determines who owns an existing object, and its state before an apply.
     fn existing(&self, item: &Item<'_>, live: &DynamicObject) -> Existing {
         let entry = self.facts.inventory.get(item.id());
         let is_work = |name: &str, uid: &str| self.works.may_have_uid(name, uid);
@@ -398,19 +398,19 @@ impl Planner<'_> {
     }
 }
 
-/// What is known of an object that exists.
+/// The ownership and apply settings of an existing object.
 struct Existing {
     ownership: Ownership,
-    /// How the placement wants it applied.
+    /// The placement's apply strategy for the object.
     apply: EffectiveApply,
-    /// What an apply of it starts from.
+    /// The state of the object before an apply.
     basis: Basis,
-    /// Its owners that don't exist any more.
+    /// The object's owners that no longer exist.
     dead: BTreeSet<String>,
 }
 
 impl Existing {
-    /// One that the AppliedWork owns.
+    /// Describes an object that the AppliedWork owns.
     fn ours(basis: Basis, facts: &Facts) -> Self {
         Self {
             ownership: Ownership::Ours,

@@ -1,4 +1,4 @@
-//! What differs on a cluster, and what a delivery would do there. This sends only reads and dry runs.
+//! Previews a cluster's differences, or the effect of a delivery. This sends only reads and dry runs.
 
 use futures::FutureExt;
 use kube::core::DynamicObject;
@@ -26,7 +26,7 @@ use crate::rules::inventory::id_of;
 use crate::rules::marks::{OWNER_KIND, as_json, is_managed_by_us_only, is_owned_by};
 use crate::watch::watchers::Watchers;
 
-/// What a preview answers.
+/// The type of a preview.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Question {
     /// How objects differ from their manifests. Of the apply strategy, only the comparisonOption counts.
@@ -44,15 +44,15 @@ pub struct ObjectPreview {
     pub member: Option<Value>,
     /// The hub's version; none if the object would be deleted.
     pub hub: Option<Value>,
-    /// A delivery would take it over.
+    /// A delivery would take the object over.
     pub is_takeover: bool,
-    /// Why it can't be compared, or why a delivery would not apply it.
+    /// Why the object can't be compared, or why a delivery would not apply it.
     pub problem: Option<String>,
     /// Says that the result is an estimate, or that drift would remain after the apply.
     pub warning: Option<String>,
 }
 
-/// Answers one question about one placement.
+/// Computes a preview for one placement.
 pub(crate) struct Previewer<'a> {
     pub connection: &'a Connection,
     pub works: &'a Works,
@@ -119,7 +119,7 @@ impl Previewer<'_> {
         Ok(self.connection.all(requests.collect()).await)
     }
 
-    /// An object that has left the placement, if the hub would delete it. Adopted, shared and kept objects stay.
+    /// Previews the deletion of an object that the placement has dropped. Adopted, shared and kept objects stay.
     async fn preview_surplus(
         &self,
         entry: &AppliedResourceMeta,
@@ -198,7 +198,7 @@ async fn preview_item(
     object
 }
 
-/// Warns of fields that an apply leaves, and that would then keep the object from counting as applied.
+/// Warns about fields that would remain after an apply, and would keep the object from counting as applied.
 async fn later_drift(
     comparer: &Comparer<'_>,
     item: &Item<'_>,

@@ -34,7 +34,7 @@ pub(crate) async fn prune(
     }
     let task = Task {
         work: &facts.work,
-        // If this placement does not select an object that another one placed, that proves nothing.
+        // Release objects that another placement placed: their absence from this one is no reason to delete them.
         fate: match facts.is_taken {
             true => Fate::Released,
             false => Fate::Pruned(&*facts.demand, rollout(items)),
@@ -61,7 +61,7 @@ pub(crate) async fn prune(
     Ok(removed)
 }
 
-/// Adds to the message of a refused object which dropped object may be in its way.
+/// Extends a rejected object's message with the dropped object that may conflict with it.
 fn name_obstacle(watches: &Watches, item: &mut Item<'_>, left: &[AppliedResourceMeta]) {
     let refused = item.problem.as_mut();
     let (Some(problem), Some(kind)) = (refused, &item.kind) else {
@@ -84,9 +84,9 @@ fn name_obstacle(watches: &Watches, item: &mut Item<'_>, left: &[AppliedResource
     }
 }
 
-/// How far the desired state has got.
+/// The rollout progress of the desired state.
 fn rollout(items: &[Item<'_>]) -> Rollout {
-    // The first manifest of a duplicate counts.
+    // Ignore duplicates: only the first manifest for an object counts.
     let is_refused = |item: &Item<'_>| {
         let problem = item.problem.as_ref();
         problem.is_some_and(|problem| problem.reason != ManifestReason::Duplicated)
@@ -96,7 +96,7 @@ fn rollout(items: &[Item<'_>]) -> Rollout {
     let has_drifted = |item: &Item<'_>| {
         is_workload(item.id()) && item.problem.is_none() && item.outcome().problem.is_some()
     };
-    // So may the Pods that OnDelete or a partition leaves.
+    // Old Pods that remain because of OnDelete or a partition may still use the dropped objects.
     let is_mixed = |item: &Item<'_>| {
         let live = item.live.as_deref();
         live.is_some_and(|live| has_earlier_pods(item.id(), live))
@@ -113,7 +113,7 @@ fn rollout(items: &[Item<'_>]) -> Rollout {
     }
 }
 
-/// The way out, if a refusal shows that a dropped object has what the new one needs.
+/// Advice for the user, if a rejection shows that a dropped object conflicts with the new one.
 fn obstacle(
     refusal: &str,
     new: &ManifestId,

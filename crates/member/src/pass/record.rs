@@ -94,8 +94,7 @@ pub(crate) async fn record_result(
         }
     }
     let previous = facts.work.status.clone().unwrap_or_default();
-    // Otherwise objects that must be released would be deleted once the cluster's version counts as that of this
-    // placement.
+    // Release another placement's leftover objects first. Once the record names this placement, they would be deleted.
     let is_released = || {
         let surplus = facts.inventory.surplus(items.iter().map(Item::id));
         !facts.is_taken || surplus.is_empty()

@@ -45,7 +45,7 @@ enum Step {
     Apply,
     Wait,
     Deleted,
-    /// The cluster would reject its successor.
+    /// The cluster would reject the replacement Job.
     Rejected(ApiError),
 }
 
@@ -148,7 +148,7 @@ impl JobReplacer<'_> {
     }
 }
 
-/// For Jobs that the server can't apply, and so can't compare.
+/// Compares the Pod templates on the client, for Jobs that the server can't apply or dry-run.
 fn template_differs(manifest: &Manifest, live: &DynamicObject) -> bool {
     let mut only = manifest.clone();
     only.object = json!({"spec": {"template": manifest.object["spec"]["template"]}});

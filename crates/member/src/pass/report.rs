@@ -1,4 +1,4 @@
-//! From the result of a delivery to the status of the binding.
+//! Converts the result of a delivery to the status of the binding.
 
 pub use windlass_render::report::{Failure, Summary};
 

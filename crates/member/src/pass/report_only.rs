@@ -67,7 +67,7 @@ pub(crate) async fn read_all(
     Ok(())
 }
 
-/// Decides about objects that wait for a CustomResourceDefinition of the placement, which nothing applies.
+/// Resolves objects whose kind comes from a CRD in the placement. ReportDiff never applies that CRD.
 fn settle_unserved(memory: &Memory, items: &mut [Item<'_>], facts: &Facts) {
     let missing = items
         .iter()

@@ -64,7 +64,7 @@ pub(crate) async fn resolve(
     Ok(())
 }
 
-/// Skips an item that only another change can fix. It is retried at longer and longer intervals.
+/// Skips an item that only another change can fix, and retries it with backoff.
 pub(crate) fn set_aside(memory: &Memory, item: &mut Item<'_>, facts: &Facts, problem: Problem) {
     let about = item.manifest.digest;
     let now = clock::monotonic();

@@ -20,10 +20,10 @@ use crate::rules::marks::{OWNER_KIND, annotation};
 /// Objects per page of a list.
 const PAGE: u32 = 500;
 
-/// Who asks about the contents of a container.
+/// The AppliedWork that is about to delete a Namespace or CRD.
 struct Asker<'a> {
     work_uid: &'a str,
-    /// Its placement stays on the cluster, so it still wants the objects that it owns.
+    /// The placement stays on the cluster, so it still wants the objects that it owns.
     goes_on: bool,
     /// The container may be deleted with the objects of others, except those of other placements.
     may_cascade: bool,
@@ -31,7 +31,7 @@ struct Asker<'a> {
     inside: BTreeSet<(String, String)>,
 }
 
-/// What an object means for its container.
+/// Whether an object blocks the deletion of its Namespace or CRD.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Weight {
     Nothing,
@@ -63,7 +63,7 @@ pub(super) async fn contents_of(
     let kinds: Vec<ApiResource> = if namespace.is_some() {
         asker.inside.insert((String::new(), "Namespace".to_owned()));
         let mut all = all_kinds(&connection.discovery).await?;
-        // The annotation is also the way out if the server of some API is gone for good.
+        // The allow-cascade annotation also unblocks the deletion if an API's server is permanently gone.
         all.silent.retain(|_| !may_cascade);
         namespaced_kinds(all)?
     } else {
@@ -277,7 +277,7 @@ fn is_made_by_the_cluster(group: &str, kind: &str) -> bool {
     )
 }
 
-/// Whether somebody created an object for its own sake, and not the cluster itself or another object's controller.
+/// Whether a user created an object directly, rather than the cluster or another object's controller.
 #[must_use]
 pub fn is_somebodys_own(kind: &str, object: &Metadata) -> bool {
     let metadata = &object.metadata;
@@ -305,7 +305,7 @@ mod tests {
         let owned = |api_version: &str, kind: &str, uid: &str| json!({"ownerReferences": [{"apiVersion": api_version, "kind": kind, "name": "o", "uid": uid}]});
         let (plain, kept) = (json!({}), json!({"annotations": {labels::KEEP: "true"}}));
         let claim = "PersistentVolumeClaim";
-        // The weights: as usual, with allow-cascade, and if the placement stays on the cluster.
+        // Expected weights: by default, with allow-cascade, and if the placement stays on the cluster.
         #[rustfmt::skip]
         let rows = [
             ("ConfigMap", "mine", plain.clone(), [Foreign, Nothing, Foreign]),

@@ -14,19 +14,19 @@ use windlass_render::parent::Parent;
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Assessment {
-    /// Why the placement no longer places it.
+    /// Why the placement no longer places the object.
     pub cause: Cause,
-    /// What all placements want of it on the cluster.
+    /// Which placements still want the object on the cluster.
     pub wants: Vec<Want>,
-    /// Its last version on the hub had an annotation that keeps it. That version may never have reached the cluster.
+    /// The object's last version on the hub had a keep annotation. That version may never have reached the cluster.
     pub is_kept: bool,
-    /// The placement does not place it now, but must keep it if another one has handed it over: a later update run
-    /// brings it, or only a flag of the hub excludes it.
+    /// The placement does not place the object now, but must keep it after a handover: a later update run adds the
+    /// object, or only a flag of the hub excludes it.
     pub keeps_inherited: bool,
 }
 
 impl Assessment {
-    /// Nobody wants the object.
+    /// An assessment for an object that no placement wants.
     #[must_use]
     pub const fn new(cause: Cause) -> Self {
         Self {
@@ -37,7 +37,7 @@ impl Assessment {
         }
     }
 
-    /// The wants for the decision.
+    /// The placements' claims on the object, as input for the deletion decision.
     pub(crate) fn wants_of(&self, own: &ObjectKey, is_handed_over: bool) -> Vec<Want> {
         let waits = (self.keeps_inherited && is_handed_over).then(|| Want::Wanted(own.clone()));
         self.wants.iter().cloned().chain(waits).collect()
@@ -51,12 +51,12 @@ impl Assessment {
     }
 }
 
-/// The demand of all placements on one cluster, as one of them sees it.
+/// Tells the engine, on behalf of one placement, which objects the placements on a cluster still want.
 pub trait Demand: Send + Sync {
-    /// The placement that asks.
+    /// The placement whose objects are being removed.
     fn placement(&self) -> &ObjectKey;
 
-    /// Its deletion protection.
+    /// The placement's deletion protection.
     fn protection(&self) -> Protection;
 
     /// One assessment per object, in order. The engine asks right before it acts.

@@ -23,7 +23,7 @@ use crate::rules::marks::with_owner;
 use crate::watch::memory::Memory;
 use crate::watch::placed::{AT_ONCE, Wake};
 
-/// How long to wait for a pass of the heir. The wait ends, because the heir may be handing something to the giver.
+/// How long to wait for the receiving placement's lock. Two opposite handovers would deadlock without a limit.
 const BUSY: Duration = Duration::from_millis(500);
 
 /// An object to hand over.
@@ -42,8 +42,8 @@ pub(crate) struct HandOver<'a> {
 }
 
 impl HandOver<'_> {
-    /// Hands objects over. Returns one result per object: whether the heir has it now. If not, something has changed
-    /// in the meantime, and the next pass decides again.
+    /// Hands objects over. Returns for each object whether the receiving placement now owns it. If not, there was a
+    /// concurrent change, and the next pass decides again.
     pub async fn run(
         &self,
         from: &AppliedWork,
@@ -59,7 +59,7 @@ impl HandOver<'_> {
         let Ok(_held) = tokio::time::timeout(clock::jitter(BUSY, 0.5), lock.lock()).await else {
             return not_now();
         };
-        // The removal of the heir takes the same lock. If that has not begun by now, it will find the objects.
+        // Removing the receiving placement takes the same lock, so a removal that starts later finds the objects.
         if demand.heir(heir).is_none() {
             return not_now();
         }
@@ -89,7 +89,7 @@ impl HandOver<'_> {
         Ok(results)
     }
 
-    /// Adds the objects to the heir's inventory; none if the AppliedWork can't take them.
+    /// Adds the objects to the receiving placement's inventory; none if its AppliedWork can't take them.
     async fn list_bequests(
         &self,
         work: AppliedWork,
@@ -133,7 +133,7 @@ impl HandOver<'_> {
         match writer.json_patch_dyn(&object.kind, &id, &patch).await {
             Ok(_) => {
                 tracing::info!(object = %id, "handed {id} over to AppliedWork {}", to.name_any());
-                // The heir may be waiting to retry the object.
+                // The receiving placement may be waiting to retry the object.
                 self.memory.retry(&id);
                 Ok(true)
             }

@@ -27,7 +27,7 @@ use crate::rules::marks::with_owner;
 pub struct Share {
     /// Name of the AppliedWork.
     pub work: String,
-    /// Its objects.
+    /// The objects to move to the AppliedWork.
     pub objects: Vec<ManifestId>,
 }
 

@@ -36,12 +36,12 @@ pub(super) fn is_held(work: &AppliedWork) -> bool {
     finalizers::has(work, FINALIZER)
 }
 
-/// What has happened to released objects.
+/// The result of checking the released objects.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Kept {
     /// Number of objects that still exist without an owner.
     pub number: usize,
-    /// The problems with the others, sorted.
+    /// The problems with the remaining released objects, sorted.
     pub broken: Vec<String>,
 }
 
@@ -146,7 +146,7 @@ pub(super) async fn release_all(
     Ok((RemovalStep { removal, progress }, Vec::new()))
 }
 
-/// Deletes an AppliedWork, which still exists until [`remove_finalizer`].
+/// Starts to delete an AppliedWork. A finalizer keeps it until [`remove_finalizer`].
 async fn hold(writer: &MemberWriter, works: &Works, work: &AppliedWork) -> Result<(), ApiError> {
     if work.metadata.deletion_timestamp.is_some() {
         return Ok(());

@@ -28,7 +28,7 @@ pub(crate) struct WorkRemover<'a> {
 }
 
 impl WorkRemover<'_> {
-    /// Takes the next step, while it holds the lock of the Work.
+    /// Runs the next removal step under the Work's lock.
     pub async fn step(
         &self,
         work: &str,
@@ -78,7 +78,7 @@ impl WorkRemover<'_> {
         if let Some(message) =
             belongs_to_another(&work, &member_namespace(&self.connection.cluster))
         {
-            // Leaving removes nothing, and nothing there belongs to this cluster's AppliedWork.
+            // Leaving deletes nothing, so it need not wait for an AppliedWork that belongs to another member name.
             return if keep {
                 Ok(Removal::Done.into())
             } else {

@@ -33,9 +33,9 @@ use crate::watch::placed::Wake;
 
 /// How long to wait before the next step if no change is reported.
 const WAIT: Duration = Duration::from_secs(2);
-/// The same, after another writer was faster.
+/// Retry delay after a conflict with another writer.
 const SOON: Duration = Duration::from_millis(200);
-/// The same, for an object that a later version contains. Usually that version arrives first.
+/// Retry delay for an object that a later version contains. Usually that version arrives first.
 const LATER: Duration = Duration::from_secs(60);
 
 /// The state of a removal.
@@ -45,7 +45,7 @@ pub enum Removal {
     Done,
     /// The objects belong to another placement of the same name, so they stay.
     OtherPlacement,
-    /// Something must still happen.
+    /// The removal is not finished yet.
     Waiting {
         /// What the removal waits for, sorted.
         for_what: Vec<String>,
@@ -62,16 +62,16 @@ pub enum Progress {
     /// The requests were sent, and nothing blocks them.
     #[default]
     Routine,
-    /// Something blocks it that somebody may have to check.
+    /// The removal is blocked, and a user may have to act.
     Blocked,
 }
 
 /// The state of a removal after a step.
 #[derive(Debug)]
 pub struct RemovalStep {
-    /// What is done, or what it waits for.
+    /// Whether the removal is done, or what it waits for.
     pub removal: Removal,
-    /// Whether it makes progress while it waits.
+    /// Whether a waiting removal makes progress.
     pub progress: Progress,
 }
 
@@ -85,18 +85,18 @@ impl From<Removal> for RemovalStep {
 /// What happens to objects that are no longer desired.
 #[derive(Clone, Copy)]
 pub(crate) enum Fate<'a> {
-    /// Their placement leaves the cluster.
+    /// The objects' placement is removed from the cluster.
     Removed(&'a dyn Demand),
-    /// A version of their placement drops them, and has got this far.
+    /// A new version of the placement drops the objects. Holds that version's rollout progress.
     Pruned(&'a dyn Demand, Rollout),
-    /// They stay, without an owner.
+    /// The objects stay, without an owner.
     Released,
-    /// The same, but their placement can recognize the objects that it created.
+    /// The objects stay without an owner, and those that the placement created are annotated with its UID.
     Left,
 }
 
 impl<'a> Fate<'a> {
-    /// None if nobody asked for a deletion.
+    /// The placements' demand; none if the objects are only released.
     const fn demand(self) -> Option<&'a dyn Demand> {
         match self {
             Self::Removed(demand) | Self::Pruned(demand, _) => Some(demand),
@@ -136,30 +136,30 @@ pub(crate) struct Removed {
     pub gone: Vec<ManifestId>,
     /// What the removal waits for, sorted.
     pub waits: Vec<String>,
-    /// Whether all of that makes progress.
+    /// Whether the removal makes progress or is blocked.
     pub progress: Progress,
-    /// The parts of it that are stuck.
+    /// The objects whose removal is stuck, with the reasons.
     pub stuck: Vec<(ManifestId, String)>,
     /// When to retry even if nothing changes.
     pub retry: Option<Duration>,
     /// Objects that stay without an owner, with their UIDs.
     pub kept: Vec<(ManifestId, String)>,
-    /// How many of those had marks of the hub.
+    /// How many of the kept objects had the hub's marks.
     pub released: usize,
 }
 
 /// The state of one object.
 enum ObjectState {
     Gone,
-    /// It stays without an owner. `changed`: it was released just now.
+    /// The object stays without an owner. `changed` is true if this step released it.
     Kept {
         uid: String,
         changed: bool,
     },
-    /// It is being deleted. The text lists the finalizers that block it.
+    /// The object is being deleted. The text lists the finalizers that block it.
     Deleting(String),
     Waits(String, Duration, Progress),
-    /// It stays until something changes that triggers a pass.
+    /// The object stays until a change triggers another pass.
     Held(Hold),
 }
 
@@ -404,7 +404,7 @@ impl Remover<'_> {
             Verdict::Hold(Hold::CoOwned(owner)) => {
                 return Err(ApiError::Rejected(format!("it is also owned by {owner}")));
             }
-            // No watch reports the end of these.
+            // No watch reports when these holds end.
             Verdict::Hold(hold @ (Hold::Contents(_) | Hold::Placed(_) | Hold::Undecided(_))) => {
                 let message = hold.explain(id);
                 let wait = self.back_off(id, &message, task);
@@ -447,7 +447,7 @@ impl Remover<'_> {
         }
         let uid = live.uid().unwrap_or_default();
         if live == before {
-            // It was released before, but that was not recorded.
+            // The object was released before, but the release was not recorded.
             let changed = false;
             return Ok(ObjectState::Kept { uid, changed });
         }
@@ -473,8 +473,8 @@ fn uid_of(work: &AppliedWork) -> &str {
     work.metadata.uid.as_deref().unwrap_or_default()
 }
 
-/// The entries without those that can only wait: other objects depend on them, and nobody wants them. A version that
-/// drops objects reports on each of them.
+/// Skips the entries that must wait anyway, because other objects depend on them and no placement wants them. Pruning
+/// skips none, because it reports on each dropped object.
 async fn worth_reading<'a>(
     batch: Vec<&'a AppliedResourceMeta>,
     has_dependents: impl Fn(&ManifestId) -> bool,
@@ -496,7 +496,7 @@ async fn worth_reading<'a>(
     free
 }
 
-/// Collects the facts about an object, and decides.
+/// Collects the facts about an object, and decides whether to delete, release, keep or hand it over.
 fn verdict_of(
     found: &Found<'_>,
     assessment: Option<&Assessment>,

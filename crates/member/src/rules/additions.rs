@@ -1,8 +1,8 @@
-//! Parts of a live object that its manifest lacks, and which of them an apply must remove. Pure.
+//! Decides which fields of a live object an apply must remove because the manifest lacks them. Pure.
 //!
-//! A server-side apply removes only what the hub alone has applied before. So the object would depend on its history.
+//! Server-side apply removes only fields that the hub alone owns, so the result would depend on the object's history.
 //!
-//! | addition | fate |
+//! | addition | result |
 //! |---|---|
 //! | an ignored manager or a subresource owns a part of it | stays |
 //! | an earlier manifest had it | obsolete, even if authors own it, too |
@@ -30,7 +30,7 @@ use crate::rules::marks::{
 use crate::rules::ownership::owned_fields;
 use crate::rules::schema::{Schema, identities};
 
-/// The way to a field, in the notation of managed fields.
+/// The path to a field, in the notation of managed fields.
 pub(crate) type Path = Vec<String>;
 
 /// Top-level fields whose entries are independent of each other, and may be somebody's data.
@@ -192,7 +192,7 @@ impl<'a> Additions<'a> {
         json_patch::diff(&self.live, &merged)
     }
 
-    /// The managedFields in which only the hub owns the obsolete additions and `more`; none if that is already so.
+    /// New managedFields in which only the hub owns the obsolete additions and `more`; none if nothing changes.
     pub fn seized(
         &self,
         entries: &[Value],

@@ -38,7 +38,7 @@ fn list_item_that_replaced_a_manifest_item_is_obsolete() {
     let item = r#"k:{"name":"old"}"#;
     let only_item = json!({"f:containers": {item: {".": {}, "f:name": {}}}});
     let more = json!({"f:hostname": {}, "f:containers": {item: {".": {}, "f:name": {}}}});
-    // owner, its fields, the cluster has our item, the hub has applied another manifest; obsolete, removable
+    // Columns: owner, its fields, the cluster has our item, the hub applied another manifest; obsolete, removable.
     let rows = [
         ("kubectl-edit", &only_item, false, false, (true, false)),
         ("helm", &more, false, false, (true, false)),

@@ -27,7 +27,7 @@ use crate::rules::merge::three_way;
 use crate::rules::schema::Schema;
 use crate::rules::subset::{LIMIT, first_difference, same_scalar};
 
-/// Bytes that are kept of a value.
+/// Maximum length of a reported value, in bytes.
 pub const VALUE_BYTES: usize = 200;
 
 /// Labels and annotations that only tell the hub how to treat an object.
@@ -62,7 +62,7 @@ pub fn comparable(manifest: &Manifest, object: &Value) -> Value {
     as_stored(&manifest.id, Value::Object(fields))
 }
 
-/// Estimates what an apply would make of an object, for a cluster that rejects the dry run.
+/// Estimates the result of an apply, for a cluster that rejects the dry run.
 pub(crate) fn estimate(manifest: &Manifest, live: &DynamicObject) -> Value {
     if first_difference(manifest, live).is_none() {
         return as_json(live);
@@ -73,7 +73,7 @@ pub(crate) fn estimate(manifest: &Manifest, live: &DynamicObject) -> Value {
     merged
 }
 
-/// An apply replaces atomic maps, which a merge combines.
+/// Replaces atomic maps as a whole, as an apply does. A merge would combine them.
 fn replace_atomic(schema: Schema<'_>, merged: &mut Value, desired: &Value) {
     for (field, desired) in desired.as_object().into_iter().flatten() {
         match merged.get_mut(field) {

@@ -44,36 +44,36 @@
 /// Who owns an object, according to its marks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ownership {
-    /// It has our marks.
+    /// The object has our marks.
     Ours,
-    /// It has our marks, and those of another owner.
+    /// The object has our marks, and those of another owner.
     Shared,
-    /// We applied it, and somebody removed our marks.
+    /// We applied the object, and somebody removed our marks.
     Unmarked,
-    /// It belongs to a deleted owner that had our name.
+    /// The object belongs to a deleted owner that had our name.
     Predecessors,
-    /// Nobody owns it.
+    /// The object has no owner.
     Unowned,
-    /// It belongs to something that can share it with us.
+    /// The object belongs to an owner that can share it with us.
     Others,
-    /// It belongs to a rival: another placement, component or controller.
+    /// The object belongs to another placement, component or controller.
     Rivals,
-    /// It was ours, and now belongs to a rival.
+    /// The object was ours, and another placement, component or controller has taken it over.
     Taken,
 }
 
-/// What is under an object's name on the cluster.
+/// Whether an object exists on the cluster, and who owns it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Found {
-    /// Nothing.
+    /// The object does not exist.
     Nothing,
-    /// Nothing, because somebody deleted an object that matched the desired state.
+    /// The object matched the desired state until somebody deleted it.
     Deleted,
-    /// An object.
+    /// The object exists.
     Object {
-        /// Its owner.
+        /// Who owns the object.
         ownership: Ownership,
-        /// Whether it is being deleted.
+        /// Whether the object is being deleted.
         is_going: bool,
     },
 }
@@ -81,43 +81,43 @@ pub enum Found {
 /// How an object compares with the desired state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Content {
-    /// It matches the desired state.
+    /// The object matches the desired state.
     Equal,
-    /// It matches the desired state, and it is time to apply it again.
+    /// The object matches the desired state, and a periodic reapply is due.
     Due,
-    /// The desired state has changed since it was last applied.
+    /// The desired state has changed since the last apply.
     Outdated,
-    /// Somebody else has changed it.
+    /// Another client has changed the object.
     Changed,
-    /// Somebody else has added what only its owner may add.
+    /// Another client has added fields that only the object's owner may add.
     Extended,
-    /// The server doesn't let it be changed to the desired state.
+    /// The object differs from the desired state in an immutable field.
     Immutable,
 }
 
 /// Which existing objects may be taken over. Each value includes those before it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Adoption {
-    /// None.
+    /// Take over no objects.
     #[default]
     Never,
-    /// Those that nobody owns.
+    /// Take over objects that have no owner.
     Unowned,
-    /// Those whose owner can share them.
+    /// Also take over objects whose owner can share them.
     Shared,
-    /// All.
+    /// Take over any object.
     Always,
 }
 
 /// When an object is deleted to create it again.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Recreation {
-    /// Never.
+    /// Never recreate the object.
     #[default]
     Never,
-    /// If the server doesn't let it be changed.
+    /// Recreate the object if an immutable field differs.
     IfImmutable,
-    /// That, and whenever the desired state changes.
+    /// Recreate the object if an immutable field differs, and whenever the desired state changes.
     OnChange,
 }
 
@@ -126,9 +126,9 @@ pub enum Recreation {
 pub struct Policy {
     /// Which existing objects may be taken over.
     pub adoption: Adoption,
-    /// Only those are taken over that match the desired state.
+    /// Take over only objects that match the desired state.
     pub adopts_equal_only: bool,
-    /// An object of somebody else is refused even while it is being deleted.
+    /// Refuse another owner's object even while it is being deleted, instead of waiting.
     pub refuses_early: bool,
     /// When an object is deleted to create it again.
     pub recreation: Recreation,
@@ -137,31 +137,31 @@ pub struct Policy {
 /// What happens to an object that is no longer desired.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Removal {
-    /// It is deleted; one that has another owner, too, is released.
+    /// Delete the object, or release it if it has another owner, too.
     Delete,
-    /// It is deleted; somebody must decide about one that has another owner, too.
+    /// Delete the object, or refuse if it has another owner, too.
     DeleteUnshared,
-    /// It stays, without our marks.
+    /// Keep the object, and remove our marks.
     Release,
 }
 
-/// Whether objects of others would be deleted with an object.
+/// Whether deleting an object would also delete objects of other owners.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Inside {
-    /// Nobody has checked.
+    /// The object's contents have not been checked.
     Unknown,
-    /// None would.
+    /// The object contains no objects of other owners.
     Nothing,
-    /// Some would.
+    /// The object contains objects of other owners.
     Others,
 }
 
 /// The desired state of an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DesiredState {
-    /// It should exist.
+    /// The object should exist.
     Present(Policy),
-    /// It is no longer desired.
+    /// The object is no longer desired.
     Absent(Removal, Inside),
 }
 
@@ -172,48 +172,48 @@ pub type Wish = DesiredState;
 /// What happens to an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// It is created.
+    /// Create the object.
     Create,
-    /// It is taken over, and changed to the desired state.
+    /// Take the object over, and change it to the desired state.
     Adopt,
-    /// It is changed to the new desired state.
+    /// Update the object to the new desired state.
     Update,
-    /// It is changed back, or created again: somebody else has changed or deleted it.
+    /// Revert another client's change or deletion of the object.
     Restore,
-    /// It is changed back, and loses what others have added.
+    /// Revert the object, and remove the fields that others have added.
     Reset,
-    /// It is applied again, though nothing differs.
+    /// Apply the object again, although it is up to date.
     Refresh,
-    /// It is deleted, to create it again.
+    /// Delete the object, to create it again.
     Recreate,
-    /// It stays as it is.
+    /// Leave the object unchanged.
     Keep,
-    /// Nothing happens until it is deleted.
+    /// Wait until the object is deleted.
     Wait,
-    /// Nothing happens to it, and the caller reports why.
+    /// Leave the object unchanged, and report the reason.
     Refuse(Refusal),
-    /// Whether it contains objects of others must be checked first.
+    /// First check whether the object contains objects of other owners.
     Inspect,
-    /// It is deleted.
+    /// Delete the object.
     Delete,
-    /// It stays, without our marks.
+    /// Keep the object, and remove our marks.
     Release,
-    /// The caller stops tracking it.
+    /// Stop tracking the object.
     Forget,
 }
 
-/// Why nothing happens to an object.
+/// Why an object can't be changed or deleted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refusal {
-    /// Its owner, or the lack of one, keeps us from taking it over.
+    /// The adoption policy does not allow taking the object over.
     Owner,
-    /// It differs from the desired state, and may only be taken over if it doesn't.
+    /// The object differs from the desired state, and the policy takes over only matching objects.
     Differs,
-    /// It can't be changed to the desired state.
+    /// The object differs from the desired state in an immutable field.
     Immutable,
-    /// It has another owner, too.
+    /// The object has another owner, too.
     Shared,
-    /// It contains objects of others.
+    /// The object contains objects of other owners.
     Contents,
 }
 
@@ -271,7 +271,7 @@ fn wanted(
     }
 }
 
-/// What happens to an object that is desired and ours.
+/// The action for a desired object that we own.
 fn settled(recreation: Recreation, content: Content) -> Action {
     match (content, recreation) {
         (Content::Immutable, Recreation::Never) => Action::Refuse(Refusal::Immutable),

@@ -1,6 +1,6 @@
 use super::*;
 
-/// What the object is, which policy applies, and what happens: the text of a row, with an example of it.
+/// The text of a documented table row (object, policy, action), with example inputs.
 type Row = (
     &'static str,
     &'static str,
@@ -144,7 +144,7 @@ fn decisions_match_the_table_in_the_module_docs() {
     }
 }
 
-/// Which owners each policy excludes.
+/// Checks which owners each adoption policy excludes.
 #[test]
 fn adoption_policy_limits_which_objects_are_adopted() {
     use Adoption::{Always, Never, Shared, Unowned};
@@ -164,7 +164,7 @@ fn adoption_policy_limits_which_objects_are_adopted() {
     }
 }
 
-/// To compare an object costs much more than to decide.
+/// Comparing an object costs much more than the rest of the decision.
 #[test]
 fn content_is_compared_only_if_the_decision_needs_it() {
     let unasked = || -> Content { panic!("nobody needs to know") };

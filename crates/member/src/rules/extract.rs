@@ -134,7 +134,7 @@ mod tests {
 
     #[test]
     fn extracted_manifest_contains_only_fields_that_the_hub_owns() {
-        // What it is about; what we own; what others own; the live object; the manifest.
+        // Columns: description, our fields, other managers' fields, the live object, the expected manifest.
         let rows = [
             (
                 "a field of ours among those of others",

@@ -26,11 +26,11 @@ pub(crate) fn of_pointer(pointer: &str) -> Vec<Step> {
         .collect()
 }
 
-/// The pointers that one with `*` stands for: all items that a list has in the manifest, and all keys that a map has
-/// in the manifest or in the live object.
+/// Expands each `*` in a JSON pointer to all items that a list has in the manifest, or to all keys that a map has in
+/// the manifest or in the live object.
 pub(crate) fn expand(pointer: &str, manifest: &Value, live: &Value) -> Vec<String> {
     let Some((parent, rest)) = pointer.split_once("/*/") else {
-        // All parts of a value are the value itself, also the parts that only the cluster has.
+        // A trailing `*` selects the whole value, including parts that only the cluster has.
         let whole = pointer
             .strip_suffix("/*")
             .filter(|parent| !parent.is_empty());
@@ -59,9 +59,9 @@ pub(crate) fn expand(pointer: &str, manifest: &Value, live: &Value) -> Vec<Strin
 /// Which fields of a set count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Extent {
-    /// Those that the manifest sets, too. An apply leaves the others alone anyway.
+    /// Only the fields that the manifest also sets. An apply doesn't change the others anyway.
     InManifest,
-    /// All.
+    /// All fields of the set.
     All,
 }
 

@@ -54,7 +54,7 @@ const FILLED: [(&str, &str, &[&str]); 11] = [
 
 /// The field manager that edits all webhooks on AKS.
 const ENFORCER: &str = "admissionsenforcer";
-/// The keys of the expressions that it adds. Only AKS uses the first one.
+/// The keys of the selector expressions that AKS adds. Only AKS uses the first key.
 const ENFORCED: [&str; 2] = ["kubernetes.azure.com/managedby", "control-plane"];
 
 /// Whether the result of [`left_to_cluster`] depends on the managedFields of the live object.

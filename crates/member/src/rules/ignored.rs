@@ -35,7 +35,7 @@ pub(crate) struct Ignored {
 }
 
 impl Ignored {
-    /// From a manifest's annotations, the placement's rules, and the targets of placed autoscalers.
+    /// Collects the ignored fields from a manifest's annotations, the placement's rules, and placed autoscalers.
     pub fn of(
         manifest: &Manifest,
         rules: &[IgnoredDifferences],
@@ -66,8 +66,8 @@ impl Ignored {
         all
     }
 
-    /// What is wrong with the rules. The object must not be applied then, because that could overwrite the field that
-    /// was meant.
+    /// The error in the ignore rules, if any. The object must not be applied then, because the apply could overwrite
+    /// the field that the user meant to ignore.
     pub fn mistake(&self) -> Option<String> {
         if self.managers.contains(FIELD_MANAGER) {
             return Some(format!(
@@ -230,8 +230,8 @@ mod tests {
         }
     }
 
-    /// The containers after the rules of an annotation. On the cluster, `injector` has put a sidecar first, and `tuner`
-    /// has changed the image of the app.
+    /// The containers to send with an ignore annotation. On the cluster, `injector` has put a sidecar first, and
+    /// `tuner` has changed the image of the app.
     fn containers(key: &str, rules: &str, extent: Extent) -> Value {
         let manifest = Manifest::of_snapshot(json!({"apiVersion": "v1", "kind": "Pod",
             "metadata": {"name": "p", "annotations": {key: rules}},

@@ -43,7 +43,7 @@ pub fn digest_of(entry: &AppliedResourceMeta) -> Option<&str> {
 }
 
 impl Inventory {
-    /// From the entries in a status.
+    /// Builds an inventory from the entries in an AppliedWork's status.
     #[must_use]
     pub fn of(entries: Option<&[AppliedResourceMeta]>) -> Self {
         let entries = entries.unwrap_or_default().to_vec();
@@ -245,7 +245,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn surplus_is_the_inventory_minus_the_desired_objects(all in proptest::collection::btree_set("[a-f]", 0..6),
+        fn surplus_lists_inventory_entries_that_are_no_longer_desired(all in proptest::collection::btree_set("[a-f]", 0..6),
                                                 wanted in proptest::collection::btree_set("[a-f]", 0..6)) {
             let inventory = of(&all.iter().map(String::as_str).collect::<Vec<_>>());
             let ids: Vec<ManifestId> = wanted.iter().map(|name| id(name)).collect();

@@ -23,13 +23,13 @@ const TTL: &str = "/spec/ttlSecondsAfterFinished";
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum JobState {
     Unfinished,
-    /// It has completed, or the hub did not see its end.
+    /// The Job has completed, or the hub did not see how it ended.
     Finished,
     Failed,
 }
 
 impl JobState {
-    /// None unless the object is a Job with a TTL.
+    /// The state of a live Job; none unless the object is a Job with a TTL.
     pub fn of(id: &ManifestId, live: &DynamicObject) -> Option<Self> {
         has_ttl(id, &live.data).then(|| match (holds(live, "Failed"), holds(live, "Complete")) {
             (true, _) => Self::Failed,

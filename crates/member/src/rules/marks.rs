@@ -112,14 +112,14 @@ pub(crate) fn probe_name(id: &ManifestId) -> String {
     format!("windlass-{}", &digest[..16])
 }
 
-/// The marks that an object gets before it is sent.
+/// The labels, annotations and owner reference that are added to an object before it is sent.
 #[derive(Default)]
 pub struct Marks<'a> {
-    /// Labels.
+    /// The labels to add.
     pub labels: &'a [(&'a str, &'a str)],
-    /// Annotations.
+    /// The annotations to add.
     pub annotations: &'a [(&'a str, &'a str)],
-    /// Its owner reference.
+    /// The owner reference to add.
     pub owner: Option<Value>,
 }
 
@@ -248,7 +248,7 @@ pub fn finalizers(live: &DynamicObject) -> String {
     }
 }
 
-/// Identifies a state among all objects of a name.
+/// The UID and resourceVersion, which identify one version of an object even if its name is reused.
 #[must_use]
 pub fn state_of(live: &DynamicObject) -> (String, String) {
     state_of_meta(&live.metadata)
@@ -369,7 +369,7 @@ mod tests {
             ("AppliedWork", "dead"),
             ("Thing", "x"),
         );
-        // owners; UID in the inventory; ours
+        // Columns: the owners, the UID in the inventory, and whether the object is ours.
         let rows = [
             (vec![us], None, true),
             (vec![us, them], None, true),

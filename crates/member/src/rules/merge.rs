@@ -243,7 +243,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_second_merge_changes_nothing(last in tree(), live in tree(), wanted in tree()) {
+        fn three_way_merge_is_idempotent(last in tree(), live in tree(), wanted in tree()) {
             let (last, live, wanted) = (json!({"spec": last}), json!({"spec": live}), json!({"spec": wanted}));
             let once = merged(Some(last), live, wanted.clone());
             prop_assert_eq!(merged(Some(wanted.clone()), once.clone(), wanted), once);

@@ -145,8 +145,8 @@ pub fn anew(
     force_replace(live, field_manager, path, value)
 }
 
-/// The patch after which all fields that the hub has applied count as applied in that version. None if they already
-/// do. `live` has its managedFields.
+/// A patch that moves the hub's applied fields to the given API version. None if they already have that version. `live`
+/// must have its managedFields.
 #[must_use]
 pub fn in_version(
     live: &DynamicObject,

@@ -12,7 +12,7 @@ use crate::rules::schema::{Schema, identity};
 pub(crate) struct Versions<'a> {
     pub manifest: &'a Value,
     pub live: &'a Value,
-    /// After a write that changes nothing. If this is unknown, every field may be a stamp.
+    /// The value after a write that changes nothing. If it is unknown, a webhook may have set any field.
     pub touched: Option<&'a Value>,
 }
 
@@ -26,7 +26,7 @@ impl<'a> Versions<'a> {
     }
 }
 
-/// The answer with the live values in place of stamps. `parent` and `field` are the last names on the way to it.
+/// Resets fields that webhooks set on every write to their live values. `parent` and `field` end the value's path.
 pub(crate) fn unstamped(
     schema: Schema<'_>,
     (parent, field): (&str, &str),
@@ -56,7 +56,7 @@ pub(crate) fn unstamped(
             items.filter(|item| !item.is_null()).collect()
         }
         _ if manifest.is_null() => live.clone(),
-        // A manifest that was copied from a cluster has an old stamp.
+        // A manifest that was copied from a cluster has an old value from the webhook.
         _ if matches!(parent, "labels" | "annotations") && answer != manifest => live.clone(),
         _ => answer.clone(),
     }
@@ -84,7 +84,7 @@ mod tests {
         let at = |time: &str| json!({"annotations": {"at": time}});
         let env = |time: &str| json!({"env": [{"name": "AT", "value": time}, {"name": "A"}]});
         let image = |name: &str| json!({"image": name});
-        // manifest, live, after a write that changes nothing, after the apply; without stamps
+        // Columns: manifest, live object, after a no-op write, after the apply, and the expected result.
         #[rustfmt::skip]
         let rows = [
             (json!({}), at("1"), at("2"), at("3"), at("1")),

@@ -103,7 +103,7 @@ fn differences(manifest: &Manifest, live: &DynamicObject, limit: usize) -> Vec<D
     walk.found
 }
 
-/// One comparison.
+/// The state of one comparison between a manifest and a live object.
 struct Walk<'a> {
     schema: Schema<'a>,
     limit: usize,

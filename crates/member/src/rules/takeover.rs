@@ -112,7 +112,7 @@ pub(crate) fn problem(
     Problem { reason, message }
 }
 
-/// The owner that decides. An AppliedWork comes before every other owner.
+/// The owner that decides whether an object can be taken over. An AppliedWork takes precedence over other owners.
 fn owner<'a>(
     live: &'a DynamicObject,
     dead_owners: &BTreeSet<String>,

@@ -15,11 +15,11 @@ use crate::rules::jobs::JobState;
 
 /// First pause after a failure, or between two reverts of the same change.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
-/// Longest pause.
+/// Longest pause between two retries or reverts.
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 /// How long finalizers and Pods may take before an object counts as stuck.
 const LINGERING: Duration = Duration::from_secs(30);
-/// After this time without another change, a conflict over an object is over.
+/// The revert backoff of an object resets after this time without another change.
 const BACKOFF_RESET: Duration = Duration::from_secs(120);
 
 /// Remembers facts by object, regardless of its API version. Failures are also stored under the name of the
@@ -29,7 +29,7 @@ pub struct Memory {
     state: Mutex<State>,
 }
 
-// parking_lot's locks lack these marks, which are a part of the public API.
+// parking_lot's locks don't implement these marker traits, but they are part of this type's public API.
 impl std::panic::UnwindSafe for Memory {}
 impl std::panic::RefUnwindSafe for Memory {}
 
@@ -71,7 +71,7 @@ struct RevertBackoff {
     until: Instant,
 }
 
-/// The same for all versions of an object's kind.
+/// A digest of an object's identifier that ignores the API version.
 fn id_digest(id: &ManifestId) -> Digest {
     let parts = (&id.group, &id.kind, &id.namespace, &id.name);
     Digest::of_bytes(format!("{parts:?}").as_bytes())

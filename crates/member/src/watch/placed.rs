@@ -31,10 +31,10 @@ use crate::watch::memory::Memory;
 /// How long a pass waits for a first list. After that, it reads each object. So a list that is rejected or slow
 /// blocks nothing.
 pub(crate) const SYNC_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a change may wait that only has another message for the same state. Some controllers put a counter or a
-/// time into messages. Without the wait, each of their attempts would cause a pass and a write on every cluster.
+/// Delay before a pass if only a condition's message has changed. Some controllers put a counter or a time into
+/// messages. Without the delay, each such update would cause a pass and a write on every cluster.
 const MESSAGE_DELAY: Duration = Duration::from_secs(30);
-/// All other changes are processed without a wait.
+/// The delay for changes that must be processed immediately.
 pub(crate) const AT_ONCE: Duration = Duration::ZERO;
 
 /// Called with the name of the owner whose objects have changed, and how long it may wait. One pass at the end of
@@ -44,10 +44,10 @@ pub type Wake = Arc<dyn Fn(&str, Duration) + Send + Sync>;
 /// Names of the owners of an object.
 pub type Owners = Arc<dyn Fn(&DynamicObject) -> Vec<String> + Send + Sync>;
 
-/// Which objects are watched, and whom their changes wake.
+/// Which objects are watched, and which owners their changes wake.
 #[derive(Clone)]
 pub struct Scope {
-    /// Label selector that matches all of them, and few others.
+    /// A label selector that matches all objects in the scope, and few others.
     pub selector: String,
     /// Returns the owners of an object.
     pub owners: Owners,
@@ -84,7 +84,7 @@ struct Listener {
     scope: Scope,
     wake: Wake,
     memory: Arc<Memory>,
-    /// resourceVersions by UID from answers to this engine's own writes. They wake nobody.
+    /// The resourceVersion that this engine last wrote, by the object's UID. These versions wake no owner.
     own: DashMap<String, String>,
     /// Works that are woken for every change of a status.
     mirrors: DashSet<String>,
@@ -98,7 +98,7 @@ struct State {
 }
 
 impl Watches {
-    /// Without any watches so far.
+    /// Creates the set without starting a watch.
     #[must_use]
     pub fn new(client: Client, scope: Scope, wake: Wake, memory: Arc<Memory>) -> Self {
         Self {
@@ -169,7 +169,7 @@ impl Watches {
             .collect()
     }
 
-    /// An object with the hub's label; also none if that is unknown.
+    /// The cached object; none if it is missing, lacks the hub's label, or its kind is not cached.
     pub fn get(&self, kind: &KnownKind, id: &ManifestId) -> Option<Arc<DynamicObject>> {
         let cache = self.lock().caches.get(&gvk(kind)).cloned()?;
         cache.get(&key_of(id))
@@ -183,7 +183,7 @@ impl Watches {
             .is_some_and(Cache::is_synced)
     }
 
-    /// Adds the answer to an own apply to the cache. It wakes nobody.
+    /// Adds an apply response to the cache without waking an owner.
     pub fn observe(&self, kind: &KnownKind, live: DynamicObject) {
         let Some(cache) = self.lock().caches.get(&gvk(kind)).cloned() else {
             return;
@@ -341,7 +341,7 @@ fn id_in(template: &ManifestId, key: &ObjectKey) -> ManifestId {
     }
 }
 
-/// Records of how an object was applied are as large as the object, and nobody reads them.
+/// Drops the content of last-applied annotations. They are as large as the object, and no reader needs them.
 fn trim(object: &mut DynamicObject) {
     let Some(annotations) = &mut object.metadata.annotations else {
         return;
@@ -355,9 +355,9 @@ fn trim(object: &mut DynamicObject) {
 /// What a change of an object means to its owners.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Impact {
-    /// Nothing: most changes are in the status and don't affect availability.
+    /// The change doesn't matter, such as a status update that doesn't affect availability.
     Nothing,
-    /// The same state with another message.
+    /// Only the message of a condition has changed.
     Message,
     /// The object or its state has changed.
     State,
@@ -443,7 +443,7 @@ mod tests {
     }
 
     #[test]
-    fn only_relevant_changes_wake_the_owner() {
+    fn only_spec_label_and_availability_changes_wake_the_owner() {
         let deployment = id_for("apps/v1", "Deployment");
         let object = |generation: i64, label: &str, replicas: i64, available: i64, note: &str| {
             json!({"metadata": {"name": "a", "generation": generation, "labels": {"l": label}},

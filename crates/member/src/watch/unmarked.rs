@@ -34,7 +34,7 @@ pub(crate) struct Unmarked {
 #[derive(Clone)]
 struct Kind {
     cache: Cache<Meta>,
-    /// By Work.
+    /// The objects that each Work has read, by the Work's name.
     readers: Arc<Mutex<HashMap<String, Reads>>>,
 }
 
@@ -50,7 +50,7 @@ struct Reads {
 struct Stored {
     version: Option<String>,
     fingerprint: String,
-    /// As text, it takes a fraction of the memory.
+    /// The object as JSON text, which takes a fraction of the memory.
     json: String,
 }
 
@@ -61,7 +61,7 @@ pub(crate) struct Read<'a> {
     pub live: Option<&'a DynamicObject>,
 }
 
-/// What is known of an object without a request.
+/// The cached state of an object that lacks the hub's label.
 pub(crate) enum Cached {
     Unknown,
     Absent,
@@ -113,7 +113,7 @@ impl Unmarked {
         let used = self.register(work, desired, reads);
         let starting = used.iter().filter(|kind| kind.cache.failure().is_none());
         let first_lists = join_all(starting.map(|kind| kind.cache.wait_synced()));
-        // If a list takes too long, the result says so.
+        // If a list takes too long, the result is `Coverage::Unwatched`.
         drop(tokio::time::timeout(SYNC_TIMEOUT, first_lists).await);
         let unwatchable = reads.iter().any(|read| !read.kind.watchable);
         let each = used.iter().map(|kind| kind.coverage(work));

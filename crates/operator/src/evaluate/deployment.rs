@@ -10,7 +10,7 @@ use crate::objects::CONTAINER;
 /// The relevant fields of a Deployment. Absent counts are 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Observed<'a> {
-    /// Its controller has observed the current generation.
+    /// The Deployment controller has observed the current generation.
     pub is_observed: bool,
     /// Desired number of Pods.
     pub spec_replicas: i32,
@@ -22,13 +22,13 @@ pub struct Observed<'a> {
     pub ready: i32,
     /// Pods that have been ready for long enough.
     pub available: i32,
-    /// It made no progress within its deadline.
+    /// The Deployment made no progress within its deadline.
     pub deadline_exceeded: bool,
-    /// Why it can't create Pods.
+    /// Why the Deployment can't create Pods.
     pub replica_failure: Option<&'a str>,
-    /// Somebody has paused it.
+    /// The Deployment is paused.
     pub is_paused: bool,
-    /// All its Pods were updated and available at some point.
+    /// All Pods were updated and available at some point.
     pub is_complete: bool,
 }
 
@@ -67,12 +67,12 @@ impl<'a> Observed<'a> {
         }
     }
 
-    /// Whether it is scaled to zero and no Pod serves.
+    /// Whether the Deployment is scaled to zero and no Pod serves.
     pub const fn is_at_zero(&self) -> bool {
         self.is_observed && self.spec_replicas == 0 && self.ready == 0 && self.available == 0
     }
 
-    /// Whether it has the desired number of Pods, and all are updated, ready and available.
+    /// Whether the Deployment has the desired number of Pods, and all are updated, ready and available.
     pub const fn is_rolled_out(&self, desired: i32) -> bool {
         self.is_observed
             && self.is_complete
@@ -84,7 +84,7 @@ impl<'a> Observed<'a> {
     }
 }
 
-/// Decodes only the fields that this module reads. The decoder of a whole Deployment is most of a crate's code.
+/// Decodes only the fields that this module reads. A decoder for the whole Deployment would add a lot of code.
 pub fn read(object: DynamicObject) -> serde_json::Result<Deployment> {
     let given = &object.data["spec"];
     let mut containers = Vec::new();

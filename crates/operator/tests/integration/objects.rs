@@ -160,7 +160,7 @@ fn deployment_has_security_rollout_and_spread_defaults() {
 }
 
 #[test]
-fn service_budget_account_and_config_map_follow_the_spec() {
+fn service_pdb_service_account_and_config_map_follow_the_spec() {
     let selector =
         json!({"app.kubernetes.io/name": "windlass-runtime", "app.kubernetes.io/instance": "chat"});
     let port = |number: i32| json!([{"name": "http", "port": number, "protocol": "TCP", "targetPort": "http"}]);
@@ -275,7 +275,7 @@ fn secret_refs_override_the_built_in_trussium_variables() {
     }
 }
 
-/// This way, keys that others add to the ConfigMap don't become variables of the Pods.
+/// Keys that others add to the ConfigMap must not become variables of the Pods.
 #[test]
 fn pods_read_the_config_map_key_by_key() {
     for spec in [
@@ -317,7 +317,7 @@ fn spec_cannot_override_reserved_labels_and_annotations() {
 }
 
 #[test]
-fn a_change_of_the_environment_restarts_the_pods() {
+fn changed_environment_variables_restart_the_pods() {
     let checksum = |spec: &Value| {
         made(spec, Kind::Deployment)["spec"]["template"]["metadata"]["annotations"][CONFIG_CHECKSUM]
             .clone()
@@ -368,7 +368,7 @@ fn every_spec_change_changes_an_applied_digest() {
 
 proptest! {
     #[test]
-    fn the_same_runtime_gives_the_same_objects(chosen in proptest::sample::subsequence(CHANGES.to_vec(), 0..10)) {
+    fn generated_objects_are_deterministic(chosen in proptest::sample::subsequence(CHANGES.to_vec(), 0..10)) {
         let mut spec = json!({});
         for change in &chosen {
             let change: Value = serde_json::from_str(change).unwrap();

@@ -277,9 +277,9 @@ fn runtime_has_a_short_name_and_printer_columns() {
     );
 }
 
-/// This includes the parts that have Kubernetes' own types.
+/// The bounds also apply to fields that have Kubernetes' own types.
 #[test]
-fn everything_in_a_runtimes_spec_is_bounded() {
+fn runtime_spec_limits_every_string_list_and_map() {
     fn unbounded(node: &Value, path: &str, found: &mut Vec<String>) {
         let asks = match node["type"].as_str() {
             Some("string") if node.get("enum").is_none() => Some("maxLength"),

@@ -189,7 +189,7 @@ impl Kind {
         state.watches.clear();
     }
 
-    /// From now on, every request gets that status, and every watch has ended.
+    /// Ends all watches, and fails every later request with `code`.
     pub fn break_down(&self, code: u16) {
         let mut state = self.state.lock().unwrap();
         state.out_of_order = Some(code);
@@ -223,7 +223,7 @@ impl Fixture {
         Self::start_with(kind, None)
     }
 
-    /// A packed cache, if `similar` is given.
+    /// Starts a cache of `kind`. The cache is packed if `similar` is given.
     pub fn start_with(kind: &Kind, similar: Option<Similar>) -> Self {
         let (tell, told) = unbounded_channel();
         let options = CacheOptions {

@@ -30,7 +30,7 @@ impl Seen {
     }
 }
 
-/// What the server does.
+/// How the fake server responds to a request.
 pub enum Reply {
     /// Responds with JSON.
     Json(u16, Value),

@@ -7,19 +7,19 @@ use windlass_cluster::clock::Instant;
 use windlass_render::cause::{Diagnoses, Diagnosis, Finding, State, Workload};
 use windlass_render::manifest::ManifestId;
 
-/// How long a workload may be unavailable before it costs a request.
+/// How long a workload may be unavailable before its first check.
 const GRACE: Duration = Duration::from_secs(5);
 /// The shortest pause between two checks of a workload.
 const SHORTEST_PAUSE: Duration = Duration::from_secs(2);
 /// The longest pause while the cause is unknown.
 const LONGEST_SEARCH_PAUSE: Duration = Duration::from_secs(30);
-/// The longest pause otherwise.
+/// The longest pause once the cause is known.
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 /// Up to this many workloads are checked one by one. More are all checked in the same round.
 pub(super) const FEW: usize = 8;
-/// The shortest pause after such a round.
+/// The shortest pause after a round that checks more than [`FEW`] workloads.
 const SHARED_PAUSE: Duration = Duration::from_secs(10);
-/// How long a description stays while only its details change, such as the exit code.
+/// How long a diagnosis is kept while only its details change, such as the exit code.
 const HOLD: Duration = Duration::from_secs(300);
 /// How long a crash loop is remembered while its workload looks healthy.
 const RELAPSE: Duration = Duration::from_secs(300);
@@ -28,14 +28,14 @@ const CALM: Duration = Duration::from_secs(60);
 /// After this time without a delivery, a Work is woken. If it still gets none, the hub has stopped delivering it.
 const RENEWAL: Duration = Duration::from_secs(600);
 
-/// A workload after a pass.
+/// The state of a workload at the end of a pass.
 pub(crate) struct Seen {
     pub id: ManifestId,
     pub workload: Workload,
     pub is_applied_now: bool,
 }
 
-/// A workload in a round.
+/// A workload to check in a round.
 pub(super) struct Check {
     work: String,
     id: ManifestId,
@@ -47,7 +47,7 @@ pub(super) struct Check {
 pub(super) struct Schedule {
     /// The Works that have had a pass, and have workloads.
     known: BTreeSet<String>,
-    /// Those of them with entries.
+    /// The known Works that have workloads to track.
     works: BTreeMap<String, Work>,
     not_before: Option<Instant>,
 }
@@ -59,13 +59,13 @@ struct Work {
 
 struct Entry {
     workload: Workload,
-    /// When it became unavailable.
+    /// When the workload became unavailable.
     since: Instant,
-    /// When to check it; none if nothing can change any more.
+    /// When to check the workload next; none if its state is final.
     due: Option<Instant>,
     diagnosis: Option<Diagnosis>,
     diagnosed: Instant,
-    /// Since when it looks healthy, between two crashes or for good.
+    /// Since when the workload has looked healthy. It may still crash again.
     recovered: Option<Instant>,
 }
 

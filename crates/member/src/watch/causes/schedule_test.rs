@@ -57,7 +57,7 @@ impl Bench {
 }
 
 #[test]
-fn delay_between_checks_grows() {
+fn delay_between_workload_checks_grows_over_time() {
     let seconds = |result: Option<Diagnosis>, rounds| {
         let mut bench = Bench::waiting();
         let all = (0..rounds).filter_map(|_| bench.round(Some(result.clone())));
@@ -118,7 +118,7 @@ fn a_failed_job_is_checked_once() {
 }
 
 #[test]
-fn checks_end_when_a_work_is_no_longer_delivered() {
+fn workload_checks_stop_when_a_work_is_no_longer_delivered() {
     let mut bench = Bench::waiting();
     let rounds = std::iter::from_fn(|| bench.round(Some(crash(1))));
     assert_eq!(rounds.take(100).last(), Some(800));
