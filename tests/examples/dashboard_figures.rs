@@ -1,4 +1,4 @@
-//! What the dashboard costs, measured in headless Chromium with a real API server and the release binary:
+//! Measures the dashboard's costs in headless Chromium, with a real API server and the release binary:
 //!
 //! ```text
 //! cargo build --release --package windlass
@@ -57,7 +57,7 @@ fn sorted(values: impl Iterator<Item = f64>) -> Vec<f64> {
     all
 }
 
-/// Uncompressed bytes of the page and its files, and the time until it has loaded.
+/// Measures the uncompressed size of a page and its assets, and its load time.
 fn first_view(fleet: &Fleet, browser: &Browser, path: &str) {
     let dashboard = start(fleet);
     let load = || {
@@ -79,7 +79,7 @@ fn first_view(fleet: &Fleet, browser: &Browser, path: &str) {
     );
 }
 
-/// From the API server's answer to a status write until the frame that shows it.
+/// Measures the time from the API server's response to a status write until the browser shows the change.
 fn latency(fleet: &Fleet, browser: &Browser) {
     let dashboard = start(fleet);
     browser.open(&dashboard.http.url("/placements"));
@@ -101,7 +101,7 @@ fn latency(fleet: &Fleet, browser: &Browser) {
     );
 }
 
-/// Each viewer loads the list of placements, keeps it open, and sees the same changes.
+/// Measures the cost of viewers who keep the list of placements open and see the same changes.
 fn cost(fleet: &Fleet, viewers: usize) {
     let count = |name, verb| served(fleet, name, &[verb, "kubernetes-fleet.io"]);
     let (lists, watches) = (

@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 use windlass_tests::{Fleet, eventually, unchanged_for};
 
 const MEMBER: &str = "member-1";
-/// Each has a quarter of the placements.
+/// The apply strategies to measure. Each is used by a quarter of the placements.
 const STRATEGIES: [&str; 4] = [
     "type: ReportDiff",
     "whenToApply: IfNotDrifted",
@@ -62,7 +62,7 @@ fn status(fleet: &Fleet, name: &str) -> String {
     )
 }
 
-/// The time includes the run of kubectl.
+/// Measures the hub's reaction to a manual edit. The time includes running kubectl.
 fn edit(fleet: &Fleet, name: &str, strategy: &str) -> Duration {
     let start = Instant::now();
     fleet.kubectl(
@@ -119,7 +119,7 @@ fn main() {
             times[EACH - 1]
         );
     }
-    // The rate of events is limited, so some are still to be sent.
+    // Events are rate-limited, so wait until the hub has sent the remaining ones.
     unchanged_for(Duration::from_secs(5), || {
         Vec::from_iter(
             requests(&fleet)

@@ -1,4 +1,4 @@
-//! What things cost, measured on a real fleet with the release binary:
+//! Measures requests, latency and memory on a real fleet with the release binary:
 //!
 //! ```text
 //! cargo build --release --package windlass
@@ -172,7 +172,7 @@ fn is_settled(fleet: &Fleet, name: &str, index: &str) -> bool {
 }
 
 fn requests(fleet: &Fleet) {
-    // A first placement makes the hub watch the kinds; the second one shows what a placement costs.
+    // The first placement makes the hub start its watches, so only the second shows the cost of a placement.
     for name in ["warm", "web"] {
         fleet.apply("hub", &app(name, "1"));
         let before = counts(fleet);
@@ -273,8 +273,8 @@ async fn latency(fleet: &Fleet) {
             }
         }
         told.push(begin.elapsed());
-        // A snapshot, its predecessor's label, and per cluster a binding's spec, the inventory before and
-        // after, the object, and the binding's status.
+        // The raw writes mirror a rollout: a snapshot, its predecessor's label, and for each cluster the binding's
+        // spec, the inventory before and after, the object, and the binding's status.
         let begin = Instant::now();
         for n in 0..2 {
             scratched[0]

@@ -1,4 +1,4 @@
-//! Reconciles that one change of an app on three clusters costs, by the hub's own count:
+//! Counts the hub's reconciles for one change of an app on three clusters:
 //!
 //! ```text
 //! cargo build --workspace
@@ -51,7 +51,7 @@ fn is_available(fleet: &Fleet, index: &str) -> bool {
     status == index && condition(fleet, "shop", "Available", "status") == "True"
 }
 
-/// Excludes heartbeats and lease renewals, which never stop.
+/// Whether a write belongs to the placement. Excludes heartbeats and lease renewals, which never stop.
 fn is_of_placement(write: &str) -> bool {
     write.contains("placement.kubernetes-fleet.io") || write.contains("member-")
 }

@@ -1,4 +1,4 @@
-//! What update runs cost, measured with the release binary and fake agents:
+//! Measures the cost of update runs, with the release binary and fake agents:
 //!
 //! ```text
 //! cargo build --release --package windlass

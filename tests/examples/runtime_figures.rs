@@ -1,4 +1,4 @@
-//! What a thousand Runtimes cost their operator, measured with the release binary:
+//! Measures the operator's cost for a thousand Runtimes, with the release binary:
 //!
 //! ```text
 //! cargo build --release --package windlass

@@ -51,7 +51,7 @@ impl Fleet {
         self.account("windlass")
     }
 
-    /// Returns when the API server enforces the policy that restricts the hub's account.
+    /// Installs the guard rails, and waits until the API server enforces the policy for the hub's account.
     fn install_guard_rails(&self) {
         let folder = root().join("deploy/guard-rails");
         self.kubectl(

@@ -24,10 +24,10 @@ use crate::Fleet;
 /// The delay before an agent retries.
 const RETRY: std::time::Duration = std::time::Duration::from_millis(100);
 
-/// How an agent answers.
+/// How a fake agent responds to its Works.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Behaviour {
-    /// Everything works.
+    /// The objects are applied and available.
     #[default]
     Good,
     /// The objects can't be applied.
@@ -46,7 +46,7 @@ pub enum Behaviour {
 
 #[derive(Default)]
 struct State {
-    /// Locked while the status of a Work is written.
+    /// One lock per Work, held while its status is written.
     status_locks: BTreeMap<String, Arc<tokio::sync::Mutex<()>>>,
     behaviours: BTreeMap<String, Behaviour>,
     works: BTreeMap<String, Work>,
@@ -401,7 +401,7 @@ impl Inner {
             self.finalizer(&work, true).await;
         }
         if let Some(member) = &member {
-            // The Namespace may come with another Work, a moment later.
+            // Retry, because the Namespace may arrive in another Work a moment later.
             while let Err(error) = apply(member, &work).await {
                 eprintln!("the agent of {cluster}: {error}");
                 tokio::time::sleep(RETRY).await;

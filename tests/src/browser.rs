@@ -40,7 +40,7 @@ fn flags() -> Vec<&'static str> {
         "--disable-component-update",
         "--disable-sync",
         "--hide-scrollbars",
-        // This also proves that the pages work offline.
+        // Block all other hosts, which also proves that the pages work offline.
         "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
     ];
     // Chromium does not start as root with its sandbox.
@@ -165,7 +165,7 @@ impl Browser {
             .join(" ")
     }
 
-    /// Waits until [`Self::text`] contains this.
+    /// Waits until the [`Self::text`] of the selector contains `expected`.
     pub fn shows(&self, selector: &str, expected: &str) {
         eventually(&format!("{selector} shows {expected:?}"), || {
             if !self.text(selector).contains(expected) {
@@ -175,7 +175,7 @@ impl Browser {
         });
     }
 
-    /// Acts on an element once it exists. An update may replace it in between.
+    /// Acts on an element once it exists. A live update may replace the element between lookup and action.
     fn act(&self, (using, value): (&str, &str), action: &str, body: &Value) {
         eventually(&format!("{action} on {value}"), || {
             let found = self.send(
@@ -221,7 +221,7 @@ impl Browser {
         );
     }
 
-    /// Presses keys, wherever the focus is.
+    /// Sends key presses to the focused element.
     pub fn press(&self, keys: &[char]) {
         let strokes = keys
             .iter()
@@ -274,7 +274,7 @@ impl Browser {
 
 impl Drop for Browser {
     fn drop(&mut self) {
-        // Chromium would outlive its driver.
+        // End the session explicitly, because Chromium would outlive its driver.
         drop(self.send(Method::DELETE, "", &json!({})));
     }
 }

@@ -68,7 +68,7 @@ impl Http {
         request.send().expect("the dashboard answers")
     }
 
-    /// The whole response.
+    /// Sends a GET request, and returns the whole response.
     #[must_use]
     pub fn response(&self, path: &str, headers: Headers<'_>) -> Response {
         Self::send(self.client.get(self.url(path)), headers)
@@ -120,7 +120,7 @@ impl Updates {
     /// # Panics
     /// If that takes more than a minute, or the stream ends.
     pub fn until(&mut self, text: &str) -> String {
-        // Heartbeats keep the loop going. Their number says nothing, because older ones may still be unread.
+        // Use a deadline, because heartbeats keep the stream busy. Counting them fails, because old ones may be unread.
         let deadline = Instant::now() + Duration::from_secs(60);
         for line in (&mut self.0).lines().map_while(Result::ok) {
             if line.contains(text) {
@@ -134,7 +134,7 @@ impl Updates {
 
 /// A process of `windlass dashboard`.
 pub struct Dashboard {
-    /// A client for it.
+    /// An HTTP client for this dashboard.
     pub http: Http,
     /// The URL that the process printed.
     pub url: String,

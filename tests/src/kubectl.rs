@@ -18,7 +18,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 const PAUSE: Duration = Duration::from_millis(50);
 const TABLE: &str = "application/json;as=Table;v=v1;g=meta.k8s.io,application/json";
 
-/// The error is a message in kubectl's format.
+/// A command's result. The error is a message in kubectl's format.
 type Outcome<T> = Result<T, String>;
 
 /// Runs a command, and returns its output.

@@ -179,7 +179,7 @@ impl Fleet {
         self.as_kubectl(name, args, input)
     }
 
-    /// Does what kubectl would do, without a process.
+    /// Runs a kubectl command in this process.
     fn as_kubectl(&self, name: &str, args: &str, input: Option<&str>) -> Result<String, String> {
         let mut reader = self.reader.lock().unwrap_or_else(PoisonError::into_inner);
         reader.kubectl(&self.kubeconfig(name), args, input)
@@ -316,7 +316,7 @@ impl Fleet {
         self.tls_of("hub")
     }
 
-    /// As [`Self::tls`], for any cluster.
+    /// Like [`Self::tls`], for any cluster.
     #[must_use]
     pub fn tls_of(&self, cluster: &str) -> charts::Tls {
         let of = |name: &str| self.dir.join("data").join(cluster).join(name);
@@ -443,7 +443,7 @@ impl Fleet {
     /// Reads with kubectl. The result is empty if the object, kind or entry doesn't exist. Inside a wait, other errors
     /// cause a retry.
     fn get_by_kubectl(&self, name: &str, what: &str, path: &str) -> String {
-        // Skip the hub's claim, as the reader does. It belongs to no placement.
+        // Skip the AppliedWork that holds the hub's claim, as the reader does. It belongs to no placement.
         let without = match what {
             "appliedworks" => " --field-selector=metadata.name!=windlass-hub",
             _ => "",

@@ -27,9 +27,9 @@ pub fn commands(page: &str) -> Vec<String> {
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Example {
-    /// The lines between two fences.
+    /// The commands in one fenced code block.
     pub script: String,
-    /// The indented lines right after them; empty if there are none.
+    /// The indented lines after the code block; empty if there are none.
     pub output: String,
 }
 
@@ -65,7 +65,7 @@ pub fn run(fleet: &Fleet, command: &str) -> String {
     text
 }
 
-/// The process for [`run`].
+/// Builds the shell command for [`run`].
 #[must_use]
 pub fn shell(fleet: &Fleet, command: &str) -> Command {
     let hub = fleet.kubeconfig("hub");

@@ -28,7 +28,7 @@ pub(crate) fn located_by(script: &str, args: &[&str]) -> PathBuf {
         .into()
 }
 
-/// A program from `hack/fleet`.
+/// The path of a program that `hack/fleet` has built.
 #[must_use]
 pub fn built(name: &str) -> PathBuf {
     located_by("hack/fleet", &["program", name])
@@ -37,9 +37,9 @@ pub fn built(name: &str) -> PathBuf {
 /// How the API servers of `hack/fleet` serve MutatingAdmissionPolicy.
 #[non_exhaustive]
 pub struct MutatingPolicies {
-    /// The API version. Kubernetes before 1.34 has none.
+    /// The policy's API version. `None` before Kubernetes 1.34.
     pub api_version: Option<&'static str>,
-    /// The variable for `hack/fleet` that enables it.
+    /// The environment variable that makes `hack/fleet` enable the policy.
     pub variable: (&'static str, &'static str),
 }
 

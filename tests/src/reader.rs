@@ -28,7 +28,7 @@ pub(crate) struct Kind {
 
 /// Keeps a client and the discovered kinds for each API server.
 pub(crate) struct Reader {
-    /// Created on first use, because dropping a runtime inside another one panics.
+    /// The async runtime. It is created on first use, because dropping a runtime inside another one panics.
     runtime: Option<tokio::runtime::Runtime>,
     servers: BTreeMap<String, Server>,
 }
@@ -102,7 +102,7 @@ impl Reader {
         (runtime, server)
     }
 
-    /// Does what kubectl would do; see [`crate::kubectl`].
+    /// Runs a kubectl command in this process; see [`crate::kubectl`].
     pub(crate) fn kubectl(
         &mut self,
         kubeconfig: &Path,

@@ -48,13 +48,13 @@ pub type Concurrent<F> = Box<dyn Fn(&F) + Send + Sync>;
 
 enum Body<F> {
     Exclusive(Box<dyn Fn(&mut F) + Send + Sync>),
-    /// The number is the position of the first scenario that runs together with this one.
+    /// A concurrent scenario, with the position of the first scenario in its batch.
     Concurrent(usize, Concurrent<F>),
 }
 
 struct Scenario<F> {
     name: String,
-    /// The positions of the scenarios that it needs.
+    /// The positions of the scenarios that must run before this one.
     after: Vec<usize>,
     body: Body<F>,
 }
@@ -97,7 +97,7 @@ impl<F: Send + Sync + 'static> Scenarios<F> {
         })
     }
 
-    /// Sets a check that is part of every scenario.
+    /// Sets a check that runs after every scenario.
     pub fn after_each(self, after_each: fn(&mut F)) -> Self {
         Self { after_each, ..self }
     }

@@ -55,7 +55,7 @@ impl Skipped {
 pub struct Pending {
     /// The number of pending versions.
     pub number: usize,
-    /// The last error, if a request for a pending version failed.
+    /// The last error from fetching the details of a pending version.
     pub cause: Option<Failure>,
 }
 

@@ -42,7 +42,7 @@ impl Fault {
 /// contains credentials.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Failure {
-    /// The user must fix something.
+    /// A failure that the user must fix.
     #[error("{message}")]
     Terminal {
         /// The kind of problem.
@@ -58,7 +58,7 @@ pub enum Failure {
         /// The delay that the server requested with `Retry-After`.
         retry_after: Option<Duration>,
     },
-    /// The content doesn't match its expected digest. This may be temporary, because one of the two may be newer.
+    /// The content doesn't match its expected digest. This may be temporary: either may be newer than the other.
     #[error("{0}")]
     Mismatch(String),
 }

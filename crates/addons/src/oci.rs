@@ -123,7 +123,7 @@ pub struct Reading {
     pub catalogue: Catalogue,
     /// The number of versions whose details were not fetched. The next read retries them.
     pub pending: usize,
-    /// The last error, if a request for a pending version failed.
+    /// The last error from fetching the details of a pending version.
     pub cause: Option<Failure>,
 }
 

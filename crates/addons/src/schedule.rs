@@ -44,7 +44,7 @@ pub fn delay(interval: SignedDuration, failures: i32) -> SignedDuration {
     after_failures(interval, failures.min(MAX_FAILURES), cap(interval))
 }
 
-/// [`backoff::delay`] for the types that a status uses.
+/// Wraps [`backoff::delay`] for the duration and counter types of a status.
 pub(crate) fn after_failures(
     first: SignedDuration,
     failures: i32,

@@ -149,7 +149,7 @@ pub fn shown(url: &Url) -> String {
     let mut url = url.clone();
     url.set_query(None);
     url.set_fragment(None);
-    // These calls fail only for URLs that can't have credentials.
+    // Clearing the credentials fails only for URLs that can't have any.
     let _ = url.set_username("");
     let _ = url.set_password(None);
     url.into()

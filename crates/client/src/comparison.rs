@@ -27,12 +27,12 @@ use windlass_status::digest::Digest;
 use crate::member_clusters::{Members, Use, unanswered};
 use crate::suggest;
 
-/// Clusters that are compared at the same time.
+/// How many clusters are compared concurrently.
 const CLUSTERS_AT_ONCE: usize = 16;
-/// Parallel requests to one cluster.
+/// The maximum number of concurrent requests to one cluster.
 const REQUESTS_AT_ONCE: usize = 8;
 
-/// What to compare, and how to reach the clusters.
+/// The inputs of a comparison, and the access to the member clusters.
 #[non_exhaustive]
 pub struct Comparison<'a> {
     placement: &'a Placement,
@@ -46,13 +46,13 @@ pub struct Comparison<'a> {
 #[derive(Clone, Copy)]
 #[non_exhaustive]
 pub enum Objects {
-    /// Those of the target, and those that the hub would delete.
+    /// The objects in the desired state, and the objects that the hub would delete.
     All,
-    /// Only those of the target.
+    /// Only the objects in the desired state.
     Listed,
 }
 
-/// The result for one cluster.
+/// The result of comparing one cluster with its desired state.
 #[derive(Default)]
 #[non_exhaustive]
 pub struct Compared {
@@ -60,14 +60,14 @@ pub struct Compared {
     pub cluster: String,
     /// The objects as read from the cluster.
     pub objects: Vec<ObjectPreview>,
-    /// The differences in its status, if the user has no credentials for it.
+    /// The differences from the binding's status. Used if the user has no credentials for the cluster.
     pub reported: Vec<(ManifestId, Vec<PatchDetail>)>,
     /// Why the result may be incomplete.
     pub error: Option<String>,
 }
 
 impl<'a> Comparison<'a> {
-    /// `member` is a client to use instead of the hub's credentials.
+    /// Creates a comparison. If `member` is set, it is used instead of the hub's credentials.
     pub fn new(
         placement: &'a Placement,
         question: Question,
@@ -84,7 +84,7 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    /// The results, by the name of the cluster.
+    /// Compares each cluster with its desired state. The results are in the order of the cluster names.
     pub fn all(&self, targets: BTreeMap<String, Target>) -> impl Stream<Item = Compared> {
         let mut targets: Vec<_> = targets.into_iter().collect();
         targets.stable_sort_by_key(|(cluster, _)| text::natural(cluster));
@@ -95,7 +95,7 @@ impl<'a> Comparison<'a> {
         stream::iter(each.collect::<Vec<_>>()).buffered(CLUSTERS_AT_ONCE)
     }
 
-    /// The result for one cluster.
+    /// Compares one cluster with its desired state.
     pub async fn one(&self, cluster: String, target: Target) -> Compared {
         let client = match &self.member {
             Some(client) => Ok(client.clone()),
@@ -170,7 +170,7 @@ pub fn own_credentials(placement: &ObjectKey, cluster: &str) -> String {
     )
 }
 
-/// The differences in a status. Only a ReportDiff status has all of them; for any other, `why` becomes the error.
+/// Reads the differences from a binding's status. Only ReportDiff lists them all; otherwise `why` becomes the error.
 pub fn reported(cluster: String, status: BindingStatus, why: &str) -> Compared {
     let is_complete = lists_all_differences(&status);
     let drifted = status.drifted_placements.into_iter().flatten();

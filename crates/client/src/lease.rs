@@ -22,7 +22,7 @@ pub async fn warning(client: &Client, now: Timestamp) -> String {
     })
 }
 
-/// When the hub stopped renewing its lease; none while it does, or if a hub runs without it.
+/// When the hub stopped renewing its lease. `None` if it still renews it, or runs without a lease.
 pub fn stopped(lease: &Lease, now: Timestamp) -> Option<Timestamp> {
     let renewed = lease.spec.as_ref()?.renew_time.as_ref()?.0;
     (now > overdue(lease)?).then_some(renewed)

@@ -55,7 +55,7 @@ impl Members {
         })
     }
 
-    /// As [`Self::of`], for a caller that has already listed them.
+    /// Like [`Self::of`], for a caller that has already listed the member clusters.
     pub fn new(hub: &Client, mut clusters: Vec<Arc<MemberCluster>>) -> Result<Self, Failure> {
         clusters.stable_sort_by_key(|cluster| text::natural(&cluster.name_any()));
         Ok(Self {
@@ -66,14 +66,14 @@ impl Members {
         })
     }
 
-    /// The cluster of that name.
+    /// Finds a member cluster by name.
     pub fn get(&self, name: &str) -> Option<&Arc<MemberCluster>> {
         self.clusters
             .iter()
             .find(|cluster| cluster.name_any() == name)
     }
 
-    /// The cluster of that name, or why there is none.
+    /// Finds a member cluster by name, or returns why it is not available.
     pub fn require(&self, name: &str) -> Result<&Arc<MemberCluster>, String> {
         self.get(name).ok_or_else(|| {
             let unreadable = self
@@ -89,7 +89,7 @@ impl Members {
         &self.hub
     }
 
-    /// Whether an agent delivers to the cluster of that name.
+    /// Whether an agent delivers to the named cluster.
     pub fn has_agent(&self, name: &str) -> bool {
         self.get(name).is_some_and(|cluster| !is_push(cluster))
     }
@@ -138,7 +138,7 @@ impl Members {
     }
 }
 
-/// The error for a mistyped cluster.
+/// The error message for an unknown cluster name.
 pub fn no_cluster(name: &str) -> String {
     format!("there is no member cluster {name}")
 }

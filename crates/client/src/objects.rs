@@ -15,7 +15,7 @@ use windlass_views::table::line;
 
 use crate::{Failure, api_failure};
 
-/// The watched object, if it exists. If it can't be read, the cache has an outdated state or none.
+/// Returns a cached object, if it exists. For an unreadable object, the cache has an outdated state or none.
 pub fn current<K>(cache: &Cache<K>, key: &ObjectKey) -> Result<Option<Arc<K>>, Failure>
 where
     K: Resource + Clone + DeserializeOwned + Debug + Send + Sync + 'static,
@@ -29,7 +29,7 @@ where
 /// Objects per page of a list.
 const PAGE: u32 = 500;
 
-/// Every object, for a decision that needs all of them.
+/// Lists all objects, for a decision that needs a complete list.
 ///
 /// # Errors
 /// See [`ApiError`]. An object that can't be read is an error, too.
@@ -62,14 +62,14 @@ where
     }
 }
 
-/// The placement with that key, if there is one.
+/// Reads a placement by key. Returns `None` if it does not exist.
 pub async fn existing(client: &Client, key: &ObjectKey) -> Result<Option<Placement>, Failure> {
     let api: Api<Placement> = api_in(client.clone(), &key.namespace);
     let found = get(&api, &key.name).await;
     found.map_err(|error| api_failure("reading the placement", &error))
 }
 
-/// The object with that name, if it exists. If it can't be read, the error names the field.
+/// Reads an object by name, if it exists. If it can't be decoded, the error names the field.
 pub async fn get<K>(api: &Api<K>, name: &str) -> Result<Option<K>, ApiError>
 where
     K: Resource + Clone + DeserializeOwned + Send + Sync + 'static,
@@ -77,7 +77,7 @@ where
     Ok(once::get(api, name).await?.complete()?.pop())
 }
 
-/// Prints a warning for each object to standard error.
+/// Prints a warning for each unreadable object to standard error.
 pub fn warn_unreadable(objects: &[Unreadable]) {
     for object in objects {
         eprintln!("windlass: {}", line(&object.to_string()));

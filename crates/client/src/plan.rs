@@ -30,10 +30,10 @@ use crate::{Failure, api_failure};
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct View {
-    /// The hub's decisions.
+    /// The decisions that the hub would make.
     #[serde(flatten)]
     pub preview: Preview,
-    /// In place of the decisions, for a user who can't read the clusters.
+    /// The reduced preview that replaces the decisions if the user can't read the clusters.
     #[serde(skip_serializing_if = "Option::is_none")]
     outline: Option<Outline>,
     /// What a switch from ReportDiff to an apply does on each cluster.
@@ -43,13 +43,13 @@ pub struct View {
     pub deletions: Vec<Deletion>,
     /// Warnings, such as unknown fields in the manifest and failed reads.
     pub warnings: Vec<String>,
-    /// The placement as it would be.
+    /// The placement after the proposed change.
     #[serde(skip)]
     placement: Arc<Placement>,
 }
 
 impl View {
-    /// Reads the hub, and plans. `set` has changes as `PATH=VALUE`.
+    /// Reads the hub's state and computes the plan. `set` lists changes as `PATH=VALUE`.
     pub async fn read(
         client: &Client,
         input: Input,
@@ -83,7 +83,7 @@ impl View {
         Ok(view)
     }
 
-    /// The part of a plan that does not depend on the clusters.
+    /// Computes the part of a plan that does not depend on the clusters.
     async fn of_namespace(
         client: &Client,
         live: HubState,
@@ -91,7 +91,7 @@ impl View {
         refusal: &str,
     ) -> Result<Self, Failure> {
         let mut preview = preview::preview(&live, clock::now());
-        // These decisions are about placeholder clusters.
+        // Drop the scheduling decisions, because they are about placeholder clusters.
         let outline = preview.decided.take().and_then(|_| tenant::outline(&live));
         preview.scheduled.take_if(|_| outline.is_some());
         let mut view = Self::with_deletions(client, live, others, preview).await?;
@@ -162,7 +162,7 @@ impl View {
             .unwrap_or_default()
     }
 
-    /// The plan as text. `deletes`: it previews a deletion. `all` shows long lists in full.
+    /// Formats the plan. `deletes` is set if it previews a deletion. `all` shows long lists in full.
     pub fn text(
         &self,
         left_out: &[left_out::Row],
@@ -192,7 +192,7 @@ impl View {
         }
     }
 
-    /// What a switch from ReportDiff to an apply does, as a table; empty without a switch.
+    /// A table of the effects of switching from ReportDiff to an apply. Empty if the strategy doesn't switch.
     pub fn switch_text(&self) -> String {
         switch::text(&self.switch_to_apply)
     }

@@ -36,14 +36,14 @@ pub struct Request {
     pub placement: ObjectKey,
     /// Index of the resource snapshot. Default: the version that the clusters ran before.
     pub to: Option<u64>,
-    /// Name of the update strategy. Default: that of the newest run.
+    /// Name of the update strategy. Defaults to the strategy of the newest run.
     pub strategy: Option<String>,
     /// Applies the current overrides instead of the earlier ones.
     pub current_overrides: bool,
 }
 
 impl Request {
-    /// A rollback with all defaults.
+    /// Creates a rollback request with the default options.
     pub fn new(placement: ObjectKey) -> Self {
         Self {
             placement,
@@ -54,33 +54,33 @@ impl Request {
     }
 }
 
-/// A run in progress that already does the rollback.
+/// An update run in progress that already performs the requested rollback.
 #[non_exhaustive]
 pub struct UnderWay {
     /// The run's name.
     pub name: String,
-    /// The index that it goes back to.
+    /// The snapshot index that the run rolls back to.
     pub index: u64,
 }
 
-/// A run to create.
+/// A planned rollback, with the update run to create.
 #[non_exhaustive]
 pub struct Rollback {
     /// The new run.
     pub run: UpdateRun,
-    /// The indexes that clusters have, in words.
+    /// The snapshot indexes that the clusters run now, as text.
     pub from: String,
-    /// The index that the clusters go back to.
+    /// The snapshot index to roll back to.
     pub to: u64,
-    /// The runs in progress that it supersedes.
+    /// The runs in progress that the new run supersedes.
     pub ends: Vec<String>,
-    /// The run whose change of overrides it undoes, if the index stays.
+    /// The run whose override change is undone, if the snapshot index stays the same.
     pub undoes: Option<String>,
-    /// Names the clusters that get the current overrides instead of the earlier ones.
+    /// A warning that names the clusters that get the current overrides instead of the earlier ones.
     pub warning: Option<String>,
 }
 
-/// Returns the run to create, or the one that already does the rollback. This only reads.
+/// Returns the run to create, or an existing run that performs the rollback. Writes nothing.
 pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, UnderWay>, Failure> {
     let key = &request.placement;
     let placement = read_placement(hub, key).await?;
@@ -139,7 +139,7 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
     }))
 }
 
-/// The index that stays and the run to undo, if the last change was only one of overrides.
+/// If the last change affected only overrides, returns the unchanged snapshot index and the run to undo.
 fn override_change<'a>(
     request: &Request,
     history: &History<'a>,
@@ -151,7 +151,7 @@ fn override_change<'a>(
     Some((index, history.override_change(index)?))
 }
 
-/// Whether a run to the same index also brings the overrides that the request asks for.
+/// Whether a run to the same snapshot index also applies the requested overrides.
 fn has_same_overrides(run: &UpdateRun, request: &Request, undoes: Option<&str>) -> bool {
     match run.annotations().get(OVERRIDES_BEFORE) {
         Some(before) => !request.current_overrides && undoes.is_none_or(|undone| undone == before),
@@ -166,7 +166,7 @@ async fn read_placement(hub: &Writer, key: &ObjectKey) -> Result<Placement, Fail
     })
 }
 
-/// Update runs work only with strategy External.
+/// Fails unless the placement has the strategy External, which update runs require.
 fn require_external(placement: &Placement) -> Result<(), Failure> {
     match is_external(placement) {
         true => Ok(()),
@@ -281,7 +281,7 @@ fn inherited_spec(runs: &[UpdateRun]) -> UpdateRunSpec {
     }
 }
 
-/// The index to go back to.
+/// Chooses the snapshot index to roll back to.
 fn target(
     placement: &str,
     to: Option<u64>,
@@ -362,7 +362,7 @@ async fn require_strategy(hub: &Writer, key: &ObjectKey, name: &str) -> Result<(
     }
 }
 
-/// A deterministic name, derived from the placement, the index and the existing runs.
+/// Derives a deterministic name for the run from the placement, the index and the existing runs.
 fn name(placement: &Placement, index: u64, runs: &[UpdateRun]) -> String {
     let mut seen: Vec<&str> = runs
         .iter()

@@ -17,7 +17,7 @@ use windlass_views::table::line;
 
 use crate::{Failure, api_failure, objects};
 
-/// The run with that key.
+/// Reads an update run by key.
 pub async fn read(hub: &Writer, key: &ObjectKey) -> Result<UpdateRun, Failure> {
     let api = api_in::<UpdateRun>(hub.client().clone(), &key.namespace);
     let run = once::get(&api, &key.name).await;
@@ -65,7 +65,7 @@ pub async fn others(hub: &Writer, run: &UpdateRun) -> Vec<String> {
     names
 }
 
-/// Changes `spec.state`, unless somebody else has changed it since the run was read.
+/// Changes `spec.state`, unless another client has changed it since the run was read.
 pub async fn set_state(hub: &Writer, run: &UpdateRun, state: RunState) -> Result<(), Failure> {
     let mut patch = Vec::new();
     if let Some(before) = run.spec.state {
@@ -90,7 +90,7 @@ pub async fn set_state(hub: &Writer, run: &UpdateRun, state: RunState) -> Result
 pub struct Approved {
     /// False if the request was already approved.
     pub is_new: bool,
-    /// The user of a new approval, if the API server records it.
+    /// The user who gave a new approval, if the API server records the approver.
     pub by: Option<String>,
 }
 
@@ -165,7 +165,7 @@ fn is_of_earlier_run(live: &ApprovalRequest, run: &UpdateRun) -> bool {
         .is_some_and(|uid| uid != run.metadata.uid.as_ref())
 }
 
-/// The patch that approves this version of a request; none if it is already approved.
+/// The patch that approves this version of a request. `None` if it is already approved.
 fn approval(live: &ApprovalRequest, tool: &str, now: jiff::Timestamp) -> Option<Value> {
     let status = live.status.as_ref();
     let list = status.and_then(|status| status.conditions.as_deref());
@@ -204,7 +204,7 @@ fn approval(live: &ApprovalRequest, tool: &str, now: jiff::Timestamp) -> Option<
         json!({ "op": "test", "path": "/metadata/resourceVersion", "value": live.metadata.resource_version }),
         value,
     ];
-    // A withdrawn approval may have left its approver behind.
+    // A withdrawn approval may have left a stale `approvedBy`.
     if status.is_some_and(|status| status.approved_by.is_some()) {
         patch.push(json!({ "op": "remove", "path": "/status/approvedBy" }));
     }

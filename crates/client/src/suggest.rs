@@ -3,10 +3,10 @@
 
 use std::sync::OnceLock;
 
-/// A process has one command line, and messages deep inside a command need it.
+/// The flags that chose the hub. They are global, because messages deep inside a command need them.
 static FLAGS: OnceLock<String> = OnceLock::new();
 
-/// The flags, each after a space. Both windlass and kubectl accept them.
+/// The flags that chose the hub, each after a space. Both windlass and kubectl accept them.
 pub fn flags() -> &'static str {
     FLAGS.get().map_or("", String::as_str)
 }

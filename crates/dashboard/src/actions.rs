@@ -16,7 +16,7 @@ use windlass_views::run::view;
 use crate::model::run::Confirmation;
 use crate::route::Action;
 
-/// An action that is possible now.
+/// A user action that is possible in the run's current state.
 pub struct Prepared {
     pub question: Confirmation,
     run: UpdateRun,
@@ -66,7 +66,7 @@ pub async fn prepare(hub: &Writer, key: &ObjectKey, action: Action) -> Result<Pr
 }
 
 impl Prepared {
-    /// Returns the run that shows the result.
+    /// Performs the action, and returns the update run that shows its result.
     pub async fn execute(self, hub: &Writer, confirmed: &str) -> Result<ObjectKey, Failure> {
         if self.question.digest() != confirmed {
             return Err(format!(

@@ -6,14 +6,14 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use serde::Serialize;
 
-/// A part begins at each of these. Text is escaped, so they occur only as tags.
+/// The tags at which a page is split into parts. Text is escaped, so it can't contain them.
 const BOUNDARIES: [&str; 5] = ["<tr", "</tbody", "<li", "<section", "<pre"];
 
-/// One step in building a page.
+/// One instruction for building the next version of a page.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
 pub enum Step<'a> {
-    /// The previous version's parts from the first number to just before the second.
+    /// Reuses the previous version's parts in this half-open range of indexes.
     Keep(usize, usize),
     New(&'a str),
 }
@@ -23,7 +23,7 @@ pub enum Step<'a> {
 pub struct Sent(Vec<u64>);
 
 impl Sent {
-    /// The steps that lead to this version; none if the browser already has it.
+    /// Returns the steps that build this version of the page. `None` if the browser already has it.
     pub fn update<'a>(&mut self, html: &'a str) -> Option<Vec<Step<'a>>> {
         let parts = parts(html);
         let hashes: Vec<u64> = parts.iter().map(hash).collect();

@@ -24,16 +24,16 @@ use windlass_cluster::{ApiError, Cache, CacheOptions, Index, Unreadable};
 
 use crate::viewer::Viewer;
 
-/// All feeds report their changes at multiples of this, so pages with the same URL are drawn once.
+/// Feeds report changes at multiples of this interval, so that pages with the same URL are drawn once.
 const TICK: Duration = Duration::from_millis(100);
 /// How long a feed outlives its last page, so that the next page does not list everything again.
 const LINGER: Duration = Duration::from_secs(120);
 /// How often a feed checks which objects can't be read.
 const UNREADABLE_CHECK: Duration = Duration::from_secs(2);
-/// The index of [`Watched::parent`].
+/// The name of the cache index on [`Watched::parent`].
 pub const BY_PARENT: &str = "parent";
 
-/// A kind that pages show.
+/// A kind that the dashboard watches for its pages.
 pub trait Watched: Resource + Clone + Debug + DeserializeOwned + Send + Sync + 'static {
     /// Removes the fields that no page shows.
     fn trim(&mut self) {}
@@ -44,7 +44,7 @@ pub trait Watched: Resource + Clone + Debug + DeserializeOwned + Send + Sync + '
     }
 }
 
-/// A [`Cache`] of any kind. With it, feeds and checks are compiled once and not per kind.
+/// A type-erased [`Cache`], so that feeds and checks are compiled once and not per kind.
 pub trait AnyCache: Any + Send + Sync {
     fn is_synced(&self) -> bool;
     fn failure(&self) -> Option<ApiError>;
@@ -118,7 +118,7 @@ impl<K: Watched> Collection for &(dyn Fn(Client) -> Api<K> + Sync) {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Source {
     pub url: String,
-    /// A field selector.
+    /// The watch's field selector, if any.
     pub fields: Option<String>,
 }
 
@@ -129,10 +129,10 @@ impl Source {
     }
 }
 
-/// A page's use of a feed.
+/// A page's subscription to a shared watch.
 pub struct Subscription {
     pub cache: Arc<dyn AnyCache>,
-    /// Changes with the content and with the state of the watch. No two feeds of a process have the same version.
+    /// The feed's version. It changes with the content and the watch's state, and is unique within a process.
     pub version: watch::Receiver<u64>,
     /// The feed uses this viewer's credentials only while the subscription exists.
     _client: Arc<Client>,
@@ -154,7 +154,7 @@ impl Feeds {
     pub fn new() -> Arc<Self> {
         Arc::new(Self {
             running: Mutex::default(),
-            // A page that reconnects to another replica must not find its version there.
+            // Start at a random version, so that a page that reconnects to another replica finds no match.
             versions: AtomicU64::new(clock::random()),
             began: clock::monotonic(),
         })
@@ -167,7 +167,7 @@ impl Feeds {
         cache.is_some_and(|cache| cache.is_synced() && cache.failure().is_none())
     }
 
-    /// Joins a feed, and starts it if necessary.
+    /// Subscribes to a feed, and starts the feed if necessary.
     pub fn subscribe(
         self: &Arc<Self>,
         source: &Source,
@@ -276,7 +276,7 @@ fn unreadable_texts(cache: &dyn AnyCache) -> Vec<String> {
     cache.unreadable().iter().map(ToString::to_string).collect()
 }
 
-/// A cache does not report that an object has become unreadable, so this checks its content. It sends no request.
+/// Polls the cache, because it does not report that an object has become unreadable. Sends no request.
 async fn unreadable_changed(cache: &dyn AnyCache, known: &[String]) {
     while unreadable_texts(cache) == known {
         clock::sleep(UNREADABLE_CHECK).await;
@@ -300,7 +300,7 @@ async fn send(
             if ![StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&response.status()) {
                 return Ok(response);
             }
-            // The server's message names the user, and other users would see it.
+            // Keep only the status code: the server's message names the user, and other users would see it.
             refusal = Some(response.status());
         }
         if let Some(code) = refusal {

@@ -77,8 +77,8 @@ pub struct Delivery {
 }
 
 impl Delivery {
-    /// The version that the binding asks for, and its manifests after overrides. During a rollout, this can be older
-    /// than what the hub has.
+    /// Returns the binding's version and its manifests after overrides. During a rollout, this version can be older
+    /// than the hub's latest.
     pub async fn desired(&self) -> Result<(u64, Arc<[Arc<Manifest>]>), Problem> {
         let spec = &self.binding.spec;
         let group = self.groups.by_name(&spec.resource_snapshot_name);
@@ -127,8 +127,8 @@ impl Delivery {
         })
     }
 
-    /// Asks the cluster, if the viewer can read the hub's credentials for it. Otherwise, uses the binding's status.
-    /// After a failed request to the cluster, the result comes from the status and needs a retry.
+    /// Compares a manifest with the cluster if the viewer can read the hub's credentials for it, or else uses the
+    /// binding's status. If the request to the cluster fails, the result comes from the status and needs a retry.
     pub async fn compare(&self, manifest: Arc<Manifest>) -> Result<(Compared, Lifetime), Problem> {
         let name = &self.binding.spec.target_cluster;
         let status = current_status(&self.binding);
@@ -176,18 +176,18 @@ impl Delivery {
     }
 }
 
-/// Plans a pasted manifest. `namespace` is that of a ResourcePlacement that names none.
+/// Computes the plan for a pasted manifest. `namespace` is the default for a ResourcePlacement.
 pub async fn plan(
     client: Client,
     text: String,
     namespace: String,
     filter: ApiFilter,
 ) -> Result<plan::View, Problem> {
-    /// The YAML parser's time is the length of the text times its depth, and each level needs a bracket.
+    /// Limits YAML nesting: parsing time is the text's length times its depth, and each level needs a bracket.
     const MAX_BRACKETS: usize = 1000;
-    /// The size of a manifest in memory, after its aliases are expanded.
+    /// The maximum size of a manifest in memory, after its aliases are expanded.
     const LARGEST: usize = 4 * 1024 * 1024;
-    // Every plan needs this permission, and users without it should not make the process parse anything.
+    // Check access to the clusters first, so that unauthorized users can't make the process parse anything.
     let clusters = Api::<MemberCluster>::all(client.clone());
     let allowed = clusters
         .list_metadata(&ListParams::default().limit(1))

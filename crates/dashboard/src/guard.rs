@@ -16,7 +16,7 @@ pub enum Refusal {
     CrossSite,
 }
 
-/// Reads a name of `--dashboard-hosts`.
+/// Parses one host name of `--dashboard-hosts`.
 pub fn host_name(text: &str) -> Result<String, String> {
     let name = text.trim().to_ascii_lowercase();
     match is_object_name(&name) {
@@ -52,7 +52,7 @@ pub fn is_loopback(headers: &HeaderMap) -> bool {
     host(headers).is_some_and(|host| LOOPBACK.contains(&host.as_str()))
 }
 
-/// Other sites may only link to a page. `hosts` are the allowed names besides those of the loopback interface.
+/// Rejects unknown hosts, and cross-site requests except links. `hosts` are allowed in addition to loopback names.
 pub fn check(method: &Method, headers: &HeaderMap, hosts: &[String]) -> Result<(), Refusal> {
     if !is_loopback(headers) && !host(headers).is_some_and(|host| hosts.contains(&host)) {
         return Err(Refusal::UnknownHost);
@@ -69,7 +69,7 @@ pub fn check(method: &Method, headers: &HeaderMap, hosts: &[String]) -> Result<(
     is_own.then_some(()).ok_or(Refusal::CrossSite)
 }
 
-/// The token that forms carry. Only the holder of the secret can compute it, so no replica has to store it.
+/// Derives the CSRF token for forms from a secret, so that no replica has to store the token.
 pub fn form_token(secret: &[u8]) -> String {
     Digest::of_bytes(&[b"windlass dashboard form\0", secret].concat()).to_string()
 }

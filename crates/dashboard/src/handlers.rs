@@ -35,9 +35,9 @@ const LARGEST_FORM: usize = 32 * 1024;
 /// Browsers drop a cookie with more than 4096 bytes of name and value.
 const LONGEST_TOKEN: usize = 4000;
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
-/// The script reconnects if heartbeats stop.
+/// The interval between heartbeats on a stream. The page's script reconnects if they stop.
 const HEARTBEAT: Duration = Duration::from_secs(10);
-/// A secret for the sign-in form, which has no token to derive one from.
+/// The cookie with the sign-in form's CSRF secret. That form has no user token to derive a secret from.
 const VISITOR_COOKIE: &str = "windlass-visitor";
 const HEADERS: [(&str, &str); 6] = [
     (
@@ -49,7 +49,7 @@ const HEADERS: [(&str, &str); 6] = [
     ("referrer-policy", "same-origin"),
     ("cross-origin-resource-policy", "same-origin"),
     ("cache-control", "no-store"),
-    // Otherwise, nginx holds back the events of a stream.
+    // Without this header, nginx buffers the events of a stream.
     ("x-accel-buffering", "no"),
 ];
 
@@ -61,7 +61,7 @@ pub struct App {
 }
 
 impl App {
-    /// `hosts` are the allowed host names besides those of the loopback interface.
+    /// Creates the app. `hosts` are the allowed host names in addition to the loopback names.
     pub fn new(access: Access, hosts: Vec<String>, filter: ApiFilter) -> Self {
         Self {
             access: Arc::new(access),
@@ -92,7 +92,7 @@ pub fn router(app: App) -> Router {
         .route("/sign-out", post(sign_out))
         .fallback(get(show).post(submit))
         .layer(middleware::from_fn_with_state(app.clone(), guarded))
-        // This route comes after the guard, because load balancers send the Pod's address as the host.
+        // The health check bypasses the guard, because load balancers send the Pod's address as the host.
         .route("/healthz", get("ok\n"))
         .with_state(app)
 }
@@ -152,7 +152,7 @@ impl Visit {
                     let why = rejected(viewer.credentials);
                     return Err(sign_in_page(headers, &route, Some(why)));
                 }
-                // Each read is checked anyway, and the page explains what fails.
+                // Ignore other errors: each read is checked anyway, and the page explains what fails.
                 Err(_) => None,
             },
         };
@@ -163,7 +163,7 @@ impl Visit {
         })
     }
 
-    /// With a version, the page stays up to date.
+    /// Builds the response for a page. If `version` is set, the page receives live updates.
     fn answer(&self, content: &Content, version: Option<u64>) -> Response {
         let can_sign_out = self.viewer.credentials == Credentials::Cookie;
         let frame = Frame {
@@ -288,7 +288,7 @@ async fn act(
 ) -> Result<ObjectKey, Problem> {
     let fields = form(body, LARGEST_FORM, &visit.viewer.form_token).await?;
     let hub = visit.viewer.writer();
-    // This bypasses `Renderer::job`, because stopping a run must not wait for previews.
+    // Bypass `Renderer::job`, because stopping a run must not wait for previews.
     let prepared = actions::prepare(&hub, key, action)
         .await
         .map_err(Problem::failed)?;
@@ -324,7 +324,7 @@ async fn preview(app: &App, visit: &Visit, body: Body) -> Result<Content, Proble
     ))
 }
 
-/// An empty value deletes the cookie.
+/// Sets a cookie on the response. An empty value deletes the cookie.
 fn with_cookie(mut response: Response, request: &HeaderMap, name: &str, value: &str) -> Response {
     // Except on loopback, a browser must not send a token without TLS.
     let secure = if guard::is_loopback(request) {

@@ -1,4 +1,4 @@
-//! Templates. They only draw view models, and maud escapes all text in them.
+//! HTML templates. They only render view models, and maud escapes all their text.
 
 pub mod addons;
 pub mod fleet;

@@ -53,7 +53,7 @@ use self::viewer::Access;
 pub use self::guard::host_name;
 pub use self::route::is_namespace;
 
-/// A dashboard that knows whose credentials its requests use.
+/// A dashboard, configured with the source of the credentials for its requests.
 #[non_exhaustive]
 pub struct Dashboard {
     access: Access,

@@ -36,7 +36,7 @@ const MAX_DELAY: Duration = Duration::from_secs(1);
 const RETRY: Duration = Duration::from_secs(3);
 /// The maximum number of retries. The dashboard may never reach a cluster, for example from a laptop.
 const MAX_RETRIES: u32 = 5;
-/// The version of a page whose request has failed. It makes the page's stream render it again.
+/// The version number of a page whose request has failed. It makes the page's stream render the page again.
 const OUTDATED: u64 = 0;
 
 type Drawing = Arc<OnceCell<Content>>;
@@ -45,15 +45,15 @@ pub struct Renderer {
     pub filter: ApiFilter,
     feeds: Arc<Feeds>,
     recent: Mutex<VecDeque<(u64, Drawing)>>,
-    /// One page is drawn at a time, so that viewers can't take more than one core from a hub.
+    /// Allows only one render at a time, so that viewers can't take more than one core from a hub.
     drawing: Arc<Semaphore>,
     jobs: Arc<Semaphore>,
     streams: Arc<Semaphore>,
 }
 
-/// A page that was read but not drawn yet.
+/// The data of a page that is not rendered yet.
 struct Read {
-    /// Equal versions give equal pages.
+    /// The version of the data. Equal versions render to equal pages.
     version: u64,
     draw: Result<Draw, Problem>,
 }
@@ -70,7 +70,7 @@ impl Renderer {
         })
     }
 
-    /// A page and its version.
+    /// Renders a page, and returns it with its version.
     pub async fn page(&self, route: &Route, viewer: Arc<Viewer>) -> (Content, u64) {
         let mut reader = Reader::new(Arc::clone(&self.feeds), viewer);
         let read = self.read(route, &mut reader).await;
@@ -109,7 +109,7 @@ impl Renderer {
         }))
     }
 
-    /// Runs work to its end, even if the browser leaves: it may have started watches that only it can stop.
+    /// Runs a job to completion even if the browser disconnects, because only the job can stop its watches.
     pub async fn job<T: Send + 'static>(
         &self,
         work: impl Future<Output = Result<T, Problem>> + Send + 'static,
@@ -165,7 +165,7 @@ impl Renderer {
         };
         let drawn = drawing.get_or_init(|| async {
             let permit = Arc::clone(&self.drawing).acquire_owned().await;
-            // The closure holds the permit, because it continues if the browser leaves.
+            // Move the permit into the closure, which keeps running if the browser disconnects.
             let draw = move || {
                 let _permit = permit;
                 draw()
@@ -177,7 +177,7 @@ impl Renderer {
     }
 }
 
-/// Makes the browser load the page again, which then asks for a token.
+/// The event that makes the browser reload the page, which then asks for a token.
 pub fn signed_out() -> Event {
     Event::default().event("signed-out").data("{}")
 }
@@ -188,7 +188,7 @@ struct OpenPage {
     reader: Reader,
     version: u64,
     sent: Sent,
-    /// The delay before the next version; none before the first one.
+    /// The delay before the page's next version. `None` before the first version.
     pause: Option<Duration>,
     /// How many attempts in a row to draw this version have failed.
     failures: u32,
@@ -197,7 +197,7 @@ struct OpenPage {
 }
 
 impl OpenPage {
-    /// Waits for the next change; none if the viewer must sign in again. The first event comes at once.
+    /// Waits for the next change. Returns `None` if the viewer must sign in again. The first event is immediate.
     async fn next(&mut self) -> Option<Event> {
         loop {
             let is_first = self.pause.is_none();
@@ -289,7 +289,7 @@ mod tests {
         ]))
     }
 
-    /// An open diff whose first read has failed.
+    /// Opens a diff page whose first read fails.
     async fn failed_diff(account: &Arc<Account>) -> impl Stream<Item: Debug> + Unpin + use<> {
         account.refuse("web-1-snapshot", 503);
         let route = Route::placement(&ObjectKey::cluster("web"), Tab::Diff { from: 0, to: 1 });

@@ -1,4 +1,4 @@
-//! What each page reads, and how it is drawn from that.
+//! Reads the data for each page, and chooses its template.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -42,7 +42,7 @@ fn shared(draw: impl FnOnce() -> Content + Send + 'static) -> Result<Draw, Probl
     Ok(Draw::Shared(Box::new(draw)))
 }
 
-/// Reads what a live page needs.
+/// Reads the data for a live page.
 pub async fn read(route: Route, reader: &mut Reader, filter: &ApiFilter) -> Result<Draw, Problem> {
     match route.page.clone() {
         Page::Fleet => of_fleet(route, None, reader).await,
@@ -225,7 +225,7 @@ async fn of_tab(
     let key = ObjectKey::of(&*placement);
     let clusters = clusters(reader).await;
     let bindings = match tab {
-        // The scheduler's result depends on them.
+        // Wait for the bindings, because the scheduler's result depends on them.
         Tab::Scheduling => reader.scoped::<Binding>(&key.namespace).await,
         _ => reader.scoped_or_loading(&key.namespace).await,
     };
@@ -338,7 +338,7 @@ async fn of_objects(
     Ok(Draw::Private(version, draw.boxed()))
 }
 
-/// One object, or without its identifier, the list of all.
+/// Renders the page of one object, or the list of all objects if no identifier is given.
 async fn draw_objects(
     delivery: Delivery,
     id: Option<ManifestId>,

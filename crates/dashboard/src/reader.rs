@@ -45,7 +45,7 @@ const MAX_UNREADABLE_NOTICES: usize = 5;
 
 type ApiFor<'a, K> = &'a (dyn Fn(Client) -> Api<K> + Sync);
 
-/// The reads of one request.
+/// Reads the shared feeds for one request of a viewer.
 pub struct Reader {
     pub viewer: Arc<Viewer>,
     feeds: Arc<Feeds>,
@@ -58,7 +58,7 @@ struct Check {
     result: Result<Subscription, ApiError>,
     /// The feed's version that the page has last read.
     shown: u64,
-    /// How many checks in a row the API server has refused.
+    /// The number of consecutive permission checks that the API server has denied.
     denials: u32,
 }
 
@@ -102,14 +102,14 @@ impl Reader {
         }
     }
 
-    /// Starts to read for a new version of the page.
+    /// Starts the reads for a new version of the page.
     pub async fn begin(&mut self) {
         for subscription in self.checks.values_mut().flat_map(|check| &mut check.result) {
             subscription.version.mark_unchanged();
         }
         self.pass = Pass::new();
         self.check_hub().await;
-        // The hub renews its lease all the time, and no page has to be drawn for that.
+        // Drop the lease's version, so that the hub's constant renewals don't cause redraws.
         self.pass.versions.clear();
     }
 
@@ -129,7 +129,7 @@ impl Reader {
             && results.any(|result| matches!(result, Err(ApiError::Unauthorized(_))))
     }
 
-    /// Waits until the page may be different.
+    /// Waits until the page's data may have changed.
     pub async fn changed(&mut self) {
         let subscriptions = self.checks.values_mut().flat_map(|check| &mut check.result);
         let mut waits: Vec<_> = subscriptions
@@ -165,7 +165,7 @@ impl Reader {
         self.watch(&Api::all, None).await
     }
 
-    /// The cluster-scoped kind, or for a namespace, the namespaced kind. The cache may also contain other namespaces.
+    /// Reads the cluster-scoped kind, or the namespaced kind for a namespace. The cache may span more namespaces.
     pub async fn scoped<K: Watched + Scoped>(
         &mut self,
         namespace: &str,
@@ -176,7 +176,7 @@ impl Reader {
         }
     }
 
-    /// The namespaced kind in all namespaces, or if the viewer can't read that, in this one.
+    /// Reads the namespaced kind in all namespaces, or only in the given one if the viewer lacks permission.
     pub async fn namespaced<K: Watched + Scoped>(
         &mut self,
         namespace: Option<&str>,
@@ -228,7 +228,7 @@ impl Reader {
             .get_mut(&source)
             .filter(|check| check.result.is_ok())
         {
-            // Checking again for each renewal would make idle pages poll, and pages only show that renewals stop.
+            // Skip the permission check on a renewal: idle pages would poll, and they only show when renewals stop.
             check.at = clock::monotonic();
         }
         let Ok(cache) = self.watch(api, fields).await else {
@@ -260,7 +260,7 @@ impl Reader {
     ) -> Result<Cache<K>, Problem> {
         let source = self.source(&api, fields);
         let cache = self.watch_any(&source, &api).await?;
-        // One URL always has the same type.
+        // The downcast succeeds, because a URL always has the same object type.
         let cache = <dyn Any>::downcast_ref(&*cache).cloned();
         cache.ok_or_else(|| Problem::Loading(source.resource()))
     }
@@ -385,7 +385,7 @@ impl Check {
         }
     }
 
-    /// When to repeat this check if it has failed.
+    /// When to retry this permission check, if it has failed.
     fn retry_at(&self) -> Option<Instant> {
         let pause = backoff::delay(RETRY, self.denials.saturating_sub(1), Duration::MAX);
         (self.denials <= MAX_RETRIES).then(|| self.at + pause)

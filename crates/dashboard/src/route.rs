@@ -7,7 +7,7 @@ use windlass_api::ObjectKey;
 use windlass_api::names::is_object_name;
 use windlass_render::manifest::ManifestId;
 
-/// Rows of a long table in the first view. The page asks for more when the user scrolls.
+/// The number of rows that a long table shows at first. The page loads more when the user scrolls.
 const FIRST_ROWS: usize = 25;
 const MAX_ROWS: usize = 10_000;
 
@@ -17,9 +17,9 @@ pub struct Route {
     pub page: Page,
     /// The namespace of the named object, or the filter of a list. Empty means cluster-scoped, or all namespaces.
     pub namespace: String,
-    /// Only rows whose name contains this text.
+    /// Shows only the rows whose name contains this text.
     pub search: String,
-    /// Only clusters that this label selector matches.
+    /// Shows only the clusters that match this label selector.
     pub selector: String,
     pub sort: Sort,
     pub rows: usize,
@@ -35,7 +35,7 @@ pub enum Page {
     Run(String),
     /// Asks the user to confirm an action on a run.
     Confirm(String, Action),
-    /// The form, with the manifest of this placement if there is a name.
+    /// The preview form, prefilled with the manifest of the named placement, if any.
     Preview(Option<String>),
     Addons,
 }
@@ -105,7 +105,7 @@ pub struct Fields(Vec<(String, String)>);
 
 impl Fields {
     pub fn parse(encoded: &[u8]) -> Self {
-        /// No form has more, and many tiny fields would take far more memory than their text.
+        /// The maximum number of fields. No form has more, and tiny fields take far more memory than their text.
         const MAX_FIELDS: usize = 32;
         Self(
             form_urlencoded::parse(encoded)
@@ -115,7 +115,7 @@ impl Fields {
         )
     }
 
-    /// Empty if the field is missing.
+    /// Returns a field's value, or an empty string if the field is missing.
     pub fn get(&self, name: &str) -> &str {
         let found = self.0.iter().find(|(key, _)| key == name);
         found.map_or("", |(_, value)| value)
@@ -127,7 +127,7 @@ pub fn is_namespace(name: &str) -> bool {
     name.len() < 64 && is_object_name(name) && !name.contains('.')
 }
 
-/// Names become part of API requests, so only valid ones pass.
+/// Accepts only valid object names, because names become part of API requests.
 fn name(text: &str) -> Option<String> {
     is_object_name(text).then(|| text.to_owned())
 }
@@ -162,7 +162,7 @@ impl Route {
         ObjectKey::namespaced(&self.namespace, name)
     }
 
-    /// The same page with more rows; none at the limit.
+    /// The route of the same page with more rows. `None` at the row limit.
     pub fn with_more_rows(&self) -> Option<Self> {
         let rows = (self.rows * 2 + 100).min(MAX_ROWS);
         (rows > self.rows).then(|| Self {
@@ -171,7 +171,7 @@ impl Route {
         })
     }
 
-    /// Reads a path with its query; none if there is no such page.
+    /// Parses a path with its query. Returns `None` if there is no such page.
     pub fn parse(url: &str) -> Option<Self> {
         let (path, query) = url.split_once('?').unwrap_or((url, ""));
         let fields = Fields::parse(query.as_bytes());

@@ -36,7 +36,7 @@ pub async fn serve(listener: TcpListener, app: App) -> Infallible {
                 continue;
             }
         };
-        // A failure only delays updates slightly.
+        // Ignore errors: without TCP_NODELAY, updates are only slightly delayed.
         drop(stream.set_nodelay(true));
         let connection = http1::Builder::new()
             .timer(TokioTimer::new())

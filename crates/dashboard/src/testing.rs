@@ -19,7 +19,7 @@ use crate::viewer::{Credentials, Viewer};
 pub struct Account {
     /// Each object, with the plural of its kind.
     objects: Vec<(&'static str, Value)>,
-    /// The end of the paths that fail, and their status code.
+    /// The path suffix for which requests fail, and the status code that they get.
     refusal: Mutex<Option<(&'static str, u16)>>,
     requests: AtomicUsize,
     /// How long each answer takes.

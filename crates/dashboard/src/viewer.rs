@@ -1,4 +1,4 @@
-//! Whose credentials a request uses.
+//! Determines whose credentials a request uses.
 
 use std::sync::Arc;
 
@@ -42,14 +42,14 @@ pub enum Credentials {
 
 /// How requests get their credentials.
 pub enum Access {
-    /// All requests use the kubeconfig of the user who started the command. The text is that user's name.
+    /// All requests use the kubeconfig of the user who started the command. The string is that user's name.
     Own(Arc<Viewer>, Option<String>),
     /// Each request carries a token. This client has no credentials.
     Token(Client),
 }
 
 impl Access {
-    /// `namespace` replaces that of the kubeconfig, unless it is empty.
+    /// Uses the client's credentials. A non-empty `namespace` overrides the kubeconfig's namespace.
     pub async fn own(client: Client, namespace: &str) -> Result<Self, Failure> {
         let namespace = match namespace {
             "" => client.default_namespace(),
@@ -77,7 +77,7 @@ impl Access {
         Ok(Self::Token(windlass_client::connect(kubeconfig).await?))
     }
 
-    /// None if the request brings no token.
+    /// Returns the user behind a request, or `None` if the request has no token.
     pub fn viewer(&self, headers: &HeaderMap) -> Option<Arc<Viewer>> {
         match self {
             Self::Own(viewer, _) => Some(Arc::clone(viewer)),
@@ -131,7 +131,7 @@ impl Viewer {
         Writer::new(self.client.clone(), FIELD_MANAGER)
     }
 
-    /// Asks the API server who this is.
+    /// Asks the API server for the viewer's user name.
     pub async fn name(&self) -> Result<String, ApiError> {
         let review = self.writer().create(&SelfSubjectReview::default()).await?;
         let name = review.status.and_then(|status| status.user_info?.username);

@@ -71,7 +71,7 @@ pub enum Refusal {
     Change {
         /// The path of the field.
         field: String,
-        /// The required permission.
+        /// The privilege that the change requires.
         needs: Privilege,
     },
     /// The removal of an object that requires an administrator's permission.
@@ -83,7 +83,7 @@ pub enum Refusal {
     LeaveOut {
         /// The kind of the object that the override removes.
         kind: String,
-        /// The required permission.
+        /// The privilege that the removal requires.
         needs: Privilege,
     },
     /// The patch changes the object's group, kind, namespace or name.

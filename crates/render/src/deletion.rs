@@ -112,20 +112,20 @@ pub enum Rollout {
     Available,
 }
 
-/// Who else owns an object.
+/// Whether an object has an owner besides the placement.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum CoOwner {
     /// The object has no other owner.
     #[default]
     Nobody,
-    /// Another AppliedWork.
+    /// Another AppliedWork also owns the object.
     Work,
     /// An owner that is not an AppliedWork, given as kind and name.
     Other(String),
 }
 
-/// What would be deleted together with a Namespace or CustomResourceDefinition.
+/// The objects that would be deleted together with a Namespace or CustomResourceDefinition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Contents {
@@ -134,11 +134,11 @@ pub enum Contents {
     Unknown,
     /// No object inside prevents the deletion.
     Nothing,
-    /// An object that outlives its placement: a kept object, or a claim of a StatefulSet.
+    /// The contents include an object that outlives its placement: a kept object, or a StatefulSet's PVC.
     Staying,
-    /// An object that no placement created, given as kind and name.
+    /// The contents include an object that no placement created, given as kind and name.
     Foreign(String),
-    /// An object that belongs to another placement.
+    /// The contents include an object that belongs to another placement.
     Placed(String),
 }
 
@@ -173,7 +173,7 @@ pub struct Case<'a> {
     pub contents: Contents,
     /// The placement's deletion protection.
     pub protection: Protection,
-    /// The progress of the placement's other objects.
+    /// The rollout progress of the placement's other objects.
     pub rollout: Rollout,
 }
 

@@ -38,7 +38,7 @@ pub struct RenderError {
     pub rule: Option<usize>,
     /// The path of the patch that failed.
     pub path: Option<String>,
-    /// What went wrong, and how to fix it.
+    /// A message that says what went wrong and how to fix it.
     pub why: String,
 }
 

@@ -58,7 +58,7 @@ impl std::fmt::Display for ManifestId {
 pub struct Problem {
     /// The reason in the object's status condition.
     pub reason: ManifestReason,
-    /// What went wrong, and how to fix it.
+    /// A message that says what went wrong and how to fix it.
     pub message: String,
 }
 

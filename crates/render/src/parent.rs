@@ -20,9 +20,9 @@ pub struct Parent {
 /// Whether another placement may claim the same AppliedWork.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rival {
-    /// No such placement exists now, but one could be created.
+    /// No placement with a colliding name exists now, but one could be created.
     Possible,
-    /// Such a placement exists.
+    /// A placement with a colliding name exists.
     Present,
     /// The hub's Works show that the other placement has the usual name. It may have been deleted since.
     Wins,

@@ -109,7 +109,7 @@ fn left(leftovers: &[String]) -> String {
     format!("; no longer placed but not deleted yet: {first}{more}")
 }
 
-/// The text that follows the first of `total` items.
+/// The suffix, such as " and 2 more", for a message that names the first of `total` items.
 fn and_more(total: usize) -> String {
     match total {
         1 => String::new(),

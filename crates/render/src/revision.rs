@@ -149,7 +149,7 @@ pub struct Known {
     pub kept: Option<String>,
 }
 
-/// What the hub can do with the existing objects of a placement on a cluster.
+/// Whether the hub may change the existing objects of a placement on a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Standing {
     /// The objects belong to this placement. Update them, and delete those that it no longer selects.
@@ -202,7 +202,7 @@ pub fn judge(work: &AppliedWork, desired: Digest, known: &Known) -> Standing {
     }
     let is_foreign = match (&record.revision, known.reported) {
         (Some(revision), _) => revision.placement_uid != known.wanted.placement_uid,
-        // Both times come from the hub's clock, so there is no skew.
+        // Both timestamps come from the hub's clock, so there is no skew.
         (None, Some(reported)) => known.created.is_some_and(|created| reported < created),
         (None, None) => is_older(work, known.created),
     };

@@ -12,7 +12,7 @@ use crate::object::ObjectId;
 use crate::overrides::Override;
 use crate::{Part, View};
 
-/// What a placement can contain.
+/// The scope of the objects that a placement can contain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scope<'a> {
     /// A ClusterResourcePlacement can contain cluster-scoped objects, and objects in any namespace.

@@ -86,7 +86,7 @@ mod tests {
         spec
     }
 
-    /// So an index lookup finds every override that a full scan would find.
+    /// This guarantees that an index lookup finds every override that a full scan would find.
     #[test]
     fn matching_override_and_placement_share_an_index_key() {
         let objects = [

@@ -9,14 +9,14 @@ use crate::kinds::text;
 pub(crate) struct Action {
     pub(crate) verb: String,
     pub(crate) group: String,
-    /// Includes the subresource, as in `pods/log`.
+    /// The resource name, with any subresource, as in `pods/log`.
     pub(crate) resource: String,
     pub(crate) namespace: String,
     pub(crate) name: String,
 }
 
 impl Action {
-    /// `verb` is a letter from [`crate::call::verb`].
+    /// Builds the attributes of a request. `verb` is a letter from [`crate::call::verb`].
     pub(crate) fn of(verb: char, path: &Path) -> Self {
         let verb = match verb {
             'g' => "get",

@@ -310,7 +310,7 @@ fn claim(object: &Value, old: &Value, causes: &mut Vec<Cause>) {
     let is_bound = old["status"]["phase"] == "Bound";
     let fixed = |object: &Value| {
         let mut spec = object["spec"].as_object().cloned().unwrap_or_default();
-        // These fields may be set later if they were unset.
+        // A PVC's volume name and storage class may be set later if they were unset.
         for field in ["volumeName", "storageClassName"] {
             if old["spec"][field].is_null() {
                 spec.remove(field);

@@ -15,7 +15,7 @@ pub(crate) struct Fields {
 }
 
 impl Fields {
-    /// A set that holds only the root, or nothing.
+    /// Creates a set that holds only the root if `member` is true, and is empty otherwise.
     pub(crate) fn leaf(member: bool) -> Self {
         Self {
             member,

@@ -22,7 +22,7 @@ pub(crate) struct Kind {
     pub(crate) short: Vec<String>,
     pub(crate) categories: Vec<String>,
     pub(crate) namespaced: bool,
-    /// The preferred version comes first.
+    /// The served versions. The preferred version comes first.
     pub(crate) versions: Vec<Version>,
     /// The version in which objects are stored.
     pub(crate) storage: String,
@@ -35,7 +35,7 @@ pub(crate) struct Version {
     pub(crate) type_: Type,
     pub(crate) verbs: String,
     pub(crate) subresources: Vec<Subresource>,
-    /// `None` for a built-in kind.
+    /// The CRD's settings for this version. `None` for a built-in kind.
     pub(crate) custom: Option<Arc<Custom>>,
 }
 
@@ -131,9 +131,9 @@ pub(crate) trait Lookup {
     /// Returns the value at a path such as `/metadata/name`. List indexes and `~` escapes are not supported.
     /// It is faster than `Value::pointer`, which unescapes and copies every segment.
     fn field(&self, path: &str) -> Option<&Value>;
-    /// The items of a list. Any other value has none.
+    /// Iterates over a list's items. Empty for any other value.
     fn items(&self) -> std::slice::Iter<'_, Value>;
-    /// The entries of a map. Any other value has none.
+    /// Iterates over a map's entries. Empty for any other value.
     fn entries(&self) -> impl Iterator<Item = (&String, &Value)>;
 
     fn strings(&self) -> impl Iterator<Item = &str> {

@@ -8,7 +8,7 @@ use crate::refusal::Refusal;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Selector {
     labels: Vec<Requirement>,
-    /// Each entry is a JSON pointer, a value, and true for `=` or false for `!=`.
+    /// The field selector's terms: a JSON pointer, a value, and true for `=` or false for `!=`.
     fields: Vec<(String, String, bool)>,
 }
 
@@ -27,7 +27,7 @@ enum Test {
 }
 
 impl Selector {
-    /// `selectable` lists the fields that the kind supports in field selectors, besides name and namespace.
+    /// Parses the selectors. `selectable` lists the fields that the kind supports besides name and namespace.
     pub(crate) fn parse(labels: &str, fields: &str, selectable: &[&str]) -> Result<Self, Refusal> {
         let labels = split(labels).into_iter().map(|part| requirement(&part));
         let labels: Option<Vec<Requirement>> = labels.collect();

@@ -107,7 +107,7 @@ pub(crate) struct State {
     /// The controllers' tasks, ordered by due time.
     pub(crate) due: BTreeSet<(Instant, Task)>,
     pub(crate) served: Served,
-    /// While this is false, all requests fail.
+    /// Whether the server is running. While it is stopped, all requests fail.
     pub(crate) is_up: bool,
     /// Increases each time the server is stopped or restored, which ends all watches.
     pub(crate) epoch: u64,
@@ -170,7 +170,7 @@ impl Written {
 }
 
 impl<'a> At<'a> {
-    /// The same resource, for another object.
+    /// Returns the address of another object of the same resource.
     pub(crate) fn named(&self, namespace: &'a str, name: &'a str) -> Self {
         Self {
             namespace,

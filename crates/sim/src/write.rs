@@ -205,7 +205,7 @@ impl State {
         }
         let mut causes = Self::causes(at, &object, Some(&shown));
         if let Some(cause) = new_finalizers(&shown, &object) {
-            // A real API server reports this cause twice.
+            // A real API server reports this validation error twice.
             causes.extend([cause.clone(), cause]);
         }
         refuse(at, at.name, &causes)?;

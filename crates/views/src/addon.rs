@@ -1,4 +1,4 @@
-//! The status of Addons.
+//! Formats the status of Addons.
 
 use jiff::Timestamp;
 use kube_core::ResourceExt;
@@ -49,7 +49,7 @@ pub fn text(addon: &Addon, now: Timestamp) -> serde_json::Result<String> {
     })
 }
 
-/// One line per Addon.
+/// Formats a table with one row per Addon.
 ///
 /// # Errors
 /// An Addon can't be serialized.

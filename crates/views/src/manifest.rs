@@ -5,13 +5,13 @@ use windlass_api::collections::CollectMap;
 use windlass_render::differences::is_secret;
 use windlass_render::manifest::ManifestId;
 
-/// Two versions of an object as YAML, without secret values. A version that is null gives no text.
+/// Formats two versions of an object as YAML, without secret values. A null version gives an empty text.
 pub fn versions(id: &ManifestId, before: &Value, after: &Value) -> [String; 2] {
     [(before, after, "before"), (after, before, "after")]
         .map(|(value, other, mark)| yaml(id, masked(id, "", value, other, mark)))
 }
 
-/// One version without secret values. Those that differ from the `other` version get a mark.
+/// Masks the secret values of one version, and marks the values that differ from the `other` version.
 fn masked(id: &ManifestId, path: &str, value: &Value, other: &Value, mark: &str) -> Value {
     // Envelopes and lists can contain whole Secrets.
     let is_inner_secret = !path.is_empty()

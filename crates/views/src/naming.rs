@@ -4,13 +4,13 @@ use kube_core::Resource;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::{Placement, Scope, UpdateRun};
 
-/// An object as `kubectl get -o name` prints it.
+/// Formats an object's name as `kubectl get -o name` does.
 pub fn name(kind: &str, group: &str, name: &str) -> String {
     let dot = if group.is_empty() { "" } else { "." };
     format!("{}{dot}{group}/{name}", kind.to_lowercase())
 }
 
-/// [`name`] for a kind in the API group of placements.
+/// Like [`name`], for a kind in the API group of placements.
 pub fn fleet_name(kind: &str, object: &str) -> String {
     name(kind, windlass_api::PLACEMENT_GROUP, object)
 }

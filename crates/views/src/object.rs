@@ -74,7 +74,7 @@ impl Summary {
         Self::with(object, deadline, now)
     }
 
-    /// Like [`Self::of`], for an object whose status has no deadline.
+    /// Like [`Self::of`], but takes the deadline as an argument, because the object's status has none.
     pub(crate) fn with(object: &Value, deadline: Option<Timestamp>, now: Timestamp) -> Self {
         let text = |pointer: &str| {
             let found = object.pointer(pointer).and_then(Value::as_str);
@@ -145,12 +145,12 @@ impl Summary {
         timeouts::cells(self.clock.as_ref(), now)
     }
 
-    /// The heading for [`Self::row`].
+    /// The table heading that matches [`Self::row`].
     pub fn heading() -> Vec<String> {
         crate::table::cells(["NAME", "HEALTH", "WAITING", "TIMES OUT", "MESSAGE"])
     }
 
-    /// The cells of the object in a list.
+    /// The object's row in a table.
     pub fn row(&self, now: Timestamp) -> Vec<String> {
         let mut cells = vec![self.key.to_string(), self.health.verdict.status.to_string()];
         cells.extend(self.cells(now));
@@ -158,7 +158,7 @@ impl Summary {
         cells
     }
 
-    /// For `--output name`.
+    /// The object's name for `--output name`.
     pub fn name(&self, group: &str) -> String {
         naming::name(&self.kind, group, &self.key.name)
     }
@@ -203,9 +203,9 @@ pub struct View<'a> {
     namespace: Option<&'a str>,
     name: &'a str,
     health: &'a str,
-    /// Null when it is Current.
+    /// Why the object is not Current; null if it is.
     why: Option<String>,
-    /// Null if the object has no `status.state`.
+    /// The object's `status.state`; null if it has none.
     state: Option<&'a str>,
     #[serde(flatten)]
     ready: Option<&'a Ready>,

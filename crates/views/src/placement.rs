@@ -1,4 +1,4 @@
-//! The status of placements as text.
+//! Formats the status of placements.
 
 pub mod progress;
 pub mod view;
@@ -30,7 +30,7 @@ use crate::timeouts::{self, Clocks};
 
 const UNREACHABLE: &str = "Unreachable";
 
-/// One line per placement.
+/// Formats a table with one row per placement.
 pub fn of_placements(placements: &[Placement], wide: bool, now: Timestamp) -> String {
     if placements.is_empty() {
         return "there are no placements\n".to_owned();
@@ -41,7 +41,7 @@ pub fn of_placements(placements: &[Placement], wide: bool, now: Timestamp) -> St
     table(&Vec::from_iter(once(heading(wide)).chain(rows)))
 }
 
-/// The heading of a list.
+/// The heading of the table of placements.
 pub fn heading(wide: bool) -> Vec<String> {
     let mut row = cells(["PLACEMENT", "INDEX", "AVAILABLE", "STATE", "REASON", "AGE"]);
     if wide {
@@ -51,7 +51,7 @@ pub fn heading(wide: bool) -> Vec<String> {
     row
 }
 
-/// A placement in a list.
+/// A placement's row in the table of placements.
 pub fn list_row(placement: &Placement, wide: bool, now: Timestamp) -> Vec<String> {
     let (state, shown) = headline(placement);
     let mut row = cells([
@@ -94,7 +94,7 @@ fn conditions(placement: &Placement) -> &[Condition] {
     conditions.unwrap_or_default()
 }
 
-/// For `--output name`.
+/// The placement's name for `--output name`.
 pub fn name(placement: &Placement) -> String {
     fleet_name(placement.kind_text(), &ObjectKey::of(placement).name)
 }
@@ -134,7 +134,7 @@ pub fn of_clusters(
         text += &format!("  {}\n", line(detail));
     }
     if placement.metadata.deletion_timestamp.is_some() {
-        // The cluster entries date from before the deletion.
+        // Omit the per-cluster entries, because they date from before the deletion.
         return text;
     }
     let mut entries = sorted_entries(placement);
@@ -288,7 +288,7 @@ pub fn entries(placement: &Placement) -> &[PerClusterPlacementStatus] {
         .unwrap_or_default()
 }
 
-/// The entries by cluster name. Those without a cluster come last.
+/// The per-cluster entries, sorted by cluster name. Entries without a cluster come last.
 fn sorted_entries(placement: &Placement) -> Vec<&PerClusterPlacementStatus> {
     let mut sorted = Vec::from_iter(entries(placement));
     sorted.stable_sort_by_key(|entry| {
@@ -326,7 +326,7 @@ fn counts(placement: &Placement) -> (usize, usize) {
     (available, selected.len() + omitted)
 }
 
-/// The entries that name a cluster.
+/// The status entries that name a cluster.
 pub fn selected(placement: &Placement) -> Vec<&PerClusterPlacementStatus> {
     let named = |entry: &&PerClusterPlacementStatus| entry.cluster_name.is_some();
     entries(placement).iter().filter(named).collect()

@@ -12,7 +12,7 @@
 use windlass_api::scoped::Scope;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, names};
 
-/// The short name and the kind in each scope.
+/// The short name and the kind name of a resource, for each scope.
 #[derive(Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Kinds {
@@ -33,7 +33,7 @@ pub const RUNS: Kinds = Kinds {
 };
 
 impl Kinds {
-    /// The scope of the kind with this name. None for any other word.
+    /// The scope of the kind with this name. `None` if the name is not one of these kinds.
     pub fn scope(&self, word: &str) -> Option<Scope> {
         let word = word.to_ascii_lowercase();
         let (name, group) = word.split_once('.').unwrap_or((&word, PLACEMENT_GROUP));
@@ -61,16 +61,16 @@ impl Kinds {
 #[non_exhaustive]
 pub struct Reference {
     kinds: &'static Kinds,
-    /// None if the word has no kind.
+    /// The scope of the kind in the reference. `None` if it names no kind.
     pub scope: Option<Scope>,
-    /// None if the word has no namespace.
+    /// The namespace in the reference, if it names one.
     pub namespace: Option<String>,
     /// The object's name.
     pub name: String,
 }
 
 impl Reference {
-    /// Parses a word. The error lists the valid forms.
+    /// Parses a reference such as `rp/team/app`. The error lists the valid forms.
     pub fn parse(word: &str, kinds: &'static Kinds) -> Result<Self, String> {
         let invalid = || {
             let (cluster, namespaced) = (kinds.cluster.0, kinds.namespaced.0);
@@ -101,7 +101,7 @@ impl Reference {
         })
     }
 
-    /// Whether the word is only a name.
+    /// Whether the reference is only a name, without a kind or namespace.
     pub fn is_bare(&self) -> bool {
         self.scope.is_none() && self.namespace.is_none()
     }

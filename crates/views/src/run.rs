@@ -1,4 +1,4 @@
-//! Update runs.
+//! The view model, text output and state changes of update runs.
 
 pub mod state;
 pub mod step;

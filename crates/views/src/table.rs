@@ -14,7 +14,7 @@ pub fn age(since: Timestamp, now: Timestamp) -> String {
     }
 }
 
-/// The age of an optional time, or a dash.
+/// Formats the age of a timestamp, or a dash if there is none.
 pub(crate) fn since(time: Option<&Time>, now: Timestamp) -> String {
     time.map_or_else(|| "-".to_owned(), |time| age(time.0, now))
 }
@@ -40,7 +40,7 @@ pub fn by_key(key: &ObjectKey) -> impl Ord + use<> {
     (text::natural(&key.namespace), text::natural(&key.name))
 }
 
-/// A row.
+/// Builds a table row from its cell texts.
 pub fn cells<const N: usize>(texts: [&str; N]) -> Vec<String> {
     texts.into_iter().map(str::to_owned).collect()
 }

@@ -31,7 +31,7 @@ pub struct Running {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Ends {
-    /// At this time, which may be in the past.
+    /// The clock times out at the given time, which may be in the past.
     At(Timestamp),
     /// The clock has no timeout.
     Never,
@@ -48,7 +48,7 @@ impl Ends {
         }
     }
 
-    /// The text before the deadline, or in its place.
+    /// The label that precedes the deadline, or that replaces it if there is none.
     pub const fn label(self) -> &'static str {
         match self {
             Self::At(_) => "timeout ",
@@ -59,7 +59,7 @@ impl Ends {
 }
 
 impl Running {
-    /// How long it has been running.
+    /// Formats how long the clock has been running.
     pub(crate) fn waiting(&self, now: Timestamp) -> String {
         table::age(self.since, now)
     }
@@ -133,7 +133,7 @@ fn awaited(placement: &Placement) -> HashMap<&str, BindingStatus> {
         .collect()
 }
 
-/// Counts like the hub: from `processingSince`, or from when the cluster became reachable again.
+/// Computes a clock as the hub does: from `processingSince`, or from when the cluster became reachable again.
 fn running(
     status: &BindingStatus,
     limit: Option<SignedDuration>,
@@ -143,7 +143,7 @@ fn running(
     let ends = |from: Timestamp| deadline(from, limit).map_or(Ends::Never, Ends::At);
     let ends = match reachable {
         Some(reachable) => ends(since.max(reachable)),
-        // A timeout that has already occurred stays.
+        // Keep reporting a timeout that has already occurred.
         None if has_timed_out(status) => ends(since),
         None if limit.is_none() => Ends::Never,
         None => Ends::Paused,

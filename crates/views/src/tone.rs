@@ -1,18 +1,18 @@
-//! How good or bad a state is.
+//! The severity of a state, for display.
 
-/// How good a state is. Each tone has its own colour and shape.
+/// The severity of a state. Each tone has its own colour and shape.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Tone {
-    /// Failed.
+    /// The operation has failed.
     Bad,
-    /// Not reported, or outdated.
+    /// The state is not reported, or is outdated.
     Unknown,
-    /// In progress.
+    /// The operation is in progress.
     Busy,
-    /// Not started, or paused.
+    /// The operation has not started, or is paused.
     Waiting,
-    /// Done.
+    /// The operation has succeeded.
     Good,
 }
 

@@ -14,7 +14,7 @@ use windlass_status::conditions;
 
 use crate::kubernetes::{Context, update};
 
-/// The MemberCluster with that name, if it exists.
+/// Reads a MemberCluster by name, if it exists.
 pub async fn cluster(hub: &Writer, name: &str) -> Result<Option<MemberCluster>, Failure> {
     let found = hub.get(None, name).await;
     found.context("reading the MemberCluster")

@@ -14,7 +14,7 @@ use windlass_cluster::{ApiError, Discovery, Writer};
 use windlass_hub::caches::scoped::{Scoped, api_in};
 use windlass_render::manifest::ManifestId;
 
-/// The API of any kind. An empty namespace means all of them, or a cluster-scoped kind.
+/// The API for any kind. An empty namespace means all namespaces, or a cluster-scoped kind.
 pub fn dynamic_api(client: &Client, kind: &ApiResource, namespace: &str) -> Api<DynamicObject> {
     match namespace {
         "" => Api::all_with(client.clone(), kind),

@@ -48,7 +48,7 @@ fn parse() -> Cli {
     if is_plugin {
         args[0] = "kubectl windlass".into();
     }
-    // The plugin never replaces KubeFleet's hub, so it runs a hub only on request.
+    // The kubectl plugin never replaces KubeFleet's hub, so it runs a hub only with the `hub` command.
     if !is_plugin || args.get(1).is_some_and(|command| command == "hub") {
         args = serve::kubefleet_flags::normalize_args(args.into_iter());
     }

@@ -40,7 +40,7 @@ impl Object {
     }
 }
 
-/// Whether the manifests are exactly these objects.
+/// Whether the manifests describe exactly these objects.
 pub fn is_same<'a>(
     objects: &[Object],
     manifests: impl ExactSizeIterator<Item = &'a Manifest>,

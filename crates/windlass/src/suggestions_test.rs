@@ -74,8 +74,8 @@ fn literal(inside: &str) -> (String, &str) {
     }
 }
 
-/// The words of each suggestion. A placeholder, such as `{name}` or `NAME`, is a name. At the end of a word,
-/// it holds optional flags.
+/// Splits each suggested command into words. A placeholder, such as `{name}` or `NAME`, stands for a name. At the end
+/// of a word, it stands for optional flags.
 fn suggestions(text: &str) -> Vec<Vec<String>> {
     let ends = [";", ", ", ": ", ". ", ")", "`", "\n", "  ", " |"];
     let one = |(at, _)| {

@@ -6,12 +6,12 @@ use std::process::{Child, Command, Stdio};
 use super::{Helm, tools};
 use crate::eventually;
 
-/// Who may use a registry.
+/// The authentication that a registry requires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Auth {
-    /// Everybody.
+    /// The registry requires no credentials.
     Open,
-    /// [`Registry::USER`] with [`Registry::PASSWORD`].
+    /// The registry requires [`Registry::USER`] and [`Registry::PASSWORD`].
     Basic,
 }
 
@@ -76,7 +76,7 @@ impl Registry {
         this
     }
 
-    /// `127.0.0.1:PORT`.
+    /// The registry's address, as `127.0.0.1:PORT`.
     #[must_use]
     pub fn host(&self) -> String {
         format!("127.0.0.1:{}", self.port)

@@ -28,7 +28,7 @@ pub enum Reply {
 }
 
 impl Reply {
-    /// 200 with a text.
+    /// A response with status 200 and a text body.
     #[must_use]
     pub fn text(text: &str) -> Self {
         Self::Whole(200, text.as_bytes().to_vec())
@@ -96,7 +96,7 @@ impl Web {
         }
     }
 
-    /// `http://127.0.0.1:PORT`.
+    /// The server's URL, as `http://127.0.0.1:PORT`.
     #[must_use]
     pub fn url(&self) -> String {
         format!("http://127.0.0.1:{}", self.port)

@@ -1,4 +1,4 @@
-//! The commands that change something.
+//! The kubectl commands that modify objects.
 
 use std::path::Path;
 

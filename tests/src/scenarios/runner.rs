@@ -1,4 +1,4 @@
-//! Runs the selected scenarios of one list, and what they need.
+//! Runs the selected scenarios of one list, and their prerequisites.
 
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
@@ -6,7 +6,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 use super::{Body, Scenarios};
 
-/// For how long scenarios share a fixture.
+/// Whether scenarios share a fixture, or each gets a new one.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Sharing {
     UntilFailure,
@@ -22,7 +22,7 @@ pub(super) struct Runner<F> {
     current: Option<(F, BTreeSet<usize>)>,
     /// The latest result of each scenario that has run.
     results: BTreeMap<usize, Result<(), String>>,
-    /// Setting up is not tried again after it has failed.
+    /// The error from a failed set-up. A failed set-up is not retried.
     set_up_failure: Option<String>,
 }
 
@@ -38,7 +38,7 @@ impl<F: Sync> Runner<F> {
         }
     }
 
-    /// Runs what is necessary to know a scenario's result.
+    /// Returns a scenario's result. Runs the scenario and its prerequisites first if necessary.
     pub(super) fn result(&mut self, position: usize) -> Result<(), String> {
         let result = loop {
             match self.known_result(position) {
@@ -67,7 +67,7 @@ impl<F: Sync> Runner<F> {
         })
     }
 
-    /// These scenarios, and all that they need directly or indirectly.
+    /// Returns these scenarios with their direct and indirect prerequisites.
     fn with_needs(&self, positions: impl IntoIterator<Item = usize>) -> BTreeSet<usize> {
         let mut all: BTreeSet<usize> = positions.into_iter().collect();
         for (position, scenario) in self.scenarios.list.iter().enumerate().rev() {
@@ -110,7 +110,7 @@ impl<F: Sync> Runner<F> {
         self.current = outcome.ok().map(|fixture| (fixture, passed));
     }
 
-    /// The first scenario that still has to run on this fixture, and those that run together with it.
+    /// Returns the next scenario to run on this fixture, and the scenarios that run concurrently with it.
     fn next_batch(&self, position: usize, passed: &BTreeSet<usize>) -> Vec<usize> {
         let open = self.selected.iter().copied().filter(|&other| {
             let is_shared = other == position || self.sharing == Sharing::UntilFailure;
@@ -128,7 +128,7 @@ impl<F: Sync> Runner<F> {
             .collect()
     }
 
-    /// Returns the failures of concurrent scenarios. An exclusive one that fails panics.
+    /// Runs a batch, and returns the failures of concurrent scenarios. A failing exclusive scenario panics.
     fn run(&self, batch: &[usize], fixture: &mut F) -> BTreeMap<usize, String> {
         let mut concurrent = Vec::new();
         for &position in batch {

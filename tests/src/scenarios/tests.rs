@@ -4,7 +4,7 @@ use std::sync::Barrier;
 use super::*;
 
 thread_local! {
-    /// What has happened: `(` is a set-up, `)` the end of a fixture, and a letter a scenario.
+    /// The trace of a test: `(` is a set-up, `)` the end of a fixture, and a letter a scenario.
     static TRACE: RefCell<String> = const { RefCell::new(String::new()) };
 }
 
@@ -25,7 +25,7 @@ fn set_up() -> Fixture {
     Fixture
 }
 
-/// Runs the selected ones of a, b, c after a, d after c, and e. Returns the trace, and the scenarios that failed.
+/// Runs the selected scenarios among a, b, c (after a), d (after c) and e. Returns the trace and the failures.
 fn play(selected: &str, failing: &'static str, sharing: Sharing) -> (String, String) {
     let all = [("a", ""), ("b", ""), ("c", "a"), ("d", "c"), ("e", "")];
     let mut scenarios = Scenarios::new("suite", set_up);

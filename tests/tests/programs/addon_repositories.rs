@@ -33,7 +33,7 @@ struct Bed {
     fleet: Fleet,
     helm: Helm,
     web: Web,
-    /// The registry of the repository `registry`, once a scenario has filled it.
+    /// The OCI registry behind the AddonRepository `registry`, once a scenario has pushed charts to it.
     registry: Option<Registry>,
 }
 
@@ -236,7 +236,7 @@ pub(crate) fn tests() -> Vec<Group> {
                 failed_addon_chart_writes_are_retried,
             ],
             schedule::leader_change_causes_no_fetch after [idle_hub_neither_writes_nor_fetches],
-            // The next two need the short interval of the new leader.
+            // The next two scenarios need the new leader's short sync interval.
             schedule::failed_fetches_back_off_and_recover_automatically after [leader_change_causes_no_fetch],
             schedule::edited_addon_chart_of_a_registry_is_restored after [leader_change_causes_no_fetch],
             credentials_never_appear_in_logs_metrics_or_statuses after [

@@ -1,4 +1,4 @@
-//! Pages of docs/ whose commands are run as they are written.
+//! Runs the commands from pages in docs/ unchanged.
 
 use windlass_tests::pages::{Example, commands, examples, run};
 use windlass_tests::{Fleet, Group, eventually, scenarios};
@@ -30,7 +30,7 @@ fn commands_on_the_clusters_page_work() {
     let mut said = Vec::new();
     for command in commands("clusters.md") {
         if command.ends_with("--force") {
-            // The page has reached its section on unreachable clusters.
+            // The following commands are in the page's section on unreachable clusters.
             fleet.apply("hub", PLACEMENT);
             eventually("it has something that it can leave behind", || {
                 fleet.get("member-3", "ns app", "{.metadata.ownerReferences[*].name}") == "app-work"

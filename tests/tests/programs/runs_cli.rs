@@ -136,7 +136,7 @@ fn after(fleet: &Fleet, command: &str, said: &str) {
     }
 }
 
-/// The page has already started a rollback.
+/// The documented commands have already started a rollback.
 fn rollback_command_restores_the_previous_version(fleet: &Fleet) {
     let runs = run(fleet, "windlass run list web -o json");
     let runs: serde_json::Value = serde_json::from_str(&runs).unwrap();

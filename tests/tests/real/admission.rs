@@ -49,7 +49,7 @@ impl Batch {
     }
 }
 
-/// The lines of an answer that are about an object.
+/// The lines of kubectl's output that are about the named object.
 fn refusal(text: &str, name: &str) -> String {
     let mut about = false;
     let mut lines = Vec::new();
@@ -98,7 +98,7 @@ fn creates(kind: &str, version: &str) -> Batch {
          [{group: '', version: v1, kind: ConfigMap}]";
     let refusal = match kind {
         "ClusterResourcePlacement" => "must have exactly one Namespace selector",
-        // On a ResourcePlacement the field has no effect.
+        // On a ResourcePlacement, `statusReportingScope` has no effect.
         _ => OK,
     };
     add(accessible, refusal);
@@ -113,7 +113,7 @@ fn creates(kind: &str, version: &str) -> Batch {
 /// The original objects, and their changed versions.
 fn changes(kind: &str, version: &str) -> (Batch, Batch) {
     let (mut before, mut after) = (Batch::default(), Batch::default());
-    // On a ResourcePlacement the field has no effect.
+    // On a ResourcePlacement, `statusReportingScope` has no effect.
     let counts = |fields: &str| {
         kind == "ClusterResourcePlacement" || !fields.contains("statusReportingScope")
     };

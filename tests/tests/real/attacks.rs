@@ -79,7 +79,7 @@ fn apply_folder(fleet: &Fleet, path: &str) {
     );
 }
 
-/// The hub has no guard rails yet, so the first scenarios meet only RBAC.
+/// Starts a hub without guard rails, so that only RBAC restricts the first scenarios.
 fn set_up() -> Fleet {
     let mut fleet = Fleet::up("attacks", 1);
     apply_folder(&fleet, "crds");

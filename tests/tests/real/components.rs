@@ -81,7 +81,7 @@ pub(crate) fn tests() -> Vec<Group> {
         vec![example],
     ];
     let scenarios = Scenarios::new(module_path!(), Fixture::up)
-        // These observe states that last only until a timeout, so no other cases run beside them.
+        // These cases observe states that last only until a timeout, so no other cases run at the same time.
         .together(rows::all())
         .together(others.into_iter().flatten())
         .then("unavailable_api_service_blocks_deletion", &[], |fixture| {

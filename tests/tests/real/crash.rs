@@ -96,7 +96,7 @@ fn live(fleet: &Fleet, deaths: Deaths) -> usize {
     let mut hub = Mortal::start(fleet, deaths);
     fleet.apply("hub", &placement(&MEMBERS));
     hub.survive("it runs", || runs(fleet, "1", &MEMBERS));
-    // A change that rolls, prunes an object, expires a version and deselects a cluster.
+    // This change rolls out, prunes an object, expires a snapshot and deselects a cluster.
     fleet.apply("hub", &content("2"));
     fleet.kubectl("hub", "delete svc s -n kept");
     fleet.apply("hub", &placement(&MEMBERS[..1]));
@@ -163,7 +163,7 @@ fn is_full() -> bool {
     std::env::var_os("WINDLASS_TEST_FULL").is_some()
 }
 
-/// Every mode at every offset with `WINDLASS_TEST_FULL=1`, and nothing without it.
+/// Crash schedules for every mode and offset. Empty unless `WINDLASS_TEST_FULL=1` is set.
 pub(crate) fn full_strides() -> impl Iterator<Item = Deaths> {
     let modes = ["after", "before", "lost"].into_iter();
     modes.filter(|_| is_full()).flat_map(|mode| {
@@ -209,7 +209,7 @@ fn set_up() -> Fixture {
     Fixture { fleet, foreign }
 }
 
-/// The hub never gets further than one write.
+/// Each hub process crashes after its first write.
 fn placement_lifecycle_survives_a_crash_after_every_write(fixture: &Fixture) {
     let deaths = Deaths {
         mode: "after",
@@ -253,7 +253,7 @@ fn rollout_survives_hub_kills_at_random_moments() {
             _ => alone(&fleet, None),
         };
         fleet.apply("hub", &content(&kill.to_string()));
-        // Knuth's linear congruential generator; the upper bits are the good ones.
+        // Knuth's linear congruential generator. Its upper bits are the most random.
         instant = instant
             .wrapping_mul(6_364_136_223_846_793_005)
             .wrapping_add(1_442_695_040_888_963_407);

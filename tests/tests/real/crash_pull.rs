@@ -199,7 +199,7 @@ fn set_up() -> Fixture {
     Fixture { agents, fleet }
 }
 
-/// The hub never gets further than one write.
+/// Each hub process crashes after its first write.
 fn pull_delivery_and_migration_survive_a_crash_after_every_write(fixture: &Fixture) {
     let deaths = Deaths {
         mode: "after",

@@ -129,7 +129,7 @@ fn set_state(fleet: &Fleet, run: &str, state: &str) {
 /// Runs one lifecycle, and returns the number of crashes.
 fn live(fleet: &Fleet, deaths: Deaths) -> usize {
     fleet.apply("hub", &content("1"));
-    // The previous lifecycle may have left this behind.
+    // The previous lifecycle may have left this ConfigMap behind.
     fleet.kubectl("hub", "delete cm more -n kept --ignore-not-found");
     let mut hub = Mortal::start(fleet, deaths);
     fleet.apply("hub", &placement("stage"));
@@ -285,7 +285,7 @@ fn set_up() -> Fleet {
     fleet
 }
 
-/// The hub doesn't learn whether these writes have succeeded.
+/// The hub doesn't learn whether a write with a lost response has succeeded.
 fn update_runs_survive_losing_every_other_response(fleet: &Fleet) {
     let deaths = Deaths {
         mode: "lost",

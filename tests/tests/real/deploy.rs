@@ -152,7 +152,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fleet {
-    // With the plugin, an owner reference that blocks deletion needs a right too.
+    // With this admission plugin, setting an owner reference that blocks deletion needs an extra right.
     let plugin = "--enable-admission-plugins=OwnerReferencesPermissionEnforcement";
     let environment = [("WINDLASS_FLAGS_KUBE_APISERVER", plugin)];
     let fleet = Fleet::real_with("deploy", 2, &environment);
@@ -261,7 +261,7 @@ fn hub_account_has_only_the_rights_it_needs(fleet: &Fleet) {
             "no",
         ),
         ("create secrets -n kube-system", "no"),
-        // This is for member namespaces. RBAC can't express that, so a guard rail does.
+        // The hub deletes member namespaces. RBAC can't limit the right to those, so a guard rail does.
         ("delete namespaces", "yes"),
     ];
     for (what, expected) in rows {

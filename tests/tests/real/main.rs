@@ -1,4 +1,4 @@
-//! Suites that prove what a simulated API server can't. `hack/test` runs them with `WINDLASS_REAL=1`.
+//! Suites that need a real API server. `hack/test` runs them with `WINDLASS_REAL=1`.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,

@@ -19,7 +19,7 @@ use windlass_tests::{Fleet, Group, HubProcess, eventually, scenarios, unchanged_
 
 /// The idle limit in kubeadm's example for HAProxy.
 const IDLE_LIMIT: Duration = Duration::from_secs(35);
-/// The hub notices a silent connection within 45 s. The rest is for the delivery.
+/// The hub notices a silent connection within 45 s. The remaining time is for the delivery.
 const AFTER_SILENCE: Duration = Duration::from_secs(60);
 
 /// A TCP proxy in front of one API server.
@@ -100,7 +100,7 @@ impl Balancer {
 }
 
 struct Fixture {
-    /// It comes first, so that it ends before its fleet.
+    /// The hub comes first, so that it is dropped before its fleet.
     hub: HubProcess,
     fleet: Fleet,
     balancer: Arc<Balancer>,

@@ -37,7 +37,7 @@ pub(crate) fn tests() -> Vec<Group> {
     ]
 }
 
-/// Proves that a hub works.
+/// Rolls out a change, to prove that the hub works.
 fn roll_out(cluster: &Cluster, word: &str) {
     cluster.run(&format!(r#"kubectl patch cm settings -n web -p '{{"data":{{"greeting":"{word}"}}}}'; windlass wait web --timeout 3m"#));
     assert_eq!(
@@ -79,7 +79,7 @@ fn chart_installs_a_working_previous_version(cluster: &Cluster) {
     roll_out(cluster, "installed");
 }
 
-/// Asks the kernel, not the Pod's spec.
+/// Reads the privileges from the kernel, not from the Pod's spec.
 fn hub_container_runs_without_privileges(cluster: &Cluster) {
     let id = cluster
         .get(PODS, "{.items[0].status.containerStatuses[0].containerID}")
@@ -98,7 +98,7 @@ fn hub_container_runs_without_privileges(cluster: &Cluster) {
     }
 }
 
-/// The Pod's own ServiceAccount could read the fleet.
+/// The dashboard must require a token, because the Pod's own ServiceAccount could read the fleet.
 fn the_dashboard_asks_for_a_token(cluster: &Cluster) {
     let port = cluster.get(
         "service windlass-dashboard -n fleet-system",

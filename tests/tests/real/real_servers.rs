@@ -13,8 +13,8 @@ use self::app::{content, is_available, placement, value};
 pub(crate) fn tests() -> Vec<Group> {
     vec![
         scenarios! { set_up;
-            // This one must be first. A placement of a namespace makes the hub watch all kinds, and for a kind that it
-            // has listed before, the hub reports that the object can't be read.
+            // This scenario must run first. A placement of a namespace makes the hub watch all kinds, and for a kind
+            // that it has listed before, the hub reports that the object can't be read.
             broken_conversion_webhook_blocks_only_affected_placements,
             drains::drain_lists_remaining_placements_and_can_be_resumed,
             drains::documented_commands_drain_a_cluster after [drain_lists_remaining_placements_and_can_be_resumed],

@@ -14,12 +14,12 @@ use std::time::{Duration, Instant};
 use windlass_tests::{Fleet, Group, HubProcess, eventually, scenarios, within};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
-/// A hub that has noticed a restore or the end of an outage needs about a second. One that has not needs a long
-/// backoff, or the end of its watch.
+/// The timeout for reacting to a restore or to the end of an outage. A hub that notices it needs about a second;
+/// otherwise it waits for a long backoff, or for its watch to end.
 const SOON: Duration = Duration::from_secs(15);
 /// With the default retry period, this many failed attempts to renew a lease take longer than the lease lasts.
 const FAILED_RENEWALS: usize = 8;
-/// A lease that expires sooner than the default one.
+/// Flags for a lease that expires sooner than the default one.
 const SHORT: [&str; 6] = [
     "--leader-lease-duration",
     "4",
@@ -66,7 +66,7 @@ fn has(fleet: &Fleet, member: &str, name: &str, setting: &str) -> bool {
     fleet.get(member, &format!("cm c -n {name}"), "{.data.v}") == setting
 }
 
-/// Whether the setting is everywhere, and the placement says so.
+/// Whether every member has the setting, and the placement's status says so.
 fn is_placed(fleet: &Fleet, name: &str, setting: &str) -> bool {
     let available = "{.status.conditions[?(@.type==\"ClusterResourcePlacementAvailable\")].status}";
     MEMBERS
@@ -98,7 +98,7 @@ fn started(fleet: &Fleet) -> HubProcess {
 }
 
 struct Fixture {
-    /// It comes first, so that it ends before its fleet.
+    /// The leader comes first, so that it is dropped before its fleet.
     leader: Option<HubProcess>,
     fleet: Fleet,
     /// The result of [`running`] for the app `web` after the set-up.
@@ -224,8 +224,8 @@ fn member_restored_from_a_backup_is_brought_up_to_date(fixture: &Fixture) {
     });
 }
 
-/// After a restore, the hub can see that objects are missing before it sees that their AppliedWork is. Here it never
-/// sees that: the restored role doesn't allow another list of AppliedWorks.
+/// After a restore, the hub can see that objects are missing before it sees that their AppliedWork is missing. Here it
+/// never sees the latter, because the restored role doesn't allow listing AppliedWorks again.
 fn objects_recreated_after_a_restore_have_an_existing_owner(fixture: &Fixture) {
     let (fleet, hub) = fixture.with_leader();
     let set_rules = |rules: &str| {

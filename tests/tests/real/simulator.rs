@@ -36,7 +36,7 @@ pub(crate) fn tests() -> Vec<Group> {
 struct Server {
     client: Client,
     runtime: Runtime,
-    /// Its minor version, such as `1.34`.
+    /// The server's minor version, such as `1.34`.
     version: String,
     /// The version of simulated servers, and so of the recordings.
     simulated: String,

@@ -8,7 +8,7 @@ use std::process::Command;
 
 use windlass_tests::{Group, scenarios};
 
-/// Crates that decide, and nothing else.
+/// Crates that contain only decision logic, without I/O.
 const PURE: [&str; 8] = [
     "windlass-api",
     "windlass-status",
@@ -20,7 +20,7 @@ const PURE: [&str; 8] = [
     "windlass-views",
 ];
 
-/// What a pure crate must not reach, not even through another crate.
+/// Crates that a pure crate must not depend on, even indirectly.
 const IMPURE: [&str; 8] = [
     "tokio",
     "kube-client",
@@ -103,7 +103,7 @@ fn sources(dir: &Path, found: &mut Vec<PathBuf>) {
     }
 }
 
-/// Each program costs a link, and `hack/test` selects programs by name.
+/// Each test program takes time to link, and `hack/test` selects the programs by name.
 fn hack_test_runs_every_test_program() {
     let args = ["metadata", "--offline", "--no-deps", "--format-version=1"];
     let text = windlass_tests::programs::run(env!("CARGO"), &args, "").unwrap();
@@ -228,7 +228,7 @@ fn hub_and_engine_layers_match_the_docs() {
             .lines()
             .map_while(|row| row.split('|').nth(1))
             .collect();
-        // The engine's facade is above all its folders.
+        // The engine's top-level module is the layer above all its folders.
         layers.push("`member`");
         let layer = |module: &str| {
             let found = layers
@@ -266,7 +266,7 @@ fn paths_in_the_docs_exist() {
     assert!(paths.is_empty(), "these don't exist: {paths:#?}");
 }
 
-/// Only the writer sends writes, and only the clock module knows the time: nobody else names their tools.
+/// Only the writer module may use the functions that send writes, and only the clock module those that read the time.
 fn only_the_writer_writes_and_only_the_clock_reads_time() {
     let rules = [
         ("PostParams", "crates/cluster/src/writer.rs"),
@@ -341,7 +341,7 @@ fn select_without_bias_is_found() {
 
 /// Messages say "1 cluster" and "3 clusters"; `windlass_api::text` has the functions for that.
 fn no_message_has_a_plural_in_brackets() {
-    // KubeFleet's message, and kubectl's heading.
+    // Exempt KubeFleet's message and kubectl's heading.
     let quoted = ["found all cluster needed as specified", "\"Port(s)\""];
     let mut found = Vec::new();
     for entry in std::fs::read_dir(root().join("crates")).unwrap() {

@@ -256,7 +256,7 @@ fn name_length_limit_applies_only_to_placements_and_clusters(fleet: &Fleet) {
 fn hanging_member_does_not_block_other_members(fleet: &Fleet) {
     let healthy = "{.status.conditions[?(@.type==\"Healthy\")].status}";
     fleet.control("pause", "member-1");
-    // More placements than a lane holds. Deliveries to the hanging member must not block the others.
+    // Create more placements than a delivery lane holds. The hanging member must not block the others.
     let names: Vec<String> = (0..20).map(|n| format!("hang-{n}")).collect();
     for name in &names {
         fleet.apply("hub", &(namespace(name) + &config(name, "c", "x")));

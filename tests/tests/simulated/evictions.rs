@@ -10,7 +10,7 @@ use crate::fleets;
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 
-/// The manifest of an eviction. `more` continues its spec.
+/// The manifest of an eviction. `more` is appended to its spec.
 fn eviction(name: &str, placement: &str, cluster: &str, more: &str) -> String {
     format!(
         "{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ClusterResourcePlacementEviction, \
@@ -18,7 +18,7 @@ fn eviction(name: &str, placement: &str, cluster: &str, more: &str) -> String {
     )
 }
 
-/// `Valid` and `Executed` of an eviction.
+/// The `Valid` and `Executed` conditions of an eviction.
 fn outcome(fleet: &Fleet, name: &str) -> String {
     let valid = "{.status.conditions[?(@.type==\"Valid\")].status}";
     let executed = "{.status.conditions[?(@.type==\"Executed\")].status}";

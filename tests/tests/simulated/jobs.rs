@@ -143,7 +143,7 @@ fn job_stays_if_its_replacement_is_invalid(fleet: &Fleet) {
     assert_eq!(app.uid(), first);
 }
 
-/// The template of such a Job has labels with its name.
+/// The Job's Pod template has labels that contain the Job's name.
 fn override_replaces_a_job_that_is_not_in_an_envelope(fleet: &Fleet) {
     let app = App(fleet, "direct");
     app.place(&app.job("app:1"), &json!({}));

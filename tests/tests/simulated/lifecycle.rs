@@ -112,7 +112,7 @@ fn flood_of_edits_creates_few_snapshots_and_converges(fleet: &Fleet) {
     let count = snapshots.split(' ').count() as u64;
     let took = begin.elapsed();
     eprintln!("{edits} edits, {took:?} to the last status, made {count} snapshots");
-    // The first one was made before the flood.
+    // Allow one more snapshot: the first was created before the flood.
     assert!(
         count <= 8 + took.as_secs() / 10,
         "{count} in {took:?}: {snapshots}"

@@ -297,7 +297,7 @@ fn apply_conflicts_are_reported_until_forced(fleet: &Fleet) {
     eventually("that is said", || is_available(fleet, "ssa"));
 }
 
-/// Somebody deletes it on the member by hand, or tries to.
+/// A user deletes the AppliedWork on the member, or tries to.
 fn deleted_applied_work_is_recreated(fleet: &Fleet) {
     let uid = || fleet.get(MEMBER, "appliedwork ssa-work", "{.metadata.uid}");
     let object = || fleet.get(MEMBER, "cm c -n ssa", "{.metadata.uid}");

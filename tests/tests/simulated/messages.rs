@@ -122,7 +122,7 @@ fn outdated_status_messages_are_updated_without_a_rollout(fleet: &mut Fleet) {
             .get("hub", "crp upgrade", "{.status.conditions[*].message}")
             .contains("earlier")
     });
-    // This returns only if the writes come to an end.
+    // `settled` returns only if the hub stops writing.
     drop(fleet.settled(|line| !line.contains("memberclusters/status")));
     assert_eq!(state(fleet), before);
 }

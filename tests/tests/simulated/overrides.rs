@@ -294,7 +294,7 @@ fn invalid_patch_blocks_only_the_affected_cluster(fleet: &mut Fleet) {
             .iter()
             .all(|m| data(fleet, m, "three", "a") == "v2")
     });
-    // A restart doesn't change that.
+    // After a restart, member-1 still reports the failure and keeps its version.
     fleet.kill_hub();
     fleet.start_hub_with(&FLAGS);
     eventually("it is still told", || {

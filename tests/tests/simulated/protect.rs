@@ -321,7 +321,7 @@ fn a_protected_placement_outlives_its_namespace(fleet: &Fleet) {
     });
 }
 
-/// The same state as after a restore that has created the bindings first.
+/// Simulates a restore that has created the bindings before their placement.
 fn placement_deleted_without_its_finalizer_leaves_objects_running(fleet: &mut Fleet) {
     let name = "lost";
     let before = placed(fleet, name);
@@ -358,8 +358,8 @@ fn placement_deleted_without_its_finalizer_leaves_objects_running(fleet: &mut Fl
     assert_eq!(placed(fleet, name)[..3], before[..3]);
 }
 
-/// The same state as after a restore of a placement with another version of its objects. In both delivery modes, the
-/// clusters keep their version until a user decides.
+/// Simulates the restore of a placement with another version of its objects. In both delivery modes, the clusters keep
+/// their version until a user decides.
 fn recreated_placement_changes_nothing_until_recover_accepts_it(fleet: &mut Fleet) {
     let name = "lost";
     let before = placed(fleet, name);

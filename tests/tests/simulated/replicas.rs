@@ -10,7 +10,7 @@ use crate::fleets;
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 
-/// A lease that expires sooner than the default one.
+/// Flags for a lease that expires sooner than the default one.
 const SHORT: [&str; 6] = [
     "--leader-lease-duration",
     "4",
@@ -23,7 +23,7 @@ const SHORT: [&str; 6] = [
 /// A lease that doesn't expire during a test, so another process gets it only if its holder releases it.
 const LONG: [&str; 2] = ["--leader-lease-duration", "600"];
 
-/// A standby that doesn't poll during a test, so only its watch can tell it that the lease is free.
+/// Flags for a standby that doesn't poll during a test, so only its watch can report that the lease is free.
 const PATIENT: [&str; 6] = [
     "--leader-lease-duration",
     "900",

@@ -6,7 +6,7 @@ use crate::fleets;
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 
-/// A placement of the namespace with the same name. `spec` continues its spec.
+/// A placement that selects the namespace with the placement's name. `spec` is appended to its spec.
 fn placement(name: &str, spec: &str) -> String {
     format!(
         "
@@ -431,7 +431,7 @@ fn cluster_that_is_not_ready_in_time_reports_a_timeout(fleet: &mut Fleet) {
         reasons.sort_unstable();
         reasons == [READY, SOON, SOON]
     });
-    // After a restart, the hub begins with the clusters that respond first. Put those two first in all lists below.
+    // After a restart, the hub begins with the clusters that respond first. Sort those two first in the lists below.
     let mut order = [0, 1, 2];
     let reasons = available(fleet, "reason");
     order.sort_by_key(|member| reasons[*member] == READY);
@@ -504,7 +504,7 @@ fn placement_deleted_during_a_rollout_leaves_nothing_behind(fleet: &Fleet) {
     fleet.apply("hub", &app(version + 1, NOWHERE));
     is_stuck(fleet, version, version + 1, 2);
     fleet.kubectl("hub", "delete crp roll --timeout=60s");
-    // This includes the placements that other scenarios have deleted.
+    // The check also covers the placements that other scenarios have deleted.
     let names = "{.items[*].metadata.name}";
     eventually("no placement is left", || {
         fleet.get("hub", "crp", names).is_empty()

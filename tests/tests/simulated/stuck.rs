@@ -11,7 +11,7 @@ use windlass_tests::{Fleet, Group, eventually, scenarios};
 use crate::fleets;
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
-/// A restarted hub doesn't have to wait for the Lease.
+/// Disables leader election, so that a restarted hub doesn't wait for the Lease.
 const HUB_FLAGS: [&str; 1] = ["--leader-elect=false"];
 const METRIC: &str = "windlass_placement_blocked_clusters";
 

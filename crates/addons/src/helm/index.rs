@@ -99,7 +99,7 @@ pub(super) struct Kept<'a> {
 
 pub(super) struct Index<'a> {
     kept: Kept<'a>,
-    /// The charts before the current one. A finished chart needs half as much memory as one in the collector.
+    /// The finished charts. A finished chart needs half as much memory as one in the collector.
     catalogue: Catalogue,
     collector: Collector<'a>,
     wanted: Option<&'a [String]>,

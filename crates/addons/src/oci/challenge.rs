@@ -70,7 +70,7 @@ fn schemes(header: &str) -> Vec<(&str, Params)> {
         }
         let (name, after) = token(rest);
         if name.is_empty() {
-            // This is not a valid token, so skip to the next comma.
+            // Skip an invalid token, up to the next comma.
             rest = rest.find(',').map_or("", |at| rest.get(at..).unwrap_or(""));
             continue;
         }

@@ -281,7 +281,7 @@ impl Repository<'_> {
 
     /// Whether the response is final. Returns false if access was denied.
     async fn settled(&self, answer: &Answer, ticket: &Ticket) -> bool {
-        // A redirect target got no credentials, so its 401 or 403 says nothing about them.
+        // A redirect target got no credentials, so its 401 or 403 doesn't mean that they are wrong.
         let ours = http::same_origin(answer.url(), &self.registry.root);
         let refused = ours && matches!(answer.status(), 401 | 403);
         if ticket.identity == Identity::Given {

@@ -32,7 +32,7 @@ pub(super) struct Ended {
 
 #[derive(Debug)]
 pub(super) enum Stopped {
-    /// Starting it, setting its limits or reading its output failed.
+    /// Starting the child, setting its limits or reading its output failed.
     Failed(io::Error),
     Time,
     Output,

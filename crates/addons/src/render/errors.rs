@@ -36,7 +36,7 @@ pub(super) fn failure(ended: &Ended, dir: &Path, memory: u64) -> RenderError {
 }
 
 fn rejected(helm_message: &str) -> RenderError {
-    // This text is the same in Helm 3 and 4.
+    // Helm 3 and Helm 4 print the same text for missing dependencies.
     if helm_message.contains("missing in charts/") {
         return RenderError::new(
             RenderFault::DependenciesMissing,

@@ -100,7 +100,7 @@ async fn yaml_scalars_are_parsed_as_helm_parses_them() {
     let rendered = render(&Bed::new(), Value::Null).await.unwrap();
     let as_helm_reads = &find(&rendered, "ConfigMap", "web-config")["data"]["asHelmReads"];
     let mut expected: Value = serde_json::from_str(as_helm_reads.as_str().unwrap()).unwrap();
-    // Normalize this number, because JSON has two ways to write it.
+    // Normalize the expected number, because JSON has two ways to write it.
     expected["numbers"][4] = json!(1e22);
     assert_eq!(find(&rendered, "Widget", "scalars")["spec"], expected);
 }

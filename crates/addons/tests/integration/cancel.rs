@@ -43,7 +43,7 @@ async fn dropping_a_read_stops_its_parser() {
             clock::sleep(Duration::from_millis(2)).await;
         }
     };
-    // This is shorter than the source's timeout, which would end the parser anyway.
+    // Wait for less than the source's timeout, which would end the parser anyway.
     tokio::time::timeout(Duration::from_secs(30), ended)
         .await
         .unwrap();

@@ -1,4 +1,4 @@
-//! The objects that a change deletes, as text.
+//! Formats the list of objects that a change deletes.
 
 use windlass_api::text::list;
 use windlass_hub::preview::deletions::{Action, Deletion};
@@ -7,10 +7,10 @@ use windlass_views::table::{cells, line, table};
 
 use super::text::names;
 
-/// The mark of an object whose data is deleted with it.
+/// The label for an object whose data is deleted with it.
 pub const DATA: &str = "holds data";
 
-/// The section of the plan; empty if no object is affected. `all` names every cluster.
+/// Formats the plan's section on deletions; empty if no object is affected. `all` names every cluster.
 pub(crate) fn text(deletions: &[Deletion], all: bool) -> String {
     if deletions.is_empty() {
         return String::new();

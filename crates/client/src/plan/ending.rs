@@ -1,4 +1,4 @@
-//! The preview of a placement's deletion, as text.
+//! Formats the preview of a placement's deletion.
 
 use std::fmt::Write as _;
 
@@ -50,7 +50,7 @@ pub fn of(deleting: &Deleting) -> String {
     text
 }
 
-/// A condition, on a line of its own.
+/// Formats a condition as one line.
 pub(super) fn condition_line(condition: &Condition) -> String {
     format!(
         "{}={} ({}): {}\n",

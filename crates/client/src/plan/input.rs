@@ -15,9 +15,9 @@ use crate::objects::existing;
 pub struct Input {
     /// The placement that the plan is about.
     pub(crate) subject: Requested,
-    /// The other placements in the manifest. They may take over its objects.
+    /// The other placements in the manifest. They may take over the subject's objects.
     pub(crate) others: Vec<Requested>,
-    /// The plan is about the deletion of the subject.
+    /// Whether the plan previews the deletion of the placement.
     pub(crate) deletes: bool,
 }
 
@@ -27,9 +27,8 @@ impl Input {
         &self.subject.key
     }
 
-    /// A change of the named placement. Without a name, it is the only one in the manifests, or the only one of them
-    /// that exists: a new placement deletes nothing. `default_namespace` applies to a ResourcePlacement that has no
-    /// namespace.
+    /// Creates the input for a change of a placement. Without a name, picks the only placement in the manifests, or the
+    /// only existing one: a new one deletes nothing. `default_namespace` is for a ResourcePlacement that has none.
     pub async fn change(
         client: &Client,
         mut manifests: Vec<Value>,
@@ -59,7 +58,7 @@ impl Input {
         })
     }
 
-    /// The deletion of the named placement, after the manifests are applied.
+    /// Creates the input for deleting the named placement after the manifests are applied.
     pub fn deletion(
         manifests: Vec<Value>,
         (name, namespace): (Option<&str>, Option<&str>),

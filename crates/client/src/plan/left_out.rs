@@ -10,7 +10,7 @@ use windlass_views::table::{cells, line, table};
 /// How many rows are shown without `--all`.
 const SHOWN: usize = 20;
 
-/// An object or a field that is left out.
+/// A selected object or field that is not delivered.
 #[derive(Serialize)]
 #[non_exhaustive]
 pub struct Row {
@@ -47,7 +47,7 @@ impl Row {
     }
 }
 
-/// Reads the list from the hub.
+/// Reads the selected objects and fields that are not delivered.
 ///
 /// # Errors
 /// A sentence that says why the list is unknown.
@@ -61,8 +61,8 @@ pub async fn read(
     Ok(all.into_iter().map(Row::of).collect())
 }
 
-/// The section of a command's output; empty if there is nothing to show. The objects that every namespace has are
-/// shown only with `all`.
+/// Formats the objects and fields that are not delivered; empty if there are none. The objects that every namespace has
+/// are shown only with `all`.
 pub fn text(rows: &[Row], all: bool) -> String {
     let rows = rows
         .iter()

@@ -7,7 +7,7 @@ use windlass_views::table::line;
 use super::text::{names, resources_line, warning_lines};
 use crate::Failure;
 
-/// The warning about the limits of this preview.
+/// The warning that the preview is limited to one namespace.
 pub fn warning(refusal: &str) -> String {
     format!(
         "this preview can't show which clusters the policy picks, what overrides change, or how the rollout goes. It \

@@ -13,27 +13,27 @@ use windlass_views::placement::is_external;
 
 use crate::Failure;
 
-/// How many placements an input may contain. Each costs requests.
+/// The maximum number of placements in the input. Each placement costs requests.
 const MAX_PLACEMENTS: usize = 100;
-/// The error without a name and without a manifest.
+/// The error message if the user gives neither a name nor a manifest.
 pub const UNNAMED: &str = "name a placement, or pass its manifest with --file";
 
 /// A placement that the user has named.
 pub(crate) struct Requested {
     pub key: ObjectKey,
-    /// Its manifest, if one was given.
+    /// The placement's manifest, if the user gave one.
     pub manifest: Option<Value>,
 }
 
 /// The placement as the API server would store it.
 pub(crate) struct Admitted {
-    /// Includes the defaults.
+    /// The placement, with defaults applied.
     pub placement: Placement,
     /// One warning for each unknown field.
     pub warnings: Vec<String>,
 }
 
-/// The placements in files and folders, or in the standard input for `-`. None without a path.
+/// Reads the placements from files, folders, or the standard input (`-`). Empty if there is no path.
 pub fn read_files(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
     if paths.is_empty() {
         return Ok(Vec::new());
@@ -43,7 +43,7 @@ pub fn read_files(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
     placements(objects?.concat()).map_err(|error| format!("{}: {error}", names.join(", ")).into())
 }
 
-/// The placements among objects; at least one.
+/// Picks the placements among the objects. Fails if there is none.
 pub fn placements(objects: Vec<Value>) -> Result<Vec<Value>, String> {
     let found: Vec<Value> = objects.into_iter().filter(is_placement).collect();
     match found.len() {
@@ -154,7 +154,7 @@ pub(crate) fn make(
             }
             placement.status.clone_from(&existing.status);
         }
-        // Annotations matter, because deletion protection is one. As with apply, existing ones stay.
+        // Merge the annotations, because one of them sets deletion protection. Existing ones stay, as in an apply.
         match annotations(&manifest) {
             Ok(written) => placement.annotations_mut().extend(written),
             Err(why) => refused.push(why),
@@ -173,7 +173,7 @@ pub(crate) fn make(
     .into())
 }
 
-/// The annotations of a manifest. One without a value is empty.
+/// The annotations of a manifest. A missing value becomes an empty string.
 fn annotations(manifest: &Value) -> Result<Vec<(String, String)>, String> {
     let one = |(key, value): (&String, &Value)| match value {
         Value::Null => Ok((key.clone(), String::new())),
@@ -254,7 +254,7 @@ fn apply(manifest: &mut Value, change: &str) -> Result<(), Failure> {
                 let list = place
                     .as_array_mut()
                     .ok_or_else(|| wrong(&format!("the parent of [{index}] is not a list")))?;
-                // The index after the last entry appends one.
+                // An index equal to the list's length appends an entry.
                 if index == list.len() {
                     list.push(Value::Null);
                 }
@@ -505,7 +505,7 @@ mod tests {
         assert_eq!(made.placement.metadata.generation, Some(5));
         assert_eq!(made.placement.metadata.uid.as_deref(), Some("u"));
 
-        // What differs by defaults alone is no change once the server has filled them in.
+        // A manifest that only omits defaults is not a change.
         let stored = make(wanted(None), Some(&old), &[]).unwrap().placement;
         let again = make(
             wanted(Some(crp(

@@ -1,4 +1,4 @@
-//! What happens to the objects on the clusters if a placement switches from ReportDiff to an apply.
+//! Previews how the objects on the clusters change if a placement switches from ReportDiff to an apply.
 
 use futures::StreamExt;
 use kube::Client;
@@ -20,17 +20,17 @@ use crate::Failure;
 use crate::comparison::{Compared, Comparison, Objects};
 use crate::member_clusters::Members;
 
-/// The effect on one cluster.
+/// The effect of switching from ReportDiff to an apply on one cluster.
 #[derive(Serialize)]
 pub struct Switch {
     cluster: String,
     objects: Vec<Effect>,
-    /// Why the effect is unknown.
+    /// Why the effect on this cluster is unknown.
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<String>,
 }
 
-/// The effect on one object.
+/// The effect of switching from ReportDiff to an apply on one object.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Effect {
@@ -50,11 +50,11 @@ enum Action {
     Update,
     Delete,
     NotApplied,
-    /// Only the status is known, which does not say who owns the object.
+    /// The object differs. Only the status is known, and it does not name the object's owner.
     Differs,
 }
 
-/// Asks the selected clusters. Without a switch, this sends no request.
+/// Queries the selected clusters. Sends no request unless the placement switches from ReportDiff to an apply.
 pub async fn read(hub: &Client, state: &HubState) -> Result<Vec<Switch>, Failure> {
     let placement = &state.picture.placement;
     let mut specs = state.picture.bindings.iter().map(|binding| &binding.spec);
@@ -159,7 +159,7 @@ impl Effect {
     }
 }
 
-/// The section of the plan; empty without a switch.
+/// Formats the plan's section on a switch from ReportDiff; empty if there is no switch.
 pub fn text(switches: &[Switch]) -> String {
     if switches.is_empty() {
         return String::new();

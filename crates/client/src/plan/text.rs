@@ -1,4 +1,4 @@
-//! The preview as text.
+//! Formats the preview of a placement.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -15,7 +15,7 @@ use super::ending;
 
 /// How many unpicked clusters are shown without `--all`.
 const UNPICKED: usize = 20;
-/// How many clusters one line names.
+/// The maximum number of cluster names in one line.
 const NAMED: usize = 8;
 
 /// The preview of a new or changed placement. `all` shows long lists in full.
@@ -34,7 +34,7 @@ pub(crate) fn of(preview: &Preview, warnings: &[String], all: bool) -> String {
     text
 }
 
-/// The start of the plan for a deletion that nobody has requested yet.
+/// Formats the start of the preview for deleting a placement that is not terminating yet.
 pub(crate) fn of_deletion(
     preview: &Preview,
     warnings: &[String],
@@ -206,7 +206,7 @@ fn rollout(rollout: &Rollout) -> String {
     text + &end(rollout)
 }
 
-/// How a rollout ends, in one or more lines.
+/// Describes how a rollout ends, in one or more lines.
 pub fn end(rollout: &Rollout) -> String {
     let mut text = String::new();
     match &rollout.end {
@@ -260,7 +260,7 @@ pub fn of_step(step: &[Change]) -> String {
     parts.collect::<Vec<_>>().join("; ")
 }
 
-/// The first few names, and the number of the others.
+/// Joins the first few names, and adds the number of remaining names.
 pub fn names(names: &[String]) -> String {
     text::some_of(names, NAMED)
 }

@@ -14,7 +14,7 @@ use windlass_plan::placement::history::History;
 
 use crate::{Failure, api_failure};
 
-/// How many clusters a warning names.
+/// The maximum number of cluster names in a warning.
 const NAMED: usize = 5;
 
 /// Checks that the overrides that ran with `index` can be restored. `before` is the run that replaced them, if there is
@@ -64,7 +64,7 @@ fn warning(mut clusters: Vec<&str>, index: u64) -> Option<String> {
     })
 }
 
-/// If the user may not read the snapshot, the hub checks it before the run changes a cluster.
+/// Whether the override snapshot is gone. If the user can't read it, the hub checks before it changes a cluster.
 async fn is_gone(hub: &Writer, key: &ObjectKey) -> Result<bool, Failure> {
     let client = hub.client().clone();
     let exists = if key.namespace.is_empty() {

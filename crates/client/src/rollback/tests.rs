@@ -32,7 +32,7 @@ fn target_is_the_requested_or_last_deployed_index() {
     let rows: [Row; 10] = [
         (None, &[1, 2, 3], &[3], &[1, 2, 3], Ok(2)),
         (None, &[1, 3, 5], &[5], &[3, 5], Ok(3)),
-        // 4 was replaced before any run used it, so it is skipped.
+        // Version 4 was replaced before any run used it, so it is skipped.
         (None, &[3, 4, 5], &[5], &[3, 5], Ok(3)),
         // An unfinished rollout returns to its previous version.
         (None, &[1, 2, 3], &[2, 3], &[2, 3], Ok(2)),

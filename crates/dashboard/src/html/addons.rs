@@ -1,4 +1,4 @@
-//! Add-ons.
+//! The page that lists Addons, repositories and charts.
 
 use kube::ResourceExt;
 use maud::{Markup, html};
@@ -71,7 +71,7 @@ fn repository(one: &Repository<'_>) -> Markup {
         tr id={ "r-" (one.repository.name_any()) } {
             th scope="row" { (one.repository.name_any()) }
             td { (one.state) }
-            // A query can contain a signature that grants access.
+            // Omit the URL's query, which can contain a signature that grants access.
             td { (brief(one.repository.spec.url.split('?').next().unwrap_or_default())) }
             td { (or_dash(status.and_then(|status| status.chart_count))) }
             td { (time(status.and_then(|status| Some(status.last_successful_sync_time.as_ref()?.0)))) }

@@ -1,4 +1,4 @@
-//! The fleet, and one cluster.
+//! The pages for the fleet and for one cluster.
 
 use maud::{Markup, html};
 

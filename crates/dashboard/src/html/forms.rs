@@ -1,4 +1,4 @@
-//! Signing in, and confirming an action.
+//! The forms for signing in and for confirming an action.
 
 use http::StatusCode;
 use maud::html;

@@ -9,7 +9,7 @@ use super::Content;
 use crate::delta::hash;
 use crate::route::{Page, Route};
 
-/// A file that is part of the binary.
+/// A static file that is embedded in the binary.
 pub struct Asset {
     /// The path contains a hash of the text, so browsers can cache the file forever.
     pub path: String,
@@ -57,7 +57,7 @@ pub struct User<'a> {
 }
 
 impl Frame<'_> {
-    /// Relative times count from `now`, because the browser's clock may be wrong.
+    /// Wraps the content in the layout. Relative times count from `now`, because the browser's clock may be wrong.
     pub fn around(&self, content: &Content, now: Timestamp) -> Markup {
         let [style, script, icon] = &*ASSETS;
         html! {

@@ -1,4 +1,4 @@
-//! Objects: those on a cluster, one of them, and the changes between two versions.
+//! The pages for a cluster's objects, for one object, and for the diff between two versions.
 
 use maud::{Markup, html};
 use windlass_api::{ObjectKey, text};

@@ -43,7 +43,7 @@ pub fn long(message: &str) -> String {
     text::shortened(message, LONG)
 }
 
-/// The script shows this as a relative time, so that a page does not change just because time passes.
+/// A timestamp that the script shows as a relative time, so that the HTML does not change as time passes.
 pub fn time(at: Option<Timestamp>) -> Markup {
     html! {
         @if let Some(at) = at.map(|at| format!("{at:.0}")) { time datetime=(at) { (at) } }
@@ -97,7 +97,7 @@ pub fn more_link(route: &Route, text: &str) -> Markup {
     }
 }
 
-/// A form that filters a list. It has a search by name, and these further fields.
+/// A form that filters a list, with a search by name and the given extra fields.
 pub fn filter(route: &Route, fields: &Markup) -> Markup {
     html! {
         form.filter #filter role="search" action=(route.page.path()) {
@@ -119,7 +119,7 @@ pub fn same_namespace(route: &Route) -> Markup {
     html! { @if !route.namespace.is_empty() { input type="hidden" name="namespace" value=(route.namespace); } }
 }
 
-/// A bar of parts, each with its class and size. The legend next to it says the same in words.
+/// A stacked bar. Each segment has a CSS class and a size. The legend next to the bar repeats it as text.
 fn bar(parts: &[(String, usize)]) -> Markup {
     let starts = parts
         .iter()
@@ -171,7 +171,7 @@ pub fn version_bar(versions: &BTreeMap<Option<u64>, usize>) -> Markup {
     }
 }
 
-/// Text with its line breaks. It scrolls sideways, also by keyboard.
+/// A block of preformatted text. It scrolls sideways, also by keyboard.
 pub fn code(text: impl Render) -> Markup {
     html! { pre tabindex="0" { (text) } }
 }

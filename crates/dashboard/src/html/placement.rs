@@ -1,4 +1,4 @@
-//! One placement, and its tabs.
+//! The page for one placement, and its tabs.
 
 use maud::{Markup, html};
 use windlass_aggregator::{is_change_pending, unlisted_objects};
@@ -22,7 +22,7 @@ use crate::route::{Page, Route, Tab};
 
 /// How many failed objects are listed. Each cluster's own page has all of its objects.
 const FAILURES: usize = 10;
-/// The maximum size of their messages, in bytes. Each object's own page has more.
+/// The maximum size of a failed object's message, in bytes. The object's own page shows more.
 const FAILURE_LENGTH: usize = 600;
 /// How many update runs are listed.
 const RUNS: usize = 3;

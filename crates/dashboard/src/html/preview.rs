@@ -1,4 +1,4 @@
-//! The preview of a manifest.
+//! The page that previews a placement's manifest.
 
 use http::StatusCode;
 use maud::{Markup, html};

@@ -1,4 +1,4 @@
-//! Problems and notices.
+//! Error pages and warning banners.
 
 use http::StatusCode;
 use maud::{Markup, html};

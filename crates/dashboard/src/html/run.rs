@@ -1,4 +1,4 @@
-//! Update runs.
+//! The pages for update runs.
 
 use maud::{Markup, html};
 use windlass_api::{ObjectKey, Time, text};
@@ -60,7 +60,7 @@ pub fn page(route: &Route, shown: &Run) -> Content {
         p #message { (long(&view.message)) " " span.muted { (since(view.since.as_ref())) } }
         p.actions #actions {
             @for (action, label) in &shown.actions {
-                // With an id, a link never turns into another action while it has the focus.
+                // Give the link an id, so that a live update never turns the focused link into another action.
                 @let target = Route::to(Page::Confirm(key.name.clone(), action.clone())).within(&key.namespace);
                 a.button.primary[matches!(action, Action::Approve(_))] id=(target.page.path()) href=(target) { (label) }
             }

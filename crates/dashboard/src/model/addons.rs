@@ -1,4 +1,4 @@
-//! Addons, their repositories, and the charts in those.
+//! View models of Addons, their repositories and their charts.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use windlass_views::tone::Tone;
 
 use super::Badge;
 
-/// A list is none if the viewer can't read it.
+/// The lists on the add-ons page. A list is `None` if the viewer can't read it.
 pub struct Addons<'a> {
     pub installed: Option<Vec<Installed<'a>>>,
     pub repositories: Option<Vec<Repository<'a>>>,
@@ -35,7 +35,7 @@ pub struct Repository<'a> {
 
 pub struct Chart<'a> {
     pub chart: &'a AddonChart,
-    /// The state of its latest version.
+    /// The state of the chart's latest version.
     pub state: Badge,
     pub versions: usize,
 }
@@ -52,7 +52,7 @@ pub fn rows<'a, K: ResourceExt, T>(
     Some(all.into_iter().map(|object| row(object)).collect())
 }
 
-/// The state in the conditions Ready and Stalled, and why the object is not ready.
+/// Derives an object's state from its Ready and Stalled conditions, and returns why it is not ready.
 fn state<'a>(object: &impl ResourceExt, conditions: Option<&'a [Condition]>) -> (Badge, &'a str) {
     let conditions = conditions.unwrap_or_default();
     let ready = find(conditions, "Ready")
@@ -90,7 +90,7 @@ pub fn repository(repository: &AddonRepository) -> Repository<'_> {
         .filter(|synced| synced.status == "False");
     let (state, message) = match (state(repository, conditions), unsynced) {
         _ if repository.spec.suspend == Some(true) => (Badge(Tone::Waiting, "Suspended"), ""),
-        // Its charts from an earlier read still work.
+        // The repository's charts from an earlier sync still work.
         ((Badge(Tone::Good, _), _), Some(synced)) => {
             (Badge(Tone::Unknown, "Not synced"), &*synced.message)
         }

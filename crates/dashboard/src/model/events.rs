@@ -19,7 +19,7 @@ pub struct Line {
     pub last_seen: Option<Timestamp>,
 }
 
-/// The newest comes first. Events of an earlier placement with the same name are omitted.
+/// Lists a placement's events, newest first. Omits the events of an earlier placement with the same name.
 pub fn of(events: &[Arc<Event>], uid: &str) -> Vec<Line> {
     let own = events.iter().filter(|event| {
         event

@@ -22,7 +22,7 @@ use super::{Badge, selector};
 use crate::route::{Route, Sort};
 
 pub struct Fleet {
-    /// How many clusters have each health, before filters.
+    /// The number of clusters in each health state, before filtering.
     pub health: BTreeMap<Badge, usize>,
     /// The clusters that match the filters, sorted.
     pub clusters: Vec<Cluster>,
@@ -33,23 +33,23 @@ pub struct Fleet {
 pub struct Cluster {
     pub name: String,
     pub health: Badge,
-    /// Why it is not healthy.
+    /// Why the cluster is not healthy.
     pub problem: Option<String>,
     pub since: Option<Timestamp>,
     pub version: Option<String>,
     pub nodes: Option<u64>,
-    /// In cores.
+    /// The CPU capacity, in cores.
     pub cpu: Option<Capacity>,
-    /// In GiB.
+    /// The memory capacity, in GiB.
     pub memory: Option<Capacity>,
     pub delivery: &'static str,
     pub labels: Vec<String>,
     pub taints: Vec<String>,
-    /// None if the viewer can't read placements.
+    /// The cluster's placements. `None` if the viewer can't read placements.
     pub placements: Option<Placements>,
 }
 
-/// Tenths of a unit.
+/// The available and allocatable amounts of a resource, in tenths of a unit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Capacity {
     pub available: i128,
@@ -60,7 +60,7 @@ pub struct Capacity {
 pub struct Placements {
     pub total: usize,
     pub ready: usize,
-    /// Sorted by state. The fleet page omits ready placements.
+    /// The placements to show, sorted by state. The fleet page omits ready placements.
     pub listed: Vec<PlacementOnCluster>,
 }
 
@@ -75,7 +75,7 @@ pub struct PlacementOnCluster {
 
 pub fn of(clusters: &[Arc<MemberCluster>], placed: Option<&[Placed]>, route: &Route) -> Fleet {
     let context = ClusterContext::of_clusters(clusters);
-    // An unreachable cluster's row already shows that, so its placements don't repeat it.
+    // The cluster's row already says that it is unreachable, so don't repeat that for each placement.
     let is_listed = |_: &str, state| !matches!(state, State::Ready | State::Unreachable);
     let mut placements = placed.map(|placed| by_cluster(placed, &context, is_listed));
     let mut counts = BTreeMap::new();
@@ -193,12 +193,12 @@ fn row(cluster: &MemberCluster, placements: Option<&mut HashMap<&str, Placements
     }
 }
 
-/// Names break ties.
+/// Sorts the clusters, and breaks ties by name.
 fn sort(clusters: &mut [Cluster], by: Sort) {
     clusters.stable_sort_by_key(|cluster| text::natural(&cluster.name));
     match by {
         Sort::Name => {}
-        // Updates don't count, because rows would jump during each rollout.
+        // Ignore updates in progress, because rows would jump during each rollout.
         Sort::Health => clusters.stable_sort_by_key(|cluster| {
             let mut listed = cluster
                 .placements
@@ -234,7 +234,7 @@ pub struct Line {
     pub versions: BTreeMap<Option<u64>, usize>,
 }
 
-/// Placements with failures come first.
+/// Builds the list of placements. Placements with failures come first.
 pub fn placements(placed: &[Placed], clusters: &[Arc<MemberCluster>], route: &Route) -> Vec<Line> {
     let context = ClusterContext::of_clusters(clusters);
     let overviews = placed.iter().map(|placed| placed.overview(&context));

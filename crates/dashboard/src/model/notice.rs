@@ -7,7 +7,7 @@ use windlass_api::ObjectKey;
 use windlass_cluster::ApiError;
 use windlass_views::naming;
 
-/// Why something can't be shown.
+/// Why a page, or a part of it, can't be shown.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Problem {
     /// The viewer lacks these verbs on the resource. The message is the API server's.
@@ -30,7 +30,7 @@ pub enum Problem {
 }
 
 impl Problem {
-    /// For an error of a list or a watch.
+    /// Converts the error of a list or a watch.
     pub fn of(resource: String, error: &ApiError) -> Self {
         let message = cause(error);
         match error {
@@ -111,9 +111,9 @@ pub fn cause(error: &ApiError) -> String {
 pub enum Notice {
     /// The named part of the page is not shown.
     Missing(&'static str, Problem),
-    /// A watch fails, for this reason.
+    /// A watch is failing for this reason, so the page may be outdated.
     Stale(String),
-    /// This object is omitted or outdated.
+    /// This object can't be decoded, so it is omitted or outdated.
     Unreadable(String),
     /// No hub has renewed the lease since this time.
     NoHub(Timestamp),

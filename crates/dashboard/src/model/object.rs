@@ -103,7 +103,7 @@ fn reports(status: &BindingStatus) -> HashMap<ManifestId, Report> {
         .collect()
 }
 
-/// Objects with problems come first.
+/// Lists a placement's objects on a cluster. Objects with problems come first.
 pub fn list(manifests: &[Arc<Manifest>], binding: &Binding, search: &str) -> Vec<Report> {
     let status = current_status(binding);
     let mut reported = status.map(reports).unwrap_or_default();
@@ -145,7 +145,7 @@ pub fn list(manifests: &[Arc<Manifest>], binding: &Binding, search: &str) -> Vec
 pub struct Object {
     pub report: Option<Report>,
     pub id: ManifestId,
-    /// As YAML.
+    /// The desired object, as YAML.
     pub desired: String,
     pub actual: Actual,
     /// Why the comparison is incomplete.
@@ -160,7 +160,7 @@ pub enum Actual {
         diff: String,
     },
     Missing,
-    /// The cluster was not asked. Its status lists these differences.
+    /// The cluster was not queried. The binding's status lists these differences.
     Reported(Vec<PatchDetail>),
 }
 
@@ -192,7 +192,7 @@ pub fn one(manifest: &Arc<Manifest>, binding: &Binding, compared: Compared) -> O
                 .into_iter()
                 .filter(|(other, _)| other.any_version() == id.any_version());
             let mut fields: Vec<PatchDetail> = own.flat_map(|(_, fields)| fields).collect();
-            // Another agent may have written the status.
+            // Redact again, because another agent may have written the status.
             for field in &mut fields {
                 redact(&id.group, &id.kind, field);
                 redact_inner_secret(&manifest.object, field);

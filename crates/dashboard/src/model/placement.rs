@@ -30,7 +30,7 @@ use windlass_views::tone::Tone;
 
 use super::{Badge, run};
 
-/// The state of a placement on a cluster. Those that need attention come first.
+/// The state of a placement on a cluster. States that need attention sort first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum State {
     Failed,
@@ -39,11 +39,11 @@ pub enum State {
     /// The status omits the cluster, and its binding has no current status.
     Unknown,
     Updating,
-    /// The rollout has not reached it.
+    /// The rollout has not reached the cluster.
     Waiting,
-    /// It is no longer selected, and still has the objects.
+    /// The cluster is no longer selected, but still has the objects.
     Leaving,
-    /// Another version than the target is available there, or the target with earlier overrides.
+    /// The cluster runs a version other than the target, or the target with earlier overrides.
     Behind,
     Ready,
 }
@@ -102,7 +102,7 @@ impl ClusterContext {
     }
 }
 
-/// A cluster's condition Healthy, unless it is True.
+/// Returns a cluster's Healthy condition, unless it is True.
 pub fn unhealthy(cluster: &MemberCluster) -> Option<&Condition> {
     let conditions = cluster.status.as_ref()?.conditions.as_deref()?;
     find(conditions, "Healthy").filter(|_| reachable_since(cluster).is_none())
@@ -129,7 +129,7 @@ pub struct Placed {
 pub struct OnCluster<'a> {
     pub name: &'a str,
     pub state: State,
-    /// The version that the cluster was given; none if it has none, or the status omits it.
+    /// The version that the cluster was given. `None` if it has none, or if the status omits the cluster.
     pub version: Option<u64>,
     /// Why the cluster does not answer.
     pub unreachable: Option<&'a str>,
@@ -142,14 +142,14 @@ pub struct Overview<'a> {
     pub state: Badge,
     /// The condition that `windlass status` shows.
     pub summary: Option<ConditionView<'a>>,
-    /// Why it is not ready.
+    /// Why the placement is not ready on this cluster.
     pub waits_for: Option<String>,
     pub notes: Vec<&'a str>,
     pub policy: String,
     pub strategy: String,
     /// The target version of all clusters, if it is known.
     pub target: Option<u64>,
-    /// By state, then by name.
+    /// The clusters, sorted by state and then by name.
     pub clusters: Vec<OnCluster<'a>>,
     /// How many clusters are in each state, including those without an entry.
     pub states: BTreeMap<State, usize>,
@@ -172,7 +172,7 @@ impl Overview<'_> {
         self.states.values().sum()
     }
 
-    /// The conditions that its clusters go through.
+    /// The condition types that the placement's clusters go through.
     pub fn stages(&self) -> Vec<Stage> {
         let has = |on: &OnCluster<'_>| condition(on.view.entry, Stage::DiffReported).is_some();
         match self.clusters.iter().any(has) {
@@ -182,7 +182,7 @@ impl Overview<'_> {
     }
 }
 
-/// A condition of a cluster.
+/// Returns the condition of one stage from a cluster's status entry.
 pub fn condition(entry: &Entry, stage: Stage) -> Option<&Condition> {
     find(entry.conditions.as_deref()?, stage.as_str())
 }
@@ -210,7 +210,7 @@ fn number(index: Option<&str>) -> Option<u64> {
 }
 
 impl Placed {
-    /// Without bindings, omitted clusters are only counted, and those that are no longer selected are unknown.
+    /// Without bindings, clusters that the status omits are only counted, and deselected clusters are unknown.
     pub fn new(
         placement: Arc<Placement>,
         bindings: &[Arc<Binding>],
@@ -253,7 +253,7 @@ impl Placed {
         }
     }
 
-    /// By state, then by name.
+    /// Returns the placement's clusters, sorted by state and then by name.
     fn clusters<'a>(&'a self, context: &'a ClusterContext) -> Vec<OnCluster<'a>> {
         let on = |entry| on_cluster(entry, self.target, context);
         let leaving = self.leaving.iter().filter_map(on).map(|on| OnCluster {
@@ -309,7 +309,7 @@ fn verdict(placement: &Placement) -> (Badge, Option<String>) {
     }
     let none = Default::default();
     let status = placement.status.as_ref().unwrap_or(&none);
-    // The hub also knows versions that no cluster has yet. With --status-form=kubefleet, it writes no verdict.
+    // Prefer the hub's verdict, which covers undelivered versions. With --status-form=kubefleet, there is none.
     let found = Readiness::reported(placement).unwrap_or_else(|| Readiness::of(placement, status));
     let badge = match found.state {
         readiness::State::Ready => return (Badge(Tone::Good, "Ready"), None),
@@ -323,7 +323,7 @@ fn verdict(placement: &Placement) -> (Badge, Option<String>) {
     (badge, Some(found.message))
 }
 
-/// The entries in the status. During a deletion they are outdated, so this returns none.
+/// The per-cluster entries in the status. Empty during a deletion, when they are outdated.
 fn listed(placement: &Placement) -> &[Entry] {
     match placement.metadata.deletion_timestamp {
         Some(_) => &[],
@@ -339,7 +339,7 @@ fn available(version: Option<u64>, target: Option<u64>) -> State {
     }
 }
 
-/// An entry from a binding, with or without its status.
+/// Builds a per-cluster status entry from a binding. `has_status` says whether to use the binding's status.
 fn entry_of(placement: &str, binding: &Binding, has_status: bool) -> Entry {
     let generation = binding.metadata.generation.unwrap_or_default();
     let index = running::index(placement, binding, Freshness::AtGeneration(generation));
@@ -368,7 +368,7 @@ fn on_cluster<'a>(
 ) -> Option<OnCluster<'a>> {
     let name = entry.cluster_name.as_deref()?;
     let unreachable = context.unreachable.get(name).map(String::as_str);
-    // A tenant can't read the MemberClusters.
+    // Fall back to the placement's status, because a tenant can't read the MemberClusters.
     let unreachable = unreachable.or_else(|| Some(&mark_of(entry)?.message));
     let mut version = number(entry.observed_resource_index.as_deref());
     let summary = cluster_summary_condition(entry).filter(|condition| condition.type_ != SCHEDULED);
@@ -376,7 +376,7 @@ fn on_cluster<'a>(
     if summary.is_some_and(|(stage, c)| stage == Stage::RolloutStarted && c.status == "False")
         && version == target
     {
-        // In KubeFleet's form, a cluster that waits has the index that it waits for.
+        // In KubeFleet's status form, a waiting cluster reports the target index, not the one that it runs.
         version = None;
     }
     let state = match summary {

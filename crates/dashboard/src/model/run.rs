@@ -19,7 +19,7 @@ use windlass_views::run::view::{self, View};
 use super::Badge;
 use crate::route::Action;
 
-/// Runs that have not ended come first, then the newest.
+/// Lists update runs: unfinished runs first, then the newest.
 pub fn list(runs: &[Arc<UpdateRun>], search: &str) -> Vec<View> {
     let mut all: Vec<View> = newest_first(runs).into_iter().map(view::of).collect();
     all.retain(|view| view.run.contains(search) || view.placement.contains(search));
@@ -50,9 +50,9 @@ pub fn target(runs: &[Arc<UpdateRun>], common: Option<u64>) -> Option<u64> {
 }
 
 pub struct Run {
-    /// The cluster lists of its stages may be truncated; the counts are complete.
+    /// The run's view model. The cluster lists of its stages may be truncated, but the counts are complete.
     pub view: View,
-    /// What a user can do now, with the labels of the buttons.
+    /// The actions that a user can take now, with their button labels.
     pub actions: Vec<(Action, String)>,
     pub is_truncated: bool,
 }
@@ -148,7 +148,7 @@ impl Confirmation {
         }
     }
 
-    /// None if the run does not wait for this request.
+    /// The prompt for approving a request. `None` if the run does not wait for that request.
     pub fn approve(run: &UpdateRun, view: &View, request: &str) -> Option<Self> {
         let (name, _) = approvals(view)
             .into_iter()
@@ -186,7 +186,7 @@ impl Confirmation {
         Self::new(run, "Stop", &what, vec![effect.to_owned()])
     }
 
-    /// `others` are the runs that end if this one takes over.
+    /// The prompt for resuming a run. `others` are the runs that it would supersede.
     pub fn resume(run: &UpdateRun, others: &[String]) -> Self {
         let effect = format!(
             "The run updates the remaining clusters of {}.",

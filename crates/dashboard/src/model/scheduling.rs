@@ -16,13 +16,13 @@ use windlass_plan::placement::picture::Picture;
 use windlass_plan::placement::plan::schedule_on;
 
 pub struct Scheduling {
-    /// How many clusters the policy has found.
+    /// The scheduler's message about how many clusters match the policy.
     pub message: Option<String>,
-    /// Chosen clusters first, then by score and name.
+    /// The decision for each cluster, sorted with chosen clusters first, then by score and name.
     pub decisions: Vec<ClusterDecision>,
 }
 
-/// `picture` must contain the clusters, the bindings and the policy snapshots.
+/// Explains the scheduling. `picture` must contain the clusters, the bindings and the policy snapshots.
 pub fn of(mut picture: Picture, search: &str) -> Scheduling {
     let latest = picture.policies.iter().max_by_key(|policy| {
         let index = policy.labels().get(labels::POLICY_INDEX)?;

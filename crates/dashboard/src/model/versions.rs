@@ -23,13 +23,13 @@ const LONGEST_PAGE: usize = 4 * LONGEST_TEXT;
 pub struct Version {
     pub index: u64,
     pub created: Option<Timestamp>,
-    /// How many clusters have it.
+    /// The number of clusters that have this version.
     pub clusters: usize,
-    /// The version before it that still exists.
+    /// The latest earlier version that still exists.
     pub previous: Option<u64>,
 }
 
-/// The newest version comes first.
+/// Lists a placement's versions, newest first.
 pub fn history(groups: &Groups, overview: &Overview<'_>) -> Vec<Version> {
     let mut previous = None;
     let complete = groups.iter().filter(|(_, group)| group.is_complete());
@@ -56,7 +56,7 @@ pub fn history(groups: &Groups, overview: &Overview<'_>) -> Vec<Version> {
 pub struct Change {
     pub id: ManifestId,
     pub what: &'static str,
-    /// None if the page is full.
+    /// The object's diff. `None` if the page has reached its size limit.
     pub diff: Option<String>,
 }
 
@@ -95,7 +95,7 @@ pub fn changes(before: &[Arc<Manifest>], after: &[Arc<Manifest>]) -> Vec<Change>
 
 /// A unified diff without file names.
 pub fn unified(before: &str, after: &str) -> String {
-    // After this time, the diff is still correct, but longer than necessary.
+    // After this timeout, the diff is still correct, but longer than necessary.
     let diff = TextDiff::configure()
         .timeout(Duration::from_millis(200))
         .diff_lines(before, after);

@@ -1,4 +1,4 @@
-//! Checks and feeds over virtual time, with an API server that has no objects.
+//! Tests permission checks and feeds in virtual time, with an API server that has no objects.
 
 use serde_json::json;
 use windlass_api::member::MemberCluster;

@@ -53,13 +53,13 @@ impl Source {
 pub struct Evidence {
     /// The UIDs of the workloads, and of the objects that they own.
     uids: BTreeSet<String>,
-    /// Keyed by the UID of the owning workload.
+    /// The revisions, keyed by the UID of the owning workload.
     revisions: BTreeMap<String, Vec<Revision>>,
-    /// Keyed by the UID of the Pod's controller.
+    /// The Pods, keyed by the UID of their controller.
     pods: BTreeMap<String, Vec<Pod>>,
-    /// Keyed by the UID of the involved object.
+    /// The events, keyed by the UID of the involved object.
     events: BTreeMap<String, Vec<Event>>,
-    /// Keyed by namespace and name. `None` if claims were not listed.
+    /// The PVCs, keyed by namespace and name. `None` if they were not listed.
     claims: Option<BTreeMap<(String, String), Claim>>,
     denied: BTreeSet<Source>,
 }

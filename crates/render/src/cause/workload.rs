@@ -112,7 +112,7 @@ impl Workload {
         &self.labels
     }
 
-    /// Whether both are the same object with the same spec.
+    /// Whether `other` is the same workload with the same spec.
     #[must_use]
     pub fn has_spec_of(&self, other: &Self) -> bool {
         self.uid == other.uid && self.generation == other.generation

@@ -26,7 +26,7 @@ pub(super) fn exceeds(field: &str, value: &Value) -> bool {
         "securityContext" => context_exceeds(value),
         "hostNetwork" | "hostPID" | "hostIPC" => *value == true,
         "hostPort" => value.is_number() && *value != 0,
-        // The default, true, is already the more permissive value.
+        // `hostUsers` defaults to true, which is already the more permissive value.
         "hostUsers" => false,
         // A field with a slash is the key of a label or annotation.
         _ if field.contains('/') => *value == "unconfined" || *value == "privileged",

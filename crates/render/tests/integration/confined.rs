@@ -137,7 +137,7 @@ proptest! {
     }
 }
 
-/// Shows that the property above does not pass only because every render is rejected.
+/// Shows that the confinement property does not hold only because every render is rejected.
 #[test]
 fn allowed_object_is_rendered_with_its_override() {
     let harmless = json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ResourceEnvelope",

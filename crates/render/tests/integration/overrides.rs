@@ -525,7 +525,7 @@ proptest! {
         }
     }
 
-    /// The digest of a binding relies on this.
+    /// A binding's digest relies on this property.
     #[test]
     fn equal_effects_digests_give_equal_manifests(
         first in proptest::collection::vec((any::<bool>(), 0..3u8), 1..4),

@@ -33,7 +33,7 @@ pub fn progress(placement: &Placement) -> String {
     let (available, total) = counts(placement);
     let latest = index(placement);
     let (on, rest) = if is_complete(placement) {
-        // This includes the clusters that a large status omits.
+        // The total includes the clusters that a large status omits.
         (total, "complete".to_owned())
     } else {
         let listed = selected(placement).into_iter();
@@ -48,7 +48,7 @@ pub fn progress(placement: &Placement) -> String {
     )
 }
 
-/// The index that is rolling out. While the clusters have different ones, it is the highest.
+/// The snapshot index that is rolling out. If the clusters have different indexes, returns the highest.
 fn index(placement: &Placement) -> Option<String> {
     let own = observed_index(placement).map(str::to_owned);
     own.filter(|index| !index.is_empty()).or_else(|| {
@@ -58,7 +58,7 @@ fn index(placement: &Placement) -> Option<String> {
     })
 }
 
-/// The hub's summary. Without one, the first cluster that fails or is not done, or else the placement's condition.
+/// Returns the hub's summary, or else the first failing or unfinished cluster, or else the placement's condition.
 fn first_problem(placement: &Placement) -> String {
     if let Some((readiness, _)) = unfinished(placement) {
         return line(&readiness.message);
@@ -191,7 +191,7 @@ mod tests {
             progress(&done),
             "web 0/0 clusters on index 3; available 0/0; complete"
         );
-        // External: clusters disagree, so the placement has no index.
+        // With strategy External, a placement has no index while its clusters differ.
         let entry = |name: &str, index: &str| {
             json!({ "clusterName": name, "observedResourceIndex": index,
                     "conditions": [condition("Applied", "Unknown", "Wait", "")] })

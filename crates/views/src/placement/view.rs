@@ -13,13 +13,13 @@ use super::{
 };
 use crate::timeouts::{Clocks, Ends, Running};
 
-/// A placement.
+/// A placement's status in JSON and YAML output.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct View<'a> {
     placement: &'a str,
-    /// Absent for a ClusterResourcePlacement.
+    /// The placement's namespace. Absent for a ClusterResourcePlacement.
     #[serde(skip_serializing_if = "Option::is_none")]
     namespace: Option<&'a str>,
     /// Index of the resource snapshot; null while clusters have different ones.
@@ -34,7 +34,7 @@ pub struct View<'a> {
     /// The Ready condition while the rollout is unfinished. It has the progress and any blocker.
     #[serde(skip_serializing_if = "Option::is_none")]
     rollout: Option<ConditionView<'a>>,
-    /// The clusters, by name.
+    /// The placement's clusters, sorted by name.
     clusters: Vec<Cluster<'a>>,
 }
 
@@ -42,20 +42,20 @@ pub struct View<'a> {
 #[derive(Serialize)]
 #[non_exhaustive]
 pub struct Cluster<'a> {
-    /// Null if the scheduler found no cluster for this entry.
+    /// The cluster's name. Null if the scheduler found no cluster for this entry.
     cluster: Option<&'a str>,
     /// Index of the snapshot that the cluster has.
     index: Option<&'a str>,
     /// The condition that summarizes the cluster.
     #[serde(flatten)]
     pub summary: Option<ConditionView<'a>>,
-    /// If present, the other fields are the cluster's last report.
+    /// When the cluster became unreachable. If set, the other fields show its last report.
     #[serde(rename = "unreachableSince", skip_serializing_if = "Option::is_none")]
     unreachable_since: Option<&'a Time>,
-    /// Absent if the caller passed no clocks.
+    /// The cluster's processing clock. Absent if the caller passed no clocks.
     #[serde(flatten)]
     pub clock: Option<Clock<'a>>,
-    /// Its conditions and its lists of objects.
+    /// The cluster's status entry, with its conditions and lists of objects.
     #[serde(skip)]
     pub entry: &'a PerClusterPlacementStatus,
 }
@@ -80,12 +80,12 @@ impl<'a> Cluster<'a> {
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Clock<'a> {
-    /// Null while the clock is stopped.
+    /// When processing began. Null while the clock is stopped.
     pub processing_since: Option<Time>,
     processing_digest: Option<&'a str>,
-    /// Null if the clock is stopped, is paused or has no timeout.
+    /// When processing times out. Null if the clock is stopped, is paused or has no timeout.
     processing_deadline: Option<Time>,
-    /// Also says why there is no deadline.
+    /// The deadline, or the reason why there is none.
     #[serde(skip)]
     pub ends: Option<Ends>,
 }
@@ -111,7 +111,7 @@ pub struct ConditionView<'a> {
     /// `True`, `False` or `Unknown`.
     pub status: &'a str,
     reason: &'a str,
-    /// The details.
+    /// The condition's message.
     pub message: &'a str,
     /// When the status last changed.
     pub since: &'a Time,

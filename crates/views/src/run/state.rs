@@ -23,7 +23,7 @@ pub enum Phase {
     Running,
     /// A stage waits for a task.
     Waiting,
-    /// A cluster takes too long.
+    /// A cluster's update is taking too long.
     Stuck,
     /// The run waits for the clusters in progress, and starts no more.
     Stopping,
@@ -41,12 +41,12 @@ pub enum Phase {
     RolledBack,
     /// The run failed, and could not undo its changes.
     RollbackFailed,
-    /// The run is being deleted before its end.
+    /// The run is being deleted before it has ended.
     Deleting,
 }
 
 impl Phase {
-    /// How good or bad the state is.
+    /// The severity that determines the state's colour.
     pub const fn tone(self) -> Tone {
         match self {
             Self::Succeeded => Tone::Good,
@@ -69,7 +69,7 @@ impl Phase {
         }
     }
 
-    /// The state in words.
+    /// The state's label for display.
     pub const fn text(self) -> &'static str {
         match self {
             Self::Pending => "Pending",
@@ -116,7 +116,7 @@ pub enum StageState {
 }
 
 impl StageState {
-    /// How good or bad the state is.
+    /// The severity that determines the state's colour.
     pub const fn tone(self) -> Tone {
         match self {
             Self::Done | Self::Empty => Tone::Good,
@@ -126,7 +126,7 @@ impl StageState {
         }
     }
 
-    /// The state in words.
+    /// The state's label for display.
     pub const fn text(self) -> &'static str {
         match self {
             Self::Pending => "Pending",
@@ -149,7 +149,7 @@ pub enum TaskState {
     Pending,
     /// The run waits for the task.
     Waiting,
-    /// It was approved, or its time has passed.
+    /// The approval was given, or the wait time has passed.
     Done,
 }
 
@@ -181,18 +181,18 @@ pub enum ClusterState {
     Removing,
     /// The placement was removed from the cluster.
     Removed,
-    /// The cluster is getting its earlier version.
+    /// The cluster is rolling back to its earlier version.
     GoingBack,
     /// The cluster has its earlier version again.
     Back,
-    /// The run left the cluster out.
+    /// The run skipped the cluster.
     Skipped,
     /// The change failed on the cluster.
     Failed,
 }
 
 impl ClusterState {
-    /// How good or bad the state is.
+    /// The severity that determines the state's colour.
     pub const fn tone(self) -> Tone {
         match self {
             Self::Updated | Self::Removed | Self::Back => Tone::Good,
@@ -218,7 +218,7 @@ impl ClusterState {
         }
     }
 
-    /// The state in words.
+    /// The state's label for display.
     pub const fn text(self) -> &'static str {
         match self {
             Self::Pending => "Pending",

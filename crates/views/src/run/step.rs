@@ -61,7 +61,7 @@ pub fn resuming(run: &UpdateRun) -> Result<Step, String> {
     })
 }
 
-/// The error for a run that has ended; `so` is the consequence.
+/// The error message for a run that has ended. `so` describes the consequence for the user.
 pub fn over(view: &View, so: &str) -> String {
     let message = match view.message.as_str() {
         "" => String::new(),

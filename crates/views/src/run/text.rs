@@ -1,4 +1,4 @@
-//! Update runs as text.
+//! Formats update runs for the terminal.
 
 use std::fmt::Write;
 
@@ -15,7 +15,7 @@ use super::view::{Cluster, Counts, Stage, Task, View};
 use crate::naming::fleet_name;
 use crate::table::{cells, line, since, table, truncated};
 
-/// A line per run.
+/// Formats a table with one row per update run.
 pub fn list(runs: &[View], wide: bool, now: Timestamp) -> String {
     if runs.is_empty() {
         return "there are no update runs\n".to_owned();
@@ -25,7 +25,7 @@ pub fn list(runs: &[View], wide: bool, now: Timestamp) -> String {
     table(&rows)
 }
 
-/// The heading of a list.
+/// The heading of the table of update runs.
 pub fn heading(wide: bool) -> Vec<String> {
     let mut row = cells([
         "RUN",
@@ -44,7 +44,7 @@ pub fn heading(wide: bool) -> Vec<String> {
     row
 }
 
-/// A run in a list.
+/// A run's row in the table of update runs.
 pub fn list_row(run: &View, wide: bool, now: Timestamp) -> Vec<String> {
     let counts = run.counts;
     let mut row = cells([
@@ -64,7 +64,7 @@ pub fn list_row(run: &View, wide: bool, now: Timestamp) -> Vec<String> {
     row
 }
 
-/// For `--output name`.
+/// The run's name for `--output name`.
 pub fn name(run: &View) -> String {
     let scope = Scope::of_namespace(run.namespace.as_deref());
     fleet_name(&UpdateRun::kind(&scope), &run.run)
@@ -80,7 +80,7 @@ pub fn progress(run: &View) -> String {
     text
 }
 
-/// How many clusters are done, in words.
+/// Describes how many clusters are done.
 pub fn reported(counts: Counts) -> String {
     let mut text = format!(
         "{} of {} done",

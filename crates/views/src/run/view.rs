@@ -1,4 +1,4 @@
-//! The view model of an update run. It needs no other object.
+//! The view model of an update run, built from the run alone.
 
 use jiff::Timestamp;
 use serde::Serialize;
@@ -15,40 +15,40 @@ use crate::placement::progress::why_unfinished;
 
 type List = Option<Vec<Condition>>;
 
-/// A run.
+/// An update run, as the CLI and the dashboard show it.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct View {
     /// The run's name.
     pub run: String,
-    /// Absent for a ClusterStagedUpdateRun.
+    /// The run's namespace. Absent for a ClusterStagedUpdateRun.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,
-    /// Name of the placement that it updates.
+    /// Name of the placement that the run updates.
     pub placement: String,
-    /// Name of its update strategy.
+    /// Name of the run's update strategy.
     pub strategy: String,
-    /// Index of the resource snapshot that it rolls out; null while that is unknown.
+    /// Index of the resource snapshot that the run rolls out; null until it is known.
     pub index: Option<String>,
     /// The state of the whole run.
     pub state: Phase,
-    /// Whether it has ended.
+    /// Whether the run has ended.
     pub ended: bool,
     /// The message of the condition that decides the state.
     pub message: String,
-    /// When it entered that state.
+    /// When the run entered its current state.
     pub since: Option<Time>,
     /// The number of stages that have started.
     pub stage: usize,
-    /// The number of stages, without the removal.
+    /// The number of update stages, excluding the removal stage.
     pub stages_total: usize,
-    /// The clusters of all stages, without the removal.
+    /// The cluster counts of all stages, excluding the removal stage.
     #[serde(flatten)]
     pub counts: Counts,
-    /// The stages in their order, and then the removal, if it has clusters.
+    /// The update stages in order, followed by the removal stage if it has clusters.
     pub stages: Vec<Stage>,
-    /// Clusters that wait for the next run.
+    /// Clusters that were selected during this run, and wait for the next run.
     pub joined_clusters: Vec<String>,
     /// The stages of the rollback.
     pub rollback: Vec<Stage>,
@@ -87,7 +87,7 @@ impl Counts {
     }
 }
 
-/// What a stage does to its clusters.
+/// The kind of change that a stage makes to its clusters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Direction {
     Forward,
@@ -99,18 +99,18 @@ enum Direction {
 #[derive(Serialize)]
 #[non_exhaustive]
 pub struct Stage {
-    /// The name from the strategy, or `(removal)`.
+    /// The stage's name from the strategy, or `(removal)`.
     pub name: String,
     /// The state of the whole stage.
     pub state: StageState,
     pub(crate) since: Option<Time>,
     pub(crate) message: String,
-    /// Its clusters, by result.
+    /// The numbers of the stage's clusters, by result.
     #[serde(flatten)]
     pub counts: Counts,
     /// The tasks before the stage, and then those after it.
     pub tasks: Vec<Task>,
-    /// Its clusters, in the order of the status.
+    /// The stage's clusters, in the order of the run's status.
     pub clusters: Vec<Cluster>,
 }
 
@@ -119,12 +119,12 @@ pub struct Stage {
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Task {
-    /// `before` or `after`.
+    /// Whether the task runs `before` or `after` its stage.
     pub when: &'static str,
     /// An approval or a timed wait.
     #[serde(rename = "type")]
     pub type_: TaskType,
-    /// Whether the run waits for it.
+    /// Whether the task is pending, in progress or done.
     pub state: TaskState,
     /// Name of the approval request. Only approvals have one.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -135,7 +135,7 @@ pub struct Task {
     /// The duration of a timed wait.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wait_time: Option<String>,
-    /// Empty until the task is done.
+    /// The message about the task's result. Empty until the task is done.
     pub message: String,
 }
 
@@ -145,7 +145,7 @@ pub struct Task {
 pub struct Cluster {
     /// Name of the MemberCluster.
     pub name: String,
-    /// The state of its update.
+    /// The state of the cluster's update.
     pub state: ClusterState,
     pub(crate) since: Option<Time>,
     pub(crate) reason: String,

@@ -40,7 +40,7 @@ const BASH: &str = r#"_windlass() {
 complete -o default -F _windlass PROGRAM
 "#;
 
-/// How long a Tab can block the shell.
+/// How long one completion request may block the shell.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(clap::Args)]
@@ -73,7 +73,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
 
 /// If a shell or kubectl asks for candidates, prints them and exits.
 pub fn answer(command: fn() -> Command) {
-    // These flags may come before the command.
+    // Accept the global flags, which may come before the command.
     let flag = |name: &'static str| Arg::new(name).long(name);
     let command = || {
         command().args([
@@ -180,7 +180,7 @@ impl Names {
                 .or_else(|| variables.iter().find_map(|name| std::env::var(name).ok()))
         };
         let path = setting(&["--kubeconfig", "--hub-kubeconfig"], file_variables);
-        // The shell has not expanded the words yet.
+        // Expand the path, because the shell passes unexpanded words during completion.
         let path = path.map(
             |path| match (path.strip_prefix("~/"), std::env::home_dir()) {
                 (Some(rest), Some(home)) => home.join(rest),
@@ -221,7 +221,7 @@ impl Names {
                 .map(|object| format!("{prefix}{}", object.name_any()))
                 .collect())
         };
-        // The list runs in a task of its own, because a credential plugin can block its thread.
+        // List the names in a separate task, because a credential plugin can block its thread.
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(2)
             .enable_all()

@@ -21,7 +21,7 @@ pub struct Args {
 #[derive(Debug, Default, PartialEq)]
 struct Converted {
     objects: Vec<Value>,
-    /// Fields without a counterpart.
+    /// The input fields that have no counterpart in Windlass.
     left_out: Vec<String>,
 }
 

@@ -1,4 +1,4 @@
-//! `windlass crds`.
+//! `windlass crds`: prints the CustomResourceDefinitions.
 
 use std::path::PathBuf;
 
@@ -80,7 +80,7 @@ mod tests {
                 let name = version["name"].as_str().unwrap();
                 described(&version["schema"]["openAPIV3Schema"], name, &mut found);
             }
-            // Every kind has these two.
+            // Skip apiVersion and kind, which every kind has.
             found.retain(|at| !at.ends_with(".apiVersion") && !at.ends_with(".kind"));
             found
         });

@@ -69,7 +69,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     }
 }
 
-/// Returns whether anything differs.
+/// Prints the differences, and returns whether there are any.
 async fn print_differences(args: &Args) -> Result<bool, Failure> {
     let namespace = args.namespace.as_deref().unwrap_or_default();
     let key = reference::placement(&args.placement, namespace, &args.connection)?;
@@ -160,7 +160,7 @@ fn from_statuses(state: &HubState, targets: BTreeMap<String, Target>) -> Vec<Com
     targets.into_iter().map(one).collect()
 }
 
-/// Returns whether anything differs.
+/// Prints the result for each cluster, and returns whether any object differs.
 async fn print(mut results: BoxStream<'_, Compared>) -> Result<bool, Failure> {
     let (mut differs, mut incomplete) = (false, 0);
     while let Some(compared) = results.next().await {

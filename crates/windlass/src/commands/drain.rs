@@ -120,7 +120,7 @@ async fn watch(hub: &Writer, until: Instant) -> Result<Cache<Eviction>, Failure>
     Ok(cache)
 }
 
-/// The progress of one placement.
+/// The progress of draining one placement from the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Step {
     /// The hub has not processed the eviction yet.
@@ -200,7 +200,7 @@ impl Drain {
         }
     }
 
-    /// Evicts the items and waits for them. Returns those whose eviction failed.
+    /// Evicts the placements and waits for their removal. Returns the placements whose eviction failed.
     async fn evict(&self, items: &[Item]) -> Result<Vec<Remaining>, Failure> {
         for item in items.iter().filter(|item| item.evict) {
             if item.tolerates {
@@ -228,7 +228,7 @@ impl Drain {
                     Err(error) => return Err(api_failure("reading a binding", &error)),
                 };
                 if last != Some(&step) {
-                    // A pending eviction is not worth a line.
+                    // Don't print a line for a pending eviction.
                     if step != Step::Pending {
                         print_line(&format!("{}: {}", item.placement, describe(&step)));
                     }

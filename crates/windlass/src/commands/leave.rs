@@ -101,7 +101,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
 struct FinalReport {
     /// Another hub manages the cluster.
     is_elsewhere: bool,
-    /// The cluster is the hub's own.
+    /// Whether the leaving cluster is the hub cluster itself.
     is_the_hub: bool,
     /// Whether the placed objects are as expected, and the hub's message about them.
     kept: Option<(bool, String)>,

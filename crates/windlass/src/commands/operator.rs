@@ -1,4 +1,4 @@
-//! `windlass operator`.
+//! `windlass operator`: runs the operator for Runtimes.
 
 use std::path::PathBuf;
 

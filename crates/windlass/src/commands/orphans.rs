@@ -130,7 +130,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     }
 }
 
-/// The list as JSON or YAML.
+/// The list of orphans in JSON or YAML output.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Listed<'a> {

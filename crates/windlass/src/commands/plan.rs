@@ -69,7 +69,7 @@ impl Args {
         }
     }
 
-    /// The namespace that the arguments choose for the placement. `rp/app` may leave that to its manifest.
+    /// The placement's namespace according to the arguments. With `rp/app`, the manifest may set it instead.
     fn namespace(
         &self,
         named: Option<&Reference>,
@@ -174,7 +174,7 @@ fn requests(registry: &Registry) -> BTreeMap<String, u64> {
                 .iter()
                 .find(|label| label.name() == "verb");
             let verb = verb.map_or("other", |label| label.value()).to_owned();
-            // Counts are whole numbers, far below the limit of a float.
+            // The cast is exact: the counts are whole numbers, far below a float's precision limit.
             *sent.entry(verb).or_default() += metric.get_counter().get_value() as u64;
         }
     }

@@ -151,7 +151,7 @@ async fn show(
             let wanted = DesiredManifests::read(hub, &all, filter).await;
             differences::read(&Arc::new(members), &all, &wanted).await
         }
-        // Users who can't reach the clusters still see which versions they keep.
+        // Users who can't reach the clusters still see which version each cluster keeps.
         Err(why) => all.iter().map(|_| Err(why.to_string())).collect(),
     };
     let views: Vec<text::View> = all

@@ -198,7 +198,7 @@ async fn of_all(client: &Client, args: &Args) -> Result<(), Failure> {
     let list = &found.objects;
     let mut notes = String::new();
     if args.output.is_text() {
-        // An override may be meant for a placement that can't be read.
+        // An override may target a placement that can't be read.
         let among = match args.namespace.is_empty() && found.unreadable.is_empty() {
             true => Among::All,
             false => Among::Some,
@@ -348,7 +348,7 @@ async fn list(client: &Client, namespace: &str) -> Result<Found<Placement>, Fail
     Ok(all)
 }
 
-/// `group` is the object's API group.
+/// Builds an object's row for `--watch`. `group` is the object's API group.
 fn row(summary: &Summary, group: &str, now: Timestamp) -> Result<Option<Row>, Failure> {
     Ok(Some(Row {
         name: summary.name(group),

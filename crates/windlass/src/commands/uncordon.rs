@@ -47,7 +47,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let api: Api<Eviction> = Api::all(hub.client().clone());
     let all = match once::list(&api, None).await {
         Ok(all) => all,
-        // The taint is removed, so the command has succeeded.
+        // The command still succeeds, because the taint is already removed.
         Err(error) => {
             let why = api_failure("listing evictions", &error);
             print_line(&format!(

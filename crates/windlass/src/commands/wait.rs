@@ -113,12 +113,12 @@ pub async fn run(args: Args) -> Result<(), Failure> {
 /// The criteria for readiness.
 #[derive(Clone, Copy)]
 struct Criteria<'a> {
-    /// Without a filter, only the status is read.
+    /// The filter for reading the selected objects. If `None`, only the placement's status is read.
     filter: Option<&'a ApiFilter>,
     tolerance: Tolerance,
 }
 
-/// Updates `last` until it is Ready or Stalled.
+/// Updates the readiness in `last` until it is Ready or Stalled.
 async fn until_settled(
     hub: &Client,
     key: &ObjectKey,
@@ -142,7 +142,7 @@ async fn until_settled(
             )
         })?;
         let (mut found, mut pause) = (reported(&placement, criteria.tolerance), Duration::MAX);
-        // A status in KubeFleet's form does not say that only unreachable clusters are left.
+        // A status in KubeFleet's format does not say whether only unreachable clusters remain.
         let may_be_done = found.state != State::Reconciling
             || !criteria.tolerance.is_zero() && Readiness::reported(&placement).is_none();
         if let Some(filter) = criteria.filter.filter(|_| may_be_done) {
@@ -170,13 +170,13 @@ fn reported(placement: &Placement, tolerance: Tolerance) -> Readiness {
     tolerance.apply(reported, tolerance::count(&status))
 }
 
-/// Whether to tell the user at once, and not only after the timeout.
+/// Whether to report this state immediately, and not only after the timeout.
 fn needs_attention(found: &Readiness) -> bool {
     found.state == State::Reconciling
         && (found.is_blocked() || found.reason == READY_WHERE_REACHABLE)
 }
 
-/// Checks a reported result against the objects on the hub.
+/// Checks the readiness in the status against the current objects on the hub.
 async fn confirmed(
     hub: &Client,
     placement: &Placement,

@@ -61,7 +61,7 @@ pub struct HubConnection {
 
 impl HubConnection {
     pub fn files(&self) -> Files {
-        // A user who has pointed `status` at a hub with this variable expects `leave` to use it, too.
+        // `WINDLASS_KUBECONFIG` selects the hub for `status`, so users expect `leave` to honour it, too.
         let shared = || std::env::var_os("WINDLASS_KUBECONFIG").map(PathBuf::from);
         files(
             self.hub_kubeconfig.clone().or_else(shared).as_deref(),
@@ -82,7 +82,7 @@ pub struct MemberConnection {
 }
 
 impl MemberConnection {
-    /// There is no default, because the current context is usually the hub.
+    /// Requires a flag that selects the member. There is no default, because the current context is usually the hub.
     pub fn require(&self) -> Result<(), Failure> {
         match (&self.member_kubeconfig, &self.member_context) {
             (None, None) => Err(no_member()),
@@ -107,7 +107,7 @@ fn no_member() -> Failure {
     Exit::usage("choose the member with --member-context or --member-kubeconfig").into()
 }
 
-/// A file, or kubectl's files, with a context.
+/// Selects a context in the given kubeconfig file, or in kubectl's default files.
 pub fn files(path: Option<&Path>, context: Option<&str>) -> Files {
     path.map_or_else(Files::kubectls, Files::from)
         .with_context(context)

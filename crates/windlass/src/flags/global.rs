@@ -1,4 +1,4 @@
-//! kubectl's flags before the command: `windlass --context hub status`.
+//! Accepts kubectl's flags before the command, as in `windlass --context hub status`.
 
 use std::ffi::OsString;
 
@@ -31,7 +31,7 @@ pub fn command_first(mut args: Vec<OsString>, is_command: impl Fn(&str) -> bool)
         } else if has_command && ["-n", "-o"].iter().any(|short| flag.starts_with(short)) {
             command += 1;
         } else if flag.starts_with('-') {
-            // These are the flags of KubeFleet's hub, which has no commands.
+            // Any other flag belongs to KubeFleet's hub, which has no subcommands.
             return args;
         } else {
             let rest = args.iter().skip(command).take_while(|word| *word != "--");

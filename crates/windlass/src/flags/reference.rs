@@ -7,7 +7,7 @@ use windlass_views::reference::{Kinds, PLACEMENTS, Reference};
 use super::connection::Connection;
 use crate::exit::Exit;
 
-/// The placement that a word names. `namespace` is the value of `-n`, or empty.
+/// Resolves a command-line argument to a placement. `namespace` is the value of `-n`, or empty.
 pub fn placement(
     word: &str,
     namespace: &str,
@@ -20,13 +20,13 @@ pub fn parse(word: &str, kinds: &'static Kinds) -> Result<Reference, Exit> {
     Reference::parse(word, kinds).map_err(|why| Exit::usage(&why))
 }
 
-/// The object's key. `chosen` is the value of `-n`, or empty.
+/// Resolves a reference to the object's key. `chosen` is the value of `-n`, or empty.
 pub fn key(
     reference: &Reference,
     chosen: &str,
     connection: &Connection,
 ) -> Result<ObjectKey, Exit> {
-    // The variable is only a default, so it conflicts with nothing.
+    // `WINDLASS_NAMESPACE` is only a default, so it never conflicts with the namespace in a reference.
     let is_default = std::env::var("WINDLASS_NAMESPACE").is_ok_and(|default| default == chosen);
     let key = reference.resolve(chosen, is_default, || connection.namespace());
     key.map_err(|why| Exit::usage(&why))

@@ -6,8 +6,8 @@ use std::time::Duration;
 use jiff::SignedDuration;
 use windlass_status::duration;
 
-/// Flags that delete or force something have no variable, because an exported one would affect later commands.
-/// Warns if the user seems to rely on one.
+/// Warns if the user seems to rely on an environment variable for a flag that deletes or forces something. Such flags
+/// have no variable, because an exported one would affect later commands.
 pub fn warn_if_set(flag: &str, is_given: bool) {
     let variable = format!("WINDLASS_{}", flag.to_uppercase().replace('-', "_"));
     if !is_given && std::env::var(&variable).is_ok_and(|value| yes(&value) == Ok(true)) {

@@ -161,10 +161,10 @@ pub fn warn_if_replaced(name: &str, candidate: &Candidate) {
     ));
 }
 
-/// Credentials that the hub does not have yet.
+/// New credentials for a member, not yet stored on the hub.
 pub struct Credentials {
     pub secret: Secret,
-    /// What to print once they are stored.
+    /// The message to print once the credentials are stored.
     line: String,
     account: Account,
 }
@@ -210,7 +210,7 @@ pub async fn make_credentials(
     }
 }
 
-/// Returns the Secret for the hub, and what to print once it is stored.
+/// Grants the hub its rights. Returns the credentials Secret, and the message to print once it is stored.
 async fn grant(
     hub: &Writer,
     name: &str,
@@ -290,7 +290,7 @@ fn chosen_rights(chosen: Vec<Value>) -> Result<Value, Failure> {
     Ok(Value::Array(rules))
 }
 
-/// The API server would drop a misspelt field, and with it the limit that it sets.
+/// Rejects unknown fields in an RBAC rule. The API server would drop a misspelt field, and so its restriction.
 fn check_rule(rule: &Value) -> Result<(), Failure> {
     const FIELDS: [&str; 5] = [
         "apiGroups",

@@ -58,11 +58,11 @@ pub fn allow_many_connections() {
         current: limit.maximum,
         ..limit
     };
-    // The default limit is enough for a small fleet.
+    // Ignore errors, because the default limit is enough for a small fleet.
     let _ = setrlimit(Resource::Nofile, raised);
 }
 
-/// Joins the members, with the labels for their positions.
+/// Joins all members, each with the labels for its index.
 pub async fn join_all(
     fleet: &SimulatedFleet,
     labels: impl Fn(usize) -> [String; 2],

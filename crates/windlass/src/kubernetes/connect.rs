@@ -17,7 +17,7 @@ pub async fn hub(files: Files, field_manager: &'static str) -> Result<Writer, Fa
     Ok(Writer::new(client, field_manager))
 }
 
-/// Fails if the client does not lead to a hub. A command in a namespace needs no rights outside it.
+/// Fails if the server is not a hub. For a command in a namespace, this needs no rights outside that namespace.
 pub async fn require_hub_for(
     client: &Client,
     kubeconfig: &Files,

@@ -14,10 +14,10 @@ use windlass_cluster::{Cache, CacheOptions, Change, KindOf};
 
 /// How long the first answer to a watch may take.
 pub const SYNC_TIMEOUT: Duration = Duration::from_secs(30);
-/// How often to check whether the first answer is in.
+/// How often to check whether a watch has received its first response.
 const SYNC_POLL_INTERVAL: Duration = Duration::from_millis(25);
 
-/// Watches the one object of that name.
+/// Watches a single object by name.
 pub fn watch_one<K>(
     cache: &'static str,
     api: Api<K>,
@@ -67,7 +67,7 @@ where
     Ok(())
 }
 
-/// Calls `check` once per period until it returns a value. None if the time is up first.
+/// Calls `check` once per period until it returns a value. Returns `None` after the timeout.
 pub async fn poll<T>(
     until: Instant,
     period: Duration,

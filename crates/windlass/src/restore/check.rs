@@ -63,7 +63,7 @@ pub async fn check(
     }
 }
 
-/// What a placement would select, once these objects are on the hub.
+/// The objects that a placement would select once the restored objects are on the hub.
 fn interest(placement: &Placement, objects: &[Object]) -> Result<Interest, String> {
     let terms = matcher::read(&placement.spec.resource_selectors)?;
     let own = placement.metadata.namespace.clone();

@@ -9,7 +9,7 @@ use windlass_plan::owner::placement_of;
 use windlass_render::revision::{Record, Revision};
 use windlass_status::conditions::find;
 
-/// A cluster that keeps a version of a placement.
+/// A cluster that keeps a placement version that the hub does not know.
 #[derive(Clone)]
 pub struct Kept {
     pub placement: ObjectKey,

@@ -1,4 +1,4 @@
-//! Waits until the hub knows the versions that clusters keep.
+//! Waits until the hub recognizes the versions that clusters have kept.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -50,7 +50,7 @@ pub async fn write(hub: &Writer, objects: &[Object]) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Whether the CustomResourceDefinition of an object may be among these.
+/// Whether the restored objects may include the CustomResourceDefinition of `object`.
 fn is_defined_by(all: &[Object], object: &Object) -> bool {
     all.iter().any(|other| {
         other.id.kind == "CustomResourceDefinition"
@@ -140,7 +140,7 @@ fn replaced(live: &DynamicObject, manifest: &Value) -> Option<Value> {
     Some(new)
 }
 
-/// Copies the fields that only the hub has to `new`: those in `live` that snapshots omit from `stored`.
+/// Copies to `new` the fields that exist only on the hub: those that `live` has and its snapshot form `stored` lacks.
 fn keep_own(live: &Value, stored: &Value, new: &mut Value) {
     match (live, new) {
         (Value::Object(live), Value::Object(new)) => {

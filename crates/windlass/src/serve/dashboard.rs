@@ -16,7 +16,7 @@ use windlass_hub::ApiFilter;
 use super::listen::{self, Listen};
 use crate::flags::values;
 
-/// The hub uses the two ports before this one.
+/// The dashboard's default port. The hub uses 8080 and 8081.
 const PORT: u16 = 8082;
 
 /// The hub's flags for the dashboard.
@@ -35,7 +35,7 @@ pub struct HubFlags {
 }
 
 impl HubFlags {
-    /// Binds the address. The result serves until it is dropped.
+    /// Binds the dashboard's address. The dashboard serves until the result is dropped.
     pub async fn listen(
         self,
         hub: &Files,

@@ -114,7 +114,7 @@ pub fn check(flags: &[String]) -> Result<(), Failure> {
         .skip(1);
     let matches = Args::augment_args(Command::new("hub")).try_get_matches_from(words);
     let args = matches.and_then(|matches| Args::from_arg_matches(&matches));
-    // The rest of the parser's message is about usage in a shell.
+    // Keep only the first line of the parser's error. The rest describes usage in a shell.
     let first_line = |error: clap::Error| {
         error
             .to_string()

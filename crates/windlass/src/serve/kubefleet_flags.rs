@@ -130,7 +130,7 @@ const ROWS: [Row; 44] = [
     ),
 ];
 
-/// The flags without effect that were given.
+/// The KubeFleet flags on the command line that have no effect in Windlass.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct WithoutEffect {
     given: Vec<(&'static str, String)>,
@@ -177,7 +177,7 @@ impl FromArgMatches for WithoutEffect {
             if matches.value_source(name) != Some(ValueSource::CommandLine) {
                 continue;
             }
-            // As in Go, the last one counts.
+            // As in Go, the last occurrence of a flag wins.
             let Some(value) = matches.get_many::<String>(name).and_then(Iterator::last) else {
                 continue;
             };

@@ -60,7 +60,7 @@ pub fn start(format: LogFormat, level: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-/// A plain level also quiets the HTTP libraries. Directives are used unchanged.
+/// Builds the log filter. A plain level also quiets the HTTP libraries; explicit directives are used unchanged.
 fn directives(level: &str) -> String {
     let is_level = level.parse::<tracing::Level>().is_ok();
     match is_level {

@@ -1,4 +1,4 @@
-//! Redraws an operation until it is done.
+//! Redraws the progress of an operation until it is done.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use windlass_client::Failure;
 
 use super::screen::Screen;
 
-/// How often to redraw. No event reports a higher age, or that an object has become unreadable.
+/// How often to redraw. No watch event reports that an age has grown, or that an object has become unreadable.
 const REDRAW: Duration = Duration::from_secs(1);
 
 /// The progress of the operation on the screen.

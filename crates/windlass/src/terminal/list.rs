@@ -16,7 +16,7 @@ use super::output::Output;
 /// An unreadable object in a list.
 pub struct Entry {
     pub kind: ApiResource,
-    /// The field that has the name in the JSON of the other entries.
+    /// The JSON field that holds the object's name in the readable entries.
     pub name_field: &'static str,
     pub key: ObjectKey,
     pub error: String,
@@ -32,7 +32,7 @@ impl Entry {
         }
     }
 
-    /// The entries for a type that exists in both scopes.
+    /// Builds the entries for unreadable objects of a type that exists in both scopes.
     pub fn scoped<K: Resource<DynamicType = Scope>>(
         name_field: &'static str,
         objects: &[Unreadable],
@@ -79,7 +79,7 @@ pub fn print_list<V: Serialize>(
     names: impl Iterator<Item = String>,
     unreadable: &[Entry],
 ) -> Result<(), Failure> {
-    // An empty table says that there are no such objects.
+    // Omit an empty table if some objects are unreadable, because it would claim that no objects exist.
     let mut text = match views.is_empty() && !unreadable.is_empty() {
         true => String::new(),
         false => table.to_owned(),

@@ -25,7 +25,7 @@ use super::output::{self, Output};
 use super::stdio::{self, Reader};
 use crate::kubernetes::{Context, dynamic_api};
 
-/// One object in every format.
+/// One object, rendered in every output format.
 #[derive(Clone, PartialEq)]
 pub struct Row {
     pub name: String,
@@ -36,10 +36,10 @@ pub struct Row {
 /// Builds an object's row at a given time, or `None` if the list omits it. Fails if the object can't be read.
 type Describe<'a> = &'a (dyn Fn(&Value, Timestamp) -> Result<Option<Row>, Failure> + Sync);
 
-/// What to watch, and how to print it.
+/// The objects to watch, and how to print them.
 pub struct Listing<'a> {
     pub kinds: Vec<ApiResource>,
-    /// Empty for all namespaces.
+    /// The namespace to watch. Empty for all namespaces.
     pub namespace: &'a str,
     pub name: Option<&'a str>,
     pub heading: Vec<String>,
@@ -49,7 +49,7 @@ pub struct Listing<'a> {
     pub output: Output,
 }
 
-/// The namespaced kind, and without a namespace also the cluster-scoped one.
+/// The kinds to watch: the namespaced kind, plus the cluster-scoped kind if no namespace is given.
 pub fn scopes<K: Resource<DynamicType = Scope>>(namespace: &str) -> Vec<ApiResource> {
     let scopes = Scope::BOTH
         .iter()
@@ -58,7 +58,7 @@ pub fn scopes<K: Resource<DynamicType = Scope>>(namespace: &str) -> Vec<ApiResou
 }
 
 impl Listing<'_> {
-    /// Runs until the reader closes the output.
+    /// Watches and prints the objects until the output is closed.
     pub async fn watch(&self, client: &Client, limit: Option<Duration>) -> Result<(), Failure> {
         follow::within(limit, self.print_changes(client), |seconds| {
             format!("the watch timed out after {seconds} s")
@@ -124,7 +124,7 @@ pub fn typed<K: DeserializeOwned>(object: &Value) -> Result<K, String> {
 /// The state of the watch on one kind.
 #[derive(Clone, Default)]
 struct Source {
-    /// The last row of each object at a fixed time, so that a higher age is not a change.
+    /// The last row of each object, rendered at a fixed time so that a growing age is not a change.
     known: BTreeMap<ObjectKey, Row>,
     /// Objects that the list in progress has not returned yet.
     unseen: BTreeSet<ObjectKey>,
@@ -136,7 +136,7 @@ struct Printer<'a> {
     listing: &'a Listing<'a>,
     sources: Vec<Source>,
     pending: Vec<Row>,
-    /// Whether the first lists are printed. They are sorted; later rows come in the order of their changes.
+    /// Whether the initial lists were printed. Their rows are sorted; later rows follow the order of the changes.
     has_begun: bool,
     /// The widest cell of each column so far; none before the first output.
     widest: Option<Vec<String>>,
@@ -171,7 +171,7 @@ impl<'a> Printer<'a> {
             Event::Apply(object) | Event::InitApply(object) => {
                 let key = ObjectKey::of(&object);
                 source.unseen.remove(&key);
-                // The items of a built-in kind's list lack these fields.
+                // The items in a built-in kind's list lack apiVersion and kind.
                 let mut object = serde_json::to_value(object)?;
                 object["apiVersion"] = kind.api_version.as_str().into();
                 object["kind"] = kind.kind.as_str().into();

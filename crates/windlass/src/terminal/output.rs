@@ -21,7 +21,7 @@ pub enum Output {
 }
 
 impl Output {
-    /// Whether the format is for people.
+    /// Whether the format is human-readable.
     pub const fn is_text(self) -> bool {
         matches!(self, Self::Table | Self::Wide)
     }

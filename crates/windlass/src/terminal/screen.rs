@@ -20,9 +20,9 @@ pub trait Shown {
     fn whole(&self, now: Timestamp) -> String;
     /// A summary in one line.
     fn line(&self) -> String;
-    /// For `--output name`.
+    /// The object's name for `--output name`.
     fn name(&self) -> String;
-    /// One line of JSON.
+    /// The object's state as one line of JSON.
     ///
     /// # Errors
     /// Serialization fails.
@@ -144,8 +144,8 @@ mod tests {
 
     #[test]
     fn redrawn_text_fits_the_terminal_height() {
-        // The terminal's height, then (lines, lines drawn) for the first text, and the same plus the lines moved up for
-        // the second.
+        // Columns: terminal height, (lines, lines drawn) for the first text, and (lines, lines drawn, lines moved up)
+        // for the second text.
         for (height, first, second) in [
             (Some(10), (4, 4), (5, 5, 4)),
             (Some(10), (9, 9), (9, 9, 9)),

@@ -24,7 +24,7 @@ pub enum Fault {
 impl Fault {
     pub const ALL: [Self; 2] = [Self::Override, Self::Envelope];
 
-    /// The path of the object that causes it in a namespace, and that object.
+    /// Returns the path and the content of an object that causes this fault in a namespace.
     fn object(self, namespace: &str) -> (String, Value) {
         let (resource, mut object) = match self {
             Self::Override => (
@@ -57,12 +57,12 @@ pub struct App {
     /// No cluster can pull the image of this version.
     pub is_broken: bool,
     pub fault: Option<Fault>,
-    /// The clusters that must have it. `None` means any [`PICKED`] clusters.
+    /// The clusters that must have the app. `None` means any [`PICKED`] clusters.
     pub clusters: Option<Vec<&'static str>>,
     pub policy: Value,
-    /// Somebody has deleted its ConfigMap on the hub.
+    /// Whether a user has deleted the app's ConfigMap on the hub.
     pub is_incomplete: bool,
-    /// The number of its update runs so far. `None` if it uses a rolling update.
+    /// The number of the app's update runs so far. `None` if it uses a rolling update.
     pub runs: Option<u64>,
 }
 
@@ -70,7 +70,7 @@ pub fn path_of(resource: &str, name: &str) -> String {
     format!("{GROUP}/{resource}/{name}")
 }
 
-/// Writes a placement of a namespace of the same name.
+/// Writes a placement that selects the namespace with the placement's name.
 pub fn placement(hub: &Server, name: &str, policy: &Value, strategy: &Value) {
     let selector = json!({ "group": "", "version": "v1", "kind": "Namespace", "name": name });
     let placement = json!({ "apiVersion": "placement.kubernetes-fleet.io/v1beta1",

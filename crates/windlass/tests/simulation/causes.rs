@@ -23,7 +23,7 @@ struct Scene {
     fleet: Fleet,
     template: Arc<Template>,
     hub: Process,
-    /// The lists that the hub has sent to find causes.
+    /// The number of list requests that the hub has sent to diagnose workloads.
     lists: Arc<AtomicU64>,
 }
 

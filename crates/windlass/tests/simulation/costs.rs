@@ -63,7 +63,7 @@ fn wire(name: &str, server: &Server, log: &Log) -> Wire {
     })
 }
 
-/// A fleet at rest, with apps on its first members.
+/// An idle fleet, with apps on its first members.
 struct Fleet {
     folder: PathBuf,
     hub: Server,
@@ -133,7 +133,7 @@ fn first_members() -> Value {
     json!({ "placementType": "PickFixed", "clusterNames": names })
 }
 
-/// Measures something on a new fleet.
+/// Runs a measurement on a new fleet.
 fn on_fleet<T: Send + 'static>(
     clusters: usize,
     apps: usize,
@@ -163,7 +163,7 @@ fn a_change_costs_the_same_with_more_clusters_and_placements() {
     assert_eq!(counts.len(), 1 + EACH, "{counts:?}");
     for (server, count) in counts {
         match server {
-            // Each binding and its status; the rest is for the placement.
+            // The hub writes each binding and its status. The remaining writes are for the placement.
             HUB => assert!((2 * EACH..2 * EACH + 12).contains(&count), "{count}"),
             _ => assert_eq!(count, 2, "{server}: the ConfigMap and the AppliedWork"),
         }

@@ -179,7 +179,7 @@ pub async fn join(name: &str, folder: &Path) {
 }
 
 async fn join_all(folder: &Path) -> BTreeMap<&'static str, Backup> {
-    // Names and tokens come from the clock and from randomness, too.
+    // Simulate the clock and randomness, because names and tokens depend on them.
     simulated::begin(epoch(), 0, BTreeMap::new());
     let members = MEMBERS.map(|name| (name, new_member(name, folder)));
     let servers: BTreeMap<&str, Server> = members
@@ -194,7 +194,7 @@ async fn join_all(folder: &Path) -> BTreeMap<&'static str, Backup> {
         });
         (address(name), wire)
     });
-    // No simulation uses this seed. Otherwise its objects would get the same UIDs as these.
+    // Use a seed that no simulation uses, so that no later object gets the UID of a template object.
     simulated::begin(epoch(), u64::MAX, wires.collect());
     for name in MEMBERS {
         join(name, folder).await;

@@ -56,7 +56,7 @@ struct State {
     partial: BTreeSet<(String, String)>,
     /// The status and transition time of each placement's conditions, keyed by UID and type.
     conditions: BTreeMap<(String, String), (String, String)>,
-    /// Apps whose ConfigMap somebody has deleted on the hub.
+    /// Apps whose ConfigMap a user has deleted on the hub.
     incomplete: BTreeSet<String>,
     /// The UIDs of foreign objects, keyed by cluster and by the app whose namespace they are in.
     strangers: BTreeMap<(&'static str, String), String>,
@@ -248,7 +248,7 @@ impl Observer for Invariants {
 }
 
 impl State {
-    /// Nothing on a member is deleted, recreated or downgraded unless a user asked for it.
+    /// Checks that nothing on a member is deleted, recreated or downgraded unless a user asked for it.
     fn nothing_is_lost(&mut self, fleet: &Fleet) -> Option<String> {
         let mut found = BTreeMap::new();
         for member in MEMBERS {
@@ -292,7 +292,7 @@ impl State {
         None
     }
 
-    /// The hub doesn't touch foreign objects.
+    /// Checks that the hub doesn't touch foreign objects.
     fn strangers_stay(&self, fleet: &Fleet) -> Option<String> {
         let lost = self.strangers.iter().find(|((member, app), uid)| {
             let objects = fleet.server(member).objects("configmaps");
@@ -307,8 +307,8 @@ impl State {
         })
     }
 
-    /// An app whose policy does not change is unavailable on one cluster at most: `maxUnavailable: 1`, and a disruption
-    /// budget that says the same.
+    /// Checks that an app with an unchanged policy is unavailable on at most one cluster, as both `maxUnavailable: 1`
+    /// and its disruption budget require.
     fn few_are_unavailable(&self, fleet: &Fleet) -> Option<String> {
         let mut found: BTreeMap<&str, (usize, Vec<&str>)> = BTreeMap::new();
         for app in self.whole.keys() {
@@ -359,7 +359,7 @@ impl State {
                     seen.version
                 ));
             }
-            // Remember this, because the run may be deleted later.
+            // Remember the approved version, because the run may be deleted later.
             *approved = seen.version;
         }
         None
@@ -378,7 +378,7 @@ impl State {
         }
     }
 
-    /// No status claims a version that is not there, also while a newer one waits, or fails before the apply.
+    /// Checks that no status claims a version that the cluster lacks, even if a newer one waits or fails early.
     fn statuses_are_true(&mut self, fleet: &Fleet) -> Option<String> {
         self.note_partial(fleet);
         let hub = fleet.server(HUB);
@@ -428,7 +428,7 @@ impl State {
         None
     }
 
-    /// No condition observes a future generation, and its transition time changes only with its status.
+    /// Checks that no condition observes a future generation, and that transition times change only with the status.
     fn conditions_are_sound(&mut self, fleet: &Fleet) -> Option<String> {
         let known = std::mem::take(&mut self.conditions);
         let placements = "clusterresourceplacements.placement.kubernetes-fleet.io";

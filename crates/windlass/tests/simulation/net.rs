@@ -36,7 +36,7 @@ pub struct Write<'a> {
     pub server: &'static str,
     pub method: &'a Method,
     pub path: &'a str,
-    /// When the hub sent it. It may have arrived much later.
+    /// When the hub sent the write. It may have arrived much later.
     pub sent: clock::Instant,
 }
 
@@ -48,7 +48,7 @@ pub trait Observer: Send + Sync + 'static {
     fn disturbed(&self, _server: &'static str, _lasts: Duration) {}
 }
 
-/// What happens to a request.
+/// The simulated outcome of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Fate {
     Arrives,
@@ -68,7 +68,7 @@ struct State {
     faults: Option<u64>,
     /// The number of writes until a process crashes.
     dies_in: Option<u64>,
-    /// The next process that sends a request to this server is cut off from it.
+    /// The server whose next client process is cut off by a network partition.
     parts_from: Option<&'static str>,
     apart: Option<(Process, &'static str)>,
     /// The number of writes, without heartbeats.
@@ -103,7 +103,7 @@ impl http_body::Body for Cable {
 pub struct Net {
     state: Mutex<State>,
     begun: clock::Instant,
-    /// Whether everything is printed.
+    /// Whether to print every event.
     is_loud: bool,
 }
 

@@ -1,4 +1,4 @@
-//! More events: foreign objects in an app's namespace, deletions of single objects, and clusters that leave and rejoin.
+//! Events that add foreign objects to an app's namespace, delete single objects, or make clusters leave and rejoin.
 
 use serde_json::{Value, json};
 use windlass_sim::text;
@@ -19,7 +19,7 @@ fn app_of(binding: &Value) -> &str {
 }
 
 impl Play {
-    /// Somebody else puts an object into the namespace of an app on a cluster.
+    /// Creates a foreign object in an app's namespace on a cluster.
     pub fn add_stranger(&mut self) {
         let Some(app) = self.any() else { return };
         let app = self.apps[app].name.clone();
@@ -92,7 +92,7 @@ impl Play {
         }
     }
 
-    /// Somebody deletes the ConfigMap of an app on the hub. The next change of the app brings it back.
+    /// Deletes an app's ConfigMap on the hub. The next change of the app recreates it.
     pub fn delete_config(&mut self) {
         let Some(app) = self.any() else { return };
         let name = self.apps[app].name.clone();
@@ -103,7 +103,7 @@ impl Play {
             .delete(&format!("/api/v1/namespaces/{name}/configmaps/app"));
     }
 
-    /// A cluster leaves the fleet, and joins again. It keeps its objects.
+    /// Makes a cluster leave the fleet and join again. The cluster keeps its objects.
     pub async fn leave(&mut self) {
         let member = one_of(&mut self.random, &MEMBERS);
         self.is_replaced = true;

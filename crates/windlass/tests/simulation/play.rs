@@ -34,7 +34,7 @@ pub struct Play {
     pub saved: Option<Backup>,
     /// An earlier state of a member's API server.
     pub saved_member: Option<(&'static str, Backup)>,
-    /// The state of the hub's API server before anybody placed something.
+    /// The state of the hub's API server before the first placement.
     pub empty: Backup,
     /// Whether the hub was restored, or rebuilt from its objects.
     pub is_replaced: bool,
@@ -70,7 +70,7 @@ pub async fn play(template: &Template, seed: u64, is_loud: bool) -> Result<u64, 
 }
 
 impl Play {
-    /// A fleet at rest, before anything happens.
+    /// Creates an idle fleet, before any user action or fault.
     pub fn new(template: &Template, seed: u64, is_loud: bool) -> Self {
         simulated::begin(epoch(), seed, std::collections::BTreeMap::new());
         let fleet = template.fleet();
@@ -152,7 +152,7 @@ impl Play {
         }
     }
 
-    /// A server is down for a while, or hangs, or one of the hubs can't reach it.
+    /// Injects an outage: a server is down for a while, hangs, or is unreachable for one of the hubs.
     async fn cut(&mut self) {
         let name = one_of(&mut self.random, &[HUB, "member-1", "member-2", "member-3"]);
         if once_in(&mut self.random, 3) {

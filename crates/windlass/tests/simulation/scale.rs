@@ -19,7 +19,7 @@ use crate::play::options;
 pub const PLACEMENTS: &str = "clusterresourceplacements.placement.kubernetes-fleet.io";
 /// The number of clusters that each app is on.
 const EACH: usize = 100;
-/// How long anything may take, in virtual time.
+/// The timeout of every step, in virtual time.
 const PATIENCE: Duration = Duration::from_secs(24 * 3600);
 
 /// The servers' request counts and busy time.
@@ -57,7 +57,7 @@ fn wire(name: &str, server: &Server, load: &Arc<Load>) -> Wire {
         Box::pin(async move {
             let count = if is_hub { &load.hub } else { &load.members };
             count.fetch_add(1, Ordering::Relaxed);
-            // This is never interrupted, because there is one thread and the server responds at once.
+            // No other task runs during this measurement: there is one thread, and the server responds at once.
             let begun = now();
             let answer = server.exchange(request).await;
             *load.busy.lock().unwrap() += begun.elapsed();

@@ -19,7 +19,7 @@ fn index(charts: &[&str]) -> Reply {
     Reply::text(&text)
 }
 
-/// Of the two stalled repositories, one was never fetched and one was. Both must lose their stale conditions.
+/// Covers a stalled repository that was never fetched, and one that was. Both must lose their stale conditions.
 pub fn stalled_repository_recovers_after_the_server_is_fixed(bed: &Bed) {
     for name in ["fresh-404", "latched-401"] {
         let before = conditions_of(&bed.object(name));
@@ -164,7 +164,7 @@ pub fn charts_removed_upstream_are_pruned_unless_in_use(bed: &Bed) {
     assert_eq!(kept["versions"][0]["unavailable"], "RemovedFromRepository");
     let object = bed.stands("upstream", HEALTHY, Status::Current);
     assert_eq!(object["status"]["chartCount"], 1, "what it offers itself");
-    // The chart returns. Later, a valid but empty index removes all charts.
+    // The chart reappears in the index. Later, a valid but empty index removes all charts.
     bed.web.reply("/upstream/index.yaml", index(&["kept"]));
     bed.sync("upstream", "back");
     assert_eq!(bed.offers("upstream"), ["kept: 1.0.0"]);
@@ -256,7 +256,7 @@ pub fn failure_to_write_addon_charts_is_reported(bed: &Bed) {
     may(bed, "addoncharts", &all);
 }
 
-/// The hub retries by itself after 30 s.
+/// The hub retries the writes by itself after 30 s.
 pub fn failed_addon_chart_writes_are_retried(bed: &Bed) {
     bed.stands("unwritten", HEALTHY, Status::Current);
     assert_eq!(bed.offers("unwritten"), ["a: 1.0.0", "b: 1.0.0"]);

@@ -132,7 +132,7 @@ fn edited_addon_chart_is_restored(bed: &Bed) {
     bed.fleet.kubectl("hub", "delete addonrepo often");
 }
 
-/// This includes old versions, which the hub doesn't recheck in each sync.
+/// The hub also restores old versions, which it doesn't recheck in each sync.
 pub fn edited_addon_chart_of_a_registry_is_restored(bed: &Bed) {
     let versions = || bed.charts("registry").pop().unwrap_or_default()["spec"]["versions"].clone();
     let synced = || bed.object("registry")["status"]["lastSuccessfulSyncTime"].clone();

@@ -1,4 +1,4 @@
-//! Deletions are visible before they happen, and while they wait.
+//! Tests that the plan shows deletions before they happen, and while they are blocked.
 
 use std::path::Path;
 
@@ -57,7 +57,7 @@ data: {{v: '{value}'}}
     )
 }
 
-/// Places a Namespace with the claim `data` and the ConfigMap `c` on both members.
+/// Places a Namespace with the PVC `data` and the ConfigMap `c` on both members.
 fn place(fleet: &Fleet, app: &str, more: &str) {
     let objects = format!(
         "
@@ -79,7 +79,7 @@ spec: {{accessModes: [ReadWriteOnce], resources: {{requests: {{storage: 1Gi}}}}}
     });
 }
 
-/// `ACTION NAME CLUSTERS CAUSE`, then the heir, and `data` if the object holds data.
+/// The plan's deletions as `ACTION NAME CLUSTERS CAUSE`, then the new owner, and `data` if the object holds data.
 fn deletions(fleet: &Fleet, args: &[&str]) -> Vec<String> {
     let told = json(fleet, args);
     assert_eq!(told["warnings"], serde_json::json!([]));

@@ -56,8 +56,7 @@ fn set_up() -> Bed {
     Bed { agents, fleet }
 }
 
-/// A skewed timestamp must neither look like silence nor hide it. In the suites, a cluster is unhealthy after ten
-/// seconds.
+/// Clock skew must neither fake nor hide missing heartbeats. In the suites, a cluster is unhealthy after ten seconds.
 fn agent_clock_skew_does_not_affect_cluster_health(Bed { agents, fleet }: &Bed) {
     let clusters = ["ahead", "behind"];
     for (name, hours) in clusters.iter().zip([5, -5]) {
@@ -77,7 +76,7 @@ fn agent_clock_skew_does_not_affect_cluster_health(Bed { agents, fleet }: &Bed) 
                 && entry(fleet, name, "conditions[?(@.type==\"Applied\")].status") == "True"
         })
     });
-    // This is longer than the threshold for silence.
+    // Send heartbeats for longer than it takes to mark a silent cluster as unhealthy.
     agents.beat_for(std::time::Duration::from_secs(13), &clusters, |name| {
         assert_eq!(healthy(name), "True", "{name}");
     });

@@ -1,4 +1,4 @@
-//! A cluster that changes between delivery by its agent and delivery by push.
+//! Tests migrating a cluster between pull mode and push mode.
 
 use windlass_tests::agents::{Agents, Behaviour};
 use windlass_tests::{Fleet, Group, condition, eventually, scenarios};

@@ -13,7 +13,7 @@ pub struct Bed {
     pub fleet: Fleet,
     pub helm: Helm,
     pub web: Web,
-    /// The environment of the next hub. It has a short render limit for as long as the endless chart needs one.
+    /// The environment of the next hub process. It sets a short render timeout while the endless chart is installed.
     pub hub_env: &'static [(&'static str, &'static str)],
 }
 

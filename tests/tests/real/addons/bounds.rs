@@ -140,7 +140,7 @@ pub fn addon_leaves_foreign_namespaces_and_objects_alone(bed: &Bed) {
         "[]",
         "nothing is written"
     );
-    // Somebody else's objects have the names that the Addon needs.
+    // Foreign objects already have the names that the Addon needs.
     bed.apply(
         "
 {apiVersion: v1, kind: Namespace, metadata: {name: taken}}

@@ -165,7 +165,7 @@ fn is_legible(bed: &Bed) {
     assert!(plan.contains("member-1"), "{plan}");
 }
 
-/// Our labels and annotations don't help either. The hub trusts only envelopes that it has rendered itself.
+/// Copying the hub's labels and annotations doesn't help: the hub trusts only envelopes that it has rendered.
 pub fn tenant_cannot_place_roles_by_imitating_an_addon(bed: &Bed) {
     bed.apply(
         "
@@ -250,7 +250,7 @@ pub fn value_changes_roll_out_within_max_unavailable(bed: &Bed) {
     assert_eq!(index(), "3", "one version for each change");
 }
 
-/// Neither reading the repository again nor a restart.
+/// Neither syncing the repository again nor restarting the hub may cause a rollout.
 pub fn repository_sync_and_hub_restart_cause_no_rollout(bed: &mut Bed) {
     bed.ready("demo");
     let counts =

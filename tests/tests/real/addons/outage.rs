@@ -1,4 +1,4 @@
-//! A repository that can't be read.
+//! Tests Addons whose repository can't be read.
 
 use windlass_tests::charts::Reply;
 use windlass_tests::eventually;
@@ -53,7 +53,7 @@ pub fn repository_outage_does_not_affect_running_addons(bed: &Bed) {
     assert_eq!(bed.status("steady", "consecutiveFailures"), "");
 }
 
-/// This also works during a long delay that the server has requested with `Retry-After`.
+/// The hub restores the envelope even during a long delay that the server has requested with `Retry-After`.
 pub fn deleted_envelope_is_restored_during_a_repository_outage(bed: &Bed) {
     bed.apply(&steady("one"));
     bed.ready("steady");

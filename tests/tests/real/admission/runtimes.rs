@@ -11,7 +11,7 @@ const DIGEST: &str = "sha256:000000000000000000000000000000000000000000000000000
 /// Fields that replace those of a valid spec, and the expected error.
 const SPECS: &[(&str, &str)] = &[
     ("{}", OK),
-    // Image.
+    // Validation of the image.
     (
         "{image: {repository: registry.example.com:5000/ai/chat, tag: v1.2_x}}",
         OK,
@@ -64,13 +64,13 @@ const SPECS: &[(&str, &str)] = &[
         "pullPolicy",
     ),
     ("{image: null}", "spec.image"),
-    // Replicas.
+    // Validation of the replica count.
     ("{replicas: 0}", OK),
     ("{replicas: 1000}", OK),
     ("{replicas: 1001}", "spec.replicas"),
     ("{replicas: -1}", "spec.replicas"),
     ("{replicas: many}", "spec.replicas"),
-    // Provider.
+    // Validation of the provider.
     (
         "{provider: {type: ollama, model: 'llama3:8b', baseURL: 'http://ollama.ai.svc:11434'}}",
         OK,
@@ -158,7 +158,7 @@ const SPECS: &[(&str, &str)] = &[
         "Too many",
     ),
     ("{provider: null}", "spec.provider"),
-    // Pull secrets.
+    // Validation of the image pull secrets.
     ("{imagePullSecrets: [{name: a}, {name: b}]}", OK),
     ("{imagePullSecrets: [{name: a}, {name: a}]}", "Duplicate"),
     (
@@ -166,7 +166,7 @@ const SPECS: &[(&str, &str)] = &[
         "imagePullSecrets[0].name",
     ),
     ("{imagePullSecrets: MANY_NAMES}", "Too many"),
-    // Timeouts and the Service.
+    // Validation of the timeouts and the Service.
     (
         "{timeouts: {providerRequestSeconds: 1, streamIdleSeconds: 3600, shutdownDrainSeconds: 30}}",
         OK,
@@ -184,7 +184,7 @@ const SPECS: &[(&str, &str)] = &[
     ("{service: {type: ExternalName}}", "spec.service.type"),
     ("{service: {port: 0}}", "spec.service.port"),
     ("{service: {port: 65536}}", "spec.service.port"),
-    // Resources.
+    // Validation of the resource requests and limits.
     (
         "{resources: {limits: {cpu: 2, memory: 1.5Gi, example.com/gpu: 1}, requests: {cpu: 500m, memory: 1e9}}}",
         OK,
@@ -203,7 +203,7 @@ const SPECS: &[(&str, &str)] = &[
         "a request must not be more than its limit",
     ),
     ("{resources: {limits: MANY_AMOUNTS}}", "Too many"),
-    // Metadata of the pods.
+    // Validation of the Pod metadata.
     (
         "{podMetadata: {labels: {team: a, example.com/tier: ''}, annotations: {Example.com/note: 'any text: at all'}}}",
         OK,
@@ -251,7 +251,7 @@ const SPECS: &[(&str, &str)] = &[
     ),
     ("{podMetadata: {annotations: {a: HUGE}}}", "Too long"),
     ("{podMetadata: {labels: MANY_TEXTS}}", "Too many"),
-    // Scheduling.
+    // Validation of the scheduling fields.
     (
         "{scheduling: {nodeSelector: {gpu: 'true'}, tolerations: [{operator: Exists}, {key: gpu, value: a, effect: NoExecute, tolerationSeconds: 5}]}}",
         OK,
@@ -329,7 +329,7 @@ fn written_out(spec: &str) -> String {
         .replace("MANY_TEXTS", &map("x", 33))
 }
 
-/// A Runtime, called NAME.
+/// The manifest of a Runtime, with the placeholder NAME as its name.
 fn runtime(fields: &str) -> String {
     let mut spec = json!({"image": {"repository": "chat", "tag": "v1"}, "provider": {"type": "openai", "model": "m"}});
     let fields: Value = yaml_serde::from_str(&written_out(fields)).unwrap();

@@ -14,7 +14,7 @@ pub const FIELDS: &[(&str, &str)] = &[
     ("revisionHistoryLimit: 1001", "spec.revisionHistoryLimit"),
     ("statusReportingScope: NamespaceAccessible", OK),
     ("statusReportingScope: Everybody", "Unsupported value"),
-    // The policy.
+    // Validation of the placement policy.
     ("policy: {}", OK),
     ("policy: {placementType: PickSome}", "Unsupported value"),
     (
@@ -99,7 +99,7 @@ pub const FIELDS: &[(&str, &str)] = &[
         "policy: {placementType: PickN, numberOfClusters: 1, topologySpreadConstraints: [{topologyKey: k, whenUnsatisfiable: Maybe}]}",
         "Unsupported value",
     ),
-    // Tolerations.
+    // Validation of the tolerations.
     (
         "policy: {tolerations: [{key: example.com/a, value: b}, {key: a, operator: Exists}, {operator: Exists}]}",
         OK,
@@ -136,7 +136,7 @@ pub const FIELDS: &[(&str, &str)] = &[
         "policy: {tolerations: [{key: a, value: b}, {key: a, value: b}]}",
         "tolerations must not contain duplicates",
     ),
-    // The strategy.
+    // Validation of the rollout strategy.
     ("strategy: {type: External}", OK),
     ("strategy: {type: Sometimes}", "Unsupported value"),
     (

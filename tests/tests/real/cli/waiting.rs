@@ -152,7 +152,7 @@ pub fn a_canary_that_times_out_stalls_its_placement(fleet: &Fleet) {
     expect(fleet, WAIT, 4, "is stalled: Blocked on member-1");
     assert_eq!(kstatus(fleet), Status::Failed);
 
-    // Another run could now fix it.
+    // Another update run could now fix the placement.
     run_on("null");
     eventually("the fix is pending", || {
         kstatus(fleet) == Status::InProgress

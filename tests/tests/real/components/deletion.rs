@@ -177,7 +177,7 @@ async fn missing_reference_blocks_deletion_only_if_it_is_required(bed: &Bed) {
         bed.stands(name, "Pending/Retrying").await;
         bed.delete(&thing(name)).await;
     }
-    // The first component may be deleted without its reference. The second one still needs it.
+    // `lacks-may` can be deleted without its referenced ConfigMap, but `lacks` still needs it.
     bed.gone(&thing("lacks-may")).await;
     let status = bed
         .stands("lacks", "DeletionPending/DeletionRetrying")
@@ -251,7 +251,7 @@ async fn deletion_skips_an_object_taken_over_by_another_owner(bed: &Bed) {
     bed.ready("lost").await;
     let owner = json!({"metadata": {"labels": {"things.parts.example.com/owner-id": "somebody"}}});
     bed.delete(&thing("lost")).await;
-    // Whether this comes before or after the object's deletion, the object now belongs to somebody else.
+    // Give the object another owner. This may happen before or after the controller deletes it.
     let taken = bed.try_put(at.with(owner)).await.is_ok();
     bed.gone(&thing("lost")).await;
     if taken && bed.get(&at).await.is_some() {

@@ -134,7 +134,7 @@ async fn too_many_references_or_objects_are_rejected(bed: &Bed) {
         message(&status),
         "the spec has 1001 references; the limit is 1000"
     );
-    // More objects than an inventory has room for.
+    // The component has more objects than an inventory can hold.
     bed.thing(
         "huge",
         json!({"objects": [config_map("huge-a").with(json!({}))]}),
@@ -193,7 +193,7 @@ async fn unreadable_spec_is_reported_without_blocking_other_components(bed: &Bed
 }
 
 async fn generator_panic_is_reported_and_the_controller_survives(bed: &Bed) {
-    // More panics than the controller has workers.
+    // Cause more panics than the controller has workers.
     for n in 0..10 {
         bed.thing(
             &format!("panics-{n}"),

@@ -388,7 +388,7 @@ async fn object_is_reapplied_after_the_reapply_interval(bed: &Bed) {
         json!({"objects": [object], "requeueMs": 300, "timeoutMs": 60_000}),
     )
     .await;
-    // A short interval could pass before the component is ready. This one passes when the test says so.
+    // Backdate the last apply, because a short reapply interval could pass before the component is ready.
     let mut inventory = bed.ready("again").await["inventory"].clone();
     inventory[0]["lastAppliedAt"] = json!(LONG_AGO);
     bed.status(&thing("again"), json!({"inventory": inventory}))
@@ -404,7 +404,7 @@ async fn object_is_reapplied_after_the_reapply_interval(bed: &Bed) {
     was_processing_once(bed, "again").await;
 }
 
-/// This happens whenever reconciles are further apart than the reapply interval.
+/// Every reconcile reapplies the objects if reconciles are further apart than the reapply interval.
 async fn component_becomes_ready_despite_reapplying_in_every_reconcile(bed: &Bed) {
     let object = config_map("always").treated(
         &[("update-policy", "ssa-merge")],
@@ -419,7 +419,7 @@ async fn component_becomes_ready_despite_reapplying_in_every_reconcile(bed: &Bed
     was_processing_once(bed, "always").await;
 }
 
-/// Deletes a Thing, and checks its history. That lags behind, and is complete once it shows the deletion.
+/// Deletes a Thing, and checks its recorded history. The history lags, and is complete once it shows the deletion.
 async fn was_processing_once(bed: &Bed, name: &str) {
     bed.delete(&thing(name)).await;
     bed.gone(&thing(name)).await;

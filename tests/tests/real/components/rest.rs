@@ -130,7 +130,7 @@ pub async fn secret_values_never_appear_in_logs_statuses_or_events(bed: &Bed) {
         assert!(!all.is_empty(), "{kind}");
         for mut object in all {
             if kind == "Thing" {
-                // One Thing has the value in its own spec.
+                // Skip the spec, because one Thing has the secret value there.
                 object["spec"] = Value::Null;
                 object["metadata"]["annotations"] = Value::Null;
             }

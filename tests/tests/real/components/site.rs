@@ -1,4 +1,4 @@
-//! The operator of the README, as the process that an author would run.
+//! Runs the README's example operator as a separate process.
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};

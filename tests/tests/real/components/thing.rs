@@ -36,28 +36,28 @@ pub const RECONCILER: &str = "things.parts.example.com";
 )]
 #[serde(rename_all = "camelCase", default)]
 pub struct ThingSpec {
-    /// The objects; `$(secret)` in them stands for what `secret` refers to.
+    /// The component's objects. `$(secret)` in them is replaced with the value that `secret` refers to.
     objects: Vec<Value>,
-    /// So many ConfigMaps besides.
+    /// The number of additional ConfigMaps.
     copies: usize,
     timeout_ms: Option<u64>,
     requeue_ms: Option<u64>,
     retry_ms: Option<u64>,
     reapply_ms: Option<u64>,
-    /// Namespaces that are missing are not made.
+    /// Whether to skip creating missing namespaces.
     no_namespaces: bool,
     namespace: Option<String>,
     suspended: bool,
-    /// Kinds of the group `parts.example.com` that it provides besides.
+    /// Additional kinds of the group `parts.example.com` that the component provides.
     provides: Vec<String>,
     config: Option<ConfigMapKeyReference>,
     secret: Option<SecretKeyReference>,
     whole: Option<NotOnDeletion<ConfigMapReference>>,
     holder: Option<Ref<Holder>>,
     many: Vec<ConfigMapReference>,
-    /// What the generator says instead of making objects.
+    /// The error that the generator returns instead of objects.
     fails: Option<String>,
-    /// A hook of this moment fails.
+    /// The hook that fails, such as `PreReconcile`.
     stops_at: Option<String>,
 }
 
@@ -66,7 +66,7 @@ pub struct ThingSpec {
 pub struct ThingStatus {
     #[serde(flatten)]
     framework: ComponentStatus,
-    /// Set by a hook.
+    /// A note that a hook sets.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     note: Option<String>,
 }

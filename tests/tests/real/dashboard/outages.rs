@@ -1,4 +1,4 @@
-//! Parts of the system that stop, and start again.
+//! Tests the dashboard while parts of the system stop and restart.
 
 use std::path::Path;
 
@@ -25,7 +25,7 @@ pub fn member_outage_is_shown_until_it_recovers(bed: &mut Bed) {
         .shows("main", "this is its last report");
     bed.open("/placements/shop")
         .shows("#c-member-3", "Unreachable");
-    // The placement is complete without the cluster, which can't remove its objects.
+    // Deselect the unreachable cluster. The placement is complete, although its objects there can't be removed.
     only("member-1");
     bed.open("/placements")
         .shows("#p-moved", "1 ready 1 to be removed");

@@ -1,4 +1,4 @@
-//! What the pages show.
+//! Tests the content of the dashboard's pages.
 
 use serde_json::json;
 use windlass_tests::browser::{ENTER, TAB};
@@ -27,7 +27,7 @@ pub fn shop(bed: &Bed, greeting: &str) {
         .unwrap();
 }
 
-/// A placement of the namespace with its name.
+/// A placement that selects the namespace with the placement's name.
 pub fn placement(name: &str, rest: &str) -> String {
     format!(
         "apiVersion: placement.kubernetes-fleet.io/v1\nkind: ClusterResourcePlacement\nmetadata: {{name: {name}}}\n\
@@ -312,7 +312,7 @@ pub fn addons_page_shows_the_state_of_addons_and_repositories(bed: &mut Bed) {
 
 pub fn pages_can_be_navigated_by_keyboard(bed: &mut Bed) {
     let browser = bed.open("/placements?search=shop");
-    // The first stop skips the header. Then come two fields, their button, the table and its first link.
+    // The first tab stop skips the header. The next are two fields, their button, the table and its first link.
     browser.press(&[TAB, ENTER, TAB, TAB, TAB, TAB, TAB, ENTER]);
     browser.shows("h1", "shop");
     browser.shows("#c-member-1 time", " ago");

@@ -1,4 +1,4 @@
-//! Users with their own permissions.
+//! Tests the dashboard for users who sign in with their own tokens.
 
 use std::path::Path;
 
@@ -63,7 +63,7 @@ pub fn each_user_has_their_own_permissions(bed: &mut Bed) {
         "#problem",
         "User \"system:serviceaccount:default:ann\" cannot get",
     );
-    // Ann's page has started the watch, and it shows nothing to a user without the permission.
+    // Ann's page has started the shared watch, but a user without permission must not see its data.
     let stranger = format!("Bearer {}", account(bed, "default", "stranger"));
     let (code, page) = bed.served.get("/runs", &[("authorization", &stranger)]);
     assert!(code == 403 && !page.contains("guarded"), "{page}");
@@ -88,7 +88,7 @@ pub fn each_user_has_their_own_permissions(bed: &mut Bed) {
     browser.shows("h1", "Succeeded");
     runs::confirm(bed, "Roll back", "to version 0");
     browser.shows("h1", "web-rollback-0-");
-    // The canary is back, and the others still have the higher version.
+    // The canary has rolled back, and the other clusters still have the newer version.
     browser.open(&bed.served.url("/placements/web"));
     browser.shows("#c-member-1", "Ready v0");
     browser.shows("#c-member-2", "Behind v1");
@@ -199,7 +199,7 @@ pub fn a_hundred_users_share_one_watch(bed: &mut Bed) {
         watches().iter().zip(with_one).all(|(now, one)| *now <= one)
     });
 
-    // The pages stay live without the user who came first, and when the token of the last one stops working.
+    // Pages keep updating after the first viewer leaves, and after the last viewer's token is revoked.
     let _revoked = others.pop();
     drop(first);
     bed.kubectl("delete serviceaccount viewer-0 viewer-99");

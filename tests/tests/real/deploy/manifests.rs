@@ -84,7 +84,7 @@ fn monitoring_approvers_and_guard_rails_are_optional() {
     let has = |kinds: &[String], kind: &str| kinds.iter().any(|known| known == kind);
     let plain = kinds("resources: [../../deploy]\n");
     assert!(!has(&plain, "PodMonitor") && has(&plain, "ValidatingAdmissionPolicy"));
-    // Not every API server has the kind.
+    // Not every API server serves MutatingAdmissionPolicy.
     assert!(!has(&plain, "MutatingAdmissionPolicy"));
     let recorded = kinds("resources: [../../deploy, ../../deploy/approvers]\n");
     assert!(has(&recorded, "MutatingAdmissionPolicy"));

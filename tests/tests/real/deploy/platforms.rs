@@ -46,7 +46,7 @@ fn set_up() -> Fleet {
     fleet.apply("hub", BEFORE);
     apply_folder(&fleet, &root().join("deploy"));
     fleet.kubectl("hub", "wait --for=condition=Established crd --all");
-    // Creation times have whole seconds, and a namespace of the installation's second counts as older.
+    // Creation times have whole seconds, so a namespace from the same second as the installation counts as older.
     let mut number = 0;
     eventually("a new namespace runs no Pods", || {
         number += 1;
@@ -108,7 +108,7 @@ fn guard_rails_allow_pods_in_existing_and_platform_namespaces(fleet: &Fleet) {
     assert!(!admits(fleet, unlabel, ""));
 }
 
-/// Applies the chart's policies as a tool does that renders it without a cluster.
+/// Applies the chart's policies as a tool would that renders the chart without a cluster.
 fn apply_chart(fleet: &Fleet, values: &str) {
     let template = "template windlass deploy/chart --set=crds.enabled=false --show-only=templates/policies.yaml --values=-";
     let policies = run(built("helm"), &Vec::from_iter(template.split(' ')), values);

@@ -66,7 +66,7 @@ pub fn finished_job_is_not_recreated_after_its_ttl(fleet: &mut Fleet) {
     app.expect(&failed);
     assert_eq!(prints(fleet, "windlass diff jobs", 0, &[]), "");
 
-    // A new label repeats only the Job that has failed.
+    // Changing a label reruns only the Job that has failed.
     job(app, "completes", "2");
     job(app, "fails", "2");
     app.expect(&["Available True"]);

@@ -1,4 +1,4 @@
-//! `whenToApply: IfNotDrifted`.
+//! Tests the apply strategy `whenToApply: IfNotDrifted`.
 
 use serde_json::json;
 use windlass_tests::{Fleet, eventually};
@@ -32,7 +32,7 @@ pub fn drift_stays_until_it_is_undone_or_replaced(fleet: &Fleet) {
     app.edit("c", &json!({"k": "1"}));
     app.expect(&AVAILABLE);
 
-    // This also removes the hub's label, hash and owner reference.
+    // Replacing the object also removes the hub's label, hash and owner reference.
     let bare = "{apiVersion: v1, kind: ConfigMap, metadata: {name: c, namespace: kept}, data: {k: replaced}}";
     fleet
         .try_kubectl(MEMBER, "replace -f -", Some(&format!("---\n{bare}")))
@@ -163,7 +163,7 @@ pub fn edits_of_role_rules_and_priority_classes_are_drift(fleet: &Fleet) {
     );
 }
 
-/// First a webhook that is down fails the dry run, and then an immutable ConfigMap rejects it.
+/// The dry run fails twice: first because a webhook is down, then because the ConfigMap is immutable.
 pub fn drift_stays_reported_when_a_dry_run_fails(fleet: &Fleet) {
     let app = App::new(fleet, "hooked");
     app.config("hub", "c", &json!({"k": "1"}));

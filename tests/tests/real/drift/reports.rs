@@ -1,4 +1,4 @@
-//! The strategy ReportDiff.
+//! Tests the apply strategy ReportDiff.
 
 use std::time::Duration;
 

@@ -5,7 +5,7 @@ use windlass_tests::Fleet;
 
 use super::app::App;
 
-/// All Pods mount the ConfigMap of their version.
+/// Applies a version of the app. All Pods mount the ConfigMap of their version.
 fn put(app: App<'_>, version: &str) {
     app.config("hub", version, &json!({}));
     let on_delete = json!({"type": "OnDelete"});

@@ -1,4 +1,4 @@
-//! Histories that need a particular object, controller or rule.
+//! Tests edit histories that need a particular object, controller or ignore rule.
 
 use serde_json::{Value, json};
 use windlass_tests::programs::mutating_policies;
@@ -33,7 +33,7 @@ pub fn is_applied(app: App<'_>) {
     });
 }
 
-/// Everything is applied, nothing differs, and the hub stops writing.
+/// Asserts that everything is applied, nothing differs, and the hub stops writing.
 pub fn rests(app: App<'_>) {
     let diff = format!("windlass diff {}", app.name);
     eventually("nothing differs", || shell(app.fleet, &diff).0 == 0);

@@ -16,11 +16,11 @@ const TOOLS: [&str; 4] = [
     "apply --server-side --force-conflicts",
 ];
 
-/// When somebody puts the other variant on the cluster.
+/// When another tool writes the other variant of the object to the cluster.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum When {
     Before,
-    /// After the hub has placed that variant, and before it places the manifest.
+    /// After the hub has placed the other variant, and before it places the final manifest.
     Between,
     After,
 }
@@ -29,7 +29,7 @@ enum When {
 struct Case {
     tool: &'static str,
     when: When,
-    /// The hub's API server adds no defaults to the contents of an envelope.
+    /// Whether the object is in an envelope, where the hub's API server adds no defaults.
     is_enveloped: bool,
     manifest: Value,
     other: Value,
@@ -165,7 +165,7 @@ fn put_on_cluster(fleet: &Fleet, cases: &[Case], when: When) {
     }
 }
 
-/// What `kubectl edit` does if somebody rewrites everything but the metadata.
+/// Simulates a `kubectl edit` that rewrites everything but the metadata.
 fn edit(fleet: &Fleet, object: &Value) {
     let fields = object.as_object().unwrap().iter();
     let steps: Vec<Value> = fields
@@ -211,7 +211,7 @@ fn objects(output: &str) -> Vec<Value> {
     each.collect()
 }
 
-/// An object without its metadata, its status, and what the cluster allocates.
+/// An object without its metadata, its status, and the values that the cluster allocates.
 fn content(object: &Value) -> Value {
     match object {
         Value::Object(fields) => {

@@ -27,7 +27,7 @@ impl Dice {
     }
 }
 
-/// `has_extra`: it has a field that no other variant has.
+/// Builds a random variant. With `has_extra`, it gets a field that no other variant has.
 pub fn variant(
     dice: &mut Dice,
     kind: &str,

@@ -1,4 +1,4 @@
-//! A push member behind the balancer.
+//! Tests a push-mode member behind the load balancer.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;

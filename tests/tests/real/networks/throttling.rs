@@ -21,7 +21,7 @@ use super::Fixture;
 const RETRY_AFTER: Duration = Duration::from_secs(3);
 /// How long the first request for each path waits in a queue before it is refused.
 const QUEUED: Duration = Duration::from_secs(6);
-/// The hub has one cache of this kind.
+/// The path of MemberClusters, a kind for which the hub has only one cache.
 const CLUSTERS: &str = "/apis/cluster.kubernetes-fleet.io/v1beta1/memberclusters";
 
 struct Proxy {
@@ -67,7 +67,7 @@ async fn forward(State(proxy): State<Arc<Proxy>>, request: Request) -> Response 
         seen.full_lists += usize::from(query.iter().any(is_full));
         seen.watches += usize::from(is_watch);
     }
-    // A standby only reads.
+    // Forward every request as a GET, because a standby only reads.
     let mut copy = http::Request::get(request.uri()).header("accept-encoding", "identity");
     if let Some(accept) = request.headers().get(ACCEPT) {
         copy = copy.header(ACCEPT, accept);

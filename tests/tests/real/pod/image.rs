@@ -74,7 +74,7 @@ fn podman_runs_the_image() {
     std::fs::remove_dir_all(store).unwrap();
 }
 
-/// Does what krew does with the files of `hack/krew`.
+/// Installs the files from `hack/krew` in the way that krew does.
 fn krew_manifest_installs_a_working_plugin() {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("krew");
     let manifest =

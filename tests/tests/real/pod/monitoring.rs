@@ -40,7 +40,7 @@ const PROBLEMS: &str = "
  spec: {chart: {repository: down, name: dns, version: 1.0.0}, namespace: dns, placement: {inline: {}}}}
 ";
 
-/// The response; empty if there is none.
+/// Sends a GET request, and returns the response. Empty if there is none.
 pub fn fetch(port: u16, path: &str) -> String {
     let mut response = String::new();
     if let Ok(mut stream) = TcpStream::connect(("127.0.0.1", port)) {

@@ -82,7 +82,7 @@ fn one_command_replaces_kubefleet_and_one_brings_it_back(cluster: &Cluster) {
     cluster.run("kubectl wait --for=condition=Ready crp/shop crp/blog crp/tools --timeout 2m");
     let status = cluster.run(documented("windlass status"));
     for placement in ["bank", "blog", "shop", "team-a/team-settings"] {
-        // Only the age differs.
+        // Only the age differs from the documented output.
         let mut parts = documented(placement).split("4d");
         assert!(parts.all(|part| status.contains(part.trim())), "{status}");
     }
@@ -94,7 +94,7 @@ fn one_command_replaces_kubefleet_and_one_brings_it_back(cluster: &Cluster) {
     let changed = delivered(cluster);
     assert_ne!(changed, before);
 
-    // Later upgrades can change any flag, and don't lose the way back.
+    // Later upgrades can change any flag, and a return to KubeFleet stays possible.
     cluster.run(&format!(
         "{take_over} --set flags.skipped-propagating-namespaces=unused; helm upgrade {CHART}"
     ));

@@ -55,7 +55,7 @@ impl Bed {
         bed
     }
 
-    /// Starts the operator, and waits until it acts.
+    /// Starts the operator, and waits until it is active.
     pub fn start(&mut self) {
         let operator = self.spawn(&[]);
         eventually("the operator leads", || operator.leads());

@@ -154,7 +154,7 @@ fn additions_to_the_pod_template_are_removed(bed: &Bed) {
     assert_eq!(bed.get(&what, "{.metadata.labels.theirs}"), "kept");
 }
 
-/// This covers fields that the operator set when it created the object.
+/// Also covers the fields that the operator set when it created the Deployment.
 fn fields_removed_from_the_spec_are_removed_from_the_deployment(bed: &Bed) {
     let pod = |path: &str| {
         let path = format!("{{.spec.template{path}}}");
@@ -263,7 +263,7 @@ fn idle_operator_writes_nothing(bed: &mut Bed) {
     bed.secret("keys", "first");
     let refers = json!({"provider": {"type": "openai", "model": "m",
         "credentialsSecretRef": {"name": "keys", "key": "token"}},
-        // These are more precise than the API server stores them.
+        // These quantities are more precise than the API server stores them.
         "resources": {"requests": {"cpu": "100u", "memory": "1.3333Gi"}}});
     bed.apply("quiet", &refers);
     bed.stands("quiet", READY, AVAILABLE);

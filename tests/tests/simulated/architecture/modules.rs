@@ -1,27 +1,26 @@
-//! Modules that import each other in a cycle, found in the text of a crate.
+//! Finds import cycles between modules by scanning the source text of a crate.
 //!
-//! The modules beside each other in one parent have to have an order: each may name only those before it, whatever
-//! stands below them. A parent and its children may name each other. Names that a module passes on count as what they
-//! stand for. Tests don't count.
+//! Sibling modules must have an order: each, with its submodules, may import only from earlier siblings. A parent and
+//! its children may import each other. Re-exports are followed to their source. Test code is ignored.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 type Module = Vec<String>;
 
-/// What a module names, and what it calls that.
+/// The paths that a module uses, and its imports by local name.
 #[derive(Default)]
 struct Names {
     used: BTreeSet<Module>,
     imported: BTreeMap<String, Module>,
 }
 
-/// Cycles of modules in a crate, each as the list of those in it.
+/// Finds the import cycles in a crate. Each cycle is a list of module names.
 pub fn cycles(source: &Path) -> Vec<Vec<String>> {
     imports(source).iter().filter_map(cycle).collect()
 }
 
-/// For each module of a crate: which of its children import which others.
+/// For each module of a crate, returns the imports between its child modules.
 pub fn imports(source: &Path) -> BTreeMap<Module, BTreeMap<String, BTreeSet<String>>> {
     let mut files = Vec::new();
     super::sources(source, &mut files);
@@ -65,7 +64,7 @@ fn module_of(file: &Path) -> Module {
         .collect()
 }
 
-/// Words, `::` and single signs, without comments, texts and what only tests see.
+/// Splits source text into words, `::` and punctuation. Skips comments, string literals and test-only code.
 pub fn tokens(text: &str) -> Vec<String> {
     let mut found: Vec<String> = Vec::new();
     let mut rest = text;
@@ -99,7 +98,7 @@ pub fn tokens(text: &str) -> Vec<String> {
     without_tests(&found)
 }
 
-/// Length of a raw text that begins here.
+/// Returns the length of the raw string literal at the start of `text`, if there is one.
 fn raw_text(text: &str) -> Option<usize> {
     let marks = text.strip_prefix('r')?;
     let count = marks.len() - marks.trim_start_matches('#').len();
@@ -143,7 +142,7 @@ fn without_tests(tokens: &[String]) -> Vec<String> {
     left
 }
 
-/// Paths that a module names, from the root of the crate.
+/// Returns the paths that a module uses, relative to the crate root.
 fn names_in(module: &Module, tokens: &[String], modules: &BTreeSet<Module>) -> Names {
     let mut names = Names::default();
     let mut at = 0;
@@ -168,7 +167,7 @@ fn names_in(module: &Module, tokens: &[String], modules: &BTreeSet<Module>) -> N
     names
 }
 
-/// Reads a path or a tree of them, as `a::{b, c::d}`; returns where it ends.
+/// Parses a path or a use tree, such as `a::{b, c::d}`, and returns where it ends.
 fn leaves_of(
     tokens: &[String],
     mut at: usize,
@@ -225,7 +224,7 @@ fn from_root(module: &Module, path: &Module, modules: &BTreeSet<Module>) -> Opti
     }
 }
 
-/// The module that a path leads into, through names that others pass on.
+/// Returns the module that a path refers to, following re-exports.
 fn resolve(path: &Module, names: &BTreeMap<&Module, Names>, steps: usize) -> Module {
     let module = (0..=path.len()).rev().map(|length| path[..length].to_vec());
     let module = module
@@ -247,7 +246,7 @@ fn resolve(path: &Module, names: &BTreeMap<&Module, Names>, steps: usize) -> Mod
 /// A cycle among the children of a module, if there is one.
 fn cycle((parent, edges): (&Module, &BTreeMap<String, BTreeSet<String>>)) -> Option<Vec<String>> {
     let mut left = edges.clone();
-    // What names none of those that are left stands below a cycle, what none of them names above.
+    // Remove modules that import no remaining module, or that none imports. They can't be in a cycle.
     while let Some(outside) = left
         .iter()
         .find(|(name, others)| {

@@ -1,4 +1,4 @@
-//! A name in the fleet stands for one cluster.
+//! Tests that a name in the fleet always refers to the same cluster.
 
 use windlass_tests::{Fleet, Group, eventually, scenarios};
 

@@ -1,4 +1,4 @@
-//! The same rules on a cluster with an agent, as far as Works allow. An agent deletes what leaves a Work.
+//! Tests the deletion rules on a cluster with an agent. An agent deletes any object that is removed from a Work.
 
 use windlass_tests::agents::{Agents, Behaviour};
 use windlass_tests::{Fleet, Group, eventually, scenarios};
@@ -113,7 +113,7 @@ fn only_objects_annotated_keep_outlive_their_placement(Fixture { agents, fleet }
     eventually("the placement is gone", || {
         fleet.get("hub", "crp kept", "{.metadata.name}").is_empty()
     });
-    // The claim still belongs to the AppliedWork of this name, although no Work contains it any more.
+    // The PVC still belongs to the AppliedWork of this name, although no Work contains it any more.
     fleet.kubectl("hub", "delete pvc data -n kept --timeout=60s");
     fleet.apply("hub", &whole("kept", "kept"));
     applied(fleet, "kept");

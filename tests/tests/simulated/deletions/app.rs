@@ -31,7 +31,7 @@ pub fn deployment(namespace: &str, name: &str) -> String {
     )
 }
 
-/// A Namespace with ConfigMap `c`, claim `data` and Deployment `web`.
+/// A Namespace with the ConfigMap `c`, the PVC `data` and the Deployment `web`.
 pub fn app(name: &str) -> String {
     [
         namespace(name),
@@ -42,7 +42,7 @@ pub fn app(name: &str) -> String {
     .concat()
 }
 
-/// A placement of a Namespace with a selection scope. `rest` continues its spec.
+/// A placement of a Namespace with a selection scope. `rest` is appended to its spec.
 pub fn placement(name: &str, (namespace, scope): (&str, &str), rest: &str) -> String {
     format!(
         "---\n{{apiVersion: {GROUP}, kind: ClusterResourcePlacement, metadata: {{name: {name}}}, spec: {{

@@ -14,7 +14,7 @@ pub fn a_renamed_placement_keeps_its_objects(fleet: &Fleet) {
     applied(fleet, "renamed");
     assert_eq!(uids(fleet, "rename"), before);
     assert_eq!(owner(fleet, "pvc data", "rename"), "renamed-work");
-    // The new placement counts as their creator.
+    // The new placement counts as the creator of the objects, so deleting it deletes them.
     delete(fleet, "renamed");
     assert_eq!(uid(fleet, "ns rename", "rename"), "");
 }
@@ -32,7 +32,7 @@ pub fn placement_renamed_while_the_hub_is_down_keeps_its_objects(fleet: &mut Fle
     assert_eq!(uids(fleet, "down"), before);
 }
 
-/// A ResourcePlacement. `rest` continues each selector.
+/// A ResourcePlacement. `rest` is appended to each selector.
 fn inside(name: &str, namespace: &str, kinds: &[(&str, &str)], rest: &str) -> String {
     let selector = |(group, kind): &(&str, &str)| {
         format!("{{group: '{group}', version: v1, kind: {kind}, {rest}}}")

@@ -119,7 +119,7 @@ pub fn old_objects_stay_while_the_cluster_refuses_the_new_ones(fleet: &Fleet) {
 
 pub fn a_config_map_stays_until_the_new_workload_is_available(fleet: &Fleet) {
     let before = place(fleet, "slow");
-    // Its Pods fit on no node.
+    // The new Deployment's Pods fit on no node.
     let stuck = deployment("slow", "new").replace("replicas: 0", "replicas: 1");
     fleet.apply(
         "hub",
@@ -191,7 +191,7 @@ pub fn annotated_objects_outlive_their_placement(fleet: &mut Fleet) {
     eventually("the ConfigMap is released", || {
         owner(fleet, "cm c", "keep").is_empty()
     });
-    // This annotation never reaches a snapshot.
+    // Stop the hub, so that the keep annotation never reaches a snapshot.
     fleet.kill_hub();
     fleet.kubectl("hub", "annotate pvc data -n keep windlass.dev/keep=true");
     fleet.kubectl("hub", "delete crp keep --wait=false");

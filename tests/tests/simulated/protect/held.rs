@@ -235,7 +235,7 @@ fn custom_resources_survive_crd_recreation_during_hub_downtime(fleet: &mut Fleet
     fleet.apply("hub", &app(name, "2"));
     fleet.start_hub();
     eventually("other changes roll out", || value(fleet, name) == "2");
-    // The latest snapshot is now younger than the CRD.
+    // The latest snapshot is now newer than the CRD.
     fleet.kill_hub();
     fleet.apply("hub", &app(name, "3"));
     fleet.start_hub();

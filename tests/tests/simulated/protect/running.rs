@@ -1,4 +1,4 @@
-//! Protection keeps what runs: with its overrides and, with the value `all`, on deselected clusters.
+//! Tests that protection keeps running apps with their overrides, and with the value `all` on deselected clusters.
 
 use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
 
@@ -37,7 +37,7 @@ spec:
     )
 }
 
-/// Changes with every write to the ConfigMap on the first cluster.
+/// A value that changes with every write to the ConfigMap on the first cluster.
 fn written(fleet: &Fleet, name: &str) -> String {
     let path = "{.metadata.resourceVersion} {.data.a}";
     fleet.get("member-1", &format!("cm c -n {name}"), path)

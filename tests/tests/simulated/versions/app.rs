@@ -38,7 +38,7 @@ impl<'a> App<'a> {
         app
     }
 
-    /// Applies an object of the kind that fits the scope.
+    /// Applies an object as the cluster-scoped or namespaced variant of a kind.
     pub fn apply(&self, kind: &str, metadata: &str, spec: &str) {
         let (prefix, within) = match self.scope {
             Scope::Cluster => ("Cluster", String::new()),
@@ -50,7 +50,7 @@ impl<'a> App<'a> {
         self.fleet.apply("hub", &object);
     }
 
-    /// The kubectl arguments for an object of the kind that fits the scope.
+    /// The kubectl arguments for the cluster-scoped or namespaced variant of a resource.
     pub fn objects(&self, resource: &str, name: &str) -> String {
         match self.scope {
             Scope::Cluster => format!("cluster{resource} {name}"),
@@ -66,7 +66,7 @@ impl<'a> App<'a> {
         self.fleet.apply("hub", &config);
     }
 
-    /// Lets the override replace a key of the ConfigMap, and waits until the hub has seen that.
+    /// Makes the override replace a key of the ConfigMap, and waits until the hub has seen the change.
     pub fn replace(&self, key: &str, value: &str) {
         let name = &self.name;
         let patch = format!("{{op: replace, path: /data/{key}, value: '{value}'}}");
@@ -85,7 +85,7 @@ impl<'a> App<'a> {
         });
     }
 
-    /// An envelope that can't be opened.
+    /// Writes an invalid envelope, which the hub can't unpack.
     pub fn write_bad_envelope(&self) {
         self.write_envelope(
             "{apiVersion: v1, kind: ConfigMap, metadata: {name: e, namespace: elsewhere}}",
@@ -128,7 +128,7 @@ impl<'a> App<'a> {
         run
     }
 
-    /// Under External, starts a run. Otherwise the hub rolls out by itself.
+    /// Starts an update run if the strategy is External. Otherwise the hub rolls out by itself.
     pub fn start_rollout(&self) -> Option<String> {
         self.strategy
             .contains(EXTERNAL)
@@ -202,7 +202,7 @@ impl<'a> App<'a> {
             .collect()
     }
 
-    /// `V/K` of the ConfigMap on each cluster.
+    /// The values of the ConfigMap's keys `v` and `k` on each cluster, as `V/K`.
     pub fn running(&self) -> [String; 2] {
         let config = format!("configmap c -n {}", self.name);
         CLUSTERS.map(|cluster| self.fleet.get(cluster, &config, "{.data.v}/{.data.k}"))

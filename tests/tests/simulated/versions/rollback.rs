@@ -1,11 +1,11 @@
-//! After a rollback, the clusters run what they ran before, with the overrides of that time.
+//! Tests that a rollback restores the earlier version together with its overrides.
 
 use windlass_api::scoped::Scope;
 
 use super::Fixture;
 use super::app::{App, CLUSTERS, EXTERNAL, SCOPES};
 
-/// Version 0 runs, with the override if it has a value.
+/// Rolls out version 0 of an app, with an override if `value` is set.
 fn placed<'a>(fixture: &'a Fixture, name: &str, scope: Scope, value: Option<&str>) -> App<'a> {
     let app = App::new(&fixture.fleet, name, scope, EXTERNAL);
     if let Some(value) = value {
@@ -25,7 +25,7 @@ fn try_rollback(app: &App<'_>, flags: &[&str]) -> Result<String, String> {
     app.fleet.windlass(&[&words[..], flags].concat())
 }
 
-/// Rolls back, checks what the clusters run then, and returns the output.
+/// Rolls back, checks the values on the clusters, and returns the command's output.
 #[track_caller]
 fn roll_back(app: &App<'_>, flags: &[&str], expected: &str) -> String {
     let output = try_rollback(app, flags).unwrap();
@@ -51,7 +51,7 @@ pub fn rollback_restores_the_previous_overrides(fixture: &Fixture) {
     type Change = fn(&App<'_>);
     let edit_often: Change =
         |app| (0..12).for_each(|edit| app.replace("k", &format!("edit-{edit}")));
-    // The first value of the override, the change, and what runs after it.
+    // Columns: the override's initial value, the change, and the expected values after the change.
     let rows: [(Option<&str>, Change, &str); 5] = [
         (Some("first"), change_both, "1/hub"),
         (Some("first"), |app| app.replace("k", "second"), "0/second"),

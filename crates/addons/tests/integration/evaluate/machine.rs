@@ -57,7 +57,7 @@ pub enum Inner {
     Stalled,
 }
 
-/// The result that an attempt has, if one is made.
+/// The repository's response if the hub attempts a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Remote {
     Ok,

@@ -79,7 +79,7 @@ async fn pull_limited_registry_is_asked_only_for_digests_of_old_versions() {
     let versions = &web(&reading).versions;
     assert_eq!((versions.len(), reading.pending), (60, 0));
     assert!(versions.iter().all(|version| version.digest.is_some()));
-    // The ten newest, the one in use, and those in flight when the first response arrived.
+    // Allow the ten newest versions, the one in use, and the requests in flight at the first response.
     assert!(double.count("GET", "/manifests/") <= 11 + 8);
     assert!(
         versions

@@ -67,7 +67,7 @@ async fn second_read_rechecks_only_newest_and_used_versions() {
         ]
     );
 
-    // Move two tags. Only the change of the watched one is detected.
+    // Move two tags. The read detects only the move of the watched tag.
     let digest = double
         .held()
         .push("web", "1.0.3", &json!({"appVersion": "moved"}));
@@ -81,7 +81,7 @@ async fn second_read_rechecks_only_newest_and_used_versions() {
     assert_eq!(version(15), &web(&first).versions[15]);
     assert_eq!(web(&third).description.as_deref(), Some("before"));
 
-    // Without known tags, the read detects the other change, too.
+    // Without known tags, the read also detects the move of the unwatched tag.
     let forced = read_with(&source, &in_use, &KnownTags::new(), &few)
         .await
         .unwrap();

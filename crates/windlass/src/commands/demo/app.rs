@@ -11,7 +11,7 @@ const APP: &str = include_str!("../../../../../docs/examples/app.yaml");
 const PLACEMENT: &str = include_str!("../../../../../docs/examples/placement.yaml");
 const REGIONS: [&str; 3] = ["europe", "america", "asia"];
 
-/// The labels of the member at this position. The first fifth are canaries.
+/// The labels of the member cluster at this index. The first fifth of the clusters are canaries.
 pub fn labels(position: usize, clusters: usize) -> [String; 2] {
     let is_canary = position < clusters.div_ceil(5);
     let stage = if is_canary { "canary" } else { "prod" };

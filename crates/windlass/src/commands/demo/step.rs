@@ -1,4 +1,4 @@
-//! The steps of the demo. Each has one line, which a terminal updates in place. A pipe gets only its final form.
+//! Prints the demo's steps, one line each. A terminal updates the line in place; a pipe gets only its final form.
 
 use std::io::IsTerminal;
 use std::sync::Arc;
@@ -28,7 +28,7 @@ const TIMEOUT: Duration = Duration::from_secs(300);
 const BAR: usize = 10;
 
 struct Progress {
-    /// Clusters that are done.
+    /// The number of clusters that have finished the step.
     done: usize,
     is_over: bool,
 }
@@ -111,7 +111,7 @@ impl Steps {
         let updated = updated.filter_map(cluster_summary_condition);
         let found = Readiness::reported(&placement);
         let done = match &found {
-            // A large status omits clusters.
+            // Count all clusters as done, because a large status omits some of them.
             Some(found) if found.state == State::Ready => self.clusters,
             _ => updated.filter(|shown| shown.status == "True").count(),
         };

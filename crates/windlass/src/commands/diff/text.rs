@@ -36,7 +36,7 @@ fn of_object(cluster: &str, object: &ObjectPreview) -> String {
     header((cluster, "live"), id) + &diff.unified_diff().to_string()
 }
 
-/// A status has only the fields that differ, so each is a line.
+/// Formats the differences from a status. It lists only the differing fields, so each gets one line.
 fn of_report(cluster: &str, id: &ManifestId, fields: &[PatchDetail]) -> String {
     let side = |value: fn(&PatchDetail) -> Option<&String>| -> String {
         let lines = fields
@@ -48,7 +48,7 @@ fn of_report(cluster: &str, id: &ManifestId, fields: &[PatchDetail]) -> String {
         side(|of| of.value_in_member.as_ref()),
         side(|of| of.value_in_hub.as_ref()),
     );
-    // Values that are redacted or cut may read the same, and a text diff would drop them.
+    // Redacted or truncated values may look equal, so a text diff would drop them.
     let range = |text: &str| format!("{},{}", usize::from(!text.is_empty()), text.lines().count());
     let mut text = header((cluster, "reported"), id)
         + &format!("@@ -{} +{} @@\n", range(&before), range(&after));

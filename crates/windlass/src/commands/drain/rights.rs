@@ -8,7 +8,7 @@ use windlass_cluster::Writer;
 
 const CLUSTERS: &str = "cluster.kubernetes-fleet.io";
 const PLACEMENTS: &str = "placement.kubernetes-fleet.io";
-/// API group, resource and verbs; docs/examples/drain-rights.yaml has the same.
+/// The required rights as API group, resource and verbs. docs/examples/drain-rights.yaml grants them.
 const NEEDED: [(&str, &str, &[&str]); 5] = [
     (CLUSTERS, "memberclusters", &["get", "list", "update"]),
     (PLACEMENTS, "clusterresourceplacements", &["get", "list"]),

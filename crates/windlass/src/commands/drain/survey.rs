@@ -47,14 +47,14 @@ pub struct Item {
     pub binding: ObjectKey,
     /// The UID of the binding.
     pub uid: String,
-    /// False if the binding is already being removed.
+    /// Whether to create an eviction. False if the binding is already being removed.
     pub evict: bool,
     /// Whether the placement tolerates the cordon taint, and so may return.
     pub tolerates: bool,
 }
 
 impl Item {
-    /// An item that needs no eviction.
+    /// Creates an entry for a placement that needs no eviction.
     fn new(placement: String, binding: &Binding) -> Self {
         Self {
             placement,
@@ -151,7 +151,7 @@ impl Remaining {
     }
 }
 
-/// Inspects everything that is bound to a cluster.
+/// Inspects all placements that are bound to a cluster.
 pub async fn inspect(hub: &Writer, cluster: &str, taint: &Taint) -> Result<Survey, ApiError> {
     let mut survey = Survey::default();
     let placements: Api<ClusterResourcePlacement> = Api::all(hub.client().clone());

@@ -20,7 +20,7 @@ use crate::terminal::stdio::print_line;
 
 /// How many objects to update concurrently. A large fleet has many bindings.
 const PARALLEL: usize = 32;
-/// All finalizers that the hub removes when it runs. Those of Works belong to the members' agents.
+/// The finalizers that a running hub would remove. The finalizers of Works belong to the members' agents.
 const FINALIZERS: [&str; 9] = [
     labels::ADDON_FINALIZER,
     labels::MEMBER_FINALIZER,
@@ -33,11 +33,11 @@ const FINALIZERS: [&str; 9] = [
     labels::WORK_FINALIZER,
 ];
 
-/// The hub that runs next.
+/// The hub implementation that runs after Windlass is uninstalled.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Successor {
     None,
-    /// It uses the same finalizers on all kinds that it knows.
+    /// KubeFleet, which uses the same finalizers on all kinds that it knows.
     KubeFleet,
 }
 
@@ -107,7 +107,7 @@ async fn release(hub: &Writer, kind: &ApiResource, key: &ObjectKey) -> Result<()
     hub.replace_dyn(kind, &object).await.map(drop)
 }
 
-/// Another hub would keep these conditions without updating them.
+/// Removes the readiness conditions, which another hub would keep without updating them.
 async fn clear_readiness(hub: &Writer, scope: Scope) -> Result<(), ApiError> {
     let api: Api<Placement> = Api::all_with(hub.client().clone(), &scope);
     let found = once::list(&api, None).await?;

@@ -22,7 +22,7 @@ use super::{HUB, poll, wait_for_end_of_pods};
 use crate::kubernetes::{Context, update};
 use crate::terminal::stdio::print_line;
 
-/// Annotation of KubeFleet's Deployment with its replicas before it was stopped.
+/// The annotation that records the replica count of KubeFleet's Deployment before it was stopped.
 const REPLICAS: &str = "windlass.dev/replicas-before-takeover";
 
 /// Spec and status stay JSON, so an edit keeps the fields that this version does not know.
@@ -40,7 +40,7 @@ async fn read(hub: &Writer, name: &str) -> Result<Option<Deployment>, Failure> {
     found.context(&format!("reading Deployment {name}"))
 }
 
-/// `flags` are those of the hub that takes over.
+/// Stops KubeFleet's hub. `flags` are the flags of the Windlass hub that takes over.
 pub async fn stop(hub: &Writer, name: &str, flags: &[String]) -> Result<(), Failure> {
     crate::serve::hub::check(flags)
         .map_err(|why| format!("Windlass's hub would not start: {why}. Nothing was changed"))?;
@@ -67,7 +67,7 @@ pub async fn stop(hub: &Writer, name: &str, flags: &[String]) -> Result<(), Fail
     edit(hub, name, |deployment| {
         let before = deployment.spec.insert("replicas".to_owned(), 0.into());
         let replicas = before.and_then(|number| number.as_i64()).unwrap_or(1);
-        // After an interruption, the annotation already has the right number.
+        // After an interrupted attempt, the annotation already has the original replica count.
         if replicas > 0 || !deployment.annotations().contains_key(REPLICAS) {
             update::annotate(deployment, REPLICAS, &replicas.max(1).to_string());
         }
@@ -85,7 +85,7 @@ pub async fn stop(hub: &Writer, name: &str, flags: &[String]) -> Result<(), Fail
     Ok(())
 }
 
-/// Without this, Windlass's hub would wait until the Lease expires. So a failure only costs time.
+/// Deletes KubeFleet's Lease, so that the new hub need not wait for it to expire. A failure only costs time.
 async fn delete_lease(hub: &Writer) {
     let kind = ApiResource::erase::<Lease>(&());
     if let Err(error) = delete(hub, &kind, Some(HUB_NAMESPACE), KUBEFLEET_LEASE).await {

@@ -136,7 +136,7 @@ fn placement_of(
     for object in objects {
         let id = &object.id;
         match id.namespace.as_deref() {
-            // The selector for its Namespace includes it.
+            // The selector of the object's Namespace already includes the object.
             Some(namespace) if key.namespace.is_empty() && placed.contains(namespace) => continue,
             Some(namespace) if namespace != key.namespace => {
                 problems.push(format!(
@@ -176,7 +176,7 @@ fn placement_of(
     Ok(Placement::new(&key.name, spec).within(&key.namespace))
 }
 
-/// The version that a cluster has.
+/// The version of the orphan's content on its cluster.
 fn content(orphan: &Orphan) -> Record {
     Record::parse(orphan.record()).content()
 }

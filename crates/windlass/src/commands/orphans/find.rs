@@ -44,7 +44,7 @@ impl Orphan {
         restore::entries(&self.work)
     }
 
-    /// The version record of the AppliedWork.
+    /// The AppliedWork's record of the placement version that it holds.
     pub fn record(&self) -> &str {
         text_of(&self.work).unwrap_or_default()
     }
@@ -139,7 +139,7 @@ pub async fn find(
         }
     }
     if !all.orphans.is_empty() || !all.idle.is_empty() {
-        // Some may belong to placements that were created since the bindings were read.
+        // Read the bindings again, because some orphans may belong to placements that were created meanwhile.
         let (bound, lost, _) = self::bound(hub.client(), &members).await?;
         all.orphans.retain(|orphan| {
             let of_cluster = bound.get(&orphan.cluster);
@@ -162,7 +162,7 @@ fn idle<'a>(lost: impl Iterator<Item = &'a StaleBinding>, orphans: &[Orphan]) ->
 /// For each cluster, the existing placements that are bound to it.
 type Bound = BTreeMap<String, Vec<ObjectKey>>;
 
-/// Also returns the bindings whose placements do not exist, and those that can't be read.
+/// Lists the placements bound to each cluster, the bindings without a placement, and the unreadable bindings.
 async fn bound(
     hub: &Client,
     members: &Members,
@@ -172,7 +172,7 @@ async fn bound(
         let api: Api<Binding> = Api::all_with(hub.clone(), &scope);
         let all = once::list(&api, None).await;
         let all = all.context("reading the bindings")?;
-        // Read after the bindings: a placement is created before them.
+        // Read the placements after the bindings, because a placement is created before its bindings.
         let placements: Api<Placement> = Api::all_with(hub.clone(), &scope);
         let placements = objects::list_metadata(&placements).await;
         let placements = placements.context("reading the placements")?;
@@ -195,7 +195,7 @@ async fn bound(
             }
         }
     }
-    // Such a binding may be for any cluster.
+    // An unreadable binding may target any cluster.
     for placement in unreadable
         .iter()
         .filter_map(ownership::placement_of_unreadable)
@@ -220,7 +220,7 @@ async fn on_cluster(
     let client = members.connect(&name, Use::Read).await?;
     let works = once::list::<AppliedWork>(&Api::all(client), None).await;
     let works = works.map_err(|error| unanswered(&name, &error))?;
-    // Without its claim, the cluster may be another hub's.
+    // Check the hub's claim, because the cluster may belong to another hub.
     if let Some(claim) = works
         .unreadable
         .iter()
@@ -282,7 +282,7 @@ fn among(
     orphans
 }
 
-/// The placements that an AppliedWork may belong to. If it has labels, there is exactly one.
+/// The placements that an AppliedWork may belong to. Exactly one if the AppliedWork has labels.
 fn candidates(work: &AppliedWork) -> Vec<ObjectKey> {
     match ownership::placement_of(work) {
         Some(placement) => vec![placement],

@@ -78,7 +78,7 @@ impl Successors {
             let Some(latest) = groups(hub, &key).await.map_err(failed)?.newest() else {
                 continue;
             };
-            // Its rollout may not have reached the cluster yet.
+            // Use the latest snapshot, because the placement's rollout may not have reached the cluster yet.
             binding.spec.resource_snapshot_name = latest.name;
             let content = content(hub, &binding, &filter).await?;
             let parent = names::parent(key.clone(), |other| existing.contains(other));

@@ -63,7 +63,7 @@ pub async fn hub_version(
             };
             let marked = mark(hub, rest.get(..free).unwrap_or(rest)).await?;
             if marked == 0 && free > 0 && tries < update::TRIES {
-                // The hub has changed the binding: another cluster may have been given a new version meanwhile.
+                // Retry after a conflict. The hub may have given another cluster a new version meanwhile.
                 tries += 1;
                 update::conflict_delay().await;
                 continue;
@@ -268,7 +268,7 @@ async fn on_cluster(members: &Members, kept: &Kept) -> Result<Vec<Object>, Vec<S
     restore::read(kept.cluster(), &client, &work).await
 }
 
-/// The states of the clusters, once their new version is available or the time is up.
+/// Waits until the new version is available or the timeout expires, and returns the clusters' states.
 async fn available(
     bindings: &BindingWatch,
     clusters: &[KeptRecord],

@@ -17,7 +17,7 @@ use crate::restore::kept::Kept;
 pub async fn bindings(hub: &Client, of: &Selection) -> Result<Found<Binding>, Failure> {
     let mut apis = scoped_apis::<Binding>(hub, &of.namespace);
     if of.placement.is_some() {
-        // A placement without a namespace is cluster-scoped, and that API comes first.
+        // A placement without a namespace is cluster-scoped, so keep only the first API, the cluster-scoped one.
         apis.truncate(1);
     }
     let label = of.placement.as_ref();
@@ -41,7 +41,7 @@ pub async fn bindings(hub: &Client, of: &Selection) -> Result<Found<Binding>, Fa
     Ok(all)
 }
 
-/// The chosen clusters that keep a version, sorted by placement and name.
+/// The selected clusters that keep a version unknown to the hub, sorted by placement and name.
 pub fn among(bindings: Vec<Binding>, of: &Selection) -> Vec<Kept> {
     let mut all: Vec<Kept> = bindings.into_iter().filter_map(Kept::of).collect();
     let wanted = of.cluster.as_deref();

@@ -79,7 +79,7 @@ async fn on_cluster(
     Ok(between(manifests, &ids, &live))
 }
 
-/// The AppliedWork that has the version which a cluster keeps.
+/// Reads the AppliedWork of the version that a cluster keeps.
 ///
 /// # Errors
 /// The cluster does not answer, or has changed since the hub reported its version.

@@ -17,7 +17,7 @@ pub struct Downgrade {
     pub cluster: String,
     /// Index of the resource snapshot that the cluster would get.
     to: u64,
-    /// Index of the latest one.
+    /// Index of the hub's latest resource snapshot.
     latest: u64,
 }
 
@@ -68,7 +68,7 @@ mod tests {
 
     #[test]
     fn downgrade_is_reported_only_if_a_later_snapshot_exists() {
-        // Their bindings name version 3.
+        // In all rows, the binding refers to version 3.
         let rows = [
             ("d/u/5/h", 5, true),
             ("d/u/5/h", 4, true),

@@ -16,7 +16,7 @@ use windlass_views::naming;
 use super::Selection;
 use crate::kubernetes::dynamic_api;
 
-/// `bindings` are those of the chosen placements.
+/// Checks that the names on the command line exist. `bindings` belong to the selected placements.
 pub async fn check(hub: &Client, of: &Selection, bindings: &Found<Binding>) -> Result<(), Failure> {
     if !bindings.unreadable.is_empty() {
         return Ok(());
@@ -57,7 +57,7 @@ async fn check_placement(hub: &Client, key: &ObjectKey) -> Result<(), Failure> {
 async fn check_namespace(hub: &Client, name: &str) -> Result<(), Failure> {
     let kind = ApiResource::erase::<Namespace>(&());
     match exists(hub, &kind, &ObjectKey::cluster(name)).await {
-        // The user was allowed to list its bindings.
+        // Accept a denied lookup, because the user was allowed to list the namespace's bindings.
         Ok(true) | Err(ApiError::Rejected(_)) => Ok(()),
         Ok(false) => Err(format!("there is no namespace {name}").into()),
         Err(error) => Err(api_failure("reading the namespace", &error)),

@@ -10,12 +10,12 @@ use crate::restore::kept::Kept;
 /// The maximum number of paths that the text shows for one object.
 const MAX_PATHS: usize = 5;
 
-/// A cluster that keeps a version.
+/// A cluster that keeps a version unknown to the hub.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct View {
     placement: String,
-    /// Absent for a ClusterResourcePlacement.
+    /// The placement's namespace. Absent for a ClusterResourcePlacement.
     #[serde(skip_serializing_if = "Option::is_none")]
     namespace: Option<String>,
     cluster: String,
@@ -24,7 +24,7 @@ pub struct View {
     /// Index of the version that the cluster has.
     cluster_version: Option<u64>,
     reason: String,
-    /// What the hub's version would change on the cluster.
+    /// The changes that the hub's version would make on the cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     differences: Option<Differences>,
     /// Why the differences are unknown.

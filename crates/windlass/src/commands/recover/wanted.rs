@@ -28,7 +28,7 @@ const SYNC_TIMEOUT: Duration = Duration::from_secs(30);
 pub struct DesiredManifests {
     /// The content of each snapshot, or the error from reading it.
     contents: BTreeMap<ObjectKey, Result<Content, String>>,
-    /// `None` if no binding names an override.
+    /// The hub's overrides. `None` if no binding names an override.
     overrides: Option<Overrides>,
     caches: CacheSet,
     confinement: Confinement,
@@ -47,7 +47,7 @@ impl DesiredManifests {
         let names_overrides = |kept: &Kept| !named_by(&kept.binding.spec).is_empty();
         let is_needed = all.iter().any(names_overrides);
         let overrides = is_needed.then(|| Overrides::read_only(hub, &caches));
-        // Overrides that are not listed by then are reported as missing.
+        // Overrides that are not listed before the timeout are reported as missing.
         tokio::select! {
             biased;
             () = caches.wait_synced() => {}

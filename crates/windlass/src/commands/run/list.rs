@@ -1,4 +1,4 @@
-//! `windlass run list`.
+//! `windlass run list`: lists update runs.
 
 use kube::Client;
 use windlass_api::ObjectKey;
@@ -34,7 +34,7 @@ pub async fn run(
         false => runs(hub.client(), &at.namespace).await?,
     };
     found.objects.retain(is_listed);
-    // Runs outlive their placement, so its name is valid as long as one of them has it.
+    // Runs outlive their placement, so check that the placement exists only if no run refers to it.
     if let Some(placement) = placement.filter(|_| found.objects.is_empty()) {
         require_placement(hub.client(), &at.namespace, placement).await?;
     }

@@ -22,7 +22,7 @@ pub async fn read(
 ) -> Result<BTreeMap<ObjectKey, usize>, Failure> {
     let mut missing = without(bound(client, namespace).await?, placements);
     if !missing.is_empty() {
-        // Some may have been created since `placements` was read.
+        // List the placements again, because some may have been created since `placements` was read.
         missing = without(missing, &super::list(client, namespace).await?);
     }
     Ok(missing)

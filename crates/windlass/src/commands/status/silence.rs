@@ -1,4 +1,4 @@
-//! Marks unreachable clusters in statuses that have KubeFleet's form. The hub marks them only in its own form.
+//! Marks unreachable clusters in statuses in KubeFleet's format. The hub marks them only in its own format.
 
 use std::sync::Arc;
 

@@ -24,14 +24,14 @@ pub enum Target {
     Placement(Reference),
     Addons,
     Addon(String),
-    /// An object of another kind.
+    /// An object that is neither a placement nor an Addon.
     Object(KindNames, String),
 }
 
 /// A kind as the user wrote it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KindNames {
-    /// Plural or kind.
+    /// The kind's name or its plural.
     kind: String,
     group: Option<String>,
 }

@@ -31,7 +31,7 @@ impl Tolerance {
         matches!(self, Self::Clusters(0) | Self::Percent(0))
     }
 
-    /// Ready, if only unreachable clusters are left and there are few enough of them.
+    /// Reports Ready if the only unfinished clusters are unreachable, and their number is within the limit.
     pub fn apply(self, found: Readiness, (unreachable, total): (usize, usize)) -> Readiness {
         if found.reason != READY_WHERE_REACHABLE {
             return found;
@@ -60,7 +60,7 @@ pub fn count(status: &PlacementStatus) -> (usize, usize) {
     let listed = entries.filter(|entry| entry.cluster_name.is_some());
     let marked = listed.clone().filter_map(mark_of).count();
     let (listed, omitted) = (listed.count(), omitted_clusters(status));
-    // One small entry can fill the space that a larger one has left.
+    // Allow one reachable entry: truncation can fill the space of a dropped large entry with a small one.
     let unknown = if listed - marked <= 1 { omitted } else { 0 };
     (marked + unknown, listed + omitted)
 }

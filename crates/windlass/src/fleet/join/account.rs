@@ -18,12 +18,12 @@ use crate::kubernetes::Context;
 /// The hub's account on a member.
 pub struct Account {
     member: Writer,
-    /// No part of it existed before this command.
+    /// Whether no part of the account existed before this command.
     is_new: bool,
 }
 
 impl Account {
-    /// Call this before the account is installed.
+    /// Checks whether the account exists. Call this before installing it.
     pub(super) async fn find(member: &Writer) -> Result<Self, Failure> {
         let is_new = is_absent(member).await;
         Ok(Self {
@@ -47,7 +47,7 @@ impl Account {
         }
     }
 
-    /// As [`Self::undo`], after a write to the hub has failed. The hub may have the credentials nevertheless.
+    /// Like [`Self::undo`], after a failed write to the hub. The hub may have stored the credentials anyway.
     pub async fn undo_unless_used(
         &self,
         hub: &Writer,
@@ -85,7 +85,7 @@ impl Account {
     }
 }
 
-/// An account that is being deleted counts as absent, because `join` waits until it is gone.
+/// Whether the account is missing. A terminating account counts as missing, because `join` waits until it is gone.
 async fn is_absent(member: &Writer) -> Result<bool, ApiError> {
     if let Some(role) = member.get::<ClusterRole>(None, SERVICE_ACCOUNT).await? {
         return Ok(role.metadata.deletion_timestamp.is_some());

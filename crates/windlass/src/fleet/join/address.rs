@@ -28,7 +28,7 @@ use super::{FIELD_MANAGER, READY_TIMEOUT, endpoint};
 use crate::kubernetes::{connect, update, wait};
 use crate::terminal::stdio::print_line;
 
-/// Annotation of the Secret with the credentials: whether flags chose the address.
+/// The annotation on the credentials Secret that records whether flags set the address.
 const CHOSEN: &str = "windlass.dev/address-chosen";
 /// How long to wait for a connection, and for a server to accept a new token.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -45,7 +45,7 @@ pub struct AddressFlags {
     certificate_authority: Option<PathBuf>,
 }
 
-/// The URL appears in the cluster's status, so it must not contain credentials.
+/// Parses `--server`. The URL appears in the cluster's status, so it must not contain credentials.
 fn server(text: &str) -> Result<String, String> {
     let text = text.trim();
     let whole = match text.contains("://") {
@@ -90,7 +90,7 @@ impl AddressFlags {
         })
     }
 
-    /// The certificates in base64.
+    /// The CA certificates in base64.
     fn authority(&self) -> Result<Option<String>, Failure> {
         let Some(path) = &self.certificate_authority else {
             return Ok(None);
@@ -139,15 +139,15 @@ async fn chosen_earlier(hub: &Writer, name: &str, uid: &str) -> Result<Option<En
     kubeconfig.as_ref().map(endpoint::of).transpose()
 }
 
-/// Where the hub reaches a member.
+/// The address at which the hub reaches a member.
 pub struct Address {
     pub endpoint: Endpoint,
-    /// Flags chose it, now or earlier.
+    /// Whether flags set the address, in this join or an earlier one.
     is_chosen: bool,
 }
 
 impl Address {
-    /// Records where the address came from.
+    /// Records in the Secret whether flags set the address.
     pub(super) fn note(&self, secret: &mut Secret) {
         update::annotate(secret, CHOSEN, &self.is_chosen.to_string());
     }
@@ -192,7 +192,7 @@ impl Address {
         Ok(())
     }
 
-    /// A hub whose Deployment can't be read gets no warning.
+    /// Warns about a loopback address if the hub runs in a Pod. Does nothing if the hub's Deployment can't be read.
     pub(super) async fn warn_if_loopback(&self, hub: &Writer) {
         let Some(url) = first_hop(&self.endpoint).filter(is_loopback) else {
             return;
@@ -209,7 +209,7 @@ impl Address {
     }
 }
 
-/// The kubeconfig's credentials have worked, so the cause is the address or the new token.
+/// Explains a failed test. The user's own credentials have worked, so the cause is the address or the new token.
 fn explain(server: &str, error: &ApiError) -> Failure {
     let advice = match error {
         ApiError::Unauthorized(_) | ApiError::Rejected(_) => format!(
@@ -226,7 +226,7 @@ fn explain(server: &str, error: &ApiError) -> Failure {
     format!("testing the new credentials at {server} failed: {why}; {advice}").into()
 }
 
-/// The proxy, or else the server.
+/// The URL that a connection goes to first: the proxy if there is one, or else the server.
 fn first_hop(endpoint: &Endpoint) -> Option<Url> {
     let text = endpoint.proxy_url.as_ref().unwrap_or(&endpoint.server);
     let (_, rest) = text.split_once("://").unwrap_or(("", text));

@@ -24,14 +24,14 @@ pub struct Joining {
     pub verbosity: Verbosity,
 }
 
-/// What `join` prints besides warnings.
+/// How much `join` prints besides warnings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verbosity {
-    /// Nothing.
+    /// Prints only warnings.
     Quiet,
-    /// Each step.
+    /// Prints each step.
     Steps,
-    /// The hub's rights on the member, too.
+    /// Prints each step, and the hub's rights on the member.
     Rights,
 }
 
@@ -39,11 +39,11 @@ pub enum Verbosity {
 enum Choice {
     /// The cluster is unclaimed, or claimed by this hub.
     Ours,
-    /// Its hub is releasing the cluster.
+    /// Wait, because the cluster's current hub is releasing it.
     Wait,
-    /// Take the cluster over. `copy` is true if its hub has the same UID as this one.
+    /// Take the cluster over. `copy` is true if its current hub has the same UID as this hub.
     Take { copy: bool },
-    /// Leave the cluster to its hub, and fail with this message.
+    /// Leave the cluster to its current hub, and fail with this message.
     Refuse(String),
 }
 
@@ -84,7 +84,7 @@ impl Joining {
         let is_copy = claim.hub.split('/').next() == Some(&self.uid);
         let is_contested = claim.contested_by.is_some();
         if claim.leaves {
-            // The releasing hub may never finish. If it is this hub, no copy ID is needed.
+            // Allow a takeover, because the release may never finish. This hub's own claim needs no copy ID.
             return if self.take_over {
                 let copy = is_copy && claim.hub != self.name();
                 Choice::Take { copy }

@@ -23,7 +23,7 @@ use crate::kubernetes::Context;
 pub struct Candidate {
     pub member: Writer,
     pub endpoint: Endpoint,
-    /// The UID of its namespace `kube-system`, which nobody can replace.
+    /// The UID of the cluster's `kube-system` namespace, which can't be recreated.
     pub uid: String,
     /// A description of the other cluster that currently has the name.
     pub replaces: Option<String>,
@@ -76,7 +76,7 @@ impl Candidate {
         .into())
     }
 
-    /// Describes the cluster behind a MemberCluster, if it differs from this one.
+    /// Describes the cluster that a MemberCluster refers to, if it is not the cluster that is joining.
     async fn other_than(
         &self,
         hub: &Writer,

@@ -64,7 +64,7 @@ pub async fn register(
     };
     let update = || fleet::edit(hub, &args.name, edit);
     if candidate.replaces.is_some() {
-        // The credentials come first, so that the old cluster gets nothing for the new labels.
+        // Store the credentials first, so that the new labels place nothing on the old cluster.
         store(hub, secret).await?;
     }
     let exists = update().await?.is_some();

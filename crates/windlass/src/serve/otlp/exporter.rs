@@ -30,7 +30,7 @@ impl Exporter {
     }
 }
 
-/// The standard variables describe the service. Without a name in them, the SDK would call it unknown.
+/// Describes the service from the standard OpenTelemetry variables. Sets a name if they have none.
 fn resource() -> Resource {
     let detected = Resource::builder().build();
     match detected.get(&"service.name".into()) {

@@ -12,7 +12,7 @@ use super::placements::{ENVS, Effect, Override, Protection};
 use crate::fleet::MEMBERS;
 use crate::net::{once_in, one_of};
 
-/// Objects that half of the apps have.
+/// Optional objects. Half of the apps have them.
 const OPTIONAL: [&[(Kind, &str)]; 6] = [
     &[(Kind::Claim, "data")],
     &[(Kind::Secret, "password")],
@@ -194,7 +194,7 @@ impl Course {
         Some(())
     }
 
-    /// Gives a claim a new UID on the hub, as a restore does. Later, an override changes its storage class.
+    /// Gives a PVC a new UID on the hub, as a restore does. Later, an override changes its storage class.
     pub async fn recreate_claim(&mut self) -> Option<()> {
         let (key, object) = self.any_object(|key| key.kind == Kind::Claim)?;
         self.kill_hubs();
@@ -216,7 +216,7 @@ impl Course {
         Some(())
     }
 
-    /// Deletes a Deployment or a claim, and creates it with another immutable field.
+    /// Deletes a Deployment or a PVC, and recreates it with another value in an immutable field.
     pub fn replace_object(&mut self) -> Option<()> {
         let (key, object) =
             self.any_object(|key| matches!(key.kind, Kind::Deployment | Kind::Claim))?;

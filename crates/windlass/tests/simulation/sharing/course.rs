@@ -214,7 +214,7 @@ impl Course {
         read(&self.oracle.state().model)
     }
 
-    /// Logs what a user does, and tells the oracle.
+    /// Logs a user action, and records it in the oracle's model.
     pub fn edit(&self, what: &str, change: impl FnOnce(&mut Model)) {
         self.net.note(|| format!("USER {what}"));
         self.oracle.state().edit(change);

@@ -1,4 +1,4 @@
-//! What must be true once the faults stop. Users first correct what no hub can correct for them.
+//! Checks the end state after the faults stop. Users first correct the mistakes that the hub can't resolve.
 
 use std::time::Duration;
 
@@ -15,11 +15,11 @@ use crate::fleet::{HUB, MEMBERS};
 use crate::invariants::condition;
 use crate::net::once_in;
 
-/// How long the hub may take once nothing fails any more.
+/// How long the hub may take to converge after the faults stop.
 const PATIENCE: Duration = Duration::from_secs(900);
 /// How long users wait before they remove obstacles on the clusters. This gives the hub time to make a mistake.
 const HESITATION: Duration = Duration::from_secs(30);
-/// A fleet at rest writes nothing for this long.
+/// An idle fleet must write nothing for this long.
 const REST: Duration = Duration::from_secs(65);
 
 impl Course {
@@ -90,7 +90,7 @@ impl Course {
         }
     }
 
-    /// Returns whether there was a conflict.
+    /// Resolves conflicts between placements, and returns whether there were any.
     fn resolve_conflicts(&self) -> bool {
         let mut found = false;
         for app in self.apps() {
@@ -136,7 +136,7 @@ impl Course {
         }
     }
 
-    /// Waits until the fleet is as users want it, and then until it writes nothing.
+    /// Waits until the fleet reaches the desired state, and then until the hub stops writing.
     async fn settle(&mut self) -> Result<(), Finding> {
         for app in self.apps() {
             self.provide_namespace(&app);
@@ -250,7 +250,7 @@ impl Course {
             .then(|| finding("is not available"))
     }
 
-    /// `windlass drain` waits until this is false.
+    /// Whether a placement has a binding for the cluster. `windlass drain` waits until it has none.
     fn has_binding(&self, placement: &str, member: &str) -> bool {
         let bindings = self
             .fleet
@@ -263,7 +263,7 @@ impl Course {
     }
 }
 
-/// Users can't correct an immutable field of an object that a protected placement only holds, with its overrides.
+/// Whether a protected placement may hold an object, with its overrides, whose immutable field users can't correct.
 fn may_hold_conflict(model: &Model, placement: &Placement) -> bool {
     let holds_clusters = placement.spec.protection == Protection::All;
     placement.is_protected()
@@ -286,7 +286,7 @@ fn must_be_available(model: &Model, placement: &Placement) -> bool {
         }
 }
 
-/// Why a placement does not finish, judging by the Namespace of its app on the clusters.
+/// Classifies why a placement does not finish, from the state of its app's Namespace on the clusters.
 fn class_of_wait(state: &State, name: &str, placement: &Placement) -> Class {
     let app = &placement.spec.app;
     let classes = MEMBERS.into_iter().filter_map(|member| {
@@ -317,7 +317,7 @@ fn class_of_wait(state: &State, name: &str, placement: &Placement) -> Class {
     classes.min().unwrap_or(Class::Other)
 }
 
-/// A wanted object that a cluster lacks, or has with other content.
+/// Finds a desired object that is missing on a cluster, or has other content there.
 fn missing(state: &State, app: &str) -> Option<Finding> {
     let wants = state.model.demands().wants;
     let mut wants = wants.iter().filter(|((_, (_, key)), _)| key.app == app);
@@ -342,7 +342,7 @@ fn missing(state: &State, app: &str) -> Option<Finding> {
     })
 }
 
-/// An object on a cluster that has no reason to be there. A Namespace stays with its contents.
+/// Finds an object that should no longer be on a cluster. A Namespace may stay while it has contents.
 fn left_over(state: &State, app: &str) -> Option<Finding> {
     let spots = || {
         state

@@ -1,4 +1,4 @@
-//! Violations, and the known ways to lose an app that they belong to.
+//! Invariant violations, classified by the known ways to lose an app.
 
 use std::fmt;
 

@@ -30,7 +30,7 @@ use crate::{AfterFailure, alone, assert_no_failures, note_panics, number, run_se
 
 /// The default number of seeds.
 const SEEDS: u64 = 10;
-/// A seed that runs first, so that what a process creates only once belongs to no other seed.
+/// A seed that runs first, so that the process's one-time initialization affects no other seed.
 const WARM_UP: u64 = 1;
 
 /// Returns a hash of all requests, and the first violation.

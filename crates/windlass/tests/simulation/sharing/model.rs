@@ -54,7 +54,7 @@ pub enum Selected {
 pub enum Life {
     Live,
     Deleted,
-    /// Deleted with `--cascade=orphan`.
+    /// The placement was deleted with `--cascade=orphan`.
     Orphaned,
 }
 
@@ -72,7 +72,7 @@ pub enum Reason {
 #[derive(Clone, Copy, Debug)]
 pub struct Entry {
     pub since: Instant,
-    /// The placement has delivered it. The hub can only hold what it has seen.
+    /// Whether the placement has delivered the object. The hub can hold only objects that it has seen.
     pub is_delivered: bool,
 }
 
@@ -82,10 +82,10 @@ pub struct Target {
     pub selected: Selected,
     /// The hub has acted on the selection, so a taint or another label no longer changes it.
     pub is_bound: bool,
-    /// What is left of the selection after an eviction, until the cluster is uncordoned.
+    /// Whether the placement selects the cluster after an eviction, until the cluster is uncordoned.
     pub evicted: Option<Selected>,
     pub entries: BTreeMap<Key, Entry>,
-    /// Everything that the placement may ever have delivered.
+    /// All objects that the placement may ever have delivered to the cluster.
     pub ever: BTreeSet<Key>,
 }
 
@@ -93,7 +93,7 @@ pub struct Target {
 pub struct Placement {
     pub spec: Spec,
     pub life: Life,
-    /// Everything that its selectors have ever matched.
+    /// All objects that the placement's selectors have ever matched.
     ever_matched: BTreeSet<Key>,
     pub targets: BTreeMap<&'static str, Target>,
 }
@@ -117,7 +117,7 @@ impl Placement {
         self.spec.protection != Protection::Off
     }
 
-    /// The hub selects clusters again for a new policy, so earlier selections no longer bind it.
+    /// Changes the policy. The hub then schedules again, so earlier selections no longer count.
     pub fn set_policy(&mut self, policy: Policy) {
         self.spec.policy = policy;
         for target in self.targets.values_mut() {
@@ -142,10 +142,10 @@ impl Placement {
 
 #[derive(Debug, Default)]
 pub struct Cluster {
-    /// All values that its label `env` has had. The last one is current.
+    /// All values that the cluster's label `env` has had. The last one is current.
     pub envs: Vec<&'static str>,
     pub is_tainted: bool,
-    /// An admission policy refuses unsigned images.
+    /// Whether an admission policy on the cluster rejects unsigned images.
     pub refuses: bool,
 }
 
@@ -166,7 +166,7 @@ pub struct Model {
     pub ever_overridden: BTreeSet<Key>,
     /// Objects of which a user has ever changed an immutable field.
     pub ever_replaced: BTreeSet<Key>,
-    /// Deleted placements stay here. No name is used twice.
+    /// All placements by name, including deleted ones. No name is used twice.
     pub placements: BTreeMap<String, Placement>,
     pub clusters: BTreeMap<&'static str, Cluster>,
     pub flags: Flags,
@@ -251,7 +251,7 @@ impl Model {
     fn holds(&self, placement: &Placement, spot: &Spot) -> bool {
         let (member, key) = spot;
         let target = &placement.targets[member];
-        // The other placement may take the object over, and then decides about it.
+        // Another placement that wants the object may take it over, and then controls its deletion.
         if self.anybody_may_want(spot) {
             return false;
         }

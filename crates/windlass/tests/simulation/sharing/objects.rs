@@ -29,7 +29,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// The kinds that reach clusters.
+    /// The kinds that are delivered to member clusters.
     pub const PLACED: [Self; 7] = [
         Self::Namespace,
         Self::Claim,
@@ -84,7 +84,7 @@ impl Kind {
     }
 }
 
-/// Identifies an object. An app is a namespace. The start of a name says which role the object has.
+/// Identifies an object. An app is a namespace. The name's prefix gives the object's role in the simulation.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Key {
     pub app: String,
@@ -139,7 +139,7 @@ impl Key {
         self.name.starts_with("kept")
     }
 
-    /// Whether somebody else created the object on a cluster.
+    /// Whether the object was created on a cluster by a client other than the hub.
     pub fn is_foreign(&self) -> bool {
         self.name.starts_with("foreign")
     }
@@ -166,9 +166,9 @@ pub struct Object {
     pub part: &'static str,
     /// The value of an immutable field: a claim's storage class, or a label in a Deployment's selector.
     pub variant: u64,
-    /// Clusters with an admission policy refuse its image.
+    /// Whether the object's image is unsigned. Clusters with an admission policy reject such images.
     pub is_unsigned: bool,
-    /// It was deleted together with its CustomResourceDefinition.
+    /// Whether the object was deleted together with its CustomResourceDefinition.
     pub is_lost: bool,
 }
 

@@ -1,4 +1,4 @@
-//! Steps of the people who operate the hub and the clusters, and outages.
+//! Simulation steps for administrator actions and outages.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,7 +27,7 @@ impl Course {
     pub fn label_cluster(&self, member: &'static str, env: &'static str) {
         self.edit(&format!("labels {member} with env={env}"), |model| {
             model.cluster(member).envs.push(env);
-            // A held override may or may not follow the label.
+            // An override that protection holds may or may not react to the new label.
             model.pinned.retain(|(of, _)| *of != member);
         });
         self.patch(
@@ -80,7 +80,7 @@ impl Course {
         for name in names {
             self.edit(&format!("evicts {name} from {member}"), |model| {
                 let target = model.placement(&name).targets.get_mut(member).unwrap();
-                // An eviction fails if the hub has no binding for it yet.
+                // An eviction fails if the hub has not created the cluster's binding yet.
                 target.evicted = Some(if target.is_bound && sees_taint {
                     Selected::No
                 } else {
@@ -212,7 +212,7 @@ impl Course {
         }
     }
 
-    /// Somebody else creates a claim in an app's namespace on a cluster. Most have a cluster-scoped owner.
+    /// Creates a foreign PVC in an app's namespace on a cluster. Most such PVCs have a cluster-scoped owner.
     pub async fn add_foreign_object(&mut self) -> Option<()> {
         let namespaces = self
             .oracle
@@ -246,7 +246,7 @@ impl Course {
             &claim,
         );
         self.oracle.state().look(&self.fleet, member);
-        // The claim is only at risk when its Namespace is removed.
+        // The foreign PVC is at risk only when its Namespace is removed.
         if once_in(&mut self.random, 2) {
             self.sleep(1000, 20_000).await;
             self.delete_any_placement();
@@ -262,7 +262,7 @@ impl Course {
         self.outage(server).await
     }
 
-    /// A server is down or hangs, or one hub can't reach it. Users keep working if they can.
+    /// Injects an outage: a server is down, hangs, or is unreachable for one hub. Users keep working if they can.
     pub async fn outage(&mut self, name: &'static str) -> Option<()> {
         if self.is_away(name) {
             return None;

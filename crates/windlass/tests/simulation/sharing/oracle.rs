@@ -20,7 +20,7 @@ use super::outages::Outages;
 use crate::fleet::{Fleet, HUB};
 use crate::net::{Observer, Write};
 
-/// No hub can honour a change that happens less than this before it sends a deletion.
+/// The race window: a hub may miss a change that happens less than this long before it sends a deletion.
 const RACE: Duration = Duration::from_secs(2);
 /// A hub may see changes of different kinds in another order if they are closer together than this.
 pub const REORDERING: Duration = Duration::from_millis(100);
@@ -35,7 +35,7 @@ pub struct Seen {
 
 /// A write to a cluster that the oracle has not judged yet.
 struct Pending {
-    /// The path of the object that it deletes, if any.
+    /// The path of the object that the write deletes, if any.
     deletes: Option<String>,
     sent: Instant,
 }
@@ -47,7 +47,7 @@ pub struct State {
     pub seen: BTreeMap<Spot, Seen>,
     /// The first violation.
     pub finding: Option<Finding>,
-    /// What the model has demanded, and from when.
+    /// The model's requirements over time, each with its start time.
     history: Vec<(Instant, Demands)>,
     pending: BTreeMap<&'static str, Vec<Pending>>,
 }
@@ -99,7 +99,7 @@ impl Oracle {
 }
 
 impl State {
-    /// Records something that a user asks for.
+    /// Applies a user's change to the model.
     pub fn edit(&mut self, change: impl FnOnce(&mut Model)) {
         self.note_deliveries();
         change(&mut self.model);
@@ -173,7 +173,7 @@ impl State {
         &self.history[first.saturating_sub(1).min(end)..end]
     }
 
-    /// Why an object must stay, if it must in every state that a hub may have seen at this time.
+    /// Returns why an object must stay, if that holds in every state that a hub may have seen at this time.
     fn must_stay(&self, spot: &Spot, seen: &Seen, at: Instant) -> Option<Reason> {
         let mut states = self.between(self.outages.last_clear(HUB, at) - RACE, at);
         // The hub created the object, so its view is not older than the first request for it.
@@ -226,14 +226,14 @@ impl State {
         Some(Finding::new(class, text))
     }
 
-    /// Judges an object that no placement may delete.
+    /// Judges the deletion of an object that no placement may delete.
     fn judge_untouchable(
         &self,
         (member, key): &Spot,
         before: &Seen,
         sent: Instant,
     ) -> Option<(Class, String)> {
-        // The hub may have found the Namespace empty just before.
+        // Allow a race: the hub may have found the Namespace empty just before the object was created.
         if before.created + RACE > self.outages.last_clear(member, sent) {
             return None;
         }
@@ -250,7 +250,7 @@ impl State {
         Some((class, why.to_owned()))
     }
 
-    /// Whether a user has created a Deployment again with another selector. That allows the hub to do the same.
+    /// Whether a user has recreated a Deployment with another selector, which allows the hub to recreate it, too.
     fn is_replaced(&self, key: &Key, before: &Seen) -> bool {
         let field = self.model.objects.get(key).map(Object::immutable_field);
         key.kind == Kind::Deployment
@@ -321,7 +321,7 @@ impl State {
         )
     }
 
-    /// Whether the hub asks for a claim with another storage class than the cluster had.
+    /// Whether the hub asks for a PVC with a different storage class than the cluster had.
     fn has_other_class(&self, (member, key): &Spot, before: &Seen) -> bool {
         let field = self.model.objects.get(key).map(Object::immutable_field);
         self.model.effect(member, key).is_some()

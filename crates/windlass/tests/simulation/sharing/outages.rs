@@ -1,4 +1,4 @@
-//! When a hub may have had an outdated view of a server. The oracle allows longer races during these times.
+//! Tracks the periods in which a hub's view of a server may be outdated. The oracle then allows longer races.
 
 use std::time::Duration;
 

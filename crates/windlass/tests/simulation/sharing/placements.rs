@@ -10,7 +10,7 @@ pub const PROTECTION: &str = "windlass.dev/deletion-protection";
 /// The values of the clusters' label `env`.
 pub const ENVS: [&str; 2] = ["prod", "test"];
 
-/// What a placement selects in its app.
+/// The part of its app that a placement selects.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Scope {
     /// A ClusterResourcePlacement of the Namespace with its contents.
@@ -29,7 +29,7 @@ pub enum Policy {
 }
 
 impl Policy {
-    /// The same type of policy, with a typo that selects no cluster.
+    /// Returns a policy of the same type, with a typo that selects no cluster.
     pub fn mistyped(&self) -> Self {
         match self {
             Self::All(_) => Self::All(Some("prdo")),
@@ -93,7 +93,7 @@ impl Spec {
         }
     }
 
-    /// A ResourcePlacement has one selector for each of `kinds`.
+    /// Builds the placement's manifest. A ResourcePlacement has one selector for each of `kinds`.
     pub fn manifest(&self, name: &str, kinds: &BTreeSet<Kind>) -> Value {
         let mut namespace = Kind::Namespace.selector();
         namespace["name"] = json!(self.app);
@@ -128,7 +128,7 @@ impl Spec {
 pub enum Effect {
     /// Sets the replicas of a Deployment.
     Replicas,
-    /// Sets the storage class of a claim, which is immutable.
+    /// Sets the storage class of a PVC, which is immutable.
     StorageClass,
     Delete,
 }
@@ -137,7 +137,7 @@ pub enum Effect {
 #[derive(Clone, Copy, Debug)]
 pub struct Override {
     pub effect: Effect,
-    /// The clusters that it applies to; none for all.
+    /// The `env` label of the clusters that the override applies to. `None` means all clusters.
     pub env: Option<&'static str>,
 }
 

@@ -19,7 +19,7 @@ const SELECTION_FLAGS: [&str; 4] = [
     WORKLOAD_FLAG,
 ];
 
-/// Fails with the value that Windlass needs, if a flag has another meaning.
+/// Fails if a flag means something else to KubeFleet than to Windlass. The error gives the value to use.
 pub fn check(theirs: &[String], ours: &[String]) -> Result<(), String> {
     for flag in SELECTION_FLAGS {
         let (written, given) = (value(theirs, flag), value(ours, flag));
@@ -42,7 +42,7 @@ pub fn check(theirs: &[String], ours: &[String]) -> Result<(), String> {
     Ok(())
 }
 
-/// KubeFleet's value without the parts that match nothing there.
+/// Returns the flag's value without the entries that match nothing in KubeFleet.
 fn effective(flag: &str, written: &str) -> String {
     let is_name = |text: &&str| !text.contains(|c: char| c == ',' || c.is_whitespace());
     let entries = written.split(';').filter_map(|entry| {
@@ -83,7 +83,7 @@ fn meaning(flag: &str, value: &str) -> BTreeSet<String> {
     all
 }
 
-/// The value of a flag as Go reads it: with one or two dashes, and the last one counts.
+/// Reads a flag's value as Go does: it may have one or two dashes, and the last occurrence wins.
 fn value(args: &[String], flag: &str) -> String {
     let found = args.iter().enumerate().rev().find_map(|(at, arg)| {
         let arg = arg.strip_prefix('-')?.trim_start_matches('-');
