@@ -338,7 +338,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn open_pages_are_limited() {
+    async fn number_of_open_pages_is_limited() {
         let (renderer, viewer) = (Renderer::new(ApiFilter::default()), account().viewer());
         let open = || renderer.follow(Route::to(Page::Fleet), Arc::clone(&viewer), None);
         let mut pages: Vec<_> = (0..=STREAMS).filter_map(|_| open()).collect();

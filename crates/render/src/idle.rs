@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn override_is_not_idle_while_placed_objects_are_unknown() {
+    fn override_is_not_reported_ineffective_if_objects_are_unknown() {
         let spec = spec(Value::Null, "c", json!({}));
         let spec: ResourceOverrideSpec = serde_json::from_value(spec).unwrap();
         let placement = Placed {

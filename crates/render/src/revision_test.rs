@@ -42,7 +42,7 @@ fn known() -> Known {
 }
 
 #[test]
-fn hub_replaces_known_versions_and_keeps_unknown_ones() {
+fn hub_overwrites_only_applied_versions_that_it_knows() {
     let record = |content: &str, uid: &str, index: u64, hash: &str| {
         Record::new(Some(digest(content)), &revision(uid, index, hash)).to_string()
     };
@@ -152,7 +152,7 @@ fn newer_binding_generation_counts_as_an_unknown_version() {
 }
 
 #[test]
-fn applied_work_without_a_version_is_attributed_by_age() {
+fn unversioned_applied_work_is_matched_by_creation_time() {
     let young = Known {
         created: Some(Timestamp::from_second(3 * HOUR).unwrap()),
         ..known()
@@ -203,7 +203,7 @@ fn unknown_version_is_kept_until_its_exact_record_is_accepted() {
 }
 
 #[test]
-fn record_round_trips_through_its_string_form() {
+fn version_record_round_trips_through_its_string_form() {
     let full = Record::new(Some(digest("a")), &revision("u-1", 4, "0123456789"));
     let begun = Record::new(None, &revision("u-1", 4, "01234567"));
     let plain = Record {

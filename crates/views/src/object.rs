@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn text_shows_health_ready_condition_and_timeout() {
+    fn object_status_text_shows_health_ready_condition_and_timeout() {
         let rows = [
             (
                 json!({"state": "Processing", "processingSince": "2026-01-01T00:01:00Z",
@@ -306,7 +306,7 @@ Site shop/a: InProgress; Ready=False (Building) for 3m
     }
 
     #[test]
-    fn json_has_health_ready_condition_and_timeout() {
+    fn object_status_json_has_health_ready_condition_and_timeout() {
         let status = json!({"state": "Processing", "processingSince": "2026-01-01T00:01:00Z",
             "processingDigest": "ed14", "processingDeadline": "2026-01-01T00:11:00Z",
             "conditions": ready("Unknown", "Processing", "m")});

@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn error_explains_the_invalid_name() {
+    fn invalid_reference_error_explains_the_problem() {
         for (word, chosen, expected) in [
             ("rp/app", "", "add -n NAMESPACE"),
             (

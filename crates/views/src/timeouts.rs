@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn deleted_binding_has_no_clock() {
+    fn deleted_binding_has_no_processing_clock() {
         let binding = |cluster: &str, deleted: bool| -> Binding {
             let mut binding: Binding = serde_json::from_value(json!({
                 "metadata": {"name": cluster},

@@ -10,13 +10,13 @@ use windlass_tests::{Group, root, scenarios};
 pub(crate) fn tests() -> Vec<Group> {
     vec![
         scenarios! {
-            the_chart_equals_the_kustomizations,
+            helm_chart_renders_the_same_objects_as_kustomize,
             chart_values_set_the_expected_manifest_fields,
             invalid_value_error_names_the_value,
             approvers_policy_uses_the_served_api_version,
             all_packages_have_the_version_of_the_program,
             every_alert_has_a_runbook_and_fires_only_when_it_should,
-            argo_cd_sees_the_health_of_the_current_generation,
+            argo_cd_health_check_uses_the_current_generation,
         }
         .build(),
     ]
@@ -54,7 +54,7 @@ fn mutating(version: &str) -> String {
 
 const WITHOUT_CRDS: &str = "--set=crds.enabled=false";
 
-fn the_chart_equals_the_kustomizations() {
+fn helm_chart_renders_the_same_objects_as_kustomize() {
     let everything = "{rbac: {reportBack: true}, guardRails: {blockPlacedWorkloads: true}, \
                       monitoring: {prometheusOperator: true, grafanaDashboard: true}}";
     for (values, folders) in [
@@ -254,7 +254,7 @@ fn every_alert_has_a_runbook_and_fires_only_when_it_should() {
 }
 
 /// Argo CD's scripts are Lua 5.1.
-fn argo_cd_sees_the_health_of_the_current_generation() {
+fn argo_cd_health_check_uses_the_current_generation() {
     let patch = &documents(&read("deploy/argocd/health.yaml"))[0];
     let status = |generation: i64, holds: &str| {
         let conditions = format!(

@@ -26,7 +26,7 @@ pub(crate) fn tests() -> Vec<Group> {
             list_commands_support_watch after [an_external_placement_waits_for_its_run],
             shell_completion_suggests_commands_and_object_names after [an_external_placement_waits_for_its_run],
             output_is_coloured_only_on_a_terminal after [an_external_placement_waits_for_its_run],
-            waiting::a_canary_that_times_out_stalls_its_placement after [an_external_placement_waits_for_its_run],
+            waiting::canary_timeout_marks_the_placement_as_stalled after [an_external_placement_waits_for_its_run],
             tenant::commands_work_with_rights_in_one_namespace after [commands_select_clusters_by_kubeconfig_context],
             environment_variables_cannot_set_destructive_flags after [
                 wait_succeeds_only_for_the_latest_applied_version,

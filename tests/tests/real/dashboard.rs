@@ -57,7 +57,7 @@ pub(crate) fn tests() -> Vec<Group> {
                 placement_list_shows_rollout_progress_live,
                 cross_site_and_oversized_requests_are_rejected,
             ],
-            tokens::a_tenant_sees_one_namespace after [
+            tokens::tenant_sees_only_their_own_namespace after [
                 pages_list_scheduling_decisions_and_events,
                 each_user_has_their_own_permissions,
             ],

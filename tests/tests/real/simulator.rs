@@ -25,8 +25,8 @@ const AGGREGATED: &str = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGrou
 pub(crate) fn tests() -> Vec<Group> {
     vec![
         scenarios! { set_up;
-            a_real_server_has_the_recorded_kinds,
-            a_real_server_gives_the_recorded_answers,
+            recorded_builtin_kinds_match_a_real_api_server,
+            recorded_responses_match_a_real_api_server,
         }
         .build(),
     ]
@@ -69,7 +69,7 @@ fn set_up() -> Server {
     }
 }
 
-fn a_real_server_has_the_recorded_kinds(server: &Server) {
+fn recorded_builtin_kinds_match_a_real_api_server(server: &Server) {
     let discovery = ["/api", "/apis"].map(|path| server.get(path, AGGREGATED));
     let index = server.get("/openapi/v3", JSON);
     let paths = index["paths"].as_object().unwrap().iter();
@@ -95,7 +95,7 @@ fn a_real_server_has_the_recorded_kinds(server: &Server) {
     server.compare("kinds.txt", &kind_facts(&recorded), &kind_facts(&found));
 }
 
-fn a_real_server_gives_the_recorded_answers(server: &Server) {
+fn recorded_responses_match_a_real_api_server(server: &Server) {
     let folder = root().join("crates/sim/tests/requests");
     let steps = run::steps(&std::fs::read_to_string(folder.join("requests.txt")).unwrap());
     let found = server.runtime.block_on(run::run(&server.client, &steps));

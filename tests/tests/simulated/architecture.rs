@@ -34,19 +34,19 @@ const IMPURE: [&str; 8] = [
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! {
-        pure_crates_reach_no_client_runtime_or_clock,
+        pure_crates_depend_on_no_client_runtime_or_clock,
         modules_have_no_import_cycles,
         no_command_imports_another,
-        import_between_commands_is_found,
+        import_check_detects_imports_between_commands,
         engine_types_have_their_methods_in_one_file,
         inherent_impls_are_found_and_trait_impls_are_not,
         hub_and_engine_layers_match_the_docs,
         paths_in_the_docs_exist,
-        only_the_writer_writes_and_only_the_clock_reads_time,
+        only_designated_modules_send_writes_or_read_time,
         hack_test_runs_every_test_program,
-        every_select_is_biased,
-        select_without_bias_is_found,
-        no_message_has_a_plural_in_brackets,
+        every_tokio_select_is_biased,
+        select_check_detects_a_missing_biased_keyword,
+        no_message_has_a_plural_suffix_in_parentheses,
         modules::cycles_through_reexports_and_submodules_are_found,
     };
     vec![list.build()]
@@ -59,7 +59,7 @@ fn root() -> PathBuf {
         .to_owned()
 }
 
-fn pure_crates_reach_no_client_runtime_or_clock() {
+fn pure_crates_depend_on_no_client_runtime_or_clock() {
     for package in PURE {
         let output = Command::new(env!("CARGO"))
             .args([
@@ -159,7 +159,7 @@ fn no_command_imports_another() {
     );
 }
 
-fn import_between_commands_is_found() {
+fn import_check_detects_imports_between_commands() {
     let source = std::env::temp_dir().join(format!("commands-{}", std::process::id()));
     std::fs::create_dir_all(source.join("commands/status")).unwrap();
     for (name, text) in [
@@ -267,7 +267,7 @@ fn paths_in_the_docs_exist() {
 }
 
 /// Only the writer module may use the functions that send writes, and only the clock module those that read the time.
-fn only_the_writer_writes_and_only_the_clock_reads_time() {
+fn only_designated_modules_send_writes_or_read_time() {
     let rules = [
         ("PostParams", "crates/cluster/src/writer.rs"),
         ("PatchParams", "crates/cluster/src/writer.rs"),
@@ -306,7 +306,7 @@ fn selects(text: &str) -> Vec<bool> {
 }
 
 /// Without `biased`, tokio picks a branch at random, and a simulation can't replay a seed.
-fn every_select_is_biased() {
+fn every_tokio_select_is_biased() {
     let mut checked = 0;
     for entry in std::fs::read_dir(root().join("crates")).unwrap() {
         let source = entry.unwrap().path().join("src");
@@ -326,7 +326,7 @@ fn every_select_is_biased() {
     assert!(checked > 10, "only {checked} uses of select! were found");
 }
 
-fn select_without_bias_is_found() {
+fn select_check_detects_a_missing_biased_keyword() {
     let cases: [(&str, &[bool]); 5] = [
         ("tokio::select! { biased; () = a => {} }", &[true]),
         ("tokio::select! { () = a => {} }", &[false]),
@@ -340,7 +340,7 @@ fn select_without_bias_is_found() {
 }
 
 /// Messages say "1 cluster" and "3 clusters"; `windlass_api::text` has the functions for that.
-fn no_message_has_a_plural_in_brackets() {
+fn no_message_has_a_plural_suffix_in_parentheses() {
     // Exempt KubeFleet's message and kubectl's heading.
     let quoted = ["found all cluster needed as specified", "\"Port(s)\""];
     let mut found = Vec::new();

@@ -60,7 +60,7 @@ pub(crate) fn tests() -> Vec<Group> {
         profiles::cluster_profiles_are_created_and_kept_up_to_date,
         joining_again_rotates_the_credentials,
         rejected_token_is_reported_until_it_is_replaced,
-        a_token_is_renewed_when_it_is_due,
+        member_token_is_renewed_before_it_expires,
         kubeconfig_with_plugins_or_file_paths_is_rejected,
         broken_selector_leaves_placed_objects_running,
         purge_deletes_created_objects_and_keeps_adopted_ones after [broken_selector_leaves_placed_objects_running],
@@ -243,7 +243,7 @@ fn rejected_token_is_reported_until_it_is_replaced(fleet: &Fleet) {
     eventually("that is said", || is_on(fleet, "app", &MEMBERS));
 }
 
-fn a_token_is_renewed_when_it_is_due(fleet: &Fleet) {
+fn member_token_is_renewed_before_it_expires(fleet: &Fleet) {
     let expiry = || {
         let metrics = fleet.http("/metrics").unwrap_or_default();
         let series = "windlass_member_token_expiry_timestamp_seconds{cluster=\"member-2\"} ";

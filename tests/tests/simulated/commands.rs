@@ -45,7 +45,7 @@ pub(crate) fn tests() -> Vec<Group> {
     vec![
         scenarios! { set_up;
             every_command_accepts_every_form_of_placement_name,
-            a_mistyped_name_is_an_error,
+            commands_fail_on_a_mistyped_name,
             hub_without_leader_election_is_not_reported_as_stopped,
             unreadable_object_is_reported_and_never_treated_as_absent,
         }
@@ -145,7 +145,7 @@ fn every_command_accepts_every_form_of_placement_name(fleet: &Fleet) {
     );
 }
 
-fn a_mistyped_name_is_an_error(fleet: &Fleet) {
+fn commands_fail_on_a_mistyped_name(fleet: &Fleet) {
     for (command, code) in [
         ("status typo", 1),
         ("status team/typo", 1),

@@ -81,8 +81,8 @@ fn everywhere(fleet: &Fleet, what: &str, path: &str, expected: &str) -> bool {
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
-        a_copy_of_the_status_can_be_read_in_the_namespace,
-        rejected_status_copy_does_not_block_the_placement after [a_copy_of_the_status_can_be_read_in_the_namespace],
+        placement_status_copy_is_readable_in_the_namespace,
+        rejected_status_copy_does_not_block_the_placement after [placement_status_copy_is_readable_in_the_namespace],
         resource_placement_places_objects_of_its_namespace,
         changes_roll_out_and_deleted_objects_are_pruned after [resource_placement_places_objects_of_its_namespace],
         cluster_scoped_kinds_rbac_and_reserved_namespaces_are_rejected after [
@@ -175,7 +175,7 @@ fn rejected_status_copy_does_not_block_the_placement(fleet: &Fleet) {
     });
 }
 
-fn a_copy_of_the_status_can_be_read_in_the_namespace(fleet: &Fleet) {
+fn placement_status_copy_is_readable_in_the_namespace(fleet: &Fleet) {
     let available =
         "{.sourceStatus.conditions[?(@.type==\"ClusterResourcePlacementAvailable\")].status}";
     let synced = "{.status.conditions[?(@.type==\"ClusterResourcePlacementStatusSynced\")].status}";

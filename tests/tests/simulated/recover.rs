@@ -169,22 +169,22 @@ pub(crate) fn tests() -> Vec<Group> {
         restarted_hub_does_not_reapply_a_terminating_placement,
         members_keep_their_objects_after_a_hub_restore,
         recover_shows_what_the_hubs_version_would_change after [members_keep_their_objects_after_a_hub_restore],
-        accepting_the_hubs_version_delivers_it after [members_keep_their_objects_after_a_hub_restore],
-        accepting_the_clusters_version_changes_only_the_hub after [members_keep_their_objects_after_a_hub_restore],
+        recover_accept_hub_delivers_the_hub_version after [members_keep_their_objects_after_a_hub_restore],
+        recover_accept_cluster_changes_only_the_hub after [members_keep_their_objects_after_a_hub_restore],
         orphans_are_listed_and_not_deleted_by_mistake after [
-            accepting_the_hubs_version_delivers_it,
-            accepting_the_clusters_version_changes_only_the_hub,
+            recover_accept_hub_delivers_the_hub_version,
+            recover_accept_cluster_changes_only_the_hub,
         ],
-        an_adopted_orphan_is_placed_again_unchanged after [members_keep_their_objects_after_a_hub_restore],
+        orphans_adopt_recreates_the_placement_without_changing_objects after [members_keep_their_objects_after_a_hub_restore],
         deleting_an_orphan_affects_only_the_named_cluster after [
-            accepting_the_hubs_version_delivers_it,
-            accepting_the_clusters_version_changes_only_the_hub,
-            an_adopted_orphan_is_placed_again_unchanged,
+            recover_accept_hub_delivers_the_hub_version,
+            recover_accept_cluster_changes_only_the_hub,
+            orphans_adopt_recreates_the_placement_without_changing_objects,
         ],
         changes_reach_the_members_after_the_recovery after [
-            accepting_the_hubs_version_delivers_it,
-            accepting_the_clusters_version_changes_only_the_hub,
-            an_adopted_orphan_is_placed_again_unchanged,
+            recover_accept_hub_delivers_the_hub_version,
+            recover_accept_cluster_changes_only_the_hub,
+            orphans_adopt_recreates_the_placement_without_changing_objects,
         ],
     };
     vec![list.build()]
@@ -279,7 +279,7 @@ fn recover_shows_what_the_hubs_version_would_change(fleet: &Fleet) {
     assert!(status.contains("windlass recover web"), "{status}");
 }
 
-fn accepting_the_hubs_version_delivers_it(fleet: &Fleet) {
+fn recover_accept_hub_delivers_the_hub_version(fleet: &Fleet) {
     recover(fleet, "web --accept hub").unwrap();
     assert!(has(fleet, "web", "1"), "the hub's version is delivered");
     let secret = |member| fleet.get(member, "secret new -n web", "{.metadata.ownerReferences}");
@@ -295,7 +295,7 @@ fn accepting_the_hubs_version_delivers_it(fleet: &Fleet) {
     );
 }
 
-fn accepting_the_clusters_version_changes_only_the_hub(fixture: &Fixture) {
+fn recover_accept_cluster_changes_only_the_hub(fixture: &Fixture) {
     let fleet = &fixture.fleet;
     recover(fleet, "shop --accept cluster").unwrap();
     assert_eq!(value(fleet, "hub", "shop"), "2");
@@ -321,7 +321,7 @@ fn orphans_are_listed_and_not_deleted_by_mistake(fixture: &Fixture) {
     fixture.assert_unchanged(&["shop", "lost", "left"]);
 }
 
-fn an_adopted_orphan_is_placed_again_unchanged(fixture: &Fixture) {
+fn orphans_adopt_recreates_the_placement_without_changing_objects(fixture: &Fixture) {
     let fleet = &fixture.fleet;
     command(fleet, "orphans adopt lost-work --cluster member-1").unwrap();
     eventually("what was lost is placed again", || {

@@ -150,7 +150,7 @@ pub(crate) fn tests() -> Vec<Group> {
         back::failures_within_the_threshold_do_not_fail_the_run after [
             exceeding_the_failure_threshold_rolls_clusters_back,
         ],
-        labels::a_changed_label_waits_for_the_next_run,
+        labels::cluster_label_change_takes_effect_with_the_next_run,
         labels::a_rollback_restores_the_earlier_labels,
         labels::run_does_not_remove_a_protected_app_from_deselected_clusters,
         members::run_skips_deselected_clusters_and_reports_new_ones,

@@ -18,12 +18,12 @@ const METRIC: &str = "windlass_placement_blocked_clusters";
 pub fn tests() -> Vec<Group> {
     let scenarios = scenarios! { set_up;
         status_events_metrics_and_dashboard_name_the_blocking_cluster,
-        a_restart_repeats_no_status_and_no_event after [status_events_metrics_and_dashboard_name_the_blocking_cluster],
+        hub_restart_repeats_no_status_write_or_event after [status_events_metrics_and_dashboard_name_the_blocking_cluster],
         fixing_the_workload_clears_the_blocked_metric after [
             status_events_metrics_and_dashboard_name_the_blocking_cluster,
         ],
         clusters_with_the_same_problem_are_reported_together,
-        an_update_run_says_what_it_waits_for,
+        stuck_update_run_reports_the_blocking_cause,
         offline::unreachable_cluster_is_not_ready_despite_its_last_report,
         demo::demo_reports_the_blocked_rollout_and_serves_the_dashboard,
     };
@@ -167,7 +167,7 @@ fn status_events_metrics_and_dashboard_name_the_blocking_cluster(fleet: &mut Fle
     }
 }
 
-fn a_restart_repeats_no_status_and_no_event(fleet: &mut Fleet) {
+fn hub_restart_repeats_no_status_write_or_event(fleet: &mut Fleet) {
     let version = |fleet: &Fleet| fleet.get("hub", "crp web", "{.metadata.resourceVersion}");
     let before = (version(fleet), series(fleet, "web"));
     fleet.kill_hub();
@@ -212,7 +212,7 @@ metadata: {name: staged-1}
 spec: {placementName: staged, stagedRolloutStrategyName: gated}
 ";
 
-fn an_update_run_says_what_it_waits_for(fleet: &mut Fleet) {
+fn stuck_update_run_reports_the_blocking_cause(fleet: &mut Fleet) {
     let placement_says = |part: &str| {
         eventually(&format!("the placement says {part}"), || {
             ready(fleet, "crp staged", "message").contains(part)

@@ -23,7 +23,7 @@ pub(crate) fn tests() -> Vec<Group> {
         ready::bindings_of_earlier_releases_become_ready,
         index::undelivered_version_does_not_change_the_cluster_index,
         index::cluster_that_never_ran_a_version_has_no_index,
-        index::a_status_of_an_earlier_release_is_corrected,
+        index::binding_status_from_an_earlier_release_is_corrected,
         index::cluster_keeps_its_index_until_its_agent_responds,
         slow_agent::late_agent_response_costs_only_one_status_write,
         slow_agent::an_agent_that_never_answers_times_out,

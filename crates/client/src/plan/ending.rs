@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn deletion_lists_clusters_and_finalizers() {
+    fn deletion_preview_lists_clusters_and_finalizers() {
         let condition: Condition = serde_json::from_value(
             json!({"type": "ClusterResourcePlacementDeleting", "status": "True",
                 "reason": "WaitingForClusters", "message": "Waiting for 2\nclusters",

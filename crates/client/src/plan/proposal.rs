@@ -346,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn key_comes_from_the_manifest_name_and_namespace() {
+    fn placement_key_comes_from_the_manifest_name_and_namespace() {
         let own =
             json!({"kind": "ResourcePlacement", "metadata": {"name": "p", "namespace": "team"}});
         let none = json!({"kind": "ResourcePlacement", "metadata": {"name": "p"}});
@@ -397,7 +397,7 @@ mod tests {
     }
 
     #[test]
-    fn set_changes_a_field_or_explains_the_error() {
+    fn set_flag_changes_a_field_or_explains_the_error() {
         let rows = [
             ("spec.policy.numberOfClusters=5", Ok(json!(5))),
             ("spec.policy.tolerations[0].key=a", Ok(json!("a"))),

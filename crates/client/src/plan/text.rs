@@ -371,7 +371,7 @@ mod tests {
     }
 
     #[test]
-    fn preview_text_has_every_section() {
+    fn plan_output_includes_every_section() {
         let expected = "\
 ClusterResourcePlacement web: exists
 warning: spec.x is dropped

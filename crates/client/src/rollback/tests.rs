@@ -20,7 +20,7 @@ fn run_of(index: Option<&str>, state: &str, uid: &str) -> UpdateRun {
 }
 
 #[test]
-fn target_is_the_requested_or_last_deployed_index() {
+fn rollback_target_is_the_requested_or_last_deployed_index() {
     type Row = (
         Option<u64>,
         &'static [u64],
@@ -170,7 +170,7 @@ fn run_name_is_deterministic_distinct_and_short_enough() {
 }
 
 #[test]
-fn only_an_active_run_with_the_target_index_matches() {
+fn rollback_reuses_only_an_active_run_with_the_target_index() {
     for (index, state, expected) in [
         (Some("4"), "Run", true),
         (Some("4"), "Stop", false),

@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn only_possible_actions_are_offered() {
+    fn run_page_offers_only_the_possible_actions() {
         let asked = "ApprovalRequestCreated";
         for (state, words, stage, task, expected) in [
             ("Initialize", "Initialized", "", "", "Start"),
@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn truncated_stage_keeps_updating_clusters() {
+    fn truncated_stage_still_lists_clusters_in_progress() {
         let shown = of(&run("Run", "Progressing", "Progressing", ""), None, 1);
         let stage = &shown.view.stages[0];
         let names: Vec<&str> = stage

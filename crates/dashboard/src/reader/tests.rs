@@ -48,7 +48,7 @@ async fn a_revoked_permission_ends_updates_within_a_minute() {
 const TICKS: Duration = Duration::from_secs(1);
 
 #[tokio::test(start_paused = true)]
-async fn users_share_a_feed_until_it_is_abandoned() {
+async fn viewers_share_a_watch_until_the_last_one_leaves() {
     let feeds = Feeds::new();
     let requests_of_a_new_user = async || {
         let account = Arc::new(Account::default());
@@ -118,7 +118,7 @@ async fn denied_permission_check_has_limited_retries() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn optional_list_has_a_short_timeout() {
+async fn page_waits_only_briefly_for_optional_lists() {
     let mut account = Account::default();
     account.latency = Duration::from_millis(500);
     let mut reader = reader(&Arc::new(account), &Feeds::new());

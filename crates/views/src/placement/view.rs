@@ -181,7 +181,7 @@ mod tests {
     use crate::testing::placements::{placement, rolling};
 
     #[test]
-    fn json_has_counts_conditions_and_clocks() {
+    fn placement_json_has_counts_conditions_and_timeouts() {
         let running = Running {
             since: "2026-01-01T00:02:00Z".parse().unwrap(),
             digest: Some("ed14".into()),

@@ -217,7 +217,7 @@ fn phase_follows_the_conditions_and_spec_state() {
 }
 
 #[test]
-fn json_has_state_counts_and_tasks() {
+fn run_json_has_state_counts_and_tasks() {
     let reported = serde_json::to_value(view::of(&run("Run", &asks()))).unwrap();
     for (pointer, expected) in [
         ("/run", json!("web-3")),

@@ -305,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn summary_describes_purge_leftovers_and_timeout() {
+    fn leave_summary_describes_purge_leftovers_and_timeout() {
         let text = summary("a", false, true);
         assert!(
             text.contains("keeps running") && text.contains("no longer has rights"),

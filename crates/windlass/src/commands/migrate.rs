@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn summary_reports_objects_left_behind() {
+    fn migration_summary_reports_objects_left_behind() {
         let with = |status: &str| -> MemberCluster {
             serde_json::from_value(serde_json::json!({
                 "metadata": {"name": "east"}, "spec": {"identity": {"kind": "User", "name": "u"}},

@@ -49,7 +49,7 @@ pub fn command_first(mut args: Vec<OsString>, is_command: impl Fn(&str) -> bool)
 #[cfg(test)]
 mod tests {
     #[test]
-    fn global_flags_can_come_first() {
+    fn global_flags_can_precede_the_subcommand() {
         let words = |line: &str| line.split(' ').map(Into::into).collect::<Vec<_>>();
         for (given, expected) in [
             ("w --context=a -n b run list", "w run list --context=a -n b"),

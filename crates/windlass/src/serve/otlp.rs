@@ -45,7 +45,7 @@ pub fn endpoint(text: &str) -> Result<Url, String> {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn the_standard_variables_turn_traces_off() {
+    fn standard_otel_variables_disable_tracing() {
         for (name, value, expected) in [
             ("OTEL_SDK_DISABLED", "true", true),
             ("OTEL_SDK_DISABLED", "TRUE", true),

@@ -257,7 +257,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_changes_are_printed_even_after_a_new_list() {
+    fn watch_prints_only_changes_after_a_relist() {
         let listing = Listing {
             kinds: scopes::<Placement>("team"),
             namespace: "team",

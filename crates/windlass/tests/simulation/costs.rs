@@ -149,7 +149,7 @@ fn count_by_server<'a>(requests: impl Iterator<Item = &'a Sent>) -> BTreeMap<&'a
 }
 
 #[test]
-fn a_change_costs_the_same_with_more_clusters_and_placements() {
+fn requests_per_change_do_not_grow_with_fleet_size() {
     let [small, large] = [(EACH, 1), (3 * EACH, 8)].map(|(clusters, apps)| {
         let mut requests = on_fleet(clusters, apps, async |fleet| {
             write(&fleet.hub, "app-1", 1);
@@ -215,7 +215,7 @@ fn restart_writes_nothing_and_member_reads_do_not_grow_with_placements() {
 }
 
 #[test]
-fn a_fleet_at_rest_costs_only_probes_and_heartbeats() {
+fn idle_fleet_sends_only_probes_and_heartbeats() {
     let requests = on_fleet(EACH, 4, async |fleet| fleet.requests_within(120).await);
     let other = requests.iter().find(|sent| !sent.is_periodic());
     assert_eq!(other.map(|sent| &sent.path), None);

@@ -25,7 +25,7 @@ pub(super) fn tests() -> Group {
         agent_clock_skew_does_not_affect_cluster_health,
         deleted_member_namespace_is_recreated_despite_a_dead_agent after [force_removed_cluster_can_rejoin],
         member_namespace_is_deleted_once_its_cluster_is_gone after [force_removed_cluster_can_rejoin],
-        blocked_deletion_names_the_silent_cluster,
+        blocked_deletion_names_the_unresponsive_cluster,
     }
     .build()
 }
@@ -165,7 +165,7 @@ fn member_namespace_is_deleted_once_its_cluster_is_gone(Bed { agents, fleet }: &
     });
 }
 
-fn blocked_deletion_names_the_silent_cluster(Bed { agents, fleet }: &Bed) {
+fn blocked_deletion_names_the_unresponsive_cluster(Bed { agents, fleet }: &Bed) {
     agents.behave("quiet", Behaviour::Silent);
     eventually("the hub has noticed the silence", || {
         let healthy = "{.status.conditions[?(@.type==\"Healthy\")].status}";

@@ -134,7 +134,7 @@ pub fn an_external_placement_waits_for_its_run(fleet: &Fleet) {
 }
 
 /// The run updates one cluster at a time, so the other one keeps its version, and the placement has no index.
-pub fn a_canary_that_times_out_stalls_its_placement(fleet: &Fleet) {
+pub fn canary_timeout_marks_the_placement_as_stalled(fleet: &Fleet) {
     let run_on = |selector: &str| {
         let patch =
             format!(r#"{{"spec":{{"template":{{"spec":{{"nodeSelector":{selector}}}}}}}}}"#);

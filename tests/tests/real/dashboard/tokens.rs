@@ -102,7 +102,7 @@ pub fn each_user_has_their_own_permissions(bed: &mut Bed) {
     assert!(!bed.fleet.log().contains(&token));
 }
 
-pub fn a_tenant_sees_one_namespace(bed: &mut Bed) {
+pub fn tenant_sees_only_their_own_namespace(bed: &mut Bed) {
     for namespace in ["shop", "cache"] {
         let placement = json!({ "apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ResourcePlacement",
             "metadata": { "name": format!("of-{namespace}"), "namespace": namespace },

@@ -41,12 +41,12 @@ webhooks:
 
 pub(super) fn tests() -> Group {
     scenarios! { || Cluster::up("takeover", 0);
-        one_command_replaces_kubefleet_and_one_brings_it_back,
+        helm_install_replaces_kubefleet_and_uninstall_restores_it,
     }
     .build()
 }
 
-fn one_command_replaces_kubefleet_and_one_brings_it_back(cluster: &Cluster) {
+fn helm_install_replaces_kubefleet_and_uninstall_restores_it(cluster: &Cluster) {
     install_kubefleet(cluster);
     let before = delivered(cluster);
     let replicas = || cluster.get(HUB, "{.spec.replicas}");

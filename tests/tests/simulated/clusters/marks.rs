@@ -13,7 +13,7 @@ pub fn tests() -> Group {
     let list = scenarios! {
         rejoining_restores_labels_and_taints,
         repeated_join_changes_only_the_given_labels_and_taints,
-        another_cluster_inherits_labels_only_with_replace,
+        replacement_cluster_inherits_labels_only_with_the_replace_flag,
         rejoining_with_the_same_agent_restores_labels,
         a_cluster_leaves_even_if_its_labels_can_not_be_recorded,
     };
@@ -93,7 +93,7 @@ fn repeated_join_changes_only_the_given_labels_and_taints() {
     }
 }
 
-fn another_cluster_inherits_labels_only_with_replace() {
+fn replacement_cluster_inherits_labels_only_with_the_replace_flag() {
     let fleet = set_up("rejoin-other", 2);
     fleet.leave("member-1", &[]).unwrap();
     join_as(&fleet, "member-1", "member-2", "--replace").unwrap();

@@ -59,7 +59,7 @@ fn start(fleet: &Fleet, name: &str) {
     assert_eq!(versions(fleet, name), "a a a");
 }
 
-pub fn a_changed_label_waits_for_the_next_run(fleet: &mut Fleet) {
+pub fn cluster_label_change_takes_effect_with_the_next_run(fleet: &mut Fleet) {
     let name = "tier";
     start(fleet, name);
     let ready = |fleet: &Fleet| {

@@ -88,7 +88,7 @@ pub fn cluster_that_never_ran_a_version_has_no_index(Fixture { fleet, .. }: &Fix
 }
 
 /// Earlier releases recorded the rejected snapshot in the binding's status, or no snapshot at all.
-pub fn a_status_of_an_earlier_release_is_corrected(fixture: &mut Fixture) {
+pub fn binding_status_from_an_earlier_release_is_corrected(fixture: &mut Fixture) {
     let app = placed(fixture, "earlier", Scope::Cluster, ROLLING);
     app.write("v: '1'");
     app.until_failed("Overridden");

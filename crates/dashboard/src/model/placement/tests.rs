@@ -141,7 +141,7 @@ fn binding(cluster: &str, state: &str, generation: i64) -> Arc<Binding> {
 }
 
 #[test]
-fn a_cluster_is_shown_until_its_objects_are_removed() {
+fn deselected_cluster_is_listed_until_its_objects_are_removed() {
     let bindings = [binding("a", "Bound", 1), binding("b", "Unscheduled", 2)];
     for (deleted, expected) in [
         (None, [("b", Leaving, Some(2)), ("a", Ready, Some(2))]),
@@ -196,7 +196,7 @@ fn state_counts_include_omitted_clusters() {
 }
 
 #[test]
-fn a_cluster_with_earlier_overrides_is_behind() {
+fn cluster_with_outdated_overrides_is_shown_as_behind() {
     let held = entry("a", "2", "RolloutStarted ChangePending Available");
     let entries = [held, entry("b", "2", "RolloutStarted Available")];
     let mut web = Arc::unwrap_or_clone(placement("web", "2", SCHEDULED, &entries));

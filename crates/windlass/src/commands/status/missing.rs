@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn message_names_each_missing_placement() {
+    fn status_warning_names_each_missing_placement() {
         let bound = BTreeMap::from([
             (ObjectKey::cluster("shop"), 3),
             (ObjectKey::cluster("web"), 2),

@@ -100,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_change_is_shown_once() {
+    fn status_watch_prints_each_change_once() {
         let now: Timestamp = "2026-01-01T12:00:05Z".parse().unwrap();
         let later = now + Duration::from_secs(1);
         let mut lines = Screen::new(Output::Table, false);

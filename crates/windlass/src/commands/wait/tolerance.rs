@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn invalid_limits_are_refused() {
+    fn invalid_max_unreachable_values_are_rejected() {
         for text in ["", "%", "-1", "1.5", "101%", "ten", "5 %"] {
             assert!(text.parse::<Tolerance>().is_err(), "{text}");
         }

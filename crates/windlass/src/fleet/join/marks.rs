@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn flags_change_only_the_keys_that_they_name() {
+    fn label_and_taint_flags_change_only_the_given_keys() {
         let mut cluster = MemberCluster::default();
         for (flags, expected) in [
             (

@@ -287,7 +287,7 @@ fn hub_accepts_go_flag_syntax_and_rejects_invalid_flags() {
 }
 
 #[test]
-fn only_hub_arguments_are_rewritten() {
+fn go_style_flags_are_rewritten_only_for_the_hub() {
     let ours = |args: &[&str]| -> Vec<String> {
         let args = normalize_args(args.iter().map(OsString::from));
         args.into_iter()

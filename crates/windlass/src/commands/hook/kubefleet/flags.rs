@@ -107,7 +107,7 @@ fn value(args: &[String], flag: &str) -> String {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn both_hubs_must_select_the_same_objects() {
+    fn takeover_requires_the_same_selection_flags_as_kubefleet() {
         for (theirs, ours, is_accepted) in [
             ("--enable-workload=false --v=5 -add_dir_header", "", true),
             ("--enable-workload=true", "", false),
