@@ -178,8 +178,8 @@ pub fn clear(status: &mut PlacementStatus) {
     }
 }
 
-/// Stalled, if one of the clusters that `counts` accepts has timed out. A timeout of an older version doesn't count,
-/// because the new version may fix it.
+/// Returns Stalled if a cluster that passes the filter `counts` has timed out. A timeout of an older version is
+/// ignored, because the new version may fix it.
 #[must_use]
 pub fn timed_out(status: &PlacementStatus, counts: impl Fn(&str) -> bool) -> Option<Readiness> {
     let number = |index: &Option<String>| index.as_ref()?.parse::<u64>().ok();

@@ -265,8 +265,8 @@ impl Default for Budget {
     }
 }
 
-/// How many slots found no cluster: the number of PickN or the names of PickFixed, minus the selected clusters, but
-/// at most the number of decisions against a cluster, because these explain the reason.
+/// The number of clusters that PickN or PickFixed asks for but did not get. It is at most the number of recorded
+/// rejections, because those explain the reason.
 #[must_use]
 pub fn unfilled_slots(
     policy: Option<&PlacementPolicy>,

@@ -115,7 +115,7 @@ impl fmt::Display for Why {
 pub enum Outcome {
     /// The eviction can't be carried out, now or later.
     Invalid,
-    /// The binding with that UID must be deleted if it has not changed since. The eviction is then executed.
+    /// Execute the eviction: delete the binding with this UID, unless it has changed since it was read.
     Evict(String),
     /// The deletion of the binding was requested.
     Executed,

@@ -122,7 +122,7 @@ pub struct OverrideSnapshots<'a> {
 }
 
 impl<'a> OverrideSnapshots<'a> {
-    /// Takes the snapshots of ClusterResourceOverrides and those of ResourceOverrides.
+    /// `cluster` names snapshots of ClusterResourceOverrides, and `namespaced` names snapshots of ResourceOverrides.
     #[must_use]
     pub fn new(cluster: Option<&'a [String]>, namespaced: Option<&'a [NamespacedName]>) -> Self {
         Self {

@@ -262,7 +262,7 @@ impl Order {
     }
 }
 
-/// Whether Go omits a field of a struct.
+/// Whether Go's `omitempty` drops this field.
 fn is_omitted(field: &str, value: &Value) -> bool {
     let is_empty = match value {
         Value::Null => true,

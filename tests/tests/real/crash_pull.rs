@@ -7,7 +7,7 @@ use windlass_tests::{Fleet, Group, condition, scenarios};
 
 use crate::crash::{STRIDE, full_strides, name_of};
 
-/// A lower bound on the number of writes in the lifecycle.
+/// The minimum number of writes from the placement's creation to its deletion.
 const WRITES: usize = 20;
 
 const CLUSTER: &str = "

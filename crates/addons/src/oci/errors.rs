@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn unrecognized_error_body_leaves_the_failure_unchanged() {
+    fn unparseable_registry_error_keeps_the_original_error() {
         for body in ["", "<html>", "{}", r#"{"errors":[]}"#, r#"{"errors":"x"}"#] {
             let base = Failure::of_status(404, None, "answered 404".to_owned()).unwrap();
             let found = detailed(base.clone(), None, body.as_bytes(), &Secrets::default());

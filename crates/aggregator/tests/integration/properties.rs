@@ -291,7 +291,7 @@ fn status_of_a_thousand_clusters_fits_in_one_mebibyte() {
 }
 
 #[test]
-fn selected_resources_are_omitted_to_leave_room_for_clusters() {
+fn oversized_status_drops_selected_resources_before_clusters() {
     let mut world = World::rolling("1").bound("a snap=1 RS=T");
     world.budget = Budget {
         total: 1_200,

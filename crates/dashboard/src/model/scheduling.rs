@@ -33,7 +33,7 @@ pub fn of(mut picture: Picture, search: &str) -> Scheduling {
         .unwrap_or_default();
     let status = status.unwrap_or_default();
     picture.clusters = with_assumed_heartbeats(&picture.clusters, picture.now);
-    // Only the hub's own records make a cluster count as chosen.
+    // Use only the rejections of this computation. A cluster is shown as chosen only if the hub has recorded that.
     let computed = schedule_on(&picture, &name).unselected;
     let bindings = picture.bindings.iter().filter(|binding| {
         binding.metadata.deletion_timestamp.is_none()

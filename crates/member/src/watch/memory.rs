@@ -198,8 +198,8 @@ impl Memory {
         memory.clean.insert(id_digest(&id), state_digest(state));
     }
 
-    /// How long to leave a change by somebody else alone, and how many were reverted in a row; none if it can be
-    /// reverted now.
+    /// Returns the delay before an external change is reverted, and the number of reverts in a row. `None` means that
+    /// the change can be reverted now.
     pub fn revert_backoff(&self, id: &ManifestId, now: Instant) -> Option<(Duration, u32)> {
         let memory = self.lock();
         let backoff = memory.revert_backoffs.get(&id.any_version())?;

@@ -317,7 +317,7 @@ fn history_limit_keeps_snapshots_that_are_in_use() {
 
 /// Under External, a version that no run has rolled out can't be a target of a rollback.
 #[test]
-fn history_limit_prefers_rolled_out_snapshots_under_external() {
+fn external_strategy_prunes_never_rolled_out_snapshots_first() {
     let mut store = Store::new();
     for content in 0..6 {
         let known: Vec<_> = store.values().cloned().collect();
