@@ -150,9 +150,8 @@ pub fn of_clusters(
     let mut head = cells(["CLUSTER", "INDEX", "STATE", "REASON", "AGE"]);
     head.extend(clocks.iter().flat_map(|_| cells(["WAITING", "TIMES OUT"])));
     head.push("MESSAGE".to_owned());
-    let mut rows = vec![head];
-    rows.extend(entries.into_iter().map(|entry| row(entry, now, clocks)));
-    text + "\n" + &table::truncated(&rows, limit)
+    let rows = entries.into_iter().map(|entry| row(entry, now, clocks));
+    text + "\n" + &table::truncated(head, rows, limit)
 }
 
 /// Notes that matter even if all clusters are ready: the hub's additions to the Scheduled message, such as why the

@@ -11,10 +11,9 @@ use self::state::Phase;
 
 /// Whether a run has started and not ended, even if it is stopped. A run that starts later supersedes it.
 pub fn is_under_way(run: &UpdateRun) -> bool {
-    let view = view::of(run);
-    !view.ended
+    !has_ended(run)
         && !matches!(
-            view.state,
+            view::of(run).state,
             Phase::Pending | Phase::Initializing | Phase::Initialized | Phase::Deleting
         )
 }

@@ -19,11 +19,18 @@ pub(crate) fn since(time: Option<&Time>, now: Timestamp) -> String {
     time.map_or_else(|| "-".to_owned(), |time| age(time.0, now))
 }
 
-/// A table with at most `limit` rows below the heading, followed by the number of omitted rows.
-pub(crate) fn truncated(rows: &[Vec<String>], limit: Option<usize>) -> String {
-    match limit.and_then(|limit| rows.split_at_checked(limit.saturating_add(1))) {
-        None | Some((_, [])) => table(rows),
-        Some((shown, rest)) => format!("{}and {} more\n", table(shown), rest.len()),
+/// A table with at most `limit` rows below the heading, followed by the number of omitted rows. Omitted rows are
+/// never formatted.
+pub(crate) fn truncated(
+    heading: Vec<String>,
+    mut rows: impl ExactSizeIterator<Item = Vec<String>>,
+    limit: Option<usize>,
+) -> String {
+    let mut shown = vec![heading];
+    shown.extend(rows.by_ref().take(limit.unwrap_or(usize::MAX)));
+    match rows.len() {
+        0 => table(&shown),
+        more => format!("{}and {more} more\n", table(&shown)),
     }
 }
 

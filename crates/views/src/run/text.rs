@@ -218,19 +218,19 @@ fn clusters(stages: &[Stage], now: Timestamp, limit: Option<usize>) -> String {
     if limit.is_some_and(|limit| limit < all.len()) {
         all.stable_sort_by_key(|(_, cluster)| cluster.state.rank());
     }
-    let mut rows = vec![cells(["CLUSTER", "STAGE", "STATE", "SINCE", "MESSAGE"])];
-    for (stage, cluster) in all {
+    let head = cells(["CLUSTER", "STAGE", "STATE", "SINCE", "MESSAGE"]);
+    let rows = all.into_iter().map(|(stage, cluster)| {
         let message = match cluster.state.is_done() {
             true => String::new(),
             false => line(&cluster.message),
         };
-        rows.push(cells([
+        cells([
             &cluster.name,
             &stage.name,
             cluster.state.text(),
             &since(cluster.since.as_ref(), now),
             &message,
-        ]));
-    }
-    format!("\n{}", truncated(&rows, limit))
+        ])
+    });
+    format!("\n{}", truncated(head, rows, limit))
 }
