@@ -103,6 +103,14 @@ fn sources(dir: &Path, found: &mut Vec<PathBuf>) {
     }
 }
 
+/// The Rust files in a crate's `src` folder, without test files.
+fn product_sources(source: &Path) -> Vec<PathBuf> {
+    let mut files = Vec::new();
+    sources(source, &mut files);
+    files.retain(|file| !modules::is_test(file.strip_prefix(source).unwrap()));
+    files
+}
+
 /// Each test program takes time to link, and `hack/test` selects the programs by name.
 fn hack_test_runs_every_test_program() {
     let args = ["metadata", "--offline", "--no-deps", "--format-version=1"];
@@ -194,11 +202,8 @@ fn inherent_impls(text: &str) -> BTreeSet<String> {
 /// A call of a method that another file adds needs no import, so the test for cycles would miss it.
 fn engine_types_have_their_methods_in_one_file() {
     let source = root().join("crates/member/src");
-    let mut files = Vec::new();
-    sources(&source, &mut files);
-    files.retain(|file| !modules::is_test(file.strip_prefix(&source).unwrap()));
     let mut checked = 0;
-    for file in files {
+    for file in product_sources(&source) {
         let text = std::fs::read_to_string(&file).unwrap();
         let words = modules::tokens(&text);
         for name in inherent_impls(&text) {
@@ -310,10 +315,7 @@ fn every_tokio_select_is_biased() {
     let mut checked = 0;
     for entry in std::fs::read_dir(root().join("crates")).unwrap() {
         let source = entry.unwrap().path().join("src");
-        let mut files = Vec::new();
-        sources(&source, &mut files);
-        files.retain(|file| !modules::is_test(file.strip_prefix(&source).unwrap()));
-        for file in files {
+        for file in product_sources(&source) {
             let found = selects(&std::fs::read_to_string(&file).unwrap());
             assert!(
                 !found.contains(&false),
@@ -346,10 +348,7 @@ fn no_message_has_a_plural_suffix_in_parentheses() {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(root().join("crates")).unwrap() {
         let source = entry.unwrap().path().join("src");
-        let mut files = Vec::new();
-        sources(&source, &mut files);
-        files.retain(|file| !modules::is_test(file.strip_prefix(&source).unwrap()));
-        for file in files {
+        for file in product_sources(&source) {
             let text = std::fs::read_to_string(&file).unwrap();
             let product = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
             let lines = product.lines().filter(|line| {
