@@ -177,6 +177,7 @@ pub(super) fn is_in_progress(picture: &Picture, binding: &Binding, digest: Optio
 
 fn differs(old: &Binding, next: &Binding) -> bool {
     let (old, next) = (&old.spec, &next.spec);
+    // Writing out the defaults of a strategy keeps the assignment, but still changes the binding.
     Assignment::of(old) != Assignment::of(next) || old.apply_strategy != next.apply_strategy
 }
 

@@ -492,12 +492,11 @@ fn retarget(
     let wanted = Assignment::new(&latest.name, lists.as_snapshots(), Some(apply));
     // KubeFleet's hub writes fewer defaults into the spec. A strategy with the same meaning stays, because rewriting it
     // would apply everything again.
-    let same = spec
-        .apply_strategy
-        .take()
-        .filter(|now| EffectiveApply::of(Some(now)) == wanted.apply);
+    let before = spec.apply_strategy.take();
     wanted.write_to(spec);
-    spec.apply_strategy = same.or(spec.apply_strategy.take());
+    if before.is_some() && EffectiveApply::of(before.as_ref()) == wanted.apply {
+        spec.apply_strategy = before;
+    }
     spec.state = BindingState::Bound;
     let effect = overrides.effect(&binding.spec);
     permission::grant(binding, effect);
