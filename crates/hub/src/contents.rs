@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 
-use kube::core::{GroupVersionKind, ObjectMeta};
+use kube::core::ObjectMeta;
 use kube::{Client, ResourceExt};
 use parking_lot::Mutex;
 use serde_json::Value;
@@ -215,7 +215,7 @@ impl Contents {
         placement: &ObjectKey,
         owner: &ObjectKey,
     ) -> Result<bool, ApiError> {
-        let kind = GroupVersionKind::gvk(&id.group, &id.version, &id.kind);
+        let kind = id.gvk();
         let is_allowed = placement.namespace.is_empty()
             || self.filter.confinement().kind(&id.group, &id.kind).is_ok();
         if !(is_allowed

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use dashmap::DashMap;
 use kube::ResourceExt;
-use kube::core::{ApiResource, GroupVersionKind};
+use kube::core::ApiResource;
 use windlass_api::ObjectKey;
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::catalog::{Catalog, Listed};
@@ -51,7 +51,7 @@ impl History {
         if let Some(known) = remembered.kept.get(id) {
             return Ok(*known);
         }
-        let kind = ApiResource::from_gvk(&GroupVersionKind::gvk(&id.group, &id.version, &id.kind));
+        let kind = ApiResource::from_gvk(&id.gvk());
         let is_kept = match writer
             .get_dyn(&kind, id.namespace.as_deref(), &id.name)
             .await

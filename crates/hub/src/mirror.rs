@@ -8,7 +8,6 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kube::core::GroupVersionKind;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use windlass_api::conditions::Status;
@@ -184,7 +183,7 @@ impl ReportBack {
     /// Writes a status to the hub's object, if the object exists and has another status.
     async fn put(&self, reported: &Reported, given: Given) -> Result<(), ApiError> {
         let id = &reported.id;
-        let kind = GroupVersionKind::gvk(&id.group, &id.version, &id.kind);
+        let kind = id.gvk();
         let Some(known) = self.discovery.kind(&kind).await? else {
             return Ok(());
         };

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use kube_core::GroupVersion;
+use kube_core::{GroupVersion, GroupVersionKind};
 use serde_json::Value;
 use windlass_api::conditions::ManifestReason::{self, DecodingErred, FoundGenerateName};
 use windlass_api::names::{GUARD, HUB_NAMESPACE, SERVICE_ACCOUNT};
@@ -35,6 +35,12 @@ impl ManifestId {
             version: String::new(),
             ..self.clone()
         }
+    }
+
+    /// Returns the group, version and kind.
+    #[must_use]
+    pub fn gvk(&self) -> GroupVersionKind {
+        GroupVersionKind::gvk(&self.group, &self.version, &self.kind)
     }
 
     /// Returns the `apiVersion`, such as `apps/v1`.

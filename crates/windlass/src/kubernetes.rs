@@ -36,17 +36,13 @@ pub fn placement_selector(name: &str) -> String {
     format!("{}={name}", labels::PARENT_PLACEMENT)
 }
 
-pub fn gvk_of(id: &ManifestId) -> GroupVersionKind {
-    GroupVersionKind::gvk(&id.group, &id.version, &id.kind)
-}
-
 /// Reads an object of any kind. Returns `None` if the object or its kind does not exist.
 pub async fn get_object(
     discovery: &Discovery,
     server: &Writer,
     id: &ManifestId,
 ) -> Result<Option<DynamicObject>, ApiError> {
-    let Some(kind) = discovery.kind(&gvk_of(id)).await? else {
+    let Some(kind) = discovery.kind(&id.gvk()).await? else {
         return Ok(None);
     };
     let namespace = id.namespace.as_deref();

@@ -5,12 +5,11 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use futures::{StreamExt, stream};
 use kube::Client;
-use kube::core::{ApiResource, GroupVersionKind};
+use kube::core::ApiResource;
 use parking_lot::Mutex;
 use windlass_api::work::AppliedResourceMeta;
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Discovery, Gate, Writer};
-use windlass_render::manifest::ManifestId;
 
 use crate::client::applier::Applier;
 use crate::client::writer::MemberWriter;
@@ -79,14 +78,10 @@ impl Connection {
         &self,
         entry: &AppliedResourceMeta,
     ) -> Result<Option<ApiResource>, ApiError> {
-        let (gvk, plural) = (gvk_of(&id_of(entry)), entry.resource.as_deref());
+        let (gvk, plural) = (id_of(entry).gvk(), entry.resource.as_deref());
         match plural.filter(|plural| !plural.is_empty()) {
             Some(plural) => Ok(Some(ApiResource::from_gvk_with_plural(&gvk, plural))),
             None => Ok(self.discovery.kind(&gvk).await?.map(|known| known.resource)),
         }
     }
-}
-
-pub(crate) fn gvk_of(id: &ManifestId) -> GroupVersionKind {
-    GroupVersionKind::gvk(&id.group, &id.version, &id.kind)
 }

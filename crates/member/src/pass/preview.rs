@@ -12,7 +12,7 @@ use windlass_render::deletion::{Case, Cause, Contents, Verdict, decide};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::revision::{Record, Revision};
 
-use crate::client::connection::{Connection, gvk_of};
+use crate::client::connection::Connection;
 use crate::client::works::Works;
 use crate::pass::apply::explain;
 use crate::pass::dry_run::{Against, Comparer};
@@ -126,7 +126,7 @@ impl Previewer<'_> {
         facts: &Facts,
     ) -> Result<Option<ObjectPreview>, ApiError> {
         let id = id_of(entry);
-        let kind = self.connection.discovery.kind(&gvk_of(&id)).await?;
+        let kind = self.connection.discovery.kind(&id.gvk()).await?;
         let Some(kind) = kind.filter(|_| entry.origin != Some(Origin::Adopted)) else {
             return Ok(None);
         };

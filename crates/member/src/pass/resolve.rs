@@ -5,7 +5,6 @@ use windlass_api::conditions::ManifestReason;
 use windlass_cluster::{ApiError, Discovery, clock};
 use windlass_render::manifest::{Manifest, ManifestId, Problem};
 
-use crate::client::connection::gvk_of;
 use crate::pass::facts::Facts;
 use crate::pass::item::Item;
 use crate::watch::memory::Memory;
@@ -27,7 +26,7 @@ pub(crate) async fn resolve(
         .collect();
     for item in items.iter_mut().filter(|item| item.problem.is_none()) {
         let id = item.manifest.id.clone();
-        match discovery.kind(&gvk_of(&id)).await? {
+        match discovery.kind(&id.gvk()).await? {
             None if crds.iter().any(|crd| defines(crd, &id)) => {
                 item.wait(format!(
                     "waiting for the kind {} to be established on the cluster",

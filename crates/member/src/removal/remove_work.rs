@@ -8,7 +8,7 @@ use windlass_cluster::discovery::KnownKind;
 use windlass_render::parent::whose;
 use windlass_render::revision::{Record, text_of};
 
-use crate::client::connection::{Connection, gvk_of};
+use crate::client::connection::Connection;
 use crate::client::works::{Works, belongs_to_another};
 use crate::join::claimant::{Claimant, Intent};
 use crate::removal::demand::Demand;
@@ -148,7 +148,7 @@ impl WorkRemover<'_> {
             let is_there = kinds
                 .iter()
                 .any(|kind| kind.resource.kind == id.kind && kind.resource.group == id.group);
-            if !is_there && let Some(kind) = self.connection.discovery.kind(&gvk_of(&id)).await? {
+            if !is_there && let Some(kind) = self.connection.discovery.kind(&id.gvk()).await? {
                 kinds.push(kind);
             }
         }

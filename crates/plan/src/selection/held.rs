@@ -146,7 +146,7 @@ impl<'a> Judge<'a> {
         if is_vouched(&missing.object) || !self.selects(id, &labels) {
             return Verdict::Goes;
         }
-        let kind = kind_of(id);
+        let kind = id.gvk();
         // Without any metadata, only the rule for claims can apply.
         if self.filter.passes_over(&kind, &ObjectMeta::default()) {
             return Verdict::Stays(Why::HubWorkloads);
@@ -206,10 +206,6 @@ impl<'a> Judge<'a> {
             }
         }
     }
-}
-
-fn kind_of(id: &ManifestId) -> GroupVersionKind {
-    GroupVersionKind::gvk(&id.group, &id.version, &id.kind)
 }
 
 fn labels_of(manifest: &Manifest) -> BTreeMap<String, String> {
@@ -315,7 +311,7 @@ pub fn message_while_stuck(
         let is_namespace = id.group.is_empty() && id.kind == "Namespace";
         let namespace = id.namespace.as_ref().or(is_namespace.then_some(&id.name));
         let is_confined = || filter.confinement().kind(&id.group, &id.kind).is_err();
-        if unserved == Some(&kind_of(id)) {
+        if unserved == Some(&id.gvk()) {
             Some(Why::Definition)
         } else if namespace.is_some_and(|namespace| filter.is_reserved(namespace)) {
             Some(Why::NamespaceExcluded)

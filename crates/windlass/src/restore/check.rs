@@ -16,7 +16,6 @@ use windlass_plan::selection::matcher;
 use windlass_render::manifest::ManifestId;
 
 use super::Object;
-use crate::kubernetes::gvk_of;
 
 /// Compares the objects with the placement's current and future selection. `then` is the next step to suggest after a
 /// manual fix.
@@ -113,7 +112,7 @@ fn problems(
     for object in objects {
         let id = &object.id;
         let is_selected = interest.selects(Candidate {
-            kind: &gvk_of(id),
+            kind: &id.gvk(),
             namespace: id.namespace.as_deref(),
             name: &id.name,
             labels: &labels_of(&object.manifest),

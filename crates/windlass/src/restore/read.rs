@@ -14,7 +14,7 @@ use windlass_plan::selection::order;
 use windlass_status::digest::Digest;
 
 use super::{Object, entries};
-use crate::kubernetes::{get_object, gvk_of};
+use crate::kubernetes::get_object;
 
 /// Reads an AppliedWork's objects in the form that they had on the hub, in creation order.
 ///
@@ -63,7 +63,7 @@ async fn read_live(
     let Some(plural) = entry.resource.as_ref().filter(|plural| !plural.is_empty()) else {
         return get_object(discovery, member, &id).await;
     };
-    let kind = ApiResource::from_gvk_with_plural(&gvk_of(&id), plural);
+    let kind = ApiResource::from_gvk_with_plural(&id.gvk(), plural);
     let namespace = id.namespace.as_deref();
     member.get_dyn(&kind, namespace, &id.name).await
 }

@@ -12,7 +12,7 @@ use windlass_plan::selection::sanitise::sanitise;
 use windlass_plan::selection::written::Written;
 
 use super::Object;
-use crate::kubernetes::{Context, gvk_of, update, wait};
+use crate::kubernetes::{Context, update, wait};
 use crate::terminal::stdio::print_line;
 
 /// How long to wait for a new CustomResourceDefinition to be established.
@@ -69,7 +69,7 @@ async fn kind_of(
     may_be_new: bool,
 ) -> Result<KnownKind, Failure> {
     let id = &object.id;
-    let gvk = gvk_of(id);
+    let gvk = id.gvk();
     let timeout = if may_be_new {
         CRD_TIMEOUT
     } else {

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_client::{Failure, objects};
-use windlass_cluster::{ApiError, Propagation, Writer};
+use windlass_cluster::{Propagation, Writer};
 use windlass_hub::run::KUBEFLEET_LEASE;
 
 use super::{HUB, poll, wait_for_end_of_pods};
@@ -88,7 +88,14 @@ pub async fn stop(hub: &Writer, name: &str, flags: &[String]) -> Result<(), Fail
 /// Deletes KubeFleet's Lease, so that the new hub need not wait for it to expire. A failure only costs time.
 async fn delete_lease(hub: &Writer) {
     let kind = ApiResource::erase::<Lease>(&());
-    if let Err(error) = delete(hub, &kind, Some(HUB_NAMESPACE), KUBEFLEET_LEASE).await {
+    let deleted = hub.delete_dyn(
+        &kind,
+        Some(HUB_NAMESPACE),
+        KUBEFLEET_LEASE,
+        None,
+        Propagation::Background,
+    );
+    if let Err(error) = deleted.await {
         print_line(&format!(
             "the hub will wait until KubeFleet's Lease expires, because it can't be deleted: {error}"
         ));
@@ -154,22 +161,8 @@ async fn delete_webhooks(hub: &Writer) -> Result<(), Failure> {
         (&mutating, "mutating"),
     ] {
         let name = format!("fleet-{purpose}-webhook-configuration");
-        let deleted = delete(hub, kind, None, &name).await;
-        deleted.context(&format!("deleting {name}"))?;
+        let deleted = hub.delete_dyn(kind, None, &name, None, Propagation::Background);
+        deleted.await.context(&format!("deleting {name}"))?;
     }
     Ok(())
-}
-
-/// Deletes an object if it exists.
-async fn delete(
-    hub: &Writer,
-    kind: &ApiResource,
-    namespace: Option<&str>,
-    name: &str,
-) -> Result<(), ApiError> {
-    let deleted = hub.delete_dyn(kind, namespace, name, None, Propagation::Background);
-    match deleted.await {
-        Err(ApiError::NotFound(_)) => Ok(()),
-        result => result,
-    }
 }

@@ -20,6 +20,7 @@ use windlass_plan::owner::named_by;
 use windlass_rollout::resolve;
 use windlass_status::defaults::{EffectiveRolling, rollout_type};
 use windlass_status::ready::{Facts, Readiness, classify};
+use windlass_views::placement::is_external;
 
 use super::differences::work_of;
 use super::wanted::index_of;
@@ -237,7 +238,7 @@ async fn read(
         ))
     })?;
     let live = found.ok_or_else(|| one(format!("there is no placement {placement}")))?;
-    if rollout_type(live.spec.strategy.as_ref()) == RolloutStrategyType::External {
+    if is_external(&live) {
         return Err(one(format!(
             "placement {placement} rolls out only by update runs (strategy External): apply the objects that it \
              selects on the hub, start a run, then: {then}"

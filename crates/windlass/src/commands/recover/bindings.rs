@@ -2,7 +2,7 @@
 
 use kube::Client;
 use windlass_api::collections::StableSort;
-use windlass_api::scoped::Binding;
+use windlass_api::scoped::{Binding, Scope};
 use windlass_api::text::natural;
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::ApiError;
@@ -17,8 +17,8 @@ use crate::restore::kept::Kept;
 pub async fn bindings(hub: &Client, of: &Selection) -> Result<Found<Binding>, Failure> {
     let mut apis = scoped_apis::<Binding>(hub, &of.namespace);
     if of.placement.is_some() {
-        // A placement without a namespace is cluster-scoped, so keep only the first API, the cluster-scoped one.
-        apis.truncate(1);
+        // A placement without a namespace is cluster-scoped.
+        apis.retain(|(scope, _)| *scope == Scope::of_namespace(Some(&of.namespace)));
     }
     let label = of.placement.as_ref();
     let label = label.map(|placement| placement_selector(&placement.name));

@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::sync::Arc;
-use std::time::Duration;
 
 use kube::Client;
 use windlass_api::ObjectKey;
@@ -19,11 +18,9 @@ use windlass_plan::owner::{named_by, placement_of};
 use windlass_plan::render::Refusal;
 use windlass_render::manifest::Manifest;
 
+use crate::kubernetes::wait::SYNC_TIMEOUT;
 use crate::restore::kept::Kept;
 use crate::restore::snapshots::{content, master_of};
-
-/// How long to wait for the overrides to be listed.
-const SYNC_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub struct DesiredManifests {
     /// The content of each snapshot, or the error from reading it.
