@@ -20,6 +20,10 @@ const KEPT: usize = 60;
 /// A failed query is retried after at most this time.
 const RETRY: SignedDuration = SignedDuration::from_secs(10);
 
+/// The run waits instead of failing: the version may be good, and a deselected cluster can return.
+const NO_CLUSTER: &str = "all updated clusters of the stage have left the placement; \
+    skip the check with windlass run skip, or start another run";
+
 /// The values of all series of a result, or why the query failed. The reason must not quote the server.
 pub type Answer = Result<Vec<f64>, String>;
 
@@ -160,7 +164,7 @@ impl Check {
             outcome: Outcome::Error,
             cluster: None,
             value: None,
-            error: Some("the stage has no updated cluster to measure"),
+            error: Some(NO_CLUSTER),
         });
         findings.fold(first, |worst, next| match rank(&next) > rank(&worst) {
             true => next,

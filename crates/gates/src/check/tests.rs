@@ -138,7 +138,9 @@ fn the_worst_cluster_decides_a_measurement() {
         (
             "",
             Outcome::Error,
-            "can't measure: the stage has no updated cluster to measure".into(),
+            "can't measure: all updated clusters of the stage have left the placement; \
+             skip the check with windlass run skip, or start another run"
+                .into(),
         ),
     ];
     for (answers, outcome, message) in rows {

@@ -1,6 +1,6 @@
 //! What holds a run back besides its tasks: metric checks, windows and dependencies.
 //!
-//! The checks of a stage apply from when its clusters have finished until a later stage changes a cluster. So they
+//! The checks of a stage apply from when its clusters have finished until a later stage starts a cluster. So they
 //! also apply while the run waits for the next stage's approval, or for a window. A rollback has no gates.
 
 use std::collections::BTreeMap;
