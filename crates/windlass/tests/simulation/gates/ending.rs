@@ -33,7 +33,8 @@ impl Course {
             }
             self.repair(Repair::Join).await;
             for app in self.rules.apps.clone() {
-                if self.lack(app).is_some() && self.has_used_its_run(app) {
+                let is_final = self.has_used_its_run(app) || self.has_lost_its_stage(app);
+                if self.lack(app).is_some() && is_final {
                     self.publish(app.name, Quality::Good);
                 }
             }
@@ -82,6 +83,31 @@ impl Course {
                 && self.active_run(app).is_none()
                 && (run.version.is_some() || at > published.at)
         })
+    }
+
+    /// Whether a run is stuck, and rightly says that the clusters of a measured stage have left.
+    fn has_lost_its_stage(&self, app: App) -> bool {
+        let entries = self.recorder.entries();
+        let past = Past {
+            entries: &entries,
+            app: app.name,
+        };
+        let Some((_, run)) = past.runs().next_back() else {
+            return false;
+        };
+        let (created, _) = past.run(&run.uid).next().unwrap();
+        let has_left = |cluster| {
+            past.all()
+                .any(|it| it.at >= created && it.event == Event::Unbound(cluster))
+        };
+        let is_lost = |stage: &usize| {
+            let mut clusters = run.clusters.iter().copied();
+            clusters.all(|it| self.rules.stage_of(it) != *stage || has_left(it))
+        };
+        let says_so = |text: String| text.contains("have left the placement; skip the check");
+        run.phase == Phase::Stuck
+            && self.rules.stages.iter().any(is_lost)
+            && self.active_run(app).is_some_and(says_so)
     }
 
     fn active_run(&self, app: App) -> Option<String> {
