@@ -34,6 +34,7 @@ pub(crate) fn tests() -> Vec<Group> {
             new_clusters::new_cluster_gets_the_apply_strategy_that_succeeded,
             new_clusters::cluster_that_joins_during_a_run_catches_up,
             windows::freeze_holds_a_rolling_update_but_not_a_revert_or_a_repair,
+            windows::freeze_holds_an_earlier_version_that_the_cluster_never_had,
             windows::run_starts_when_the_window_opens_and_a_rollback_needs_none,
             dependencies::app_reaches_each_cluster_after_its_dependency,
             dependencies::run_passes_over_a_cluster_that_waits_for_a_dependency,

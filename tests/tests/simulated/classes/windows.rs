@@ -48,6 +48,28 @@ pub fn freeze_holds_a_rolling_update_but_not_a_revert_or_a_repair(fleet: &Fleet)
     app.wait_for_versions("2 2 2");
 }
 
+pub fn freeze_holds_an_earlier_version_that_the_cluster_never_had(fleet: &Fleet) {
+    class(fleet, "thaw", &freeze("2001-01-01"));
+    let app = App::new(fleet, "thaw");
+    for (version, clusters, expected) in [
+        ("1", &[1][..], "1 - -"),
+        ("2", &[1], "2 - -"),
+        ("2", &[1, 2], "2 2 -"),
+    ] {
+        app.push(version);
+        app.place_on(clusters, "windlass.dev/class: thaw", ROLLING);
+        app.wait_for_versions(expected);
+        eventually("the placement is ready", || {
+            app.condition("Ready", "status") == "True"
+        });
+    }
+    class(fleet, "thaw", &freeze(END));
+    app.push("1");
+    app.wait_for_versions("1 2 -");
+    app.wait_for("Ready", "WindowClosed");
+    assert_eq!(app.versions(), "1 2 -");
+}
+
 pub fn run_starts_when_the_window_opens_and_a_rollback_needs_none(fleet: &Fleet) {
     let until = |end: &str| {
         class(
