@@ -26,9 +26,9 @@ use crate::world::World;
 
 /// Why a check is not measured.
 pub(super) enum Idle {
-    /// Its run has moved on.
+    /// Its run has ended, or rolls back.
     Over,
-    /// Its stage is not available yet, or no usable class has the check for this stage.
+    /// Its stage is not measured now, or no usable class has the check for this stage.
     ForNow,
 }
 
@@ -123,5 +123,6 @@ fn measured_stage<'a>(
     let stage = status.stages_status.iter().flatten().find(is_it);
     let available = stage.and_then(available_since).ok_or(Idle::ForNow)?;
     let stage = measured_stages(status).into_iter().find(is_it);
-    Ok((stage.ok_or(Idle::Over)?, available))
+    // The stage is measured again if the run finds that it has not written the next stage's first binding.
+    Ok((stage.ok_or(Idle::ForNow)?, available))
 }

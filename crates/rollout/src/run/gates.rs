@@ -1,13 +1,13 @@
 //! What holds a run back besides its tasks: metric checks, windows and dependencies.
 //!
-//! The checks of a stage apply from when its clusters have finished until a later stage starts a cluster. So they
+//! The checks of a stage apply from when its clusters have finished until a later stage changes a binding. So they
 //! also apply while the run waits for the next stage's approval, or for a window. A rollback has no gates.
 
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use windlass_api::conditions::{RunCondition, Status};
-use windlass_api::run::{StageStatus, UpdateRunStatus};
+use windlass_api::conditions::{RunCondition, RunReason, Status};
+use windlass_api::run::{ClusterStatus, StageStatus, UpdateRunStatus};
 
 use super::stamp;
 
@@ -104,11 +104,18 @@ pub fn measured_stages(status: &UpdateRunStatus) -> Vec<&StageStatus> {
 
 fn measured<'a>(earlier: &'a [StageStatus], current: &'a StageStatus) -> Vec<&'a StageStatus> {
     let mut stages: Vec<&StageStatus> = earlier.iter().chain([current]).collect();
-    let has_changed = |stage: &&StageStatus| stage.clusters.iter().any(|c| c.previous.is_some());
+    let is_changed = |cluster: &ClusterStatus| cluster.previous.is_some() && !is_unwritten(cluster);
+    let has_changed = |stage: &&StageStatus| stage.clusters.iter().any(is_changed);
     let first = stages.iter().rposition(has_changed).unwrap_or(0);
     stages.drain(..first);
     stages.retain(|stage| available_since(stage).is_some());
     stages
+}
+
+/// Whether the run has recorded the start of a cluster, but has not changed its binding.
+pub(super) fn is_unwritten(cluster: &ClusterStatus) -> bool {
+    let in_reach = stamp::find(&cluster.conditions, RunCondition::InReach);
+    in_reach.is_some_and(|it| it.reason == RunReason::BindingUnwritten.as_str())
 }
 
 /// When the last cluster of a stage finished; none if one has not, or if the run has skipped all of them.

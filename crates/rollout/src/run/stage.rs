@@ -91,24 +91,25 @@ pub(super) fn step(
     if stage.clusters.is_empty() {
         return pass_over(pass, stage);
     }
-    let mut waits = gates.checks_for(earlier, stage);
     if stage.start_time.is_none() {
         if !pass.may_begin {
             return mark_stopped(pass.stamp, stage);
         }
         match tasks::before(pass.view, pass.stamp, stage, plan) {
             Err(why) => return break_off(pass.stamp, stage, &why),
-            Ok(tasks) if !tasks.is_empty() => return wait(pass.stamp, stage, tasks, waits),
+            Ok(tasks) if !tasks.is_empty() => {
+                let checks = gates.checks_for(earlier, stage);
+                return wait(pass.stamp, stage, tasks, checks);
+            }
             Ok(_) => {}
         }
     }
-    waits.extend(gates.all.clone());
     let Some(limit) = limit_of(config, stage.clusters.len()) else {
         let why = "maxConcurrency is neither a number nor a percentage";
         return break_off(pass.stamp, stage, why);
     };
     let threshold = config.failure_threshold.as_ref();
-    let walk = Walk {
+    let mut walk = Walk {
         clusters: &pass.clusters,
         stamp: pass.stamp,
         limit,
@@ -116,9 +117,13 @@ pub(super) fn step(
         is_forward: true,
         threshold: threshold.or(pass.view.run.spec.failure_threshold.as_ref()),
         longest: room::message_of(pass.total),
-        waits: &waits,
+        waits: &[],
     };
     let way = Forward { pass };
+    walk::note_unwritten(&walk, &way, stage);
+    let mut waits = gates.checks_for(earlier, stage);
+    waits.extend(gates.all.clone());
+    walk.waits = &waits;
     let mut found = walk::go_on(&walk, &way, stage, plan);
     if let Some((cluster, why)) = &found.changed {
         let why = format!("cluster {cluster}: {why}");

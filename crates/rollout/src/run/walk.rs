@@ -187,6 +187,36 @@ pub struct Found {
     pub changed: Option<(String, String)>,
 }
 
+/// Updates which started clusters still wait for the write of their binding. The checks of earlier stages depend on
+/// that, so call it before you ask for them.
+pub fn note_unwritten(walk: &Walk<'_>, way: &dyn Way, stage: &mut StageStatus) {
+    let clusters = stage.clusters.iter_mut();
+    for cluster in clusters.filter(|it| is_open(it) && is_started(it)) {
+        let Place::Bound(binding) = walk.clusters.place(&cluster.cluster_name) else {
+            continue;
+        };
+        if !lacks_version(walk, way, cluster, binding) {
+            if super::gates::is_unwritten(cluster) {
+                in_reach(walk, cluster, out_of_reach(binding));
+            }
+        } else if way.is_unwritten(cluster, binding) {
+            in_reach(walk, cluster, Some(RunReason::BindingUnwritten));
+        }
+    }
+}
+
+/// Whether the binding of a started cluster does not ask for its version.
+fn lacks_version(
+    walk: &Walk<'_>,
+    way: &dyn Way,
+    cluster: &ClusterStatus,
+    binding: &RunBinding<'_>,
+) -> bool {
+    // If the run has started a cluster without a change, a label that changes later waits for the next run.
+    let is_change = !walk.is_forward || cluster.previous.is_some();
+    !is_bound_to(binding.spec, way.version(cluster)) || is_change && walk.is_relabelled(cluster)
+}
+
 /// Checks the clusters of a stage that were started.
 pub fn go_on(walk: &Walk<'_>, way: &dyn Way, stage: &mut StageStatus, plan: &mut RunPlan) -> Found {
     let mut found = Found::default();
@@ -238,10 +268,7 @@ fn follow(
         }
         Place::Bound(binding) => binding,
     };
-    let version = way.version(cluster);
-    // If the run has started a cluster without a change, a label that changes later waits for the next run.
-    let is_change = !walk.is_forward || cluster.previous.is_some();
-    if !is_bound_to(binding.spec, version) || is_change && walk.is_relabelled(cluster) {
+    if lacks_version(walk, way, cluster, binding) {
         if !way.is_unwritten(cluster, binding) {
             let message = format!(
                 "Somebody else changed binding {} while the run was updating the cluster",
@@ -253,7 +280,7 @@ fn follow(
                 .get_or_insert((cluster.cluster_name.clone(), message));
             return;
         }
-        let change = Move::new(binding, version);
+        let change = Move::new(binding, way.version(cluster));
         in_reach(walk, cluster, Some(RunReason::BindingUnwritten));
         // The hub may have been down since it recorded the start.
         if walk.holds(cluster, found) {

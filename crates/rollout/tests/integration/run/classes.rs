@@ -129,6 +129,25 @@ fn start_that_was_recorded_before_a_crash_waits_for_a_window() {
 }
 
 #[test]
+fn start_that_was_recorded_before_a_crash_needs_a_fresh_pass() {
+    let mut fleet = checked(json!({"maxConcurrency": 2}));
+    fleet.run_on();
+    fleet.gates.checks.clear();
+    fleet.write(Write::Status(Box::new(fleet.plan().status)));
+    assert!(measured(&fleet).is_empty());
+    fleet.later(3600);
+    measuring(&mut fleet);
+    assert!(fleet.pass().is_empty());
+    assert_eq!(fleet.message(Progressing), "Stage b waits for check c");
+    assert_eq!(measured(&fleet), ["a"]);
+    fleet.gates.checks.clear();
+    assert_eq!(fleet.pass().len(), 2);
+    measuring(&mut fleet);
+    fleet.run_on();
+    assert_eq!(fleet.says(Succeeded), "True UpdateRunSucceeded");
+}
+
+#[test]
 fn closed_window_holds_the_removal_from_deselected_clusters() {
     let mut fleet = Fleet::new(&[("a", 1, json!({}))]);
     fleet.unselect("a1");

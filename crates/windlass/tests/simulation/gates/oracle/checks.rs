@@ -30,27 +30,16 @@ impl Case<'_> {
         for stage in first..next.unwrap_or(self.rules.stages.len()) {
             let changed = changes.iter().rfind(|(of, _)| *of == stage);
             let changed = changed.map_or(created, |(_, at)| *at);
-            let needs_fresh = next.is_some_and(|next| !self.may_be_past(run, stage, next));
             let checks = self.rules.checks.iter();
             for check in checks.filter(|it| it.stage.is_none_or(|only| only == stage)) {
                 for cluster in self.measured(run, stage, created) {
                     let series = self.series(run, check, cluster, changed);
-                    self.gate_is_open(check, &series, needs_fresh)
+                    self.gate_is_open(check, &series, next.is_some())
                         .map_err(|why| format!("check {} {why} on {cluster}", check.name))?;
                 }
             }
         }
         Ok(())
-    }
-
-    /// Whether the run may have started a cluster after `stage` that had the version already. That changes no binding,
-    /// but ends the measurements of `stage`.
-    fn may_be_past(&self, run: &Run, stage: usize, next: usize) -> bool {
-        run.clusters.iter().any(|cluster| {
-            let last = self.past.assignments().rfind(|it| it.1.cluster == *cluster);
-            (stage + 1..=next).contains(&self.rules.stage_of(cluster))
-                && last.is_some_and(|(_, it)| Some(it.version) == run.version)
-        })
     }
 
     /// The clusters of a stage. Those that have left count only if no other remains.
