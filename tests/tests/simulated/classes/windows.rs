@@ -64,6 +64,13 @@ pub fn freeze_holds_an_earlier_version_that_the_cluster_never_had(fleet: &Fleet)
         });
     }
     class(fleet, "thaw", &freeze(END));
+    // Another index with the same content passes the freeze, and must not erase what member-1 can return to.
+    app.push("3");
+    app.wait_for("Ready", "WindowClosed");
+    app.push("2");
+    eventually("the placement is ready", || {
+        app.condition("Ready", "status") == "True"
+    });
     app.push("1");
     app.wait_for_versions("1 2 -");
     app.wait_for("Ready", "WindowClosed");

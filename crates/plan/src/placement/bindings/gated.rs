@@ -91,17 +91,7 @@ fn change(inputs: &Inputs<'_>, digests: &mut Digests, binding: &Binding) -> Chan
             None => Change::Update,
         };
     }
-    let mut target = Binding {
-        metadata: binding.metadata.clone(),
-        spec: binding.spec.clone(),
-        status: None,
-    };
-    retarget(
-        latest,
-        &picture.overrides,
-        &apply_strategy(picture.strategy()),
-        &mut target,
-    );
+    let target = target_of(inputs, binding);
     let is_revert = match binding.annotations().get(PREVIOUS_DIGEST) {
         Some(previous) => digest(inputs, digests, &target).is_some_and(|it| it.is(previous)),
         // The binding got its version before the class had windows.
@@ -122,6 +112,19 @@ fn change(inputs: &Inputs<'_>, digests: &mut Digests, binding: &Binding) -> Chan
     }
 }
 
+/// A binding as it would be with the latest version.
+fn target_of(inputs: &Inputs<'_>, binding: &Binding) -> Binding {
+    let mut target = Binding {
+        metadata: binding.metadata.clone(),
+        spec: binding.spec.clone(),
+        status: None,
+    };
+    let (overrides, strategy) = (&inputs.picture.overrides, inputs.picture.strategy());
+    let apply = apply_strategy(strategy);
+    retarget(inputs.desired.latest, overrides, &apply, &mut target);
+    target
+}
+
 fn digest(inputs: &Inputs<'_>, digests: &mut Digests, binding: &Binding) -> Option<Digest> {
     let (picture, latest) = (inputs.picture, inputs.desired.latest);
     digests.of(binding, &picture.groups, latest, &picture.overrides)
@@ -137,6 +140,10 @@ pub(super) fn note_previous(inputs: &Inputs<'_>, digests: &mut Digests, binding:
         return;
     }
     let current = digest(inputs, digests, next);
+    // Other snapshots with the same effect are no new version.
+    if current.is_some() && current == digest(inputs, digests, &target_of(inputs, next)) {
+        return;
+    }
     let readiness = binding
         .live
         .as_ref()
