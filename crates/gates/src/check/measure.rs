@@ -21,7 +21,7 @@ const KEPT: usize = 60;
 const RETRY: SignedDuration = SignedDuration::from_secs(10);
 
 /// The run waits instead of failing: the version may be good, and a deselected cluster can return.
-const NO_CLUSTER: &str = "all updated clusters of the stage have left the placement; \
+const NO_CLUSTER: &str = "no cluster of the stage is still selected and has the run's version; \
     skip the check with windlass run skip, or start another run";
 
 /// The values of all series of a result, or why the query failed. The reason must not quote the server.

@@ -138,7 +138,7 @@ fn the_worst_cluster_decides_a_measurement() {
         (
             "",
             Outcome::Error,
-            "can't measure: all updated clusters of the stage have left the placement; \
+            "can't measure: no cluster of the stage is still selected and has the run's version; \
              skip the check with windlass run skip, or start another run"
                 .into(),
         ),

@@ -155,6 +155,30 @@ pub fn a_skipped_check_releases_its_stage_and_sends_no_query(bed: &Bed) {
     });
 }
 
+pub fn a_run_waits_for_a_skip_if_its_measured_clusters_are_deselected(bed: &Bed) {
+    let app = bed.start("lost", &[Sample::Empty], "", ROLLBACK);
+    let check = app.check("errors");
+    bed.wait_for(&check, "measurements[*].outcome", "NoData");
+    let term = r#"{"labelSelector":{"matchLabels":{"stage":"prod"}}}"#;
+    let required = format!(
+        r#"{{"requiredDuringSchedulingIgnoredDuringExecution":{{"clusterSelectorTerms":[{term}]}}}}"#
+    );
+    let policy =
+        format!(r#"{{"placementType":"PickAll","affinity":{{"clusterAffinity":{required}}}}}"#);
+    let patch = |what: &str, spec: &str| {
+        let command = format!(r#"patch {what} --type merge -p {{"spec":{spec}}}"#);
+        bed.fleet.kubectl("hub", &command);
+    };
+    patch("crp lost", &format!(r#"{{"policy":{policy}}}"#));
+    eventually("the run names the next step", || {
+        let message = app.condition("Progressing", "message");
+        message.contains("skip the check with windlass run skip")
+    });
+    assert_eq!(app.versions(&MEMBERS), "1 1 -");
+    patch(&check, r#"{"skippedBy":"ann"}"#);
+    app.wait_for("Succeeded", "True");
+}
+
 pub fn a_check_that_names_an_unknown_stage_blocks_the_run(bed: &Bed) {
     let app = CheckedApp::new(&bed.fleet, "typo");
     let check = bed.check("errors", "typo", "");

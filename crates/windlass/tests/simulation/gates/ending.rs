@@ -7,7 +7,7 @@ use windlass_cluster::clock;
 use super::course::{Course, Quality, Repair};
 use super::history::{Event, Past, Phase};
 use super::recorder::{deployed, of_both_scopes, phase};
-use super::rules::{App, OPEN_FROM};
+use super::rules::{App, OPEN_FROM, STAGES};
 use crate::fleet::MEMBERS;
 
 /// How long the hub may take to converge after the faults have stopped and the windows have opened.
@@ -100,14 +100,14 @@ impl Course {
             past.all()
                 .any(|it| it.at >= created && it.event == Event::Unbound(cluster))
         };
-        let is_lost = |stage: &usize| {
-            let mut clusters = run.clusters.iter().copied();
-            clusters.all(|it| self.rules.stage_of(it) != *stage || has_left(it))
+        let text = self.active_run(app).unwrap_or_default();
+        let is_lost = |&stage: &usize| {
+            let clusters = run.clusters.iter().copied();
+            let clusters = Vec::from_iter(clusters.filter(|it| self.rules.stage_of(it) == stage));
+            let says_so = format!("of stage {} (can't measure: no cluster", STAGES[stage]);
+            text.contains(&says_so) && !clusters.is_empty() && clusters.into_iter().all(has_left)
         };
-        let says_so = |text: String| text.contains("have left the placement; skip the check");
-        run.phase == Phase::Stuck
-            && self.rules.stages.iter().any(is_lost)
-            && self.active_run(app).is_some_and(says_so)
+        run.phase == Phase::Stuck && self.rules.stages.iter().any(is_lost)
     }
 
     fn active_run(&self, app: App) -> Option<String> {

@@ -42,6 +42,11 @@ pub enum Event {
     Trouble(&'static str),
     HubDied,
     Assigned(Assigned),
+    /// The run with this UID has given a binding other snapshots with the same content.
+    Renumbered {
+        cluster: Cluster,
+        run: String,
+    },
     /// The binding of this cluster is deleted.
     Unbound(Cluster),
     /// The Deployment on a cluster has changed.

@@ -110,6 +110,12 @@ impl Case<'_> {
         match &self.entry.event {
             Event::Assigned(assigned) => self.assigned(assigned),
             Event::Run(run) => self.run(run),
+            Event::Renumbered { cluster, run } => match self.past.run(run).next_back() {
+                Some((_, run)) if run.phase != Phase::RollingBack => {
+                    self.gates_are_open(run, Some(self.rules.stage_of(cluster)))
+                }
+                _ => Ok(()),
+            },
             Event::Deployed {
                 cluster, version, ..
             } => {

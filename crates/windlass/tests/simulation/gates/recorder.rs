@@ -66,6 +66,8 @@ struct Bound {
     cluster: Cluster,
     version: Version,
     is_available: bool,
+    /// The UID of the run that has changed the binding last.
+    run: Option<String>,
 }
 
 #[derive(Default)]
@@ -208,19 +210,26 @@ impl Seen {
                 cluster: cluster_named(text(&binding, "/spec/targetCluster")),
                 version: self.version(snapshot, &binding["spec"]),
                 is_available,
+                run: binding["metadata"]["annotations"]["windlass.dev/update-run"]
+                    .as_str()
+                    .map(str::to_owned),
             };
             let uid = text(&binding, "/metadata/uid");
             let old = before.remove(uid);
             if old.as_ref().is_none_or(|old| old.version != now.version) {
-                let run = binding["metadata"]["annotations"]["windlass.dev/update-run"].as_str();
                 let assigned = Assigned {
                     cluster: now.cluster,
                     version: now.version,
                     before: old.as_ref().map(|old| old.version),
                     was_available: old.is_some_and(|old| old.is_available),
-                    run: run.map(str::to_owned),
+                    run: now.run.clone(),
                 };
                 events.push((now.app, Event::Assigned(assigned)));
+            } else if let Some(run) = now.run.clone()
+                && old.is_some_and(|old| old.run != now.run)
+            {
+                let cluster = now.cluster;
+                events.push((now.app, Event::Renumbered { cluster, run }));
             }
             self.bindings.insert(uid.to_owned(), now);
         }

@@ -19,11 +19,15 @@ type Series = Vec<(Time, Verdict)>;
 impl Case<'_> {
     /// Judges a run that changes a cluster of the stage `next`, or that succeeds.
     pub(super) fn gates_are_open(&mut self, run: &Run, next: Option<usize>) -> Judgement {
-        let changes = self.past.assignments();
-        let changes = changes.filter(|(_, it)| it.run.as_ref() == Some(&run.uid));
-        let changes: Vec<_> = changes
-            .map(|(at, it)| (self.rules.stage_of(it.cluster), at))
-            .collect();
+        let changes = self.past.all().filter_map(|entry| {
+            let (cluster, uid) = match &entry.event {
+                Event::Assigned(it) => (it.cluster, it.run.as_ref()?),
+                Event::Renumbered { cluster, run } => (*cluster, run),
+                _ => return None,
+            };
+            (*uid == run.uid).then(|| (self.rules.stage_of(cluster), entry.at))
+        });
+        let changes: Vec<_> = changes.collect();
         let (created, _) = self.past.run(&run.uid).next().unwrap();
         // The checks of a stage apply until a later stage changes a cluster.
         let first = changes.iter().map(|(stage, _)| *stage).max().unwrap_or(0);

@@ -64,6 +64,10 @@ fn event(words: &[&str], earlier: &[Entry], app: &'static str) -> Event {
             image: version(image).image,
             can_run: true,
         },
+        ["renumber", of, run] => Event::Renumbered {
+            cluster: cluster(of),
+            run: run.to_owned(),
+        },
         ["unbind", of] => Event::Unbound(cluster(of)),
         ["ready", of, image] => Event::Deployed {
             cluster: cluster(of),
@@ -171,6 +175,8 @@ fn a_stage_needs_fresh_consecutive_passes_of_its_version() {
             "10 Good 1, 20 Bad 1, 21 hub trouble, 40 Good 1, 41 bind 2 1 a",
             "",
         ),
+        ("10 Good 1, 20 Good 1, 21 renumber 2 a, 400 bind 3 1 a", ""),
+        ("10 Good 1, 11 renumber 2 a", "too few passes"),
         ("10 bind 2 1 a", "too few passes"),
         ("10 Good 1, 11 bind 2 1 a", "too few passes"),
         ("10 Good 1, 11 run a 1 Succeeded", "too few passes"),
