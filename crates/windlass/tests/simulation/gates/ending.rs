@@ -27,7 +27,7 @@ impl Course {
             self.replace_bad_version(app.name);
         }
         let end = self.recorder.now().max(Duration::from_secs(OPEN_FROM)) + PATIENCE;
-        while let Some(lack) = self.rules.apps.iter().find_map(|app| self.lack(*app)) {
+        while let Some(lack) = self.lasting_lack().await {
             if self.recorder.now() > end {
                 return Err(lack);
             }
@@ -40,8 +40,6 @@ impl Course {
             }
             self.wait(10).await;
         }
-        // The hub may still correct statuses.
-        self.wait(REST.as_secs()).await;
         let activity = || (self.net.writes(), self.prometheus.state.lock().queries);
         let before = activity();
         clock::sleep(REST).await;
@@ -51,6 +49,16 @@ impl Course {
                 "{writes} writes and {queries} queries in an idle fleet"
             )),
         }
+    }
+
+    /// How an app differs from its desired state, now or after a rest. During the rest, the hub may still correct
+    /// statuses, or start a run that gives the clusters the latest index of their content.
+    async fn lasting_lack(&mut self) -> Option<String> {
+        let lack = |this: &Self| this.rules.apps.iter().find_map(|app| this.lack(*app));
+        if lack(self).is_none() {
+            self.wait(REST.as_secs()).await;
+        }
+        lack(self)
     }
 
     fn replace_bad_version(&mut self, app: &'static str) {

@@ -110,8 +110,19 @@ impl Case<'_> {
         let is_disturbed = self
             .events_since(created)
             .any(|it| matches!(it, Event::Trouble(_) | Event::Unbound(_)));
+        // A cluster that leaves before its first version has no binding in the history.
+        let has_stage = |run: &Run, stage| {
+            run.clusters
+                .iter()
+                .any(|it| self.rules.stage_of(it) == stage)
+        };
+        let mut named = self.rules.checks.iter().filter_map(|check| check.stage);
+        let has_lost_named_stage = named.any(|stage| {
+            !has_stage(run, stage) && self.past.run(&run.uid).any(|(_, it)| has_stage(it, stage))
+        });
         require(
-            !run.blames_check && (self.past.has(&cannot_run) || is_disturbed),
+            !run.blames_check
+                && (self.past.has(&cannot_run) || is_disturbed || has_lost_named_stage),
             "a run fails without a cause",
         )
     }
