@@ -193,6 +193,18 @@ impl Digests {
     }
 }
 
+/// A binding as it would be with the latest version, without its status.
+fn target_of(inputs: &Inputs<'_>, apply: &ApplyStrategy, binding: &Binding) -> Binding {
+    let mut target = Binding {
+        metadata: binding.metadata.clone(),
+        spec: binding.spec.clone(),
+        status: None,
+    };
+    let (latest, overrides) = (inputs.desired.latest, &inputs.picture.overrides);
+    retarget(latest, overrides, apply, &mut target);
+    target
+}
+
 /// Decides which bindings to create, replace and delete.
 #[must_use]
 pub fn plan(picture: &Picture, desired: &Desired<'_>) -> BindingPlan {

@@ -14,13 +14,13 @@ use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 use windlass_status::ready::Readiness;
 
-use super::{Digests, Inputs, Wanted, apply_strategy, leaves, retarget};
+use super::{Digests, Inputs, Wanted, apply_strategy, leaves, target_of};
 use crate::overrides::resolved::Lists;
 use crate::placement::gates::holds::{Change, Held, REPLACES};
 use crate::snapshots::LatestSnapshot;
 
-/// Annotation on a binding: the digest of the last version that was available before its current one, or `none` if it
-/// has its first version, or has returned.
+/// Annotation on a binding: the digest of the last version that was available before its current one, or `none` if the
+/// current one is its first, or is a return to an earlier one.
 const PREVIOUS_DIGEST: &str = "windlass.dev/previous-digest";
 /// Annotation on a binding that replaces a lost one: the UID of the lost one.
 const REPLACED_UID: &str = "windlass.dev/replaces-uid";
@@ -91,7 +91,7 @@ fn change(inputs: &Inputs<'_>, digests: &mut Digests, binding: &Binding) -> Chan
             None => Change::Update,
         };
     }
-    let target = target_of(inputs, binding);
+    let target = target_of(inputs, &apply_strategy(picture.strategy()), binding);
     let is_revert = match binding.annotations().get(PREVIOUS_DIGEST) {
         Some(previous) => digest(inputs, digests, &target).is_some_and(|it| it.is(previous)),
         // The binding got its version before the class had windows.
@@ -112,19 +112,6 @@ fn change(inputs: &Inputs<'_>, digests: &mut Digests, binding: &Binding) -> Chan
     }
 }
 
-/// A binding as it would be with the latest version.
-fn target_of(inputs: &Inputs<'_>, binding: &Binding) -> Binding {
-    let mut target = Binding {
-        metadata: binding.metadata.clone(),
-        spec: binding.spec.clone(),
-        status: None,
-    };
-    let (overrides, strategy) = (&inputs.picture.overrides, inputs.picture.strategy());
-    let apply = apply_strategy(strategy);
-    retarget(inputs.desired.latest, overrides, &apply, &mut target);
-    target
-}
-
 fn digest(inputs: &Inputs<'_>, digests: &mut Digests, binding: &Binding) -> Option<Digest> {
     let (picture, latest) = (inputs.picture, inputs.desired.latest);
     digests.of(binding, &picture.groups, latest, &picture.overrides)
@@ -140,8 +127,9 @@ pub(super) fn note_previous(inputs: &Inputs<'_>, digests: &mut Digests, binding:
         return;
     }
     let current = digest(inputs, digests, next);
-    // Other snapshots with the same effect are no new version.
-    if current.is_some() && current == digest(inputs, digests, &target_of(inputs, next)) {
+    let target = target_of(inputs, &apply_strategy(inputs.picture.strategy()), next);
+    // If only the names of the snapshots change, the cluster keeps its version and the one that it can return to.
+    if current.is_some() && current == digest(inputs, digests, &target) {
         return;
     }
     let readiness = binding

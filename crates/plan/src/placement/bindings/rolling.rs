@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::placement::ApplyStrategy;
-use windlass_api::scoped::Binding;
 use windlass_rollout::{
     Readiness, RollingPlan, RollingView, RolloutBinding, plan_rolling, target_count,
 };
@@ -13,7 +12,7 @@ use windlass_status::assignment::Assignment;
 use windlass_status::freshness::lag;
 use windlass_status::ready;
 
-use super::{Digests, Inputs, Wanted, apply_strategy, gated, retarget};
+use super::{Digests, Inputs, Wanted, apply_strategy, gated, retarget, target_of};
 use crate::binding_status::kept;
 use crate::overrides::permission;
 use crate::placement::gates::holds::Held;
@@ -76,13 +75,7 @@ fn rollout_binding<'a>(
     let mut digest = |binding| digests.of(binding, &picture.groups, latest, &picture.overrides);
     // The stored binding has the same digest, because the scheduler's decision does not change it.
     let current = digest(&binding.next);
-    // The desired state of the binding. Its status does not matter here.
-    let mut target = Binding {
-        metadata: binding.next.metadata.clone(),
-        spec: spec.clone(),
-        status: None,
-    };
-    retarget(latest, &picture.overrides, apply, &mut target);
+    let target = target_of(inputs, apply, &binding.next);
     let same_content = current.is_some() && current == digest(&target);
     let same_leave = permission::granted(&binding.next) == permission::granted(&target);
     let (has, wanted) = (Assignment::of(spec), Assignment::of(&target.spec));
