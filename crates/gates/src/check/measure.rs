@@ -20,7 +20,8 @@ const KEPT: usize = 60;
 /// A failed query is retried after at most this time.
 const RETRY: SignedDuration = SignedDuration::from_secs(10);
 
-/// The run waits instead of failing: the version may be good, and a deselected cluster can return.
+/// The error for a stage without a cluster to measure. The run waits instead of failing, because the version may be
+/// good, and a deselected cluster can return.
 const NO_CLUSTER: &str = "no cluster of the stage is still selected and has the run's version; \
     skip the check with windlass run skip, or start another run";
 

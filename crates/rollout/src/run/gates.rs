@@ -104,7 +104,8 @@ pub fn measured_stages(status: &UpdateRunStatus) -> Vec<&StageStatus> {
 
 fn measured<'a>(earlier: &'a [StageStatus], current: &'a StageStatus) -> Vec<&'a StageStatus> {
     let mut stages: Vec<&StageStatus> = earlier.iter().chain([current]).collect();
-    let is_changed = |cluster: &ClusterStatus| cluster.previous.is_some() && !is_unwritten(cluster);
+    let is_changed =
+        |cluster: &ClusterStatus| cluster.previous.is_some() && !waits_for_write(cluster);
     let has_changed = |stage: &&StageStatus| stage.clusters.iter().any(is_changed);
     let first = stages.iter().rposition(has_changed).unwrap_or(0);
     stages.drain(..first);
@@ -112,8 +113,8 @@ fn measured<'a>(earlier: &'a [StageStatus], current: &'a StageStatus) -> Vec<&'a
     stages
 }
 
-/// Whether the run has recorded the start of a cluster, but has not changed its binding.
-pub(super) fn is_unwritten(cluster: &ClusterStatus) -> bool {
+/// Whether the status says that the run has started a cluster, but has not written its binding.
+pub(super) fn waits_for_write(cluster: &ClusterStatus) -> bool {
     let in_reach = stamp::find(&cluster.conditions, RunCondition::InReach);
     in_reach.is_some_and(|it| it.reason == RunReason::BindingUnwritten.as_str())
 }

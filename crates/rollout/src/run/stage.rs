@@ -120,7 +120,9 @@ pub(super) fn step(
         waits: &[],
     };
     let way = Forward { pass };
-    walk::note_unwritten(&walk, &way, stage);
+    if !gates.checks.is_empty() {
+        walk::note_unwritten(&walk, &way, stage);
+    }
     let mut waits = gates.checks_for(earlier, stage);
     waits.extend(gates.all.clone());
     walk.waits = &waits;

@@ -187,8 +187,8 @@ pub struct Found {
     pub changed: Option<(String, String)>,
 }
 
-/// Updates which started clusters still wait for the write of their binding. The checks of earlier stages depend on
-/// that, so call it before you ask for them.
+/// Records in the status which started clusters have an unwritten binding. The checks of earlier stages apply until a
+/// binding is written, so call this before you look them up.
 pub fn note_unwritten(walk: &Walk<'_>, way: &dyn Way, stage: &mut StageStatus) {
     let clusters = stage.clusters.iter_mut();
     for cluster in clusters.filter(|it| is_open(it) && is_started(it)) {
@@ -196,7 +196,7 @@ pub fn note_unwritten(walk: &Walk<'_>, way: &dyn Way, stage: &mut StageStatus) {
             continue;
         };
         if !lacks_version(walk, way, cluster, binding) {
-            if super::gates::is_unwritten(cluster) {
+            if super::gates::waits_for_write(cluster) {
                 in_reach(walk, cluster, out_of_reach(binding));
             }
         } else if way.is_unwritten(cluster, binding) {
