@@ -23,7 +23,7 @@ const RETRY: SignedDuration = SignedDuration::from_secs(10);
 /// The error for a stage without a cluster to measure. The run waits instead of failing, because the version may be
 /// good, and a deselected cluster can return.
 const NO_CLUSTER: &str = "no cluster of the stage is still selected and has the run's version; \
-    skip the check with windlass run skip, or start another run";
+    skip the check with windlass run skip RUN CHECK, or start another run";
 
 /// The values of all series of a result, or why the query failed. The reason must not quote the server.
 pub type Answer = Result<Vec<f64>, String>;

@@ -139,7 +139,7 @@ fn the_worst_cluster_decides_a_measurement() {
             "",
             Outcome::Error,
             "can't measure: no cluster of the stage is still selected and has the run's version; \
-             skip the check with windlass run skip, or start another run"
+             skip the check with windlass run skip RUN CHECK, or start another run"
                 .into(),
         ),
     ];
