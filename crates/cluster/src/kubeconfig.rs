@@ -122,7 +122,7 @@ impl Files {
         }
         let mut merged: Option<Kubeconfig> = None;
         for file in self.paths.iter().filter(|file| file.exists()) {
-            let wrong = |error: KubeconfigError| match error.to_string() {
+            let wrong = |error: KubeconfigError| match without_content(&error) {
                 text if text.contains(&*file.to_string_lossy()) => text,
                 text => format!("{}: {text}", file.display()),
             };
@@ -141,6 +141,17 @@ impl Files {
             )
         })
     }
+}
+
+/// The parser's message quotes the lines around a mistake, which may have a token.
+fn without_content(error: &KubeconfigError) -> String {
+    let KubeconfigError::Parse(error) = error else {
+        return error.to_string();
+    };
+    let place = error
+        .location()
+        .map(|at| format!("; see line {}, column {}", at.line(), at.column()));
+    format!("it is not a valid kubeconfig{}", place.unwrap_or_default())
 }
 
 /// The kubeconfig in a file, that of a Pod, or that which kubectl would use.
@@ -308,6 +319,20 @@ mod tests {
         Files {
             paths,
             context: None,
+        }
+    }
+
+    #[test]
+    fn mistake_in_a_kubeconfig_is_located_but_not_quoted() {
+        for text in [
+            "users:\n- {name: u, user: {token: hunter2}\n",
+            "kind: Config\nusers: hunter2\n",
+        ] {
+            let error = without_content(&Kubeconfig::from_yaml(text).unwrap_err());
+            assert!(
+                error.contains("line ") && !error.contains("hunter2"),
+                "{error}"
+            );
         }
     }
 
