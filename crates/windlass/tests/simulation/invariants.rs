@@ -39,6 +39,25 @@ fn keeps_its_version(fleet: &Fleet, app: &str, member: &str) -> bool {
     })
 }
 
+/// Whether a status names a version that a restored hub doesn't know, and is older than the snapshot that has reused
+/// its index. The status can't change in the write that creates the snapshot; the next one must.
+fn is_about_lost_snapshot(fleet: &Fleet, placement: &Value, entry: &Value, name: &str) -> bool {
+    let revision = |object: &Value| {
+        text(object, "/metadata/resourceVersion")
+            .parse::<u64>()
+            .ok()
+    };
+    let is_newer = |snapshot: &Value| {
+        text(snapshot, "/metadata/name") == name && revision(snapshot) > revision(placement)
+    };
+    let mut conditions = entry["conditions"].as_array().into_iter().flatten();
+    conditions.any(|it| text(it, "/message").contains("which this hub does not know")) && {
+        let snapshots = "clusterresourcesnapshots.placement.kubernetes-fleet.io";
+        let snapshots = fleet.server(HUB).objects(snapshots);
+        snapshots.iter().any(|snapshot| is_newer(snapshot))
+    }
+}
+
 #[derive(Default)]
 struct State {
     seen: BTreeMap<Place, Seen>,
@@ -406,7 +425,10 @@ impl State {
                         .any(|(evicted, member)| evicted == app && *member == cluster);
                 let name = format!("{app}-{index}-snapshot");
                 let is_partial = self.partial.contains(&(cluster.to_owned(), name.clone()));
-                if goes || is_partial && condition(entry, "Applied") != "True" {
+                if goes
+                    || is_partial && condition(entry, "Applied") != "True"
+                    || is_about_lost_snapshot(fleet, &placement, entry, &name)
+                {
                     continue;
                 }
                 let Some(claimed) = self.snapshot(fleet, &name) else {
