@@ -6,7 +6,7 @@
 //! |---|---|
 //! | has asked the agent to leave | nothing |
 //! | has not answered since the agent started | repairs the version in its copy, if the AppliedWork exists |
-//! | has no Work | forgets the placement, and leaves its objects unchanged |
+//! | has no Work, or has paused its order | forgets the placement, and leaves its objects unchanged |
 //! | has an order, and all Works that it lists | carries it out, and reports |
 //! | is still writing the Works, or they have no order | repairs the last version |
 //!
@@ -260,7 +260,11 @@ impl Delivery {
         let is_online = membership == Membership::Joined && self.works.is_synced();
         let key = ObjectKey::namespaced(&self.namespace, name);
         let head = self.works.get(&key).filter(|_| is_online);
-        if is_online && head.is_none() && !self.works.is_unreadable(&key) {
+        let is_withdrawn = match &head {
+            Some(head) => head.is_paused(),
+            None => is_online && !self.works.is_unreadable(&key),
+        };
+        if is_withdrawn {
             self.forget(name).await;
             self.copies.delete(name).await?;
             return Ok(Next::Event);
@@ -320,9 +324,9 @@ impl Delivery {
         let Some(loaded) = Loaded::of(&stored, &self.rules) else {
             return Ok(());
         };
-        match loaded.version() {
-            Some(_) => self.copies.store(name, &stored).await?,
-            None => self.copies.delete(name).await?,
+        match loaded.applies() {
+            true => self.copies.store(name, &stored).await?,
+            false => self.copies.delete(name).await?,
         }
         let progress = Progress::following(previous, loaded, clock::monotonic());
         self.remember(name, Some(progress));

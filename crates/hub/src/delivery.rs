@@ -188,6 +188,10 @@ impl Delivery {
         // The bindings of the placement are deleted next. Until then nothing is applied, so objects that are missing
         // on the cluster are not recreated.
         if live.metadata.deletion_timestamp.is_some() {
+            // Without protection, the order to remove follows in a moment.
+            if is_protected(&live) {
+                self.pause_outdated_order(&binding, &live).await?;
+            }
             return Ok(Next::Event);
         }
         if let Some(own) = self.members.own_cluster(cluster).await? {
@@ -197,6 +201,7 @@ impl Delivery {
         }
         let master = ObjectKey::namespaced(&key.namespace, &binding.spec.resource_snapshot_name);
         let Some(content) = self.contents.get(&master).await? else {
+            self.pause_outdated_order(&binding, &live).await?;
             let message = format!(
                 "resource snapshot {} does not exist or is not complete; name an existing one; {UNCHANGED}",
                 binding.spec.resource_snapshot_name
@@ -209,6 +214,7 @@ impl Delivery {
         };
         // A user who can edit bindings must not get access to what other placements contain.
         if content.placement != placement {
+            self.pause_outdated_order(&binding, &live).await?;
             let message = format!(
                 "resource snapshot {} belongs to another placement; name one of {placement}; {UNCHANGED}",
                 content.name
@@ -223,6 +229,9 @@ impl Delivery {
         // The placement's actor updates the permission when it is this cluster's turn, and that triggers a reconcile.
         let waits = !overridden.incomplete && permission::must_wait(&binding, overridden.effect);
         self.members.note_held(key, waits);
+        if waits || overridden.manifests.is_err() {
+            self.pause_outdated_order(&binding, &live).await?;
+        }
         if waits {
             // Confirm the status now, because the hub sends no request that could update it.
             self.confirm(&binding);

@@ -2,6 +2,7 @@
 
 mod costs;
 mod parity;
+mod pauses;
 mod safety;
 
 use windlass_tests::{Fleet, Group, scenarios};
@@ -16,6 +17,8 @@ pub(crate) fn tests() -> Vec<Group> {
         costs::change_costs_one_write_per_work_and_rest_costs_none,
         costs::restarts_of_hub_and_agent_write_nothing,
         costs::held_deletion_causes_no_further_writes,
+        pauses::changed_settings_pause_repairs_while_an_override_fails,
+        pauses::protection_reaches_the_agent_and_a_held_deletion_ends_repairs,
         safety::deleted_works_delete_nothing,
         safety::deleted_member_namespace_deletes_nothing,
         safety::colliding_placements_keep_their_objects_when_their_works_swap_names,

@@ -9,6 +9,7 @@ use windlass_api::class::HealthRule;
 use windlass_health::Rules;
 use windlass_plan::works::agent::order::{Order, OrderId, Task, Version};
 use windlass_render::manifest::Manifest;
+use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 
 use super::work::{HubWork, Stored};
@@ -59,6 +60,12 @@ impl Loaded {
             Task::Deliver(version) => Some(version),
             _ => None,
         }
+    }
+
+    /// Whether the order writes objects. Only then is there drift to repair.
+    pub fn applies(&self) -> bool {
+        self.version()
+            .is_some_and(|version| !EffectiveApply::of(Some(&version.strategy)).reports_diff())
     }
 
     /// Whether a Work has this order.

@@ -15,6 +15,7 @@ use windlass_member::Parent;
 use windlass_plan::works::agent::order::{Order, Part, Task};
 use windlass_plan::works::agent::question::Answer;
 use windlass_plan::works::meta::written;
+use windlass_status::digest::Digest;
 
 /// Index of Works: their placement.
 pub(super) const BY_PLACEMENT: &str = "placement";
@@ -91,6 +92,11 @@ impl HubWork {
 
     pub fn order(&self) -> Option<&str> {
         self.annotations().get(labels::ORDER).map(String::as_str)
+    }
+
+    pub fn is_paused(&self) -> bool {
+        let both = self.order().zip(self.annotations().get(labels::PAUSED));
+        both.is_some_and(|(order, paused)| Digest::of_bytes(order.as_bytes()).is(paused))
     }
 
     pub fn answer(&self) -> Option<Answer> {

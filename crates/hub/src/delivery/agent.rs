@@ -19,7 +19,7 @@ use windlass_plan::binding_status::report::{RemovalWait, Report, ignored};
 use windlass_plan::content::Content;
 use windlass_plan::placement::protection::level;
 use windlass_plan::removal;
-use windlass_plan::works::agent::order::{Order, Part, Task, Version};
+use windlass_plan::works::agent::order::{Order, Part, Task, Version, limits};
 use windlass_plan::works::agent::question::{Answer, Facts, Question};
 use windlass_plan::works::agent::report::{AgentReport, State};
 use windlass_plan::works::layout::layout;
@@ -42,7 +42,7 @@ use crate::pull::deliver::only_compares;
 use crate::pull::orders::Orders;
 use crate::worker::Next;
 
-/// When the hub checks again whether a placement still wants an object that it has dropped.
+/// When the hub checks an answer again that may change without an event.
 const LATER: Duration = Duration::from_secs(60);
 
 /// A version for one cluster.
@@ -117,6 +117,25 @@ impl Delivery {
                 Ok(earlier(next, again))
             }
         }
+    }
+
+    /// Runs while the hub can't write a new order. The agent keeps repairing the last version, unless the placement is
+    /// being deleted, or a user has changed what may be repaired.
+    pub(super) async fn pause_outdated_order(
+        &self,
+        binding: &Binding,
+        placement: &Placement,
+    ) -> Result<(), ApiError> {
+        let cluster = &binding.spec.target_cluster;
+        let works = self.world.pull.works_of(cluster, &parent(binding));
+        let ordered = works.iter().find_map(|it| Some((it, it.order()?.limits?)));
+        let Some((head, ordered)) = ordered else {
+            return Ok(());
+        };
+        let strategy = binding.spec.apply_strategy.clone().unwrap_or_default();
+        let is_outdated = placement.metadata.deletion_timestamp.is_some()
+            || ordered != limits(&strategy, &ignored(placement), level(placement));
+        self.orders().pause(head, is_outdated).await
     }
 
     fn order_for(
@@ -415,7 +434,12 @@ fn next_check(answer: &Answer, own: &ObjectKey) -> Next {
         Want::Wanted(_) => Next::Event,
         _ => Next::Backoff(None),
     };
-    answer.wants().map(check).fold(Next::Event, earlier)
+    // An object also counts as not replaced if the hub has failed to read its earlier version.
+    let first = match answer.replaced.contains(&false) {
+        true => Next::After(LATER),
+        false => Next::Event,
+    };
+    answer.wants().map(check).fold(first, earlier)
 }
 
 fn earlier(one: Next, other: Next) -> Next {

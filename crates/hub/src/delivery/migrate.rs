@@ -1,6 +1,8 @@
 //! The steps of delivery while a cluster changes its delivery mode: objects move to the AppliedWorks that the new
 //! owner expects, before it delivers for the first time ([`crate::members::migrate`]).
 
+use std::sync::Arc;
+
 use kube::ResourceExt;
 use windlass_api::names;
 use windlass_api::scoped::Binding;
@@ -60,14 +62,10 @@ impl Delivery {
         if !self.gets_first_works(binding, desired) {
             return Ok(true);
         }
-        let cluster = &binding.spec.target_cluster;
-        let Some(member) = self.members.get(cluster) else {
+        let Some((member, parent, own)) = self.name_on_cluster(binding, desired).await? else {
             return Ok(false);
         };
-        let parent = self.parent_of(cluster, desired.placement.clone());
-        let own = member.work_name(&parent).await?;
-        desired.is_hashed = own == parent.hashed_name();
-        let plan = self.pull.plan(cluster, desired);
+        let plan = self.pull.plan(&binding.spec.target_cluster, desired);
         let share = |item: &Item| Share {
             work: item.name.clone(),
             objects: desired.groups[item.group]
@@ -90,16 +88,24 @@ impl Delivery {
         binding: &Binding,
         desired: &mut DesiredWorks,
     ) -> Result<bool, ApiError> {
-        if !self.gets_first_works(binding, desired) {
-            return Ok(true);
-        }
+        Ok(!self.gets_first_works(binding, desired)
+            || self.name_on_cluster(binding, desired).await?.is_some())
+    }
+
+    /// Names the Works after the placement's AppliedWork, and returns that name. None while the cluster is unreachable.
+    async fn name_on_cluster(
+        &self,
+        binding: &Binding,
+        desired: &mut DesiredWorks,
+    ) -> Result<Option<(Arc<Member>, Parent, String)>, ApiError> {
         let cluster = &binding.spec.target_cluster;
         let Some(member) = self.members.get(cluster) else {
-            return Ok(false);
+            return Ok(None);
         };
         let parent = self.parent_of(cluster, desired.placement.clone());
-        desired.is_hashed = member.work_name(&parent).await? == parent.hashed_name();
-        Ok(true)
+        let own = member.work_name(&parent).await?;
+        desired.is_hashed = own == parent.hashed_name();
+        Ok(Some((member, parent, own)))
     }
 
     /// Whether Works are about to be created for objects that the hub has delivered itself.

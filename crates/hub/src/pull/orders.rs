@@ -61,6 +61,7 @@ impl Orders<'_> {
             }
             (Act::Keep, Some(live))
                 if finalizers::has(&*live, labels::WORK_FINALIZER)
+                    || live.mark(labels::PAUSED).is_some()
                     || order.is_some_and(|order| !has_order(&live, order)) =>
             {
                 item.act = Act::Replace(live);
@@ -71,6 +72,7 @@ impl Orders<'_> {
         }
         let mut work = build(desired, &item);
         finalizers::remove(&mut work, &[labels::WORK_FINALIZER]);
+        work.annotations_mut().remove(labels::PAUSED);
         if let Some(order) = order {
             let key = labels::ORDER.to_owned();
             work.annotations_mut().insert(key, order.to_owned());
@@ -110,6 +112,20 @@ impl Orders<'_> {
             vec![order, set("labels", labels::PARENT_BINDING, binding)],
         )
         .await
+    }
+
+    /// Pauses or resumes the order on a Work.
+    pub async fn pause(&self, head: &WorkMeta, is_paused: bool) -> Result<(), ApiError> {
+        let order = head.order().filter(|_| is_paused);
+        let step = match (
+            order.map(|it| it.text.to_string()),
+            head.mark(labels::PAUSED),
+        ) {
+            (wanted, live) if wanted.as_deref() == live => return Ok(()),
+            (Some(order), _) => set("annotations", labels::PAUSED, &order),
+            (None, _) => json!({ "op": "remove", "path": path("annotations", labels::PAUSED) }),
+        };
+        self.patch(head, vec![step]).await
     }
 
     /// Answers the agent's question, unless the Work has that answer. Returns whether it wrote anything.
@@ -162,8 +178,11 @@ fn has_order(head: &WorkMeta, order: &str) -> bool {
 
 /// The step of a JSON patch that sets a label or an annotation.
 fn set(map: &str, key: &str, value: &str) -> Value {
-    let path = format!("/metadata/{map}/{}", key.replace('/', "~1"));
-    json!({ "op": "add", "path": path, "value": value })
+    json!({ "op": "add", "path": path(map, key), "value": value })
+}
+
+fn path(map: &str, key: &str) -> String {
+    format!("/metadata/{map}/{}", key.replace('/', "~1"))
 }
 
 /// Works are sent as dynamic objects, because the type [`Work`] would drop the report from the response.

@@ -10,7 +10,7 @@ use windlass_cluster::Change;
 use windlass_plan::binding_status::clock::{is_under_way, timeout_of};
 use windlass_plan::binding_status::report::ignored;
 use windlass_plan::owner::placement_of;
-use windlass_plan::placement::protection::{is_protected, protects_all};
+use windlass_plan::placement::protection::{is_protected, level};
 use windlass_plan::removal::is_confirmed;
 use windlass_plan::report_back;
 use windlass_status::freshness::is_unreported;
@@ -36,11 +36,13 @@ pub(super) fn bindings_concerned(
         };
     };
     // Delivery depends on these parts of a placement: reports of statuses, protection, the class, and the timeout.
-    let is_freed = new.metadata.deletion_timestamp.is_some()
-        && (is_protected(old) != is_protected(new) || is_confirmed(old) != is_confirmed(new));
-    // Full protection holds objects that no version places any more.
+    let is_deleted = |placement: &Placement| placement.metadata.deletion_timestamp.is_some();
+    let is_freed = is_deleted(new) && is_confirmed(old) != is_confirmed(new);
+    // An agent must stop repairing while protection holds the deletion.
+    let is_held = is_deleted(new) && !is_deleted(old) && is_protected(new);
     if is_freed
-        || protects_all(old) != protects_all(new)
+        || is_held
+        || level(old) != level(new)
         || report_back::mode_of(old) != report_back::mode_of(new)
         || ignored(old) != ignored(new)
         || class_of(&**old) != class_of(&**new)

@@ -66,8 +66,9 @@ impl From<Stored> for WorkMeta {
 }
 
 /// Labels and annotations by which the hub recognizes a Work.
-const READ: [&str; 13] = [
+const READ: [&str; 14] = [
     labels::ANSWER,
+    labels::PAUSED,
     labels::PARENT_SNAPSHOT_INDEX,
     labels::PARENT_BINDING,
     labels::PARENT_PLACEMENT,

@@ -174,6 +174,57 @@ fn differing_cases() -> Vec<Case> {
     ]
 }
 
+fn feature_cases() -> Vec<Case> {
+    let patched = |name: &'static str, operation: &str, expected| {
+        let rule = format!(
+            "---\n{{apiVersion: {GROUP}, kind: ResourceOverride, metadata: {{name: o, namespace: {name}}}, spec: {{
+              resourceSelectors: [{{group: '', version: v1, kind: ConfigMap, name: c}}],
+              policy: {{overrideRules: [{{clusterSelector: {{clusterSelectorTerms: []}},
+                jsonPatchOverrides: [{operation}]}}]}}}}}}\n"
+        );
+        case(name, settings(name, "ours") + &rule, expected)
+    };
+    let job = "{apiVersion: batch/v1, kind: Job, metadata: {name: once, namespace: job}, spec: {template: {spec: {
+        restartPolicy: Never, containers: [{name: once, image: once}]}}}}";
+    let class = "---\n{apiVersion: placement.windlass.dev/v1alpha1, kind: PlacementClass, metadata: {name: ruled},
+        spec: {healthRules: [{group: '', kind: ConfigMap, current: \"data.a == 'ready'\"}]}}\n";
+    let two_keys = "---\n{apiVersion: v1, kind: ConfigMap, data: {a: ours, b: ours},
+        metadata: {name: c, namespace: ignored, annotations: {windlass.dev/ignore-fields: /data/a}}}\n";
+    vec![
+        patched(
+            "patched",
+            "{op: add, path: /data/b, value: b}",
+            "OverriddenSucceeded",
+        ),
+        patched(
+            "unpatched",
+            "{op: remove, path: /data/b}",
+            "OverriddenFailed",
+        ),
+        case(
+            "job",
+            envelope("job", "e", &[job]),
+            "AllWorkHaveBeenApplied",
+        ),
+        Case {
+            steps: &[(Side::Hub, "annotate crp ruled windlass.dev/class=ruled")],
+            ..case(
+                "ruled",
+                settings("ruled", "ours") + class,
+                "data.a == 'ready'",
+            )
+        },
+        Case {
+            strategy: "whenToApply: IfNotDrifted",
+            steps: &[(
+                Side::Members,
+                r#"patch cm c -n ignored --type=merge -p {"data":{"a":"edited","b":"edited"}}"#,
+            )],
+            ..case("ignored", two_keys.to_owned(), "/data/b")
+        },
+    ]
+}
+
 /// The status of a placement's binding for a member, without what may differ.
 fn status(fleet: &Fleet, name: &str, member: &str) -> String {
     fn drop_times(value: &mut Value) {
@@ -231,6 +282,7 @@ fn bindings_have_equal_statuses_in_both_modes(fleet: &Fleet) {
     let cases: Vec<Case> = applied_cases()
         .into_iter()
         .chain(differing_cases())
+        .chain(feature_cases())
         .collect();
     cases.iter().for_each(|case| start(fleet, case));
     cases.iter().for_each(|case| take_steps(fleet, case));

@@ -9,7 +9,7 @@ use crate::deletions::app::{
 };
 
 /// The number of placements that the agent manages.
-fn managed(fleet: &Fleet) -> Option<u64> {
+pub(super) fn managed(fleet: &Fleet) -> Option<u64> {
     let metrics = fleet.with_agent(MEMBER, |agent| agent.http("/metrics").ok())?;
     let mut lines = metrics.lines();
     lines.find_map(|line| {
@@ -24,7 +24,7 @@ fn copies(fleet: &Fleet) -> String {
     fleet.get(MEMBER, secrets, "{.items[*].metadata.name}")
 }
 
-fn drift_is_repaired(fleet: &Fleet, name: &str, expected: &str) {
+pub(super) fn drift_is_repaired(fleet: &Fleet, name: &str, expected: &str) {
     set(fleet, MEMBER, name, "edited");
     eventually("the edit is undone", || value(fleet, name) == expected);
 }

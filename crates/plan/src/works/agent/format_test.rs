@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use windlass_api::ObjectKey;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::member::AgentStatus;
+use windlass_api::work::RemovalMode;
 use windlass_render::availability::Availability;
 use windlass_render::cause::Diagnoses;
 use windlass_render::deletion::{Cause, Protection, Want};
@@ -139,6 +140,22 @@ fn only_what_a_cluster_must_run_changes_the_essence_of_an_order() {
             "{row}"
         );
     }
+}
+
+/// A report names its order, so one on an earlier removal can't end a later one.
+#[test]
+fn removals_of_two_bindings_are_different_orders() {
+    let [first, second] = ["first", "second"].map(|binding| {
+        let mut order = order(&[], Known::default()).0;
+        order.task = Task::Remove {
+            mode: RemovalMode::Placement,
+            placement_uid: Some("same".to_owned()),
+            binding_uid: binding.to_owned(),
+        };
+        OrderId::of(&order.text()).unwrap()
+    });
+    assert_ne!(first.text, second.text);
+    assert_ne!(first.essence, second.essence);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 use windlass_api::class::HealthRule;
 use windlass_api::placement::{ApplyStrategy, EnvelopeIdentifier, IgnoredDifferences};
 use windlass_api::work::RemovalMode;
@@ -116,6 +116,18 @@ pub struct OrderId {
     pub text: Digest,
     /// Digest of the order without the hub's records, which change much more often than what a cluster must run.
     pub essence: Digest,
+    /// The [`limits`] of an order to deliver.
+    pub limits: Option<Digest>,
+}
+
+/// Digest of the settings that limit what an agent may change on its cluster.
+#[must_use]
+pub fn limits(
+    strategy: &ApplyStrategy,
+    ignored: &[IgnoredDifferences],
+    protection: Protection,
+) -> Digest {
+    Digest::of_json(&json!([strategy, ignored, protection]))
 }
 
 impl Order {
@@ -162,7 +174,12 @@ impl OrderId {
     /// The identity of the order in an annotation; none if it can't be read.
     #[must_use]
     pub fn of(text: &str) -> Option<Self> {
-        let essence = Order::parse(text).ok()?.with(|version| {
+        let order = Order::parse(text).ok()?;
+        let limits = match &order.task {
+            Task::Deliver(it) => Some(limits(&it.strategy, &it.ignored, order.protection)),
+            Task::Remove { .. } => None,
+        };
+        let essence = order.with(|version| {
             let known = std::mem::take(&mut version.known);
             version.known.accepted = known.accepted;
             version.known.wanted = known.wanted;
@@ -171,6 +188,7 @@ impl OrderId {
         Some(Self {
             text: Digest::of_bytes(text.as_bytes()),
             essence: Digest::of_bytes(essence.text().as_bytes()),
+            limits,
         })
     }
 }
