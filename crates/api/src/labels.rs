@@ -47,6 +47,8 @@ pub const DELIVERY: &str = "windlass.dev/delivery";
 pub const DELIVERY_PUSH: &str = "push";
 /// On a MemberCluster: the UID of the cluster's kube-system namespace, which identifies the cluster under any name.
 pub const CLUSTER_UID: &str = "windlass.dev/cluster-uid";
+/// On a MemberCluster without [`CLUSTER_UID`]: the UID of the cluster that had the name before.
+pub const REPLACED_CLUSTER_UID: &str = "windlass.dev/replaced-cluster-uid";
 /// On a MemberCluster: the delivery mode to migrate to, `push` or `pull`.
 pub const MIGRATE_TO: &str = "windlass.dev/migrate-to";
 /// Value of [`MIGRATE_TO`] for pull.
@@ -63,6 +65,8 @@ pub const WORK_IN_NAMESPACES: &str = "windlass.dev/in-namespaces";
 pub const ORDER: &str = "windlass.dev/order";
 /// On the first Work of a placement: the hub's answer to the Windlass agent's question about deletions, as JSON.
 pub const ANSWER: &str = "windlass.dev/answer";
+/// On the first Work of a placement: the digest of an order that the Windlass agent must not carry out for now.
+pub const PAUSED: &str = "windlass.dev/paused";
 /// Label of the Secrets in which the Windlass agent keeps copies of Works. The value is the cluster's name.
 pub const WORK_COPY: &str = "windlass.dev/work-copy";
 /// On the namespace of a cluster with an agent: the Works and Namespaces that have left objects on the cluster.

@@ -1,5 +1,6 @@
 //! `join --pull`, and `leave` and `migrate` for clusters with our agent.
 
+mod expiry;
 mod identity;
 mod leaving;
 mod modes;
@@ -8,6 +9,7 @@ use std::path::PathBuf;
 
 use k8s_openapi::ByteString;
 use serde_json::Value;
+use windlass_tests::deaths::ALONE;
 use windlass_tests::programs::documents;
 use windlass_tests::{Fleet, Group, eventually, scenarios};
 
@@ -48,6 +50,7 @@ spec:
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! {
+        expiry::failed_renewal_is_reported_and_joining_again_replaces_the_expired_token,
         one_command_joins_a_cluster_and_running_it_again_upgrades_the_agent,
         printed_manifests_join_a_cluster_that_the_command_cannot_reach,
         wrong_arguments_change_nothing,
@@ -65,6 +68,7 @@ pub(crate) fn tests() -> Vec<Group> {
         leaving::deleted_crd_keeps_the_account,
         modes::migrations_in_both_directions_keep_every_object,
         modes::hub_keeps_its_rights_until_the_printed_agent_has_reported,
+        modes::placement_deleted_during_a_migration_leaves_no_work,
     };
     vec![list.build()]
 }
@@ -249,7 +253,20 @@ fn printed_manifests_join_a_cluster_that_the_command_cannot_reach() {
     assert_eq!(changed, ["Secret", "Deployment"]);
     roll_out(&fleet, MEMBER, "old-token");
 
-    // The hub has recorded no UID, but the agent reports it.
+    // The hub records the UID that the agent reports, so the same manifests place nothing on a second cluster.
+    eventually("the agents know which cluster is meant", || {
+        let annotations = "{.metadata.annotations}";
+        fleet
+            .get("hub", "imc member-1 -n fleet-member-member-1", annotations)
+            .contains(&fleet.get(MEMBER, "ns kube-system", "{.metadata.uid}"))
+    });
+    fleet.apply("member-2", &first);
+    let second = fleet.spawn_agent_as("member-2", MEMBER, &ALONE, &[]);
+    eventually("the second agent refuses", || {
+        fleet.agent_log().contains("so that agent applies nothing")
+    });
+    drop(second);
+    assert!(!exists(&fleet, "member-2", "ns app"));
     for command in ["join member-1 --pull", "migrate member-1 --to push"] {
         let error = run(&fleet, command, "member-2").unwrap_err();
         assert_has(&error, &["name of another cluster", "--replace"]);
@@ -270,6 +287,7 @@ fn wrong_arguments_change_nothing() {
         ("join a --image x", MEMBER, "--image requires --pull"),
         ("join a --no-wait", MEMBER, "--pull"),
         ("join a.b --pull", MEMBER, "without dots"),
+        ("join default --pull", MEMBER, "choose another name"),
         (&long, MEMBER, "at most 50 characters"),
         ("join a --pull --server https://a", MEMBER, "use --hub-server"),
         ("join a --pull --hub-server https://me:secret@a", MEMBER, "without a user"),
@@ -384,6 +402,28 @@ fn hub_address_is_tested_and_kept() {
         &["untested"],
     );
     join("").unwrap();
+    assert_eq!(server(), closed);
+
+    let authority = || {
+        agent_kubeconfig(&fleet, MEMBER)["clusters"][0]["cluster"]["certificate-authority-data"]
+            .clone()
+    };
+    // The test's clusters share one authority, so a bundle that has it twice stands for another.
+    let shared = fleet.tls_of(MEMBER).authority;
+    let (own, file) = (authority(), shared.with_extension("bundle"));
+    std::fs::write(&file, std::fs::read(shared).unwrap().repeat(2)).unwrap();
+    join(&format!("--hub-certificate-authority {}", file.display())).unwrap();
+    let chosen = authority();
+    join(&format!("--hub-server {closed}")).unwrap();
+    assert_ne!(chosen, own);
+    assert_eq!(authority(), chosen);
+
+    // The hub loses the flags with the account.
+    fleet.kubectl("hub", &format!("delete {ACCOUNT}"));
+    assert_has(
+        &join("").unwrap_err(),
+        &[&closed, "Choose one with --hub-server"],
+    );
     assert_eq!(server(), closed);
 }
 

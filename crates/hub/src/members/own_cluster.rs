@@ -60,7 +60,7 @@ impl Members {
     }
 
     /// The UID of the cluster on which the Windlass agent runs.
-    fn reported_uid(&self, name: &str) -> Option<String> {
+    pub(super) fn reported_uid(&self, name: &str) -> Option<String> {
         let agent = self.world.pull.agent(name)?;
         let properties = agent.status.as_ref()?.properties.as_ref()?;
         Some(properties.get(labels::CLUSTER_UID)?.value.clone())

@@ -67,9 +67,20 @@ pub(super) fn replaced_cluster_loses_its_access() {
     drop(new);
 
     let second = save_credentials(&fleet, "member-2", "second");
-    run(&fleet, "join member-1 --pull --print --replace", "").unwrap();
+    let manifests = run(&fleet, "join member-1 --pull --print --replace", "").unwrap();
     eventually("the second token is rejected", || {
         !is_accepted(&fleet, second)
+    });
+    // The last report is from the replaced cluster, so the hub waits for another UID.
+    fleet.kubectl(MEMBER, &format!("delete {AGENT}"));
+    fleet.kubectl(MEMBER, "delete secret windlass-agent -n fleet-system");
+    fleet.apply(MEMBER, &manifests);
+    fleet.start_agent(MEMBER);
+    roll_out(&fleet, MEMBER, "back");
+    let uid = fleet.get(MEMBER, "ns kube-system", "{.metadata.uid}");
+    eventually("the hub has recorded the UID", || {
+        let annotations = fleet.get("hub", "cluster member-1", "{.metadata.annotations}");
+        annotations.contains(&uid) && !annotations.contains("replaced")
     });
 }
 
@@ -177,6 +188,7 @@ pub(super) fn kubefleet_agent_is_stopped_and_its_account_stays() {
         &said,
         &[
             "is stopped",
+            "no longer has access to the hub",
             "Don't uninstall its Helm chart",
             "Windlass did not create",
         ],

@@ -1,5 +1,6 @@
 //! `migrate` installs and removes our agent.
 
+use windlass_api::labels::DELIVERY;
 use windlass_tests::eventually;
 
 use super::leaving::agent_objects;
@@ -86,4 +87,20 @@ pub(super) fn hub_keeps_its_rights_until_the_printed_agent_has_reported() {
     assert_has(&said, &["already in push mode", "the agent is uninstalled"]);
     roll_out(&fleet, MEMBER, "push");
     assert_eq!(app_state(&fleet), before);
+}
+
+/// If the migration were reversed, the agent would bring the app back from its Work.
+pub(super) fn placement_deleted_during_a_migration_leaves_no_work() {
+    let fleet = set_up("pull-modes-deleted", 1);
+    install(&fleet, "join member-1 --pull");
+    roll_out(&fleet, MEMBER, "start");
+    // The migration does not end, because the agent never leaves.
+    fleet.kill_agent(MEMBER);
+    run(&fleet, "migrate member-1 --to push --timeout 1", MEMBER).unwrap_err();
+    fleet.kubectl("hub", &format!("annotate cluster member-1 {DELIVERY}=push"));
+    let works = || fleet.get("hub", "works -n fleet-member-member-1", "{.items[*].kind}");
+    assert_ne!(works(), "");
+    fleet.kubectl("hub", "delete crp app --timeout=60s");
+    assert_eq!(works(), "");
+    assert!(exists(&fleet, "hub", ACCOUNT), "the migration has ended");
 }

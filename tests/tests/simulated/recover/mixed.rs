@@ -310,12 +310,14 @@ fn adopt_names_the_clusters_that_it_has_not_checked(fleet: &Fleet) {
 
 /// The hub has no UID for a cluster whose agent was installed from printed manifests.
 fn orphan_is_deleted_only_where_the_uid_is_recorded(fleet: &Fleet) {
-    let forget =
-        r#"--type=merge -p {"metadata":{"annotations":{"windlass.dev/cluster-uid":null}}}"#;
+    let uid = fleet.get("member-2", "ns kube-system", "{.metadata.uid}");
+    // The hub records the UID that the agent reports, unless it is that of a replaced cluster.
+    let forget = format!(
+        r#"--type=merge -p {{"metadata":{{"annotations":{{"windlass.dev/cluster-uid":null,"windlass.dev/replaced-cluster-uid":"{uid}"}}}}}}"#
+    );
     fleet.kubectl("hub", &format!("patch membercluster member-2 {forget}"));
     let own = format!("--cluster member-2 {}", file(fleet, "member-2"));
     expect(fleet, &format!("orphans {own}"), true, &["left-work"]);
-    let uid = fleet.get("member-2", "ns kube-system", "{.metadata.uid}");
     let annotate = format!("annotate membercluster member-2 windlass.dev/cluster-uid={uid}");
     let delete = format!("orphans delete left-work --yes {own}");
     expect(fleet, &delete, false, &["nothing was changed", &annotate]);

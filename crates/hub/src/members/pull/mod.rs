@@ -66,7 +66,8 @@ impl Members {
             return self.leave_pull(&cluster).await;
         }
         let turn = self.preparing.acquire().await;
-        let cluster = &*self.ensure_marks(cluster).await?;
+        let cluster = self.ensure_marks(cluster).await?;
+        let cluster = &*self.record_uid(cluster).await?;
         let prepared = self.prepare(cluster).await;
         drop(turn);
         let not_ready = match prepared {
@@ -176,6 +177,31 @@ impl Members {
             self.wake(&name);
         }
         Ok(None)
+    }
+
+    /// Records the UID that the Windlass agent reports, if no command has seen the cluster. An agent on a second cluster
+    /// with the same credentials then applies nothing.
+    async fn record_uid(
+        &self,
+        cluster: Arc<MemberCluster>,
+    ) -> Result<Arc<MemberCluster>, ApiError> {
+        let known = cluster.annotations();
+        if known.contains_key(labels::CLUSTER_UID) {
+            return Ok(cluster);
+        }
+        // The last report of a replaced cluster stays until the new agent overwrites it.
+        let reported = self.reported_uid(&cluster.name_any());
+        let Some(uid) = reported.filter(|uid| known.get(labels::REPLACED_CLUSTER_UID) != Some(uid))
+        else {
+            return Ok(cluster);
+        };
+        let mut changed = (*cluster).clone();
+        let annotations = changed.annotations_mut();
+        annotations.insert(labels::CLUSTER_UID.to_owned(), uid);
+        annotations.remove(labels::REPLACED_CLUSTER_UID);
+        let live = self.writer.replace(&changed).await?;
+        self.world.clusters.observe(live.clone());
+        Ok(Arc::new(live))
     }
 
     async fn ensure_namespace(&self, cluster: &MemberCluster) -> Result<(), ApiError> {

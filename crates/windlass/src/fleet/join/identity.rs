@@ -197,16 +197,9 @@ impl Candidate {
     }
 }
 
-/// The UID that `join` has recorded, or else the one that the Windlass agent reports.
+/// The UID that `join` has recorded, or the hub from the first report of the Windlass agent.
 fn known_uid(cluster: &MemberCluster) -> Option<&String> {
-    let reported = || {
-        let properties = cluster.status.as_ref()?.properties.as_ref()?;
-        Some(&properties.get(labels::CLUSTER_UID)?.value)
-    };
-    cluster
-        .annotations()
-        .get(labels::CLUSTER_UID)
-        .or_else(reported)
+    cluster.annotations().get(labels::CLUSTER_UID)
 }
 
 /// Describes a cluster for messages.

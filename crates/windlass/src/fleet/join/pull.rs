@@ -53,6 +53,8 @@ use crate::terminal::stdio::{self, print_line};
 
 /// The longest name for which `fleet-member-NAME` is a valid namespace.
 const NAME_LIMIT: usize = 50;
+/// The ServiceAccount that every namespace has. It can't be revoked, so no agent may use it.
+pub const DEFAULT_ACCOUNT: &str = "default";
 /// The hub's ServiceAccount in the shipped manifests.
 const HUB_ACCOUNT: &str = "windlass";
 
@@ -117,6 +119,11 @@ impl AgentFlags {
                 "a cluster with an agent needs a name of at most {NAME_LIMIT} characters without dots, because it gets \
                  the namespace {} on the hub",
                 names::member_namespace(name)
+            )
+        } else if name == DEFAULT_ACCOUNT {
+            format!(
+                "a cluster with an agent can't have the name {name}, because Kubernetes manages the ServiceAccount \
+                 of that name; choose another name"
             )
         } else if address.is_given() {
             "the hub does not connect to a cluster with an agent, so --server and --certificate-authority have no \
@@ -277,8 +284,17 @@ impl<'a> Setup<'a> {
     /// Records in a MemberCluster which cluster it is.
     pub fn note_cluster(&self, cluster: &mut MemberCluster) {
         match self.uid() {
-            Some(uid) => drop(update::annotate(cluster, labels::CLUSTER_UID, uid)),
-            None if self.replaces() => drop(cluster.annotations_mut().remove(labels::CLUSTER_UID)),
+            Some(uid) => {
+                update::annotate(cluster, labels::CLUSTER_UID, uid);
+                cluster
+                    .annotations_mut()
+                    .remove(labels::REPLACED_CLUSTER_UID);
+            }
+            None if self.replaces() => {
+                if let Some(old) = cluster.annotations_mut().remove(labels::CLUSTER_UID) {
+                    update::annotate(cluster, labels::REPLACED_CLUSTER_UID, &old);
+                }
+            }
             None => {}
         }
     }
@@ -296,7 +312,9 @@ impl<'a> Setup<'a> {
         let kubeconfig = self.address.kubeconfig(name, &token);
         self.address.test(&self.request, &kubeconfig).await?;
         wanted.record_address(hub, self.account.as_ref()).await?;
-        let arrival = Arrival::expect(hub, name, self.account.is_none()).await?;
+        let is_new = self.account.is_none()
+            || (self.target.as_ref()).is_some_and(|target| target.earlier.is_none());
+        let arrival = Arrival::expect(hub, name, is_new).await?;
         if self.request.verbosity == Verbosity::Rights {
             let rules = yaml_serde::to_string(&self.rules)?;
             self.request.print(&format!(
@@ -326,7 +344,7 @@ impl<'a> Setup<'a> {
         let mut text = String::new();
         for object in agent.objects()?.iter().chain(&manifests::guard()) {
             text.push_str("---\n");
-            text.push_str(&yaml_serde::to_string(object)?);
+            text.push_str(&manifests::as_yaml(object)?);
         }
         stdio::print(&text)?;
         self.request.print(&format!(
@@ -365,6 +383,9 @@ impl Target {
             record
                 .refuse_other_owner(hub, name, is_ours, request.take_over)
                 .await?;
+            if record.cluster == name && !request.take_over {
+                address.refuse_silent_change(name, &record.hub_server)?;
+            }
         }
         let kubefleet = KubeFleetAgents::find(&candidate.member).await?;
         kubefleet.refuse_other_owner(request).await?;
@@ -474,6 +495,12 @@ pub(super) async fn join(args: &Args, request: Request<'_>) -> Result<(), Failur
             std::mem::replace(&mut it.spec.identity, identity.clone()) != identity
         };
         fleet::edit(hub, name, edit).await?;
+    }
+    if let Some(earlier) = known.filter(|_| is_takeover).map(|it| &it.spec.identity) {
+        setup.request.print(&format!(
+            "warning: {} {} no longer has access to the hub, so {name} gets no changes until the Windlass agent runs",
+            earlier.kind, earlier.name
+        ));
     }
     setup.stop_kubefleet_agent().await?;
     if setup.replaces() && known.is_some() {

@@ -8,10 +8,9 @@ use kube::ResourceExt;
 use kube::api::{DynamicObject, ListParams};
 use kube::core::ApiResource;
 use serde_json::Value;
-use windlass_api::Time;
 use windlass_api::member::MemberCluster;
 use windlass_api::names::{self, AGENT, HUB_NAMESPACE};
-use windlass_api::pull::InternalMemberCluster;
+use windlass_api::pull::{InternalMemberCluster, InternalMemberClusterStatus};
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_plan::works::agent::AgentKind;
@@ -26,8 +25,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const PATIENCE: Duration = Duration::from_secs(2);
 
 pub struct Arrival {
-    /// The last heartbeat that was sent with an earlier account. It says nothing about the new agent.
-    outdated: Option<Time>,
+    /// The last report of an earlier agent. It says nothing about the new one. The heartbeat alone can't tell them
+    /// apart, because it has only seconds.
+    outdated: Option<InternalMemberClusterStatus>,
 }
 
 /// What the cluster's status lacks.
@@ -45,7 +45,7 @@ impl Arrival {
     /// Call this after the account is in place, and before the agent is.
     pub(super) async fn expect(hub: &Writer, name: &str, is_new: bool) -> Result<Self, Failure> {
         let outdated = match is_new {
-            true => heartbeat(hub, name).await,
+            true => report(hub, name).await,
             false => Ok(None),
         };
         let outdated = outdated.context("reading the agent's last report")?;
@@ -105,9 +105,7 @@ impl Arrival {
             )));
         };
         let missing = missing_in(&cluster);
-        if missing.is_none()
-            && self.outdated.is_some()
-            && heartbeat(hub, name).await? == self.outdated
+        if missing.is_none() && self.outdated.is_some() && report(hub, name).await? == self.outdated
         {
             return Ok(Some(Missing::Report));
         }
@@ -115,13 +113,10 @@ impl Arrival {
     }
 }
 
-async fn heartbeat(hub: &Writer, name: &str) -> Result<Option<Time>, ApiError> {
+async fn report(hub: &Writer, name: &str) -> Result<Option<InternalMemberClusterStatus>, ApiError> {
     let namespace = names::member_namespace(name);
     let internal: Option<InternalMemberCluster> = hub.get(Some(&namespace), name).await?;
-    let agents = internal.and_then(|it| it.status?.agent_status);
-    let mut agents = agents.into_iter().flatten();
-    let agent = agents.find(|agent| agent.type_ == windlass_plan::cluster::MEMBER_AGENT);
-    Ok(agent.and_then(|agent| agent.last_received_heartbeat))
+    Ok(internal.and_then(|it| it.status))
 }
 
 fn missing_in(cluster: &MemberCluster) -> Option<Missing> {

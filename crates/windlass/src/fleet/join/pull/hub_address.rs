@@ -46,10 +46,17 @@ impl HubAddress {
         let file = flags.hub_certificate_authority.as_deref();
         let authority = address::authority("--hub-certificate-authority", file)?;
         let (server, authority) = match flags.hub_server.clone() {
-            Some(server) => (Some(server), authority),
-            None => (earlier(SERVER), authority.or_else(|| earlier(AUTHORITY))),
+            Some(server) if earlier(SERVER).as_ref() != Some(&server) => (Some(server), authority),
+            _ => (earlier(SERVER), authority.or_else(|| earlier(AUTHORITY))),
         };
-        let endpoint = address::changed(&own, server.as_deref(), authority.clone());
+        let mut endpoint = address::changed(&own, server.as_deref(), authority.clone());
+        // The proxy in the kubeconfig is the user's own, at least if it has credentials.
+        let is_private = |proxy: &mut String| server.is_some() || proxy.contains('@');
+        if endpoint.proxy_url.take_if(is_private).is_some() && server.is_none() {
+            flags.printer()(
+                "warning: the proxy in the hub's kubeconfig has credentials, so the agent connects without it",
+            );
+        }
         let chosen = [(SERVER, server), (AUTHORITY, authority)].into_iter();
         Ok(Self {
             is_own: endpoint.server == own.server,
@@ -58,6 +65,20 @@ impl HubAddress {
                 .collect_map(),
             endpoint,
         })
+    }
+
+    /// Fails if an installed agent would get another server that no flag has chosen. The hub may have lost the flag
+    /// with the agent's account, and the member may not reach the server that this machine uses.
+    pub fn refuse_silent_change(&self, name: &str, installed: &str) -> Result<(), Failure> {
+        let server = &self.endpoint.server;
+        if server == installed || self.chosen.contains_key(SERVER) {
+            return Ok(());
+        }
+        Err(format!(
+            "the agent of {name} connects to {installed}, but the hub's kubeconfig has {server}; nothing was changed. \
+             Choose one with --hub-server, and add --hub-certificate-authority if it needs one"
+        )
+        .into())
     }
 
     /// What the flags of an earlier `join` have set.
