@@ -28,7 +28,8 @@ pub fn source(cluster: &DynamicObject) -> Option<Source> {
     let is_marked = |key: &&str| cluster.annotations().contains_key(*key);
     let stays = cluster.data["spec"]["paused"] == true || NOT_TORN_DOWN.iter().any(is_marked);
     let phase = match cluster.metadata.deletion_timestamp {
-        Some(_) if stays => return None,
+        // A Cluster that never came up is not the member that may have its name.
+        Some(_) if stays || !accepts_requests(cluster) => return None,
         Some(_) => Phase::Deleting,
         None if accepts_requests(cluster) => Phase::Ready,
         None => Phase::Starting,
@@ -58,6 +59,7 @@ mod tests {
         };
         let deleted = "deletionTimestamp: '2026-01-01T00:00:00Z'";
         let marked = |key| format!("{deleted}, annotations: {{{key}: ''}}");
+        let paused = |is: bool| format!("spec: {{paused: {is}}}, {}", initialized("True"));
         let (starting, ready) = (Some(Phase::Starting), Some(Phase::Ready));
         for (metadata, rest, expected) in [
             ("", "", &starting),
@@ -71,10 +73,11 @@ mod tests {
                 "status: {initialization: {controlPlaneInitialized: true}}",
                 &ready,
             ),
-            (deleted, "spec: {paused: false}", &Some(Phase::Deleting)),
-            (deleted, "spec: {paused: true}", &None),
-            (&marked(NOT_TORN_DOWN[0]), "", &None),
-            (&marked(NOT_TORN_DOWN[1]), "", &None),
+            (deleted, &paused(false), &Some(Phase::Deleting)),
+            (deleted, &paused(true), &None),
+            (deleted, &initialized("False"), &None),
+            (&marked(NOT_TORN_DOWN[0]), &paused(false), &None),
+            (&marked(NOT_TORN_DOWN[1]), &paused(false), &None),
         ] {
             let text = format!("{{metadata: {{name: a, {metadata}}}, {rest}}}");
             let phase = source(&yaml_serde::from_str(&text).unwrap()).map(|source| source.phase);

@@ -15,6 +15,7 @@ use windlass_api::names::HUB_NAMESPACE;
 use super::outcome::{Outcome, SOURCE_FOUND, State};
 use super::settings::{DISCOVERED_FROM, Mode, Settings};
 use super::source::{Kind, Phase, Source};
+use crate::fleet::join::pull::DEFAULT_ACCOUNT;
 
 /// The longest name for which `fleet-member-NAME` is a valid namespace.
 const LONGEST_WITH_AGENT: usize = 50;
@@ -116,10 +117,17 @@ fn for_member(facts: &Facts<'_>, source: &Source, member: &Member) -> Step {
         (Some(known), Some(uid)) => known != uid,
         _ => member.reported.as_ref() == Some(&changed.message),
     };
+    let unchecked = match &facts.identity {
+        Identity::Unknown(why) if why.state == State::Failed && known.is_none() => Some(why),
+        _ => None,
+    };
     let is_finished = member.has_joined || member.is_leaving;
     match (&source.phase, &facts.record) {
         (Phase::Deleting, _) if member.is_leaving => Step::Report(deleted()),
         (_, None) if is_finished => Step::Record(record(facts, source, member)),
+        (_, Some(_)) if member.is_leaving && should_ask(facts, source) => Step::Identify,
+        (Phase::Starting, Some(_)) if member.is_leaving => Step::Report(starting()),
+        (_, Some(_)) if member.is_leaving && is_changed => Step::Report(still_leaving(member)),
         (_, Some(record)) if member.is_leaving => Step::Report(removed(record)),
         _ if is_changed && !should_ask(facts, source) => Step::Hold(changed),
         (Phase::Deleting, _) if facts.settings.mode != Mode::Watch => Step::Report(deleted()),
@@ -133,6 +141,8 @@ fn for_member(facts: &Facts<'_>, source: &Source, member: &Member) -> Step {
             Err(step) => step,
         },
         (Phase::Ready, Some(_)) if should_ask(facts, source) => Step::Identify,
+        // The changed source may lead to another cluster, whose labels this one must not get.
+        (Phase::Ready, Some(_)) if let Some(failure) = unchecked => Step::Report(failure.clone()),
         (Phase::Ready, Some(old)) if old.uid != member.uid || old.cluster != member.name => {
             Step::Record(record(facts, source, member))
         }
@@ -170,6 +180,8 @@ fn for_outsider(facts: &Facts<'_>, source: &Source) -> Step {
         _ => match (free_name(facts, source), asked) {
             (Err(outcome), _) => outcome,
             (Ok(_), Err(step)) => return step,
+            // With the record of an earlier cluster, an interrupted join would look finished.
+            (Ok(_), Ok(_)) if facts.record.is_some() => return Step::Forget,
             (Ok(name), Ok(_)) => return Step::Join(name.to_owned()),
         },
     })
@@ -224,10 +236,11 @@ fn free_name<'a>(facts: &Facts<'_>, source: &'a Source) -> Result<&'a str, Outco
                 ),
             )
         }
-        (Ok(name), Some(other), _) if other.is_leaving => Err(State::Waiting.because(
-            "WaitingForName",
-            format!("an earlier cluster with the name {name} is still leaving"),
-        )),
+        (Ok(name), ..) if facts.settings.has_agents && name == DEFAULT_ACCOUNT => refuse(
+            "InvalidName",
+            &format!("a cluster with an agent can't have the name {name}"),
+        ),
+        (Ok(_), Some(other), _) if other.is_leaving => Err(still_leaving(other)),
         (Ok(name), Some(other), _) => {
             let whose = whose(other);
             refuse(
@@ -271,6 +284,14 @@ fn starting() -> Outcome {
     )
 }
 
+fn still_leaving(earlier: &Member) -> Outcome {
+    let name = &earlier.name;
+    State::Waiting.because(
+        "WaitingForName",
+        format!("an earlier cluster with the name {name} is still leaving"),
+    )
+}
+
 fn deleted() -> Outcome {
     State::Skipped.because("ClusterDeleted", "the Cluster is being deleted")
 }
@@ -290,11 +311,16 @@ fn missing(facts: &Facts<'_>, member: &Member) -> Outcome {
 /// The message has the member's UID, so that it no longer applies after the cluster was replaced.
 fn changed(facts: &Facts<'_>, member: &Member) -> Outcome {
     let (name, uid) = (&member.name, member.uid.as_deref().unwrap_or("unknown"));
+    // Many tools give all their contexts the same name.
+    let add = match facts.settings.kind {
+        kind @ Kind::Kubeconfig => format!("To add the cluster, {}. ", kind.how_to_rename()),
+        _ => String::new(),
+    };
     State::Refused.because(
         "ClusterChanged",
         format!(
             "{} leads to another cluster than {name}, whose namespace kube-system has the UID {uid}; nothing was \
-             changed. To give the new cluster the name, labels and placements: windlass join {name} --replace \
+             changed. {add}To give the new cluster the name, labels and placements: windlass join {name} --replace \
              --member-context CONTEXT",
             described(facts)
         ),

@@ -42,13 +42,16 @@ member record starting                | WaitingForControlPlane
 member record excluded                | Hold Excluded
 member record rotated                 | Identify
 member record rotated same            | Keep
-member record rotated unreachable     | Keep
+member record rotated unreachable     | Unreachable
+member record unreachable             | Keep
+member record rotated program         | Keep
 member record rotated other           | Hold ClusterChanged
 member record rotated reported        | Identify
 member record rotated reported same   | Keep
 member record rotated reported unreachable | Hold ClusterChanged
 member record rotated reported deleting    | Hold ClusterChanged
-member record rotated reported replaced unreachable | Record without version
+member record rotated reported replaced unreachable | Unreachable
+member record rotated reported replaced program     | Record without version
 member record rotated replaced other  | Record with version
 member record replaced                | Hold ClusterChanged
 member record deleting                | Leave
@@ -59,11 +62,15 @@ member record deleting leaving        | ClusterDeleted
 member record gone                    | Hold SourceMissing
 member record gone leaving            | End
 member record leaving                 | RemovedFromFleet
+member record leaving starting        | WaitingForControlPlane
+member record leaving rotated         | Identify
+member record leaving rotated same    | RemovedFromFleet
+member record leaving rotated other   | WaitingForName
 record                                | RemovedFromFleet
 record rotated                        | Identify
 record rotated same                   | RemovedFromFleet
 record rotated unreachable            | RemovedFromFleet
-record rotated other                  | Join east
+record rotated other                  | Forget
 record same twin                      | AlreadyInFleet
 record deleting                       | Forget
 record gone                           | Forget
@@ -129,6 +136,7 @@ fn step(words: &str) -> Step {
     let identity = match ["same", "other", "hub"].into_iter().find(|uid| has(uid)) {
         Some(uid) => Identity::Uid(uid.into()),
         None if has("unreachable") => Identity::Unknown(State::Failed.because("Unreachable", "")),
+        None if has("program") => Identity::Unknown(State::Refused.because("NeedsProgram", "")),
         None => Identity::NotAsked,
     };
     decide(&Facts {

@@ -34,6 +34,12 @@ pub fn of(chosen: Option<&str>, own: &str) -> Result<String, String> {
 
 /// Drops the parts that say nothing about the cluster: a scheme, a user, and all of an ARN but its last part.
 fn telling_part(own: &str) -> &str {
+    // OpenShift names a context PROJECT/HOST:PORT/USER.
+    if let [_, server, _] = own.split('/').collect::<Vec<_>>()[..]
+        && let Some((host, _)) = server.rsplit_once(':')
+    {
+        return host;
+    }
     let own = own.split_once("://").map_or(own, |(_, rest)| rest);
     let own = own.rsplit_once('@').map_or(own, |(_, rest)| rest);
     match own.starts_with("arn:") {
@@ -86,6 +92,8 @@ mod tests {
             ("https://u:secret@[fd00::1]", Some("fd00-1")),
             ("https://r/k8s/clusters/c-1", Some("r-k8s-clusters-c-1")),
             ("me@example.com@east", Some("east")),
+            ("shop/api-east:6443/jane@example.com", Some("api-east")),
+            ("/api-east:6443/kube:admin", Some("api-east")),
             ("-a..b-", Some("a-b")),
             ("Zürich", None),
             ("東京", None),

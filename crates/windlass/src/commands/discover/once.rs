@@ -170,6 +170,8 @@ async fn import_cluster(discoverer: &Discoverer, entries: Vec<Entry<'_>>) -> Vec
     let mode = discoverer.settings.mode;
     let mut rows: Vec<Row> = Vec::new();
     let mut winner = None;
+    let why_unchecked = |entry: &Entry<'_>| Some(entry.memory.failure.as_ref()?.message.clone());
+    let unchecked: Vec<Option<String>> = entries.iter().map(why_unchecked).collect();
     for Entry {
         source,
         mut memory,
@@ -195,10 +197,17 @@ async fn import_cluster(discoverer: &Discoverer, entries: Vec<Entry<'_>>) -> Vec
         rows.push(row);
     }
     if let Some((winner, name)) = winner {
-        for row in rows.iter_mut().filter(|row| row.source != winner) {
+        let all = rows.iter_mut().zip(unchecked);
+        for (row, unchecked) in all.filter(|(row, _)| row.source != winner) {
             (row.state, row.result) = (State::Skipped, State::Skipped.as_str());
-            (row.reason, row.message) =
-                ("Duplicate", format!("this is the same cluster as {winner}"));
+            row.reason = "Duplicate";
+            // A proxy may serve several clusters at one address.
+            row.message = match unchecked {
+                Some(why) => {
+                    format!("this has the same server as {winner}, but is not checked: {why}")
+                }
+                None => format!("this is the same cluster as {winner}"),
+            };
             row.name.clone_from(&name);
         }
     }

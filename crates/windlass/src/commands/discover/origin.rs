@@ -66,10 +66,9 @@ impl Origin {
     }
 }
 
-/// Reads the kubeconfig that the sources come from. After its first line, the parser's message quotes the file.
+/// Reads the kubeconfig that the sources come from.
 pub fn read(files: &Files) -> Result<Kubeconfig, String> {
-    let first_line = |error: String| error.lines().next().unwrap_or_default().to_owned();
-    let config = files.read().map_err(first_line)?;
+    let config = files.read()?;
     match config.contexts.is_empty() {
         true => Err(format!("the kubeconfig {files} has no context")),
         false => Ok(config),
@@ -242,7 +241,9 @@ fn permit(settings: &Settings, key: &ObjectKey, config: &Kubeconfig) -> Result<(
         _ => State::Refused.because(
             "NeedsProgramOrFile",
             format!(
-                "{needs}, which this process never uses; if you trust the source, import it from your machine: {}",
+                "{needs}, which this process never uses; if you trust the source, import it from your machine. \
+                 Add the flags of this process for new clusters, such as --rights, --label, --taint and --hub-server, \
+                 to: {}",
                 import_command(settings, key)
             ),
         ),
@@ -251,14 +252,19 @@ fn permit(settings: &Settings, key: &ObjectKey, config: &Kubeconfig) -> Result<(
 
 fn import_command(settings: &Settings, key: &ObjectKey) -> String {
     let ObjectKey { namespace, name } = key;
-    let id = match settings.id == settings.kind.as_str() {
-        true => String::new(),
-        false => format!(" --id {}", settings.id),
-    };
-    match settings.kind {
+    let mut words = vec![match settings.kind {
         Kind::ClusterApi => {
-            format!("windlass discover --once --from cluster-api -n {namespace} {name}{id}")
+            format!("windlass discover --once --from cluster-api -n {namespace} {name}")
         }
-        _ => format!("windlass discover --once --from argo-cd -n {namespace} {name}{id}"),
-    }
+        _ => format!("windlass discover --once --from argo-cd -n {namespace} {name}"),
+    }];
+    words.extend((settings.id != settings.kind.as_str()).then(|| format!("--id {}", settings.id)));
+    words.extend(settings.has_agents.then(|| "--pull".to_owned()));
+    words.extend(
+        settings
+            .labels
+            .iter()
+            .map(|key| format!("--copy-label {key}")),
+    );
+    words.join(" ")
 }

@@ -47,7 +47,7 @@ pub struct Memory {
     /// A client with the source's credentials.
     pub connected: Option<Connected>,
     /// The outcome of the last attempt, if that failed.
-    failure: Option<Outcome>,
+    pub failure: Option<Outcome>,
     /// When the next attempt is due. `None` after a failure means that only a change of the source can help.
     due: Option<Instant>,
     failures: u32,
