@@ -9,8 +9,10 @@
 mod addons;
 mod admission;
 mod agent_failures;
+mod agent_rights;
 mod agent_takeover;
 mod attacks;
+mod chart_discover;
 mod cli;
 mod components;
 mod crash;
@@ -18,11 +20,9 @@ mod crash_pull;
 mod crash_runs;
 mod dashboard;
 mod deploy;
-mod discover;
 mod drift;
 mod histories;
 mod hub_controllers;
-mod join_pull;
 mod kubefleet;
 mod networks;
 mod pod;
@@ -46,7 +46,7 @@ fn main() -> std::process::ExitCode {
         crash_runs::tests(),
         dashboard::tests(),
         deploy::tests(),
-        discover::tests(),
+        chart_discover::tests(),
         drift::tests(),
         // The exceptions are about KubeFleet's agent.
         windlass_tests::pulled(
@@ -58,7 +58,7 @@ fn main() -> std::process::ExitCode {
         ),
         histories::tests(),
         hub_controllers::tests(),
-        join_pull::tests(),
+        agent_rights::tests(),
         kubefleet::tests(),
         networks::tests(),
         pod::tests(),

@@ -54,7 +54,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fleet {
-    let mut fleet = Fleet::real_with("join-pull", 2, &[SHORT_TOKENS]);
+    let mut fleet = Fleet::real_with("agent-rights", 2, &[SHORT_TOKENS]);
     fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
     fleet.start_hub();
     fleet.apply("hub", SETTING);
