@@ -1,8 +1,9 @@
-//! Measures our agent on real control planes, with the release binary:
+//! Measures our agent on real control planes, with the binary of the image:
 //!
 //! ```text
-//! cargo build --release --package windlass
-//! WINDLASS_BINARY=target/release/windlass cargo run --package windlass-tests --example agent_figures -- 100 60
+//! hack/image
+//! export WINDLASS_BINARY=$PWD/target/x86_64-unknown-linux-musl/release/windlass
+//! cargo run --package windlass-tests --example agent_figures -- 100 60
 //! ```
 //!
 //! The arguments are the number of placements, and the seconds of each rest. Each placement has a Namespace, a

@@ -5,6 +5,8 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use futures::FutureExt;
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use prometheus::IntGauge;
 use windlass_api::{ObjectKey, names};
@@ -69,6 +71,20 @@ pub async fn run(
     options: AgentOptions,
     shutdown: impl Future<Output = ()> + Send,
 ) -> Result<(), ProcessError> {
+    boxed(options, shutdown.boxed()).await
+}
+
+/// A future's code is compiled where it is polled or boxed. Boxing it here keeps it apart from the hub's in the binary,
+/// so the process loads fewer pages.
+#[inline(never)]
+fn boxed(
+    options: AgentOptions,
+    shutdown: BoxFuture<'_, ()>,
+) -> BoxFuture<'_, Result<(), ProcessError>> {
+    serve(options, shutdown).boxed()
+}
+
+async fn serve(options: AgentOptions, shutdown: BoxFuture<'_, ()>) -> Result<(), ProcessError> {
     let files = Files::of_process(options.kubeconfig.as_deref(), options.context.as_deref());
     let mut setup = Setup::connect_to(IDENTITY, &files, ConnectOptions::new("member")).await?;
     let (namespace, lease) = KUBEFLEET_LEASE;

@@ -1,6 +1,6 @@
 //! One module per command. No command imports another; shared code lives in the other folders of this crate.
 
-mod agent;
+pub mod agent;
 pub mod completion;
 mod convert;
 mod crds;
@@ -85,11 +85,10 @@ pub enum Command {
 impl Command {
     /// The runtime for the command.
     pub fn runtime(&self) -> std::io::Result<tokio::runtime::Runtime> {
-        let mut runtime = tokio::runtime::Builder::new_multi_thread();
-        if matches!(self, Self::Agent(_)) {
-            agent::limit_memory(&mut runtime);
+        match self {
+            Self::Agent(_) => agent::runtime(),
+            _ => tokio::runtime::Runtime::new(),
         }
-        runtime.enable_all().build()
     }
 
     /// Checks the required arguments that clap can't enforce.

@@ -18,10 +18,11 @@ use std::panic::AssertUnwindSafe;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use tokio::runtime::Runtime;
 use windlass_client::Failure;
 use windlass_cluster::clock;
 
-use self::commands::Command;
+use self::commands::{Command, agent};
 use self::exit::Exit;
 
 /// Places Kubernetes resources on a fleet of clusters, and reports what really runs where.
@@ -61,10 +62,20 @@ fn parse() -> Cli {
 #[must_use]
 pub fn main() -> ExitCode {
     clock::install_crypto();
+    if let Some(args) = agent::Args::of(std::env::args_os()) {
+        return finish(agent::runtime(), agent::run(args));
+    }
     commands::completion::answer(Cli::command);
-    let cli = parse();
+    let command = parse().command;
+    finish(command.runtime(), command.run())
+}
+
+fn finish(
+    runtime: std::io::Result<Runtime>,
+    command: impl Future<Output = Result<(), Failure>>,
+) -> ExitCode {
     clock::end_on_panic();
-    let runtime = match cli.command.runtime() {
+    let runtime = match runtime {
         Ok(runtime) => runtime,
         Err(error) => {
             eprintln!("windlass: {error}");
@@ -72,7 +83,7 @@ pub fn main() -> ExitCode {
         }
     };
     // A panic prints its own message. Exit without waiting for blocking tasks.
-    let result = std::panic::catch_unwind(AssertUnwindSafe(|| runtime.block_on(cli.command.run())))
+    let result = std::panic::catch_unwind(AssertUnwindSafe(|| runtime.block_on(command)))
         .unwrap_or_else(|_| std::process::exit(clock::PANICKED));
     // Dropping the runtime would wait for DNS lookups that hang.
     runtime.shutdown_background();

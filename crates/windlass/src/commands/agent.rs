@@ -1,7 +1,10 @@
 //! `windlass agent`: runs the agent of a member cluster.
 
+use std::ffi::OsString;
 use std::path::PathBuf;
 
+use clap::Parser;
+use tokio::runtime::{Builder, Runtime};
 use windlass_agent::AgentOptions;
 use windlass_client::Failure;
 use windlass_cluster::signals::shutdown_signal;
@@ -13,7 +16,7 @@ use crate::serve::log::{self, LogFlags};
 /// With a second thread, a long pass does not delay the renewal of the Lease.
 const THREADS: usize = 2;
 
-#[derive(clap::Args)]
+#[derive(Parser)]
 pub struct Args {
     /// The cluster's name in the fleet.
     #[arg(long, env = "WINDLASS_NAME", value_parser = name)]
@@ -37,6 +40,16 @@ pub struct Args {
     log: LogFlags,
 }
 
+impl Args {
+    /// Reads a valid command line of the agent. Defining all other commands would load pages from all over the binary,
+    /// and they would stay in memory. Help and errors are left to the complete parser.
+    pub fn of(words: impl Iterator<Item = OsString>) -> Option<Self> {
+        let mut words = words.skip(1).peekable();
+        words.peek().filter(|command| *command == "agent")?;
+        Self::try_parse_from(words).ok()
+    }
+}
+
 fn name(text: &str) -> Result<String, String> {
     match windlass_api::names::is_object_name(text) {
         true => Ok(text.to_owned()),
@@ -48,11 +61,14 @@ fn name(text: &str) -> Result<String, String> {
 
 /// Keeps the process small on nodes of any size. Each thread has its own heap, and huge pages would more than double
 /// the memory of an idle agent.
-pub fn limit_memory(runtime: &mut tokio::runtime::Builder) {
-    runtime.worker_threads(THREADS);
+pub fn runtime() -> std::io::Result<Runtime> {
     // The agent also works if the kernel refuses.
     #[cfg(target_os = "linux")]
     let _ = rustix::thread::disable_transparent_huge_pages(true);
+    Builder::new_multi_thread()
+        .worker_threads(THREADS)
+        .enable_all()
+        .build()
 }
 
 pub async fn run(args: Args) -> Result<(), Failure> {
@@ -63,4 +79,23 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     options.metrics_bind_address = listen::on(args.metrics_bind_address, 8080, Some(8080));
     options.leader_election = args.election.timing()?;
     Ok(windlass_agent::run(options, shutdown_signal()?).await?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_valid_agent_command_skips_the_complete_parser() {
+        for (line, expected) in [
+            ("w agent --name a --hub-kubeconfig f", Some("a")),
+            ("w agent --name a --hub-kubeconfig f --help", None),
+            ("w agent --name A --hub-kubeconfig f", None),
+            ("w join --name a --hub-kubeconfig f", None),
+            ("w", None),
+        ] {
+            let args = Args::of(line.split(' ').map(Into::into));
+            assert_eq!(args.map(|it| it.name).as_deref(), expected, "{line}");
+        }
+    }
 }
