@@ -6,6 +6,8 @@
 use std::panic::{RefUnwindSafe, UnwindSafe};
 
 use windlass_cluster::{ObjectKey as _, cache::ObjectKey};
+use windlass_hub::members::status::{CA_DATA, COLLECTED, ENTRYPOINT, NODE_COUNT, VERSION};
+use windlass_hub::members::usage::{Usage, moved, thousandths, written};
 use windlass_hub::{
     ApiFilter, Confinement, ExternalUnset, HubError, HubOptions, Timing, addons, contents,
     delivery, evictions, installed, matters, members, observe, overrides, placement, preview, pull,
