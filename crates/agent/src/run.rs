@@ -74,8 +74,8 @@ pub async fn run(
     boxed(options, shutdown.boxed()).await
 }
 
-/// A future's code is compiled where it is polled or boxed. Boxing it here keeps it apart from the hub's in the binary,
-/// so the process loads fewer pages.
+/// A future is compiled in the crate that polls or boxes it. Boxing it here keeps the agent's code together in the
+/// binary, so the process loads fewer pages.
 #[inline(never)]
 fn boxed(
     options: AgentOptions,

@@ -41,8 +41,8 @@ pub struct Args {
 }
 
 impl Args {
-    /// Reads a valid command line of the agent. Defining all other commands would load pages from all over the binary,
-    /// and they would stay in memory. Help and errors are left to the complete parser.
+    /// Parses `windlass agent …` without building the parsers of the other commands, whose code would stay in memory.
+    /// Returns `None` for other commands, for help and for invalid flags: the complete parser handles those.
     pub fn of(words: impl Iterator<Item = OsString>) -> Option<Self> {
         let mut words = words.skip(1).peekable();
         words.peek().filter(|command| *command == "agent")?;
