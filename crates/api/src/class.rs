@@ -4,7 +4,9 @@
 //! a [`MetricCheck`](crate::scoped::MetricCheck) per stage, in which the hub records its measurements.
 
 mod check;
+mod failover;
 mod metric_check;
+mod replicas;
 
 use kube_core::{Resource, ResourceExt};
 use kube_derive::CustomResource;
@@ -12,10 +14,12 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use self::check::{Check, OnNoData, Prometheus};
+pub use self::failover::{Failover, OnReturn};
 pub use self::metric_check::{
     CheckLimits, CheckPhase, ClusterMetricCheck, Measurement, MetricCheckSpec, MetricCheckStatus,
     Outcome,
 };
+pub use self::replicas::{ReplicaRule, Replicas};
 use crate::addon::SecretReference;
 use crate::run::{DURATION_PATTERN, FailureThreshold};
 use crate::words::words;
@@ -50,7 +54,8 @@ pub fn dependencies_of<K: Resource>(object: &K) -> impl Iterator<Item = &str> {
 }
 
 /// PlacementClass defines how the placements that name it roll out: automatic update runs, metric checks, windows,
-/// health rules and notifications. A placement names it in the annotation `windlass.dev/class`.
+/// health rules, notifications, failover and the division of replicas. A placement names it in the annotation
+/// `windlass.dev/class`.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[kube(
     group = "placement.windlass.dev",
@@ -105,6 +110,12 @@ pub struct ClassSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 10))]
     pub notifications: Vec<Notification>,
+    /// Moves placements away from unhealthy clusters. If unset, nothing moves.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failover: Option<Failover>,
+    /// Divides the replicas of annotated workloads among the selected clusters. If unset, each cluster runs all.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub replicas: Option<Replicas>,
 }
 
 /// The settings of automatic update runs.
@@ -259,6 +270,14 @@ pub enum NotificationEvent {
     RunSucceeded,
     /// A problem on a cluster blocks a rollout of either strategy.
     RolloutBlocked,
+    /// A placement has started to move from one cluster to another.
+    MoveStarted,
+    /// A move has ended.
+    MoveFinished,
+    /// A move was cancelled, because it is no longer needed.
+    MoveCancelled,
+    /// A failover or a rebalance is needed, but can't continue.
+    MoveBlocked,
 }
 
 /// Format of a notification.

@@ -1,6 +1,7 @@
 //! The decisions about a placement. This crate is pure.
 
 pub mod binding_status;
+pub mod brake;
 pub mod catalog;
 pub mod cluster;
 pub mod cluster_change;
@@ -19,4 +20,5 @@ pub mod render;
 pub mod report_back;
 pub mod selection;
 pub mod snapshots;
+pub mod workloads;
 pub mod works;

@@ -1,5 +1,6 @@
 //! What a placement's class and dependencies add to its picture and to its plan (docs/gates.md).
 
+pub(super) mod division_report;
 pub(super) mod holds;
 pub(super) mod record;
 pub(super) mod report;
@@ -25,8 +26,11 @@ use self::record::Record;
 use self::report::Report;
 pub use self::runs::{check_name, is_rollback};
 use super::picture::Picture;
+use crate::brake::Brake;
+use crate::move_plan::MovePlan;
 use crate::overrides::version::Version;
 use crate::removal::selected;
+use crate::workloads::Workloads;
 
 /// The objects that gates depend on.
 pub trait Source: Placements {
@@ -65,6 +69,10 @@ pub struct Gates {
     pub skips_delay: bool,
     /// Why the writes of the previous plan have failed, if they have.
     pub write_error: Option<String>,
+    /// The workloads that ask for division; none if that is unknown, so that all counts stay.
+    pub workloads: Option<Arc<Workloads>>,
+    /// The fleet's brake on failovers.
+    pub brake: Brake,
 }
 
 /// A placement that another one depends on.
@@ -100,6 +108,8 @@ pub struct GatePlan {
     pub due: Option<Due>,
     /// When to plan again even if nothing changes.
     pub wake_at: Option<Timestamp>,
+    /// Failovers and other moves.
+    pub moves: MovePlan,
     pub(super) report: Report,
 }
 

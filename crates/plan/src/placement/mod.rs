@@ -2,11 +2,13 @@
 
 mod auto_run;
 pub mod bindings;
+mod division;
 pub mod evictions;
 pub mod forecast;
 pub mod gates;
 mod health_rules;
 pub mod history;
+pub mod moves;
 pub mod open;
 pub mod other_clusters;
 pub mod picture;

@@ -69,7 +69,9 @@ pub fn plan_gated(
     for step in &plan.runs.steps {
         runs::apply_step(&mut plan.bindings, picture, step);
     }
-    let gated = gate_plan(holds, &mut plan, held);
+    let mut gated = gate_plan(holds, &mut plan, held);
+    gated.report.division = super::division::plan(holds, &mut plan);
+    gated.wake_at = runs::sooner(gated.wake_at, gated.report.division.wake_at);
     plan.missing = plan.runs.needs_current.then_some(Missing::Current);
     // During a large rollout most reconciles end here, so they don't copy the picture.
     if picture.status_waits && picture.evictions.all.is_empty() {

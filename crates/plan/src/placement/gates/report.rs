@@ -9,6 +9,7 @@ use windlass_api::text;
 use windlass_gates::{Class, Problem};
 use windlass_status::conditions::{NewCondition, remove, set};
 
+use super::division_report::DivisionReport;
 use super::holds::{Held, Holds};
 use crate::placement::picture::Picture;
 
@@ -65,6 +66,7 @@ pub struct Report {
     pub measuring: Option<Note>,
     /// A problem of the class or the dependencies holds a cluster back.
     is_held: bool,
+    pub division: DivisionReport,
 }
 
 impl Report {

@@ -1,0 +1,58 @@
+//! Replicas that are divided among clusters (docs/replicas.md): what a binding records about its share.
+
+use std::collections::BTreeMap;
+
+use kube_core::ResourceExt;
+use serde::{Deserialize, Serialize};
+
+use crate::scoped::Binding;
+
+/// Annotation on a workload, set to `true`: the clusters share its replicas, if the placement's class has `replicas`.
+pub const DIVIDE_REPLICAS: &str = "windlass.dev/divide-replicas";
+/// Annotation on a binding: its [`Shares`], as JSON.
+pub const REPLICAS: &str = "windlass.dev/replicas";
+/// Annotation on a binding: the eviction that waits until other clusters have its replicas.
+pub const EVICTING: &str = "windlass.dev/evicting";
+/// The condition of a placement that divides replicas.
+pub const REPLICAS_DIVIDED: &str = "ReplicasDivided";
+/// JSON pointer to the replica count of a Deployment, and of most other workloads.
+pub const DEFAULT_PATH: &str = "/spec/replicas";
+
+/// The key of a workload in [`Shares`], such as `Deployment.apps/shop/web`. The namespace may be empty.
+#[must_use]
+pub fn workload_key(group: &str, kind: &str, namespace: &str, name: &str) -> String {
+    format!("{kind}.{group}/{namespace}/{name}")
+}
+
+/// The replicas that one cluster gets.
+#[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Shares {
+    /// Increases whenever a count changes. An annotation has no generation, so after 5, 7 and 5 again, the first
+    /// report would otherwise count for the last change.
+    pub serial: u64,
+    /// The share of each workload, by [`workload_key`].
+    pub workloads: BTreeMap<String, Share>,
+}
+
+/// The replicas of one workload on one cluster.
+#[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Share {
+    /// The replicas that the cluster runs.
+    pub count: u32,
+    /// JSON pointer to the replica count, unless it is [`DEFAULT_PATH`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub path: Option<String>,
+    /// The previous count, while a move waits for the additional replicas. It doesn't affect the cluster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub from: Option<u32>,
+}
+
+impl Shares {
+    /// The record on a binding; none if it has none.
+    #[must_use]
+    pub fn of(binding: &Binding) -> Option<Result<Self, serde_json::Error>> {
+        Some(serde_json::from_str(binding.annotations().get(REPLICAS)?))
+    }
+}
