@@ -10,6 +10,7 @@ pub mod demand;
 pub mod identifier;
 pub mod lists;
 pub mod loaded;
+pub mod move_plan;
 mod omission;
 pub mod overrides;
 pub mod owner;

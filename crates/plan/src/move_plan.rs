@@ -47,4 +47,3 @@ pub enum Phase {
     /// The move is no longer needed.
     Cancelled,
 }
-
