@@ -1,6 +1,7 @@
 //! Notifications: the events that a change causes, the bodies of their requests, and when a request is retried.
 
 mod body;
+mod moves;
 pub mod retry;
 mod runs;
 #[cfg(test)]
@@ -50,6 +51,13 @@ struct Data {
     check: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     approval_request: Option<String>,
+    /// Why a placement moves, or why it can't.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reason: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    from: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    to: Option<String>,
     /// One sentence that says what has happened.
     title: String,
     #[serde(skip_serializing_if = "Option::is_none")]

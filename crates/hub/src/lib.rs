@@ -16,6 +16,7 @@ mod decisions;
 pub mod delivery;
 mod dependents;
 mod endpoint;
+mod failovers;
 mod fleet_changes;
 pub mod heartbeat;
 mod history;

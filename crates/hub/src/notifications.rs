@@ -13,14 +13,17 @@ use std::time::Duration;
 use futures::future::join_all;
 use parking_lot::Mutex;
 use tokio::task::JoinHandle;
-use windlass_api::class::class_of;
+use windlass_api::class::{NotificationEvent, class_of};
+use windlass_api::placement::PlacementStatus;
 use windlass_api::run::UpdateRunStatus;
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_api::{ObjectKey, text};
 use windlass_cluster::{Writer, clock};
 use windlass_gates::Class;
 use windlass_gates::notification::{Body, Notice, of_run, retry};
+use windlass_plan::move_plan::{Phase, Step};
 use windlass_plan::owner::placement_of_run;
+use windlass_status::transitions::blocked_moves;
 
 use self::queues::{Added, Queues};
 use self::webhook::Failure;
@@ -77,6 +80,32 @@ impl Notifier {
     pub fn blocked(&self, placement: &Placement, summary: &str) {
         if let Some(class) = self.class_with_receivers(placement) {
             self.enqueue(&class, &Notice::blocked(placement, summary, clock::now()));
+        }
+    }
+
+    /// Reports a step of a move, after its binding was written.
+    pub fn moved(&self, placement: &Placement, step: &Step) {
+        let Some(class) = self.class_with_receivers(placement) else {
+            return;
+        };
+        let event = match step.phase {
+            Phase::Started => NotificationEvent::MoveStarted,
+            Phase::Cancelled => NotificationEvent::MoveCancelled,
+            _ => NotificationEvent::MoveFinished,
+        };
+        let route = (step.reason, &*step.from, step.to.as_deref());
+        let notice = Notice::moved(placement, event, route, &step.message, clock::now());
+        self.enqueue(&class, &notice);
+    }
+
+    /// Reports that the hub has replaced the status of `placement` with `new`.
+    pub fn placement_status(&self, placement: &Placement, new: Option<&PlacementStatus>) {
+        let old = placement.status.as_ref();
+        for condition in new.into_iter().flat_map(|new| blocked_moves(old, new)) {
+            if let Some(class) = self.class_with_receivers(placement) {
+                let notice = Notice::move_blocked(placement, condition, clock::now());
+                self.enqueue(&class, &notice);
+            }
         }
     }
 

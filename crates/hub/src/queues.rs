@@ -7,6 +7,7 @@ use windlass_api::ObjectKey;
 use windlass_cluster::Queue;
 
 use crate::dependents::Dependents;
+use crate::failovers::Failovers;
 use crate::fleet_changes::FleetChanges;
 use crate::own_statuses::OwnStatuses;
 use crate::rate_limit::RateLimit;
@@ -34,6 +35,8 @@ pub struct Queues {
     pub(crate) fleet_changes: FleetChanges,
     /// Placements that have read their dependencies.
     pub(crate) dependents: Dependents,
+    /// The brake on failovers, and what waits for it.
+    pub(crate) failovers: Failovers,
     /// Statuses that this process is writing.
     pub(crate) own: OwnStatuses,
 }

@@ -6,6 +6,7 @@
 //! | its policy or resource snapshots, or the copy of its status | the one that owns it | | |
 //! | binding | the one that owns it | itself | its overrides, if it no longer uses them; its cluster, if the binding was deleted |
 //! | member cluster | those that it can affect ([`ClusterChange`]); its own, if it becomes unreachable or comes back | those for it, if delivery depends on the change | itself |
+//! | the brake on failovers, or the health of any cluster; a cluster's permission to fail over; a contact with it | those that can move; those of them that are on it; those whose move waits for it | | the clusters that wait for the brake |
 //! | credentials of a cluster; objects of the hub in its namespace; its agent's report; its Nodes, claim and ClusterProfile | | | the cluster |
 //! | Work | | the one that it belongs to | the cluster, if the Work was deleted |
 //! | update run, approval request, eviction, disruption budget | the one that it refers to | | overrides that a run no longer needs |
@@ -25,6 +26,7 @@
 mod addons;
 mod changes;
 mod classes;
+mod moves;
 mod pull;
 
 use std::collections::BTreeSet;
@@ -39,6 +41,7 @@ use windlass_api::eviction::{
     ClusterResourcePlacementDisruptionBudget, ClusterResourcePlacementEviction,
 };
 use windlass_api::member::MemberCluster;
+use windlass_api::moves::REBALANCE;
 use windlass_api::profile::ClusterProfile;
 use windlass_api::scoped::{ApprovalRequest, Binding, Placement, PolicySnapshot, UpdateRun};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
@@ -142,6 +145,7 @@ impl Triggers {
                 CLASS,
                 DEPENDS_ON,
                 AUTO_RUN_RECORD,
+                REBALANCE,
             ]
             .iter()
             .all(|key| old.annotations().get(*key) == new.annotations().get(*key))
@@ -232,6 +236,7 @@ impl Triggers {
         Arc::new(move |change| {
             let queues = &this.queues;
             this.observer.cluster_changed(change);
+            this.moves(change, &bindings);
             if !queues.own.caused(change, |cluster| cluster.status.as_ref()) {
                 enqueue(&queues.clusters, change.key.name.clone(), change.initial);
             }
@@ -490,12 +495,14 @@ impl caches::evictions::Triggers for Triggers {
         &self,
         evictions: &Cache<ClusterResourcePlacementEviction>,
     ) -> OnChange<ClusterResourcePlacementDisruptionBudget> {
-        let (queue, evictions) = (self.queues.placements.clone(), evictions.clone());
+        let (queues, evictions) = (self.queues.clone(), evictions.clone());
         Arc::new(move |change| {
             let name = &change.key.name;
             let of = evictions.by_index(BY_PLACEMENT, name);
-            if of.iter().any(|eviction| !is_over(eviction)) {
-                enqueue(&queue, ObjectKey::cluster(name), change.initial);
+            if of.iter().any(|eviction| !is_over(eviction))
+                || queues.failovers.is_following(&change.key)
+            {
+                enqueue(&queues.placements, ObjectKey::cluster(name), change.initial);
             }
         })
     }

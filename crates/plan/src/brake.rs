@@ -5,6 +5,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use windlass_aggregator::reachable::unreachable_since;
 use windlass_api::member::MemberCluster;
+use windlass_status::conditions::find;
 
 /// The state of the brake.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -12,7 +13,7 @@ use windlass_api::member::MemberCluster;
 pub struct Brake {
     /// Number of unhealthy clusters.
     pub unhealthy: usize,
-    /// Number of clusters.
+    /// Number of clusters, without those that are leaving or have never reported.
     pub all: usize,
     /// When the hub began to lead, or the brake was last released. No timer of a move starts earlier.
     pub since: Option<Timestamp>,
@@ -22,11 +23,22 @@ impl Brake {
     /// Counts the clusters of a fleet.
     #[must_use]
     pub fn of(fleet: &[Arc<MemberCluster>]) -> Self {
-        let unhealthy = fleet.iter().filter_map(|it| unreachable_since(it));
-        Self {
-            unhealthy: unhealthy.count(),
-            all: fleet.len(),
-            since: None,
+        let mut brake = Self::default();
+        for cluster in fleet {
+            brake.count(None, Some(cluster));
+        }
+        brake
+    }
+
+    /// Updates the counts after a cluster has changed. `None` means that it did not exist, or no longer exists.
+    pub fn count(&mut self, old: Option<&MemberCluster>, new: Option<&MemberCluster>) {
+        if let Some(was_unhealthy) = old.and_then(is_unhealthy) {
+            self.all = self.all.saturating_sub(1);
+            self.unhealthy = self.unhealthy.saturating_sub(was_unhealthy.into());
+        }
+        if let Some(is_unhealthy) = new.and_then(is_unhealthy) {
+            self.all += 1;
+            self.unhealthy += usize::from(is_unhealthy);
         }
     }
 
@@ -36,5 +48,55 @@ impl Brake {
     pub const fn is_engaged(&self) -> bool {
         let is_most = self.unhealthy >= 3 && self.unhealthy * 100 >= self.all * 55;
         self.unhealthy > 0 && (self.unhealthy == self.all || is_most)
+    }
+}
+
+/// None if the cluster's status is no evidence about the hub's network.
+fn is_unhealthy(cluster: &MemberCluster) -> Option<bool> {
+    let status = cluster.status.as_ref()?;
+    let conditions = status.conditions.as_deref().unwrap_or_default();
+    let has_reported = find(conditions, "Healthy").is_some() || status.agent_status.is_some();
+    let counts = has_reported && cluster.metadata.deletion_timestamp.is_none();
+    counts.then(|| unreachable_since(cluster).is_some())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use windlass_api::Time;
+
+    use super::*;
+
+    /// `+` is healthy, `-` unhealthy, `?` has never reported, and `l` is healthy and leaving.
+    fn cluster(letter: char) -> Arc<MemberCluster> {
+        let condition = json!({"type": "Healthy", "status": if letter == '-' { "False" } else { "True" },
+            "reason": "R", "message": "", "lastTransitionTime": Timestamp::UNIX_EPOCH});
+        let conditions = Vec::from_iter((letter != '?').then_some(condition));
+        let mut cluster = MemberCluster::new("c", Default::default());
+        cluster.status = serde_json::from_value(json!({"conditions": conditions})).unwrap();
+        cluster.metadata.deletion_timestamp =
+            (letter == 'l').then_some(Time(Timestamp::UNIX_EPOCH));
+        Arc::new(cluster)
+    }
+
+    #[test]
+    fn the_brake_engages_if_all_or_most_clusters_are_unhealthy() {
+        let rows = [
+            ("", false),
+            ("-", true),
+            ("--", true),
+            ("--+", false),
+            ("---+", true),
+            ("---++", true),
+            ("---+++", false),
+            ("-----------+++++++++", true),
+            ("----------++++++++++", false),
+            ("--?", true),
+            ("--l", true),
+        ];
+        for (fleet, expected) in rows {
+            let clusters: Vec<_> = fleet.chars().map(cluster).collect();
+            assert_eq!(Brake::of(&clusters).is_engaged(), expected, "{fleet}");
+        }
     }
 }

@@ -11,6 +11,7 @@
 //! | placement | Available or DiffReported becomes True, or is True for another index | Normal, that of the condition |
 //! | placement | its deletion waits for something other than normal progress | Warning, that of the condition |
 //! | placement | deletions are postponed, and none were before | Warning, that of the condition |
+//! | placement | Failover or Rebalance becomes False, or stays False for another reason | Warning, MoveBlocked |
 //! | cluster of a placement | Overridden, WorkSynchronized, Applied or DiffReported becomes False, and is not in progress | Warning, that of the condition |
 //! | cluster of a placement | any of them has exceeded the timeout, whatever was reported before | Warning, Timeout |
 //! | cluster of a placement | Available becomes False after it was True for the same index, or an object has failed | Warning, that of the condition |
@@ -29,6 +30,7 @@ use windlass_api::conditions::{
     BindingReason, ManifestReason, Reason, Stage, Status, placement_deleting, placement_scheduled,
 };
 use windlass_api::member::MemberClusterStatus;
+use windlass_api::moves::MoveCondition;
 use windlass_api::placement::{
     FailedResourcePlacement, PerClusterPlacementStatus, PlacementStatus,
 };
@@ -129,7 +131,25 @@ pub fn of_placement(
     events.extend(complete(scope, old, new));
     events.extend(deletion(scope, old, new));
     events.extend(held(scope, old, new));
+    events.extend(blocked_moves(Some(old), new).map(|condition| Transition {
+        index: format!("{}/{}", condition.type_, condition.reason),
+        ..Transition::warning("MoveBlocked", "Move", condition.message.clone())
+    }));
     events
+}
+
+/// The conditions about moves that have become False, or are False for another reason.
+pub fn blocked_moves<'a>(
+    old: Option<&'a PlacementStatus>,
+    new: &'a PlacementStatus,
+) -> impl Iterator<Item = &'a Condition> {
+    list(new).iter().filter(move |condition| {
+        let is_known =
+            |was: &Condition| status(was) == Status::False && was.reason == condition.reason;
+        MoveCondition::parse(&condition.type_).is_some()
+            && status(condition) == Status::False
+            && !find(old.map(list).unwrap_or_default(), &condition.type_).is_some_and(is_known)
+    })
 }
 
 /// The events after a change of a member cluster. Without an old status, all current states are new.

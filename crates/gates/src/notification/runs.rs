@@ -179,6 +179,7 @@ fn data(run: &UpdateRun, new: &UpdateRunStatus, fact: &Fact<'_>) -> Data {
         run: Some(key.name),
         placement: placement.name,
         namespace: placement.namespace,
+        ..Data::default()
     }
 }
 

@@ -11,6 +11,8 @@ use windlass_api::class::{
     CLASS, DEPENDS_ON, GateCondition, GateReason, class_of, dependencies_of,
 };
 use windlass_api::conditions::Status;
+use windlass_api::division::REPLICAS_DIVIDED;
+use windlass_api::moves::MoveCondition;
 use windlass_api::placement::RolloutStrategyType;
 use windlass_api::scoped::Placement;
 use windlass_status::conditions::{find, status};
@@ -124,6 +126,32 @@ pub(super) fn unless_unverified(placement: &Placement, index: u64, message: Stri
             },
         )
     })
+}
+
+/// Whether a condition is about failovers, a rebalance or divided replicas.
+pub(super) fn is_about_moves(condition: &windlass_api::Condition) -> bool {
+    MoveCondition::parse(&condition.type_).is_some() || condition.type_ == REPLICAS_DIVIDED
+}
+
+/// Adds to the message why the placement can't move, or can't divide replicas.
+pub(super) fn with_obstacles(placement: &Placement, mut placed: Placed) -> Placed {
+    let message = match &mut placed {
+        Placed::Available(message) | Placed::Progressing(message) | Placed::Failing(message) => {
+            message
+        }
+        Placed::Waits(why) | Placed::Refused(why) => &mut why.message,
+        _ => return placed,
+    };
+    let conditions = placement
+        .status
+        .iter()
+        .flat_map(|it| it.conditions.iter().flatten());
+    for obstacle in conditions.filter(|it| is_about_moves(it) && status(it) == Status::False) {
+        if !message.contains(&obstacle.message) {
+            *message = format!("{}. {}", message.trim_end_matches('.'), obstacle.message);
+        }
+    }
+    placed
 }
 
 /// A status in KubeFleet's form has no condition Ready, but it has those of the gates.

@@ -212,7 +212,7 @@ pub(super) fn state(world: &World, addon: &Addon, render: &str) -> Placed {
         ));
     };
     let latest = latest(world, addon, render, &key);
-    match (reported(&placement, latest), latest) {
+    let placed = match (reported(&placement, latest), latest) {
         (waits @ Placed::Progressing(_), Some((index, true))) => {
             let blocker = gates::blocker(&placement, index);
             blocker.or_else(|| in_run(&placement)).unwrap_or(waits)
@@ -221,7 +221,8 @@ pub(super) fn state(world: &World, addon: &Addon, render: &str) -> Placed {
             gates::unless_unverified(&placement, index, message)
         }
         (placed, _) => placed,
-    }
+    };
+    gates::with_obstacles(&placement, placed)
 }
 
 /// What an automatic run waits for. The placement's observed index lags until the run has updated every cluster.
@@ -358,9 +359,10 @@ fn summarize(name: &str, conditions: &[Condition]) -> Placed {
     }
 }
 
-/// Whether a condition is about a gate. It is no stage of the rollout, and the hub may keep it from an earlier plan.
+/// Whether a condition is about a gate, a move or replicas. It is no stage of the rollout, and the hub may keep it from
+/// an earlier plan.
 fn is_gate(condition: &Condition) -> bool {
-    GateCondition::parse(&condition.type_).is_some()
+    GateCondition::parse(&condition.type_).is_some() || gates::is_about_moves(condition)
 }
 
 /// The condition of a ClusterResourcePlacement whose type has this ending.

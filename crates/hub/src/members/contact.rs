@@ -63,8 +63,11 @@ impl Members {
             return;
         };
         let known = self.contacts.insert(name.to_owned(), now);
-        if known.is_none_or(|known| known < now) && self.awaiting_contact.remove(name).is_some() {
-            self.world.triggers.overdue(name, &self.world.bindings);
+        if known.is_none_or(|known| known < now) {
+            self.world.triggers.contacted(name);
+            if self.awaiting_contact.remove(name).is_some() {
+                self.world.triggers.overdue(name, &self.world.bindings);
+            }
         }
         if ends_silence(before, now) {
             tracing::debug!(cluster = name, "the cluster reports again after a silence");

@@ -8,6 +8,7 @@ pub mod claims;
 mod connect;
 mod contact;
 pub mod facts;
+mod failover;
 pub mod former;
 mod kind;
 pub mod leave;
@@ -231,15 +232,20 @@ impl Members {
     async fn reconcile(&self, name: &str) -> Result<Next, ApiError> {
         if self.is_leaving(name) {
             self.show_profile(name).await;
-            return self.process(name).await;
+            let withdrawn = self.permit_failover(name).await;
+            let next = self.process(name).await;
+            return withdrawn.and(next);
         }
         let before = self.known_contact(name);
         let next = self.process(name).await;
         self.note_contact(name, before);
-        Ok(match (next?, self.show_profile(name).await) {
+        // A cluster whose reconcile fails must not block the line.
+        let turn = self.permit_failover(name).await;
+        let next = match (next?, self.show_profile(name).await) {
             (Next::Event, Some(wait)) => Next::After(wait),
             (next, _) => next,
-        })
+        };
+        Ok(next.sooner(turn?))
     }
 
     async fn process(&self, name: &str) -> Result<Next, ApiError> {
@@ -252,6 +258,7 @@ impl Members {
             self.contacts.remove(name);
             self.asked_to_leave.remove(name);
             self.awaiting_contact.remove(name);
+            self.world.triggers.contacted(name);
             self.agent_places.remove(name);
             return self.clear_orphan(name).await;
         };
@@ -341,6 +348,7 @@ impl Members {
 
     /// Reconciles every cluster, because this process is now the leader.
     pub fn lead(&self) {
+        self.world.triggers.leads();
         for cluster in self.world.clusters.list() {
             self.world.queues.clusters.add(cluster.name_any());
         }

@@ -11,6 +11,7 @@ pub(crate) mod checks;
 pub mod collector;
 pub mod evictions;
 mod held;
+mod moves;
 pub(crate) mod notifications;
 mod runs;
 pub mod summary;
@@ -51,6 +52,7 @@ use self::blocked::Blocked;
 use self::collector::FleetCollector;
 use self::evictions::{EvictionCollector, EvictionTally, State};
 use self::held::Held;
+use self::moves::MoveMetrics;
 use self::notifications::NotificationCounts;
 use self::runs::RunObserver;
 use self::summary::Summary;
@@ -72,6 +74,7 @@ pub struct Observer {
     addons: AddonObserver,
     blocked: Blocked,
     held: Held,
+    moves: MoveMetrics,
     /// When the last events about joining clusters were sent.
     joins: Arc<Mutex<Vec<clock::Instant>>>,
     pub(crate) traces: Traces,
@@ -109,6 +112,7 @@ impl Observer {
             addons,
             blocked,
             held,
+            moves: MoveMetrics::new(registry)?,
             joins: Arc::default(),
             traces: Traces::default(),
             notifications: NotificationCounts::new(registry)?,

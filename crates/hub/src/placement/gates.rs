@@ -67,6 +67,7 @@ impl Actor {
             self.world.queues.dependents.follow_graph(&key);
         }
         let mut gates = Gates::read(picture, &Cached(&self.world, &key));
+        gates.brake = self.world.queues.failovers.brake();
         if let Some(memory) = gates.class().and_then(|_| self.memory.get(&key)) {
             gates.due.clone_from(&memory.due_run);
             gates.write_error.clone_from(&memory.gate_error);

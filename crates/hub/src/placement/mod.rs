@@ -16,6 +16,7 @@ mod gates;
 #[cfg(test)]
 mod held_test;
 mod missing;
+mod moves;
 mod overrides;
 mod pacing;
 mod picture;

@@ -106,7 +106,9 @@ impl Actor {
             memory.reported.clear();
         }
         let began = clock::precise_now();
+        self.follow_fleet(&placement);
         let mut state = self.read(&placement).await;
+        self.add_budget(&mut state.picture);
         let plan = self.write_decisions(&mut state).await;
         let traces = &self.world.observer.traces;
         if is_change(&placement, &plan) {
@@ -235,10 +237,17 @@ impl Actor {
             self.world.triggers.run_continues(&key);
         }
         // If one binding is rejected, the others are still written.
-        let written = self.write_bindings(&plan.bindings).await;
+        let (failed, written) = self.write_bindings(&plan.bindings).await;
+        self.note_moves(&state.picture, &state.gated.moves, &failed);
         let written = self.escalate_write_failure(&key, written).await;
         if let Err(error) = self.write_gates(&mut state.picture, &state.gated).await {
             state.fail("can't write an automatic run or a metric check", error);
+        }
+        if written.is_ok()
+            && state.gated.moves.ends_rebalance
+            && let Err(error) = self.end_rebalance(&mut state.picture).await
+        {
+            state.fail("can't remove the request for a rebalance", error);
         }
         if let Err(error) = written {
             self.refresh(&mut state.picture);

@@ -126,6 +126,7 @@ impl Actor {
             let live = step.finish(self.writer.replace_status(&changed).await)?;
             let new = live.status.as_ref();
             self.world.observer.placement_status(placement, new);
+            self.notifier.placement_status(placement, new);
             self.world.placements.observe(live);
         }
         Ok((size, again))

@@ -1,5 +1,7 @@
 //! Writes the decisions of a reconcile: snapshots, the policy with the scheduler's decisions, bindings.
 
+use std::collections::BTreeSet;
+
 use futures::{FutureExt, StreamExt, stream};
 use kube::{Api, ResourceExt};
 use windlass_api::ObjectKey;
@@ -90,21 +92,36 @@ impl Actor {
         Ok(())
     }
 
-    /// Sends the binding writes, several at once. If one fails, the others are still sent.
-    pub(super) async fn write_bindings(&self, plan: &BindingPlan) -> Result<(), ApiError> {
+    /// Sends the binding writes, several at once. If one fails, the others are still sent. Also returns the names of
+    /// the bindings whose writes have failed.
+    pub(super) async fn write_bindings(
+        &self,
+        plan: &BindingPlan,
+    ) -> (BTreeSet<String>, Result<(), ApiError>) {
         let creates = plan.create.iter().map(Write::Create);
         let replaces = plan.replace.iter().map(Write::Replace);
         let deletes = plan.delete.iter().map(|binding| Write::Delete(binding));
         let writes: Vec<_> = creates
             .chain(replaces)
             .chain(deletes)
-            .map(|write| self.write_binding(write).boxed())
+            .map(|write| {
+                let (Write::Create(binding) | Write::Replace(binding) | Write::Delete(binding)) =
+                    write;
+                self.write_binding(write)
+                    .map(move |result| (binding, result))
+                    .boxed()
+            })
             .collect();
-        let results: Vec<Result<(), ApiError>> = stream::iter(writes)
+        let results: Vec<(&Binding, Result<(), ApiError>)> = stream::iter(writes)
             .buffer_unordered(PARALLEL)
             .collect()
             .await;
-        results.into_iter().collect()
+        let failed = results.iter().filter(|(_, result)| result.is_err());
+        let failed = failed.map(|(binding, _)| binding.name_any()).collect();
+        (
+            failed,
+            results.into_iter().try_for_each(|(_, result)| result),
+        )
     }
 
     async fn write_binding(&self, write: Write<'_>) -> Result<(), ApiError> {

@@ -28,7 +28,7 @@ use crate::members::usage::{moved, thousandths};
 
 /// Types of the cluster's own conditions. An agent's report does not replace these, except that the Windlass
 /// agent knows about its credentials.
-const OWN: [&str; 7] = [
+const OWN: [&str; 8] = [
     "ReadyToJoin",
     "Joined",
     "Healthy",
@@ -36,6 +36,7 @@ const OWN: [&str; 7] = [
     "Migrating",
     "Claimed",
     "Discovered",
+    windlass_api::moves::FAILOVER_ALLOWED,
 ];
 
 /// Conditions of the Windlass agent. KubeFleet's agent leaves them in the report when it takes over.
@@ -119,7 +120,7 @@ pub fn has_joined(
 }
 
 /// Reason for a cluster whose agent is silent.
-const UNREACHABLE: &str = "MemberClusterUnreachable";
+pub(crate) const UNREACHABLE: &str = "MemberClusterUnreachable";
 
 fn own_conditions(
     next: &mut MemberClusterStatus,

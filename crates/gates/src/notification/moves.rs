@@ -1,0 +1,75 @@
+//! Notices about failovers and other moves.
+
+use jiff::Timestamp;
+use windlass_api::class::NotificationEvent;
+use windlass_api::moves::MoveReason;
+use windlass_api::scoped::Placement;
+use windlass_api::{Condition, ObjectKey};
+
+use super::{Data, Notice, bounded, flags, id};
+
+impl Notice {
+    /// The notice that a move has started, finished or was cancelled. Without `to`, the other clusters share the
+    /// replicas of `from`.
+    #[must_use]
+    pub fn moved(
+        placement: &Placement,
+        event: NotificationEvent,
+        (reason, from, to): (MoveReason, &str, Option<&str>),
+        message: &str,
+        now: Timestamp,
+    ) -> Self {
+        let verb = match event {
+            NotificationEvent::MoveStarted => "has started",
+            NotificationEvent::MoveCancelled => "was cancelled",
+            _ => "has finished",
+        };
+        let (key, noun) = (ObjectKey::of(placement), reason.as_str().to_lowercase());
+        let target = to.map(|to| format!(" to {to}")).unwrap_or_default();
+        let data = Data {
+            title: format!("The {noun} of placement {key} from cluster {from}{target} {verb}"),
+            message: bounded(message),
+            reason: Some(reason.as_str().to_owned()),
+            from: Some(from.to_owned()),
+            to: to.map(str::to_owned),
+            ..Data::default()
+        };
+        Self::of_move(placement, event, data, now)
+    }
+
+    /// The notice that a condition Failover or Rebalance has a new reason to be False. `placement` is the object
+    /// before the status that reports it.
+    #[must_use]
+    pub fn move_blocked(placement: &Placement, condition: &Condition, now: Timestamp) -> Self {
+        let (key, noun) = (ObjectKey::of(placement), condition.type_.to_lowercase());
+        let data = Data {
+            title: format!("The {noun} of placement {key} is blocked"),
+            message: bounded(&condition.message),
+            reason: Some(condition.reason.clone()),
+            ..Data::default()
+        };
+        Self::of_move(placement, NotificationEvent::MoveBlocked, data, now)
+    }
+
+    fn of_move(
+        placement: &Placement,
+        event: NotificationEvent,
+        data: Data,
+        now: Timestamp,
+    ) -> Self {
+        let key = ObjectKey::of(placement);
+        let version = placement.metadata.resource_version.as_deref();
+        let episode = format!("{}/{now}/{}", version.unwrap_or_default(), data.title);
+        Self {
+            event,
+            id: id(placement.metadata.uid.as_deref(), event, &episode),
+            time: now,
+            data: Data {
+                command: format!("windlass status {}{}", key.name, flags(&key)),
+                placement: key.name,
+                namespace: key.namespace,
+                ..data
+            },
+        }
+    }
+}

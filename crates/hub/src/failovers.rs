@@ -1,0 +1,230 @@
+//! The brake on failovers, the line of clusters that wait for permission to fail over, and the placements that wait
+//! for either. All of it is in memory: after a restart, plans ask again and all timers start again.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use parking_lot::Mutex;
+use windlass_api::ObjectKey;
+use windlass_api::member::MemberCluster;
+use windlass_cluster::clock::Instant;
+use windlass_plan::brake::Brake;
+
+/// Minimum time between two permissions in the whole fleet.
+pub(crate) const INTERVAL: Duration = Duration::from_secs(10);
+
+/// The answer to a cluster that asks for permission.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Turn {
+    /// The cluster may fail over, and has left the line.
+    Now,
+    /// The cluster is first in line, and must ask again after this time.
+    After(Duration),
+    /// Other clusters are ahead.
+    Behind,
+    /// The brake is engaged. The cluster keeps its place.
+    Braked,
+}
+
+#[derive(Default)]
+struct State {
+    brake: Brake,
+    /// The unhealthy clusters that plans have named.
+    requested: BTreeSet<String>,
+    line: VecDeque<String>,
+    last_permission: Option<Instant>,
+    /// A reconcile subscribes before it reads, and a change ends the subscription.
+    followers: BTreeSet<ObjectKey>,
+    /// By cluster, the placements that wait for its next contact.
+    awaiting_contact: BTreeMap<String, BTreeSet<ObjectKey>>,
+}
+
+/// The fleet-wide state of failovers. Clones share it.
+#[derive(Clone, Default)]
+pub(crate) struct Failovers(Arc<Mutex<State>>);
+
+impl Failovers {
+    pub fn brake(&self) -> Brake {
+        self.0.lock().brake
+    }
+
+    /// Restarts all timers, because this process has begun to lead.
+    pub fn lead(&self, now: Timestamp) {
+        self.0.lock().brake.since = Some(now);
+    }
+
+    /// Counts a change of a cluster. Returns the brake if that engages or releases it while this process leads.
+    pub fn count(
+        &self,
+        old: Option<&MemberCluster>,
+        new: Option<&MemberCluster>,
+        now: Timestamp,
+    ) -> Option<Brake> {
+        let brake = &mut self.0.lock().brake;
+        let was_engaged = brake.is_engaged();
+        brake.count(old, new);
+        if brake.since.is_none() || was_engaged == brake.is_engaged() {
+            return None;
+        }
+        if was_engaged {
+            brake.since = Some(now);
+        }
+        Some(*brake)
+    }
+
+    /// Records that a plan needs permission for a cluster. Returns whether that is new.
+    pub fn request(&self, cluster: &str) -> bool {
+        self.0.lock().requested.insert(cluster.to_owned())
+    }
+
+    pub fn is_requested(&self, cluster: &str) -> bool {
+        self.0.lock().requested.contains(cluster)
+    }
+
+    pub fn requested(&self) -> BTreeSet<String> {
+        self.0.lock().requested.clone()
+    }
+
+    /// Puts a cluster in line unless it is there, and gives it permission if it is its turn.
+    pub fn ask(&self, cluster: &str, now: Instant) -> Turn {
+        let mut state = self.0.lock();
+        if !state.line.iter().any(|waiting| waiting == cluster) {
+            state.line.push_back(cluster.to_owned());
+        }
+        if state.brake.is_engaged() {
+            return Turn::Braked;
+        }
+        if state.line.front().is_some_and(|first| first != cluster) {
+            return Turn::Behind;
+        }
+        let passed = state
+            .last_permission
+            .map(|at| now.saturating_duration_since(at));
+        let left = INTERVAL.saturating_sub(passed.unwrap_or(INTERVAL));
+        if !left.is_zero() {
+            return Turn::After(left);
+        }
+        state.line.pop_front();
+        state.last_permission = Some(now);
+        Turn::Now
+    }
+
+    /// The cluster that is first in line.
+    pub fn first(&self) -> Option<String> {
+        self.0.lock().line.front().cloned()
+    }
+
+    pub fn leave_line(&self, cluster: &str) {
+        self.0.lock().line.retain(|waiting| waiting != cluster);
+    }
+
+    /// Drops the request for a cluster that is healthy or gone.
+    pub fn withdraw(&self, cluster: &str) {
+        if self.0.lock().requested.remove(cluster) {
+            self.leave_line(cluster);
+        }
+    }
+
+    /// Subscribes a placement to the brake, to the health of all clusters, and to its disruption budget.
+    pub fn follow(&self, placement: &ObjectKey) {
+        self.0.lock().followers.insert(placement.clone());
+    }
+
+    pub fn is_following(&self, placement: &ObjectKey) -> bool {
+        self.0.lock().followers.contains(placement)
+    }
+
+    /// Ends all subscriptions, and returns the placements to reconcile.
+    pub fn take_followers(&self) -> BTreeSet<ObjectKey> {
+        std::mem::take(&mut self.0.lock().followers)
+    }
+
+    /// Subscribes a placement to the next contact with a cluster.
+    pub fn await_contact(&self, placement: &ObjectKey, cluster: &str) {
+        let mut state = self.0.lock();
+        let waiting = state.awaiting_contact.entry(cluster.to_owned());
+        waiting.or_default().insert(placement.clone());
+    }
+
+    /// The placements to reconcile after a contact with a cluster.
+    pub fn contacted(&self, cluster: &str) -> BTreeSet<ObjectKey> {
+        let waiting = self.0.lock().awaiting_contact.remove(cluster);
+        waiting.unwrap_or_default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use windlass_cluster::clock;
+
+    use super::*;
+
+    fn at(second: i64) -> Timestamp {
+        Timestamp::from_second(second).unwrap()
+    }
+
+    fn cluster(healthy: &str) -> MemberCluster {
+        let condition = json!({"type": "Healthy", "status": healthy, "reason": "R", "message": "",
+            "lastTransitionTime": at(0)});
+        let mut cluster = MemberCluster::new("c", Default::default());
+        cluster.status = serde_json::from_value(json!({"conditions": [condition]})).unwrap();
+        cluster
+    }
+
+    #[test]
+    fn clusters_get_permission_in_order_and_one_per_interval() {
+        let (all, start) = (Failovers::default(), clock::monotonic());
+        let after = |seconds| Turn::After(Duration::from_secs(seconds));
+        let rows = [
+            (0, "a", Turn::Now),
+            (1, "b", after(9)),
+            (2, "c", Turn::Behind),
+            (9, "b", after(1)),
+            (30, "c", Turn::Behind),
+            (30, "b", Turn::Now),
+            (30, "c", after(10)),
+            (40, "c", Turn::Now),
+        ];
+        for (second, cluster, expected) in rows {
+            let turn = all.ask(cluster, start + Duration::from_secs(second));
+            assert_eq!(turn, expected, "{cluster} at {second}");
+        }
+    }
+
+    #[test]
+    fn a_cluster_that_recovers_makes_room() {
+        let (all, now) = (Failovers::default(), clock::monotonic());
+        for cluster in ["a", "b", "c"] {
+            all.request(cluster);
+            all.ask(cluster, now);
+        }
+        all.withdraw("b");
+        assert_eq!(all.ask("c", now + INTERVAL), Turn::Now);
+        assert!(!all.is_requested("b"));
+    }
+
+    #[test]
+    fn timers_restart_when_the_hub_leads_and_when_the_brake_is_released() {
+        let (all, now) = (Failovers::default(), clock::monotonic());
+        let (up, down) = (cluster("True"), cluster("False"));
+        assert_eq!(all.count(None, Some(&down), at(1)), None, "on standby");
+        assert_eq!(all.count(None, Some(&up), at(1)), None);
+        all.lead(at(2));
+
+        let engaged = all.count(Some(&up), Some(&down), at(3)).unwrap();
+        assert_eq!((engaged.is_engaged(), engaged.since), (true, Some(at(2))));
+        assert_eq!(all.count(Some(&down), Some(&down), at(4)), None);
+        assert_eq!(all.ask("a", now), Turn::Braked);
+
+        let released = all.count(Some(&down), Some(&up), at(5)).unwrap();
+        assert_eq!(
+            (released.is_engaged(), released.since),
+            (false, Some(at(5)))
+        );
+        assert_eq!(all.ask("b", now), Turn::Behind);
+        assert_eq!(all.ask("a", now), Turn::Now);
+    }
+}

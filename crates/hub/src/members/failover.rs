@@ -1,0 +1,271 @@
+//! The condition FailoverAllowed. Only an unhealthy cluster that a plan has named gets it.
+//!
+//! | the first that applies | status | reason |
+//! |---|---|---|
+//! | the cluster is healthy | removed | |
+//! | an administrator has declared it lost | True | DeclaredLost |
+//! | the brake is engaged | False | FleetUnhealthy |
+//! | it has a permission from after the timers last started | True, unchanged | FailoverAllowed |
+//! | only an earlier process has seen that it is unhealthy | False | HealthNotConfirmed |
+//! | it is not its turn | False | RateLimited |
+//! | it is its turn | True, with a new time | FailoverAllowed |
+
+use std::time::Duration;
+
+use jiff::Timestamp;
+use kube::ResourceExt;
+use windlass_aggregator::reachable::unreachable_since;
+use windlass_api::conditions::Status;
+use windlass_api::member::{MemberCluster, MemberClusterStatus};
+use windlass_api::moves::{FAILOVER_ALLOWED, LOST};
+use windlass_api::{Condition, ObjectKey};
+use windlass_cluster::{ApiError, clock};
+use windlass_plan::cluster::is_push;
+use windlass_status::conditions::{find, remove, status};
+
+use super::Members;
+use super::pull::status::UNREACHABLE;
+use super::status::{condition_setter, conditions_of};
+use crate::failovers::{INTERVAL, Turn};
+
+/// Reason of a permission that the cluster has got in its turn.
+const ALLOWED: &str = "FailoverAllowed";
+/// A push cluster that has answered within this many seconds is not probed ahead of time.
+const RECENT_SECONDS: i64 = 5;
+
+/// What the condition must say.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Verdict {
+    Absent,
+    Unchanged,
+    Lost,
+    Braked,
+    Unconfirmed,
+    Limited,
+    /// A new permission, from this time.
+    Allowed(Timestamp),
+}
+
+impl Members {
+    /// Asks for permission to fail over from an unhealthy cluster.
+    pub(crate) fn request_failover(&self, cluster: &str) {
+        let queues = &self.world.queues;
+        if queues.failovers.request(cluster) {
+            queues.clusters.add(cluster.to_owned());
+        }
+    }
+
+    /// Reconciles a placement after the next contact with a cluster. `seen` is the last contact that its plan knew.
+    pub(crate) fn wake_on_contact(
+        &self,
+        placement: &ObjectKey,
+        cluster: &str,
+        seen: Option<Timestamp>,
+    ) {
+        let queues = &self.world.queues;
+        queues.failovers.await_contact(placement, cluster);
+        let last = self.last_contact(cluster);
+        let age = last.map(|last| clock::now().duration_since(last).as_secs());
+        if seen.is_some() && seen < last {
+            queues.placements.add(placement.clone());
+        } else if self.connections.contains_key(cluster)
+            && age.is_none_or(|age| age > RECENT_SECONDS)
+        {
+            // Reconciling the cluster probes it.
+            queues.clusters.add(cluster.to_owned());
+        }
+    }
+
+    /// Updates the condition. Returns when it is the cluster's turn, if it is first in line.
+    pub(super) async fn permit_failover(&self, name: &str) -> Result<Option<Duration>, ApiError> {
+        let queues = &self.world.queues;
+        let since = queues.failovers.brake().since;
+        let Some(since) = since.filter(|_| self.writer.gate().is_open()) else {
+            return Ok(None);
+        };
+        let first = queues.failovers.first();
+        let cluster = self.world.cluster(name);
+        let cluster = cluster.filter(|cluster| cluster.metadata.deletion_timestamp.is_none());
+        let (verdict, wait) = self.verdict(name, cluster.as_deref(), since);
+        if let Some(next) = queues.failovers.first().filter(|next| next != name)
+            && first.as_deref() == Some(name)
+        {
+            queues.clusters.add(next);
+        }
+        if let Some(cluster) = cluster
+            && let Some(status) = desired(&cluster, verdict, clock::now())
+        {
+            self.put_status(&cluster, status).await?;
+        }
+        Ok(wait)
+    }
+
+    fn verdict(
+        &self,
+        name: &str,
+        cluster: Option<&MemberCluster>,
+        since: Timestamp,
+    ) -> (Verdict, Option<Duration>) {
+        let failovers = &self.world.queues.failovers;
+        let brake = failovers.brake();
+        let Some((cluster, failed)) = cluster.zip(cluster.and_then(unreachable_since)) else {
+            failovers.withdraw(name);
+            return (Verdict::Absent, None);
+        };
+        let condition = find(conditions_of(cluster), FAILOVER_ALLOWED);
+        // A cluster that waited under an earlier process must not keep that reason forever.
+        if condition.is_some_and(|condition| condition.reason != ALLOWED) {
+            failovers.request(name);
+        }
+        let earliest = since.max(failed);
+        let verdict = if !failovers.is_requested(name) {
+            return (Verdict::Unchanged, None);
+        } else if is_lost(cluster) {
+            Verdict::Lost
+        } else if !brake.is_engaged() && condition.is_some_and(|it| is_valid(it, earliest)) {
+            Verdict::Unchanged
+        } else if !brake.is_engaged() && !self.has_seen_failure(cluster) {
+            Verdict::Unconfirmed
+        } else {
+            return match failovers.ask(name, clock::monotonic()) {
+                Turn::Now => (Verdict::Allowed(earliest.max(clock::now())), None),
+                Turn::After(wait) => (Verdict::Limited, Some(wait)),
+                Turn::Behind => (Verdict::Limited, None),
+                Turn::Braked => (Verdict::Braked, None),
+            };
+        };
+        failovers.leave_line(name);
+        (verdict, None)
+    }
+
+    /// Whether this process has found the cluster unhealthy. After a restart, the stored status may be outdated until
+    /// the next heartbeat or the end of the threshold.
+    fn has_seen_failure(&self, cluster: &MemberCluster) -> bool {
+        let healthy = find(conditions_of(cluster), "Healthy");
+        let is_reported = !is_push(cluster)
+            && healthy.is_some_and(|healthy| healthy.reason != UNREACHABLE)
+            && self.last_contact(&cluster.name_any()).is_some();
+        is_reported || self.is_silent_one(cluster)
+    }
+}
+
+fn is_lost(cluster: &MemberCluster) -> bool {
+    cluster
+        .annotations()
+        .get(LOST)
+        .is_some_and(|it| it == "true")
+}
+
+/// Whether a condition is a permission that plans accept, and that the cluster has got in its turn.
+fn is_valid(condition: &Condition, earliest: Timestamp) -> bool {
+    status(condition) == Status::True
+        && condition.reason == ALLOWED
+        && condition.last_transition_time.0 >= earliest
+}
+
+/// The status to write; none if the existing one is up to date.
+fn desired(
+    cluster: &MemberCluster,
+    verdict: Verdict,
+    now: Timestamp,
+) -> Option<MemberClusterStatus> {
+    let existing = find(conditions_of(cluster), FAILOVER_ALLOWED);
+    let generation = cluster.metadata.generation;
+    let is_current = existing.is_none_or(|it| it.observed_generation == generation);
+    if existing.is_none() && verdict == Verdict::Absent
+        || is_current && verdict == Verdict::Unchanged
+    {
+        return None;
+    }
+    let mut next = cluster.status.clone()?;
+    let list = next.conditions.get_or_insert_default();
+    if matches!(verdict, Verdict::Absent | Verdict::Allowed(_)) {
+        remove(list, FAILOVER_ALLOWED);
+    }
+    let time = match verdict {
+        Verdict::Allowed(from) => from,
+        _ => now,
+    };
+    if let Some((status, reason, message)) = wording(verdict, &cluster.name_any()) {
+        condition_setter(list, generation, time)(FAILOVER_ALLOWED, status, reason, &message);
+    }
+    for condition in list.iter_mut().filter(|it| it.type_ == FAILOVER_ALLOWED) {
+        condition.observed_generation = generation;
+    }
+    (cluster.status.as_ref() != Some(&next)).then_some(next)
+}
+
+fn wording(verdict: Verdict, cluster: &str) -> Option<(Status, &'static str, String)> {
+    let waits = |reason, why: &str| {
+        let message = format!(
+            "{why}. To fail over at once: kubectl annotate membercluster {cluster} {LOST}=true"
+        );
+        (Status::False, reason, message)
+    };
+    Some(match verdict {
+        Verdict::Absent | Verdict::Unchanged => return None,
+        Verdict::Lost => (
+            Status::True,
+            "DeclaredLost",
+            format!("The cluster has the annotation {LOST}, so its placements fail over at once"),
+        ),
+        Verdict::Allowed(_) => (
+            Status::True,
+            ALLOWED,
+            "Each placement fails over when this condition is as old as failover.after in its class".to_owned(),
+        ),
+        Verdict::Braked => waits(
+            "FleetUnhealthy",
+            "Most clusters are unhealthy, so the hub moves nothing; check the hub's network",
+        ),
+        Verdict::Unconfirmed => waits(
+            "HealthNotConfirmed",
+            "The hub has restarted, and waits to see whether the cluster is still unhealthy",
+        ),
+        Verdict::Limited => waits(
+            "RateLimited",
+            &format!(
+                "The cluster waits for its turn: the hub allows one failover every {} s",
+                INTERVAL.as_secs()
+            ),
+        ),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(second: i64) -> Timestamp {
+        Timestamp::from_second(second).unwrap()
+    }
+
+    #[test]
+    fn the_condition_is_written_only_if_it_changes() {
+        // Columns: the verdict, whether it causes a write, then the reason, its time, and whether it counts at 5 s.
+        let rows = [
+            (Verdict::Absent, false, None),
+            (Verdict::Unchanged, false, None),
+            (Verdict::Limited, true, Some(("RateLimited", 2, false))),
+            (Verdict::Limited, false, Some(("RateLimited", 2, false))),
+            (Verdict::Allowed(at(4)), true, Some((ALLOWED, 4, false))),
+            (Verdict::Allowed(at(5)), true, Some((ALLOWED, 5, true))),
+            (Verdict::Unchanged, false, Some((ALLOWED, 5, true))),
+            (Verdict::Braked, true, Some(("FleetUnhealthy", 7, false))),
+            (Verdict::Lost, true, Some(("DeclaredLost", 8, false))),
+            (Verdict::Absent, true, None),
+        ];
+        let mut cluster = MemberCluster::new("c", Default::default());
+        cluster.status = Some(MemberClusterStatus::default());
+        for (second, (verdict, writes, expected)) in (0..).zip(rows) {
+            let next = desired(&cluster, verdict, at(second));
+            assert_eq!(next.is_some(), writes, "{second}");
+            cluster.status = next.or(cluster.status);
+            let found = find(conditions_of(&cluster), FAILOVER_ALLOWED).map(|it| {
+                let since = it.last_transition_time.0.as_second();
+                (&*it.reason, since, is_valid(it, at(5)))
+            });
+            assert_eq!(found, expected, "{second}");
+        }
+    }
+}

@@ -1,0 +1,63 @@
+//! Gives a plan what it needs for failovers and other moves, and carries out what it decides besides bindings.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use kube::ResourceExt;
+use windlass_api::ObjectKey;
+use windlass_api::class::class_of;
+use windlass_api::moves::REBALANCE;
+use windlass_api::scoped::Placement;
+use windlass_cluster::ApiError;
+use windlass_plan::move_plan::MovePlan;
+use windlass_plan::placement::picture::Picture;
+
+use super::actor::Actor;
+
+impl Actor {
+    /// Subscribes a placement that can move to what its moves depend on. Call this before reading its picture.
+    pub(super) fn follow_fleet(&self, placement: &Placement) {
+        let class = class_of(placement).and_then(|name| self.world.classes.get(name).ok());
+        let key = ObjectKey::of(placement);
+        let can_move = placement.annotations().contains_key(REBALANCE)
+            || class.is_some_and(|class| {
+                let spec = class.spec();
+                spec.failover.is_some()
+                    || spec.replicas.is_some() && !self.open_evictions(&key).is_empty()
+            });
+        if can_move {
+            self.world.queues.failovers.follow(&key);
+        }
+    }
+
+    /// Adds the disruption budget, which the picture otherwise has only during an eviction.
+    pub(super) fn add_budget(&self, picture: &mut Picture) {
+        picture.evictions.budget = self.world.evictions.budgets.get(&picture.key());
+    }
+
+    /// Reports the steps whose bindings were written, and asks for what the plan waits for.
+    pub(super) fn note_moves(&self, picture: &Picture, plan: &MovePlan, failed: &BTreeSet<String>) {
+        for step in plan.steps.iter().filter(|it| !failed.contains(&it.binding)) {
+            self.world.observer.moved(&picture.placement, step);
+            self.notifier.moved(&picture.placement, step);
+        }
+        for cluster in &plan.unhealthy {
+            self.members.request_failover(cluster);
+        }
+        for cluster in &plan.awaits_contact {
+            let seen = picture.heartbeats.get(cluster).copied();
+            self.members.wake_on_contact(&picture.key(), cluster, seen);
+        }
+    }
+
+    /// Removes the request for a rebalance. The write conflicts if a user has changed the request since the plan.
+    pub(super) async fn end_rebalance(&self, picture: &mut Picture) -> Result<(), ApiError> {
+        let mut changed = Placement::clone(&picture.placement);
+        if changed.annotations_mut().remove(REBALANCE).is_some() {
+            let live = self.writer.replace(&changed).await?;
+            self.world.placements.observe(live.clone());
+            picture.placement = Arc::new(live);
+        }
+        Ok(())
+    }
+}
