@@ -9,6 +9,8 @@ use crate::scoped::Binding;
 
 /// Annotation on a workload, set to `true`: the clusters share its replicas, if the placement's class has `replicas`.
 pub const DIVIDE_REPLICAS: &str = "windlass.dev/divide-replicas";
+/// Annotation on a cluster's copy of a divided workload: the JSON pointer to its count, which is only a share.
+pub const DIVIDED_FIELD: &str = "windlass.dev/divided-field";
 /// Annotation on a binding: its [`Shares`], as JSON.
 pub const REPLICAS: &str = "windlass.dev/replicas";
 /// Annotation on a binding: the eviction that waits until other clusters have its replicas.

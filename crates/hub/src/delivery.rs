@@ -2,9 +2,9 @@
 //! binding's status. This is the only writer of a binding's status, and the only one that removes its `work-cleanup`
 //! finalizer.
 //!
-//! A binding is reconciled when its spec changes, when its cluster is added or removed, and when an object that was
-//! placed there changes. Each reconcile is level-triggered: the member engine does what is missing, and nothing if
-//! nothing is.
+//! A binding is reconciled when its spec or its replica counts change, when its cluster is added or removed, and when
+//! an object that was placed there changes. Each reconcile is level-triggered: the member engine does what is missing,
+//! and nothing if nothing is.
 
 mod agent;
 pub(crate) mod clock;
@@ -39,6 +39,7 @@ use windlass_plan::overrides::permission;
 use windlass_plan::overrides::permission::Effect;
 use windlass_plan::owner::placement_of;
 use windlass_plan::placement::protection::is_protected;
+use windlass_plan::shares;
 use windlass_plan::render::Refusal;
 use windlass_plan::report_back;
 use windlass_plan::report_back::ReportBackMode;
@@ -363,9 +364,10 @@ impl Delivery {
             true if outcome.unsupported.is_none() => {
                 let key = ObjectKey::of(binding);
                 let statuses = report_back::of_outcome(&outcome.manifests);
+                let placed = shares::counted(binding, &content.manifests);
                 Some(
                     self.report_back
-                        .copy(&key, &content.placement, &content.manifests, statuses)
+                        .copy(&key, &content.placement, &placed, statuses)
                         .await,
                 )
             }

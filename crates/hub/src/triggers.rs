@@ -59,6 +59,7 @@ use windlass_plan::owner::{named_by, parent_of_named, placement_of, placement_of
 use windlass_plan::removal::is_confirmed;
 use windlass_plan::selection::held::DELETE_HELD;
 use windlass_plan::selection::interest::Placements;
+use windlass_plan::shares;
 use windlass_plan::works::names::placements_of;
 use windlass_rollout::is_over;
 use windlass_status::processing::reachable_since;
@@ -222,6 +223,7 @@ impl Triggers {
             || old.finalizers().len() < new.finalizers().len()
             || permission::granted(old) != permission::granted(new)
             || [labels::REPLACE_VERSION, CLUSTER_LABELS, OVERRIDE_COPIES].into_iter().any(differs)
+            || shares::differ(old, new)
             // The hub must correct a status that somebody else wrote.
             || old.status != new.status && !own.has(change, |new| new.status.as_ref())
     }

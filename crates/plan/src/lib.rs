@@ -20,6 +20,7 @@ pub mod removal;
 pub mod render;
 pub mod report_back;
 pub mod selection;
+pub mod shares;
 pub mod snapshots;
 pub mod workloads;
 pub mod works;

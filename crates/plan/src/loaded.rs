@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use windlass_api::ObjectKey;
+use windlass_api::division::Shares;
 use windlass_api::scoped::Binding;
 use windlass_render::Confinement;
 use windlass_render::manifest::Manifest;
@@ -17,12 +18,14 @@ use crate::overrides::pinned::labels_for;
 use crate::overrides::resolved::effects_of;
 use crate::overrides::version::Version;
 use crate::render::{self, Refusal};
+use crate::shares;
 
 /// The input for rendering. Delivery, previews, `recover` and the dashboard all use it, so they get the same manifests.
 #[non_exhaustive]
 pub struct LoadedAssignment<'a> {
     content: &'a Content,
     overrides: Vec<Result<Version, Missing>>,
+    shares: Option<Result<Shares, serde_json::Error>>,
     cluster: &'a str,
     labels: Cow<'a, BTreeMap<String, String>>,
 }
@@ -44,6 +47,7 @@ impl<'a> LoadedAssignment<'a> {
                 .keys()
                 .map(find)
                 .collect(),
+            shares: Shares::of(binding),
             cluster: &binding.spec.target_cluster,
             labels: labels_for(binding, labels),
         }
@@ -66,17 +70,24 @@ impl<'a> LoadedAssignment<'a> {
         ))
     }
 
-    /// Renders the cluster's manifests.
+    /// Renders the cluster's manifests, with its share of divided replicas.
     ///
     /// # Errors
     /// An override can't be applied, or an object can't be placed.
     pub fn manifests(&self, confinement: &Confinement) -> Result<Arc<[Arc<Manifest>]>, Refusal> {
-        render::manifests(
-            self.content,
-            &self.overrides,
-            self.cluster,
-            &self.labels,
-            confinement,
-        )
+        let overridden = |manifests: &Arc<[Arc<Manifest>]>| {
+            render::overridden(
+                (self.content, manifests),
+                &self.overrides,
+                self.cluster,
+                &self.labels,
+                confinement,
+            )
+        };
+        let manifests = &self.content.manifests;
+        match &self.shares {
+            Some(record) => shares::render((record, self.cluster), manifests, overridden),
+            None => overridden(manifests),
+        }
     }
 }

@@ -165,6 +165,18 @@ pub fn manifests(
     labels: &BTreeMap<String, String>,
     confinement: &Confinement,
 ) -> Result<Arc<[Arc<Manifest>]>, Refusal> {
+    let content = (content, &content.manifests);
+    overridden(content, versions, cluster, labels, confinement)
+}
+
+/// As [`manifests`], with other manifests in place of the content's own.
+pub(crate) fn overridden(
+    (content, manifests): (&Content, &Arc<[Arc<Manifest>]>),
+    versions: &[Result<Version, Missing>],
+    cluster: &str,
+    labels: &BTreeMap<String, String>,
+    confinement: &Confinement,
+) -> Result<Arc<[Arc<Manifest>]>, Refusal> {
     if !content.problems.is_empty() {
         return Err(Refusal::Content(listed(&content.problems)));
     }
@@ -187,8 +199,7 @@ pub fn manifests(
     } else {
         Scope::Namespace(namespace)
     };
-    let parts: Vec<Part<'_>> = content
-        .manifests
+    let parts: Vec<Part<'_>> = manifests
         .iter()
         .map(|manifest| Part {
             object: &manifest.object,
@@ -197,7 +208,7 @@ pub fn manifests(
         })
         .collect();
     if overrides.is_empty() && !parts.iter().any(|part| is_confined(scope, part)) {
-        return Ok(Arc::clone(&content.manifests));
+        return Ok(Arc::clone(manifests));
     }
     let view = View {
         placement: placement_key(&content.placement),
@@ -211,7 +222,7 @@ pub fn manifests(
     };
     let rendered = render(&view, &parts).map_err(|errors| refusal(&errors))?;
     if rendered.iter().all(|part| *part == Rendered::Same) {
-        return Ok(Arc::clone(&content.manifests));
+        return Ok(Arc::clone(manifests));
     }
     let put = |(manifest, part): (&Arc<Manifest>, Rendered)| match part {
         Rendered::Same => Some(Arc::clone(manifest)),
@@ -225,8 +236,7 @@ pub fn manifests(
             Some(Arc::new(changed))
         }
     };
-    Ok(content
-        .manifests
+    Ok(manifests
         .iter()
         .zip(rendered)
         .filter_map(put)

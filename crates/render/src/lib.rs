@@ -25,6 +25,7 @@ mod object;
 mod overrides;
 pub mod parent;
 mod patch;
+pub mod replicas;
 pub mod report;
 pub mod revision;
 mod scope;

@@ -12,6 +12,7 @@ use windlass_cluster::ApiError;
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::report::{RemovalWait, Report};
 use windlass_plan::content::Content;
+use windlass_plan::shares;
 use windlass_plan::works::plan::{DesiredWorks, Group};
 use windlass_plan::works::withheld::is_refused;
 use windlass_plan::{removal, report_back};
@@ -66,9 +67,10 @@ impl Delivery {
                 let copied = if self.is_mirrored(&content.placement) {
                     let works = self.pull.current(cluster, &vetted.desired);
                     let statuses = report_back::of_works(&works, manifests);
+                    let placed = shares::counted(binding, &content.manifests);
                     Some(
                         self.report_back
-                            .copy(&key, &content.placement, &content.manifests, statuses)
+                            .copy(&key, &content.placement, &placed, statuses)
                             .await,
                     )
                 } else {

@@ -1,4 +1,5 @@
-//! Preserves the replica counts that autoscalers on the cluster have set.
+//! Preserves the replica counts that autoscalers on the cluster have set. A divided workload must have no autoscaler,
+//! because the hub counts on its share.
 
 use std::collections::{HashMap, HashSet};
 
@@ -6,12 +7,15 @@ use kube::api::ListParams;
 use kube::core::{ApiResource, DynamicObject};
 use kube::{Api, Client};
 use serde_json::Value;
+use windlass_api::conditions::ManifestReason;
+use windlass_api::division::DIVIDE_REPLICAS;
 use windlass_cluster::ApiError;
 use windlass_render::manifest::ManifestId;
+use windlass_render::replicas::target_of;
 
-use crate::pass::item::{Item, Todo};
+use crate::pass::item::{COMPARE_INTERVAL, Item, Todo};
 use crate::pass::planner::Planner;
-use crate::rules::ignored::{REPLICAS, target_of};
+use crate::rules::ignored::REPLICAS;
 
 /// Ignores replicas that an autoscaler on the cluster has set, before they would be reset. This is checked
 /// whenever an object with other replicas would be applied. The result is remembered until the next check.
@@ -37,6 +41,10 @@ pub(crate) async fn leave_to_autoscalers(
         for item in items {
             let id = item.id().any_version();
             let is_scaled = scaled.contains(&id);
+            if is_scaled && item.divided_field().is_some() {
+                refuse(item);
+                continue;
+            }
             planner.memory.note_scaled(&id, is_scaled);
             if is_scaled != item.ignored.is_scaled {
                 item.ignored.is_scaled = is_scaled;
@@ -44,6 +52,16 @@ pub(crate) async fn leave_to_autoscalers(
             }
         }
     }
+}
+
+/// Leaves a divided workload unchanged, instead of fighting with its autoscaler. No watch reports when that is deleted.
+fn refuse(item: &mut Item<'_>) {
+    let message = format!(
+        "its replicas are divided, but a HorizontalPodAutoscaler on the cluster scales it; delete the autoscaler, or \
+         remove the annotation {DIVIDE_REPLICAS} on the hub"
+    );
+    let reason = ManifestReason::ManifestApplyFailed;
+    item.stop(reason, message, Some(COMPARE_INTERVAL));
 }
 
 /// The targets of the autoscalers in a namespace. If the hub has no right to list them, there are none.
@@ -78,8 +96,9 @@ fn is_rescaled(item: &Item<'_>) -> bool {
     let (Todo::Apply(basis), Some(live)) = (&item.todo, &item.live) else {
         return false;
     };
-    let wanted = item.manifest.object.pointer(REPLICAS);
-    let found = live.data.pointer(REPLICAS);
+    let field = item.divided_field().unwrap_or(REPLICAS);
+    let wanted = item.manifest.object.pointer(field);
+    let found = live.data.pointer(field);
     // If the number is removed from the manifest, the default applies.
     let default = Value::from(1);
     !basis.absent

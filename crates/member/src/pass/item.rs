@@ -145,7 +145,7 @@ pub(crate) fn items(desired: &Desired) -> Vec<Item<'_>> {
             item.stop(ManifestReason::ManifestApplyFailed, message, None);
         }
         if item.problem.is_none()
-            && let Some(message) = item.ignored.mistake()
+            && let Some(message) = item.ignored.mistake(manifest)
         {
             item.stop(ManifestReason::ManifestApplyFailed, message, None);
         }
@@ -296,6 +296,11 @@ impl Item<'_> {
 
     pub fn id(&self) -> &ManifestId {
         &self.manifest.id
+    }
+
+    /// JSON pointer to the replica count, if that is the cluster's share of a divided workload.
+    pub fn divided_field(&self) -> Option<&str> {
+        windlass_render::replicas::divided_field(&self.manifest.object)
     }
 
     pub fn is_namespace(&self) -> bool {

@@ -48,7 +48,7 @@ impl Planner<'_> {
             return;
         };
         item.live = self.watches.get(kind, &item.manifest.id);
-        item.ignored.is_scaled = self.memory.is_scaled(item.id());
+        item.ignored.is_scaled = self.memory.is_scaled(item.id()) && item.divided_field().is_none();
         let now = clock::monotonic();
         let held = self
             .memory

@@ -10,9 +10,11 @@ use std::collections::{BTreeSet, HashSet};
 
 use kube::core::DynamicObject;
 use serde_json::{Value, json};
+use windlass_api::division::DIVIDE_REPLICAS;
 use windlass_api::labels::{IGNORE_FIELD_MANAGERS, IGNORE_FIELDS};
 use windlass_api::placement::IgnoredDifferences;
 use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::replicas::{covers, divided_field, target_of};
 use windlass_render::{ObjectId, ignore_rules};
 use windlass_status::digest::Digest;
 
@@ -68,7 +70,15 @@ impl Ignored {
 
     /// The error in the ignore rules, if any. The object must not be applied then, because the apply could overwrite
     /// the field that the user meant to ignore.
-    pub fn mistake(&self) -> Option<String> {
+    pub fn mistake(&self, manifest: &Manifest) -> Option<String> {
+        if let Some(field) = divided_field(&manifest.object)
+            && self.pointers.iter().any(|pointer| covers(pointer, field))
+        {
+            return Some(format!(
+                "its replicas are divided, but an ignore rule or a placed autoscaler leaves {field} to the cluster; \
+                 remove that, or the annotation {DIVIDE_REPLICAS}"
+            ));
+        }
         if self.managers.contains(FIELD_MANAGER) {
             return Some(format!(
                 "field manager {FIELD_MANAGER} is the hub itself; remove it from managedFieldsManagers and from \
@@ -166,23 +176,6 @@ pub fn without_replicas(object: &Value) -> Option<Digest> {
     let mut object = object.clone();
     object.get_mut("spec")?.as_object_mut()?.remove("replicas");
     Some(Digest::of_json(&object))
-}
-
-/// The target of an autoscaler, in any version.
-pub(crate) fn target_of(namespace: Option<&str>, autoscaler: &Value) -> Option<ManifestId> {
-    let target = autoscaler.pointer("/spec/scaleTargetRef")?;
-    let text = |field: &str| target.get(field).and_then(Value::as_str);
-    let version = text("apiVersion").unwrap_or_default();
-    Some(ManifestId {
-        group: version
-            .split_once('/')
-            .map_or("", |(group, _)| group)
-            .to_owned(),
-        version: String::new(),
-        kind: text("kind")?.to_owned(),
-        namespace: namespace.map(str::to_owned),
-        name: text("name")?.to_owned(),
-    })
 }
 
 #[cfg(test)]

@@ -21,6 +21,7 @@ use crate::lists::{self, Omitted};
 use crate::overrides::permission::Effect;
 use crate::owner::named_by;
 use crate::report_back::ReportBackStatus;
+use crate::shares;
 use crate::works::read::Reading;
 
 /// The result of copying statuses to the hub's objects.
@@ -240,9 +241,15 @@ pub(super) fn result(status: &BindingStatus) -> Option<&Condition> {
     })
 }
 
-/// Digest of what a binding asks for ([`Assignment::digest`]).
+/// Digest of what a binding asks for: its version and its share of divided replicas.
 #[must_use]
 pub fn desired_digest(binding: &Binding, snapshot_hash: &str, effect: Effect) -> Digest {
+    shares::digest(version_digest(binding, snapshot_hash, effect), binding)
+}
+
+/// Digest of the version that a binding asks for ([`Assignment::digest`]). Scaling does not change it.
+#[must_use]
+pub fn version_digest(binding: &Binding, snapshot_hash: &str, effect: Effect) -> Digest {
     Assignment::of(&binding.spec).digest(snapshot_hash, &effect.variables())
 }
 

@@ -27,7 +27,7 @@ use super::gates::Gates;
 use super::gates::holds::{Held, Holds};
 use super::picture::Picture;
 use super::records;
-use crate::binding_status::report::desired_digest;
+use crate::binding_status::report::version_digest;
 use crate::overrides::permission::Effect;
 use crate::overrides::resolved::{Lists, Resolved};
 use crate::overrides::{permission, pinned};
@@ -175,6 +175,18 @@ impl Digests {
         latest: &LatestSnapshot,
         overrides: &Resolved,
     ) -> Option<Digest> {
+        let version = self.of_version(binding, groups, latest, overrides)?;
+        Some(crate::shares::digest(version, binding))
+    }
+
+    /// As [`Self::of`], without the counts of divided replicas. No status refers to it if the binding has any.
+    pub fn of_version(
+        &mut self,
+        binding: &Binding,
+        groups: &Groups,
+        latest: &LatestSnapshot,
+        overrides: &Resolved,
+    ) -> Option<Digest> {
         let name = &binding.spec.resource_snapshot_name;
         let hash = if *name == latest.name {
             &latest.hash
@@ -187,7 +199,7 @@ impl Digests {
         if let Some((_, digest)) = known.iter().find(|(known, _)| known == strategy) {
             return Some(*digest);
         }
-        let digest = desired_digest(binding, hash, effect);
+        let digest = version_digest(binding, hash, effect);
         known.push((strategy.clone(), digest));
         Some(digest)
     }

@@ -112,9 +112,10 @@ fn change(inputs: &Inputs<'_>, digests: &mut Digests, binding: &Binding) -> Chan
     }
 }
 
+/// The digest without replica counts, because a cluster that was scaled in between still returns to the same version.
 fn digest(inputs: &Inputs<'_>, digests: &mut Digests, binding: &Binding) -> Option<Digest> {
     let (picture, latest) = (inputs.picture, inputs.desired.latest);
-    digests.of(binding, &picture.groups, latest, &picture.overrides)
+    digests.of_version(binding, &picture.groups, latest, &picture.overrides)
 }
 
 /// Records on a binding that is about to get the latest version what it can return to.
@@ -135,7 +136,7 @@ pub(super) fn note_previous(inputs: &Inputs<'_>, digests: &mut Digests, binding:
     let readiness = binding
         .live
         .as_ref()
-        .map(|live| inputs.picture.classify(live, current));
+        .map(|live| inputs.picture.classify(live, current.map(|it| crate::shares::digest(it, live))));
     let is_available = matches!(readiness, Some(Readiness::Ready | Readiness::ReadyAt(_)));
     let previous = match change(inputs, digests, next) {
         Change::Revert => Some("none".to_owned()),

@@ -1,0 +1,219 @@
+//! Puts a binding's share of divided replicas into its digest and its manifests (docs/replicas.md).
+
+use std::sync::Arc;
+
+use kube_core::ResourceExt;
+use serde_json::{Value, json};
+use windlass_api::division::{
+    DEFAULT_PATH, DIVIDE_REPLICAS, DIVIDED_FIELD, REPLICAS, Share, Shares, workload_key,
+};
+use windlass_api::scoped::Binding;
+use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::replicas::entry;
+use windlass_status::digest::Digest;
+
+use crate::render::Refusal;
+
+/// Takes the place of a count while overrides are applied. No override sets a negative count, so any change of the
+/// field shows, even one to the value that the snapshot happens to have.
+const PLACEHOLDER: i32 = i32::MIN;
+
+type Manifests = Arc<[Arc<Manifest>]>;
+
+/// The key of an object in [`Shares`].
+#[must_use]
+pub fn key_of(id: &ManifestId) -> String {
+    let namespace = id.namespace.as_deref().unwrap_or_default();
+    workload_key(&id.group, &id.kind, namespace, &id.name)
+}
+
+/// Extends the digest of a binding's version by its counts. Without a record, the digest stays the same.
+#[must_use]
+pub fn digest(version: Digest, binding: &Binding) -> Digest {
+    let Some(text) = binding.annotations().get(REPLICAS) else {
+        return version;
+    };
+    let counts = serde_json::from_str::<Shares>(text).map(|shares| {
+        let all = shares.workloads.iter();
+        let counts = all.map(|(key, share)| json!([key, share.count, path_of(share)]));
+        json!([shares.serial, Value::from_iter(counts)])
+    });
+    let counts = counts.unwrap_or_else(|_| json!(text));
+    Digest::of_json(&json!(["windlass-shares-1", version, counts]))
+}
+
+/// Whether two states of a binding ask for different counts.
+#[must_use]
+pub fn differ(old: &Binding, new: &Binding) -> bool {
+    let version = Digest::of_hash([0; 32]);
+    old.annotations().get(REPLICAS) != new.annotations().get(REPLICAS)
+        && digest(version, old) != digest(version, new)
+}
+
+/// The manifests of a snapshot with a binding's counts, and no other change. A workload is equal to the hub's object
+/// if the cluster has its latest version and all of its replicas.
+#[must_use]
+pub fn counted(binding: &Binding, manifests: &Manifests) -> Manifests {
+    let Some(Ok(shares)) = Shares::of(binding) else {
+        return Arc::clone(manifests);
+    };
+    let counted = change(&shares, manifests, |_, share, object| {
+        *entry(object, path_of(share)).ok_or(())? = share.count.into();
+        Ok::<(), ()>(())
+    });
+    counted.unwrap_or_else(|()| Arc::clone(manifests))
+}
+
+/// Renders the manifests for a binding with a record: applies the overrides with `render`, and then writes the counts.
+pub(crate) fn render(
+    (record, cluster): (&Result<Shares, serde_json::Error>, &str),
+    manifests: &Manifests,
+    render: impl FnOnce(&Manifests) -> Result<Manifests, Refusal>,
+) -> Result<Manifests, Refusal> {
+    let shares = record.as_ref().map_err(|error| {
+        Refusal::Content(format!(
+            "cluster {cluster}: the binding's annotation {REPLICAS} can't be read ({error}); remove the annotation, \
+             so that the hub writes it again"
+        ))
+    })?;
+    let reserved = change(shares, manifests, |id, share, object| {
+        let path = path_of(share);
+        *entry(object, path).ok_or_else(|| {
+            Refusal::Content(format!(
+                "cluster {cluster}, {id}: this version has no place for the replica count at {path}; roll out the \
+                 latest version"
+            ))
+        })? = PLACEHOLDER.into();
+        Ok(())
+    })?;
+    change(shares, &render(&reserved)?, |id, share, object| {
+        let path = path_of(share);
+        let count = object.pointer_mut(path).filter(|it| **it == PLACEHOLDER);
+        *count.ok_or_else(|| {
+            Refusal::Override(format!(
+                "cluster {cluster}, {id}: an override changes {path}, but the replicas are divided; remove that \
+                 patch and set min and max in the class, or remove the annotation {DIVIDE_REPLICAS}"
+            ))
+        })? = share.count.into();
+        if let Some(Value::Object(annotations)) = annotations_of(object) {
+            annotations.insert(DIVIDED_FIELD.to_owned(), path.into());
+        }
+        Ok(())
+    })
+}
+
+fn annotations_of(object: &mut Value) -> Option<&mut Value> {
+    let annotations = entry(object, "/metadata/annotations")?;
+    if annotations.is_null() {
+        *annotations = json!({});
+    }
+    Some(annotations)
+}
+
+fn path_of(share: &Share) -> &str {
+    share.path.as_deref().unwrap_or(DEFAULT_PATH)
+}
+
+/// Edits the workloads that have a share. Objects in envelopes have none, even if their names match.
+fn change<E>(
+    shares: &Shares,
+    manifests: &[Arc<Manifest>],
+    edit: impl Fn(&ManifestId, &Share, &mut Value) -> Result<(), E>,
+) -> Result<Manifests, E> {
+    let changed = |manifest: &Arc<Manifest>| {
+        let share = shares.workloads.get(&key_of(&manifest.id));
+        let Some(share) = share.filter(|_| manifest.envelope.is_none()) else {
+            return Ok(Arc::clone(manifest));
+        };
+        let mut changed = Manifest::clone(manifest);
+        edit(&manifest.id, share, &mut changed.object)?;
+        changed.digest = Digest::of_json(&changed.object);
+        Ok(Arc::new(changed))
+    };
+    manifests.iter().map(changed).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use windlass_api::binding::BindingSpec;
+
+    use super::*;
+
+    fn binding(record: Option<&str>) -> Binding {
+        let mut binding = Binding::new("b", BindingSpec::default());
+        let record = record.map(|text| (REPLICAS.to_owned(), text.to_owned()));
+        binding.annotations_mut().extend(record);
+        binding
+    }
+
+    fn record(serial: u64, share: &str) -> String {
+        format!(r#"{{"serial":{serial},"workloads":{{"Deployment.apps/shop/web":{share}}}}}"#)
+    }
+
+    /// Renders a Deployment with 10 replicas, with `patch` as its override.
+    fn rendered(record: &str, patch: fn(&mut Value)) -> Result<Value, Refusal> {
+        let web = json!({"apiVersion": "apps/v1", "kind": "Deployment",
+            "metadata": {"namespace": "shop", "name": "web"}, "spec": {"replicas": 10}});
+        let manifests = [Arc::new(Manifest::of_snapshot(web))].into();
+        let all = render((&serde_json::from_str(record), "a"), &manifests, |all| {
+            let mut object = all[0].object.clone();
+            patch(&mut object);
+            Ok([Arc::new(Manifest::of_snapshot(object))].into())
+        })?;
+        assert_eq!(all[0].digest, Digest::of_json(&all[0].object));
+        Ok(all[0].object.clone())
+    }
+
+    #[test]
+    fn digest_covers_what_reaches_the_cluster() {
+        let version = Digest::of_bytes(b"version");
+        assert_eq!(digest(version, &binding(None)), version);
+        let before = binding(Some(&record(1, r#"{"count":3}"#)));
+        for (after, differs) in [
+            (Some(record(1, r#"{"count":3,"from":1}"#)), false),
+            (Some(record(1, r#"{"count":4}"#)), true),
+            (Some(record(2, r#"{"count":3}"#)), true),
+            (Some(record(1, r#"{"count":3,"path":"/spec/size"}"#)), true),
+            (Some("{".to_owned()), true),
+            (None, true),
+        ] {
+            let found = differ(&before, &binding(after.as_deref()));
+            assert_eq!(found, differs, "{after:?}");
+        }
+    }
+
+    #[test]
+    fn count_is_written_after_overrides_of_other_fields() {
+        let zero = record(1, r#"{"count":0}"#);
+        let object = rendered(&zero, |it| it["spec"]["paused"] = true.into()).unwrap();
+        assert_eq!(object["spec"], json!({"replicas": 0, "paused": true}));
+        let marked = windlass_render::replicas::divided_field(&object);
+        assert_eq!(marked, Some(DEFAULT_PATH));
+    }
+
+    #[test]
+    fn any_override_of_the_count_is_refused() {
+        let patches: [fn(&mut Value); 4] = [
+            |it| it["spec"]["replicas"] = 7.into(),
+            |it| it["spec"]["replicas"] = 10.into(),
+            |it| it["spec"]["replicas"] = 3.into(),
+            |it| it["spec"] = json!({}),
+        ];
+        for patch in patches {
+            let found = rendered(&record(1, r#"{"count":3}"#), patch);
+            assert!(matches!(found, Err(Refusal::Override(_))), "{found:?}");
+        }
+    }
+
+    #[test]
+    fn unusable_record_never_gives_the_total() {
+        for record in [
+            "{".to_owned(),
+            record(1, r#"{"count":-1}"#),
+            record(1, r#"{"count":1,"path":"/kind/size"}"#),
+        ] {
+            let found = rendered(&record, |_| {});
+            assert!(matches!(found, Err(Refusal::Content(_))), "{record}");
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! The replica count in a workload's manifest, and who else may set it.
+
+use serde_json::{Map, Value};
+use windlass_api::division::DIVIDED_FIELD;
+
+use crate::manifest::ManifestId;
+
+/// JSON pointer to the count in a cluster's copy of a divided workload. None for any other object.
+#[must_use]
+pub fn divided_field(object: &Value) -> Option<&str> {
+    object["metadata"]["annotations"][DIVIDED_FIELD].as_str()
+}
+
+/// The place of a field, which is null if the field was missing. Missing parents are added. None if the pointer is
+/// empty, or leads through something other than an object.
+pub fn entry<'a>(object: &'a mut Value, pointer: &str) -> Option<&'a mut Value> {
+    let mut names = pointer.strip_prefix('/')?.split('/');
+    names.try_fold(object, |parent, name| {
+        if parent.is_null() {
+            *parent = Value::Object(Map::new());
+        }
+        let fields = parent.as_object_mut()?;
+        Some(fields.entry(unescaped(name)).or_insert(Value::Null))
+    })
+}
+
+/// Gives a field the value that it has in another object, or removes it if it has none there.
+pub fn copy(pointer: &str, from: &Value, to: &mut Value) {
+    if let Some(value) = from.pointer(pointer) {
+        if let Some(place) = entry(to, pointer) {
+            place.clone_from(value);
+        }
+    } else if let Some((parent, name)) = pointer.rsplit_once('/')
+        && let Some(Value::Object(fields)) = to.pointer_mut(parent)
+    {
+        fields.remove(&unescaped(name));
+    }
+}
+
+fn unescaped(name: &str) -> String {
+    name.replace("~1", "/").replace("~0", "~")
+}
+
+/// Whether the pointer of an ignore rule names a field or one of its parents.
+#[must_use]
+pub fn covers(ignored: &str, field: &str) -> bool {
+    let mut names = field.split('/');
+    let matches = |wanted: &str| {
+        let name = names.next();
+        name.is_some_and(|name| wanted == name || wanted == "*")
+    };
+    !ignored.is_empty() && ignored.split('/').all(matches)
+}
+
+/// The target of an autoscaler, in any version.
+#[must_use]
+pub fn target_of(namespace: Option<&str>, autoscaler: &Value) -> Option<ManifestId> {
+    let target = autoscaler.pointer("/spec/scaleTargetRef")?;
+    let text = |field: &str| target.get(field).and_then(Value::as_str);
+    let version = text("apiVersion").unwrap_or_default();
+    Some(ManifestId {
+        group: version
+            .split_once('/')
+            .map_or("", |(group, _)| group)
+            .to_owned(),
+        version: String::new(),
+        kind: text("kind")?.to_owned(),
+        namespace: namespace.map(str::to_owned),
+        name: text("name")?.to_owned(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn ignore_rule_covers_the_field_and_its_parents() {
+        for (ignored, expected) in [
+            ("/spec/replicas", true),
+            ("/spec", true),
+            ("/spec/*", true),
+            ("/spec/replica", false),
+            ("/spec/replicas/x", false),
+            ("/spec/template", false),
+            ("", false),
+        ] {
+            assert_eq!(covers(ignored, "/spec/replicas"), expected, "{ignored}");
+        }
+    }
+
+    #[test]
+    fn copy_adds_parents_and_removes_missing_fields() {
+        let set = json!({"a": {"b/c": 1}});
+        for (from, mut to, expected) in [
+            (set.clone(), json!({}), set.clone()),
+            (set.clone(), json!({"a": {"b/c": 2}}), set.clone()),
+            (set.clone(), json!({"a": 3}), json!({"a": 3})),
+            (json!({}), set.clone(), json!({"a": {}})),
+        ] {
+            copy("/a/b~1c", &from, &mut to);
+            assert_eq!(to, expected);
+        }
+    }
+}
