@@ -236,11 +236,7 @@ pub(crate) fn overridden(
             Some(Arc::new(changed))
         }
     };
-    Ok(manifests
-        .iter()
-        .zip(rendered)
-        .filter_map(put)
-        .collect())
+    Ok(manifests.iter().zip(rendered).filter_map(put).collect())
 }
 
 fn refusal(errors: &[RenderError]) -> Refusal {

@@ -1,4 +1,34 @@
 //! The selected workloads whose replicas the clusters share.
+//!
+//! For an object with the annotation, the first matching row applies:
+//!
+//! | the object | result |
+//! |---|---|
+//! | the value is `"false"` | not listed |
+//! | the value is not `"true"` | refused; its counts stay |
+//! | is in an envelope, or is a StatefulSet | refused |
+//! | is neither a Deployment nor a custom resource with a scale subresource | refused |
+//! | its CRD can't be read | refused; its counts stay |
+//! | a placed autoscaler targets it, or an ignore rule covers its count | refused |
+//! | its count is no whole number from 0 to 2,147,483,647 | refused; its counts stay |
+//! | otherwise | divided |
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::sync::Arc;
+
+use serde_json::Value;
+use windlass_api::collections::StableSort;
+use windlass_api::division::{DEFAULT_PATH, DIVIDE_REPLICAS};
+use windlass_api::labels::IGNORE_FIELDS;
+use windlass_api::placement::IgnoredDifferences;
+use windlass_api::scoped::Placement;
+use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::{ObjectId, envelopes, ignore_rules, replicas};
+use windlass_status::digest::Digest;
+
+use crate::binding_status::report::ignored;
+use crate::selection::outcome::{Selection, hash_of};
+use crate::shares::key_of;
 
 /// The workloads of a selection that have the annotation [`windlass_api::division::DIVIDE_REPLICAS`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -8,6 +38,8 @@ pub struct Workloads {
     pub divided: Vec<Workload>,
     /// Those that can't be divided.
     pub refused: Vec<Refused>,
+    /// Keys of the refused workloads whose total or intent is unknown. Clusters keep the counts that they have.
+    pub unknown: BTreeSet<String>,
 }
 
 /// A workload that can be divided.
@@ -31,3 +63,228 @@ pub struct Refused {
     /// A message that names the workload, the cause and the next step.
     pub why: String,
 }
+
+/// What the hub knows about the scale subresource of a kind.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Scale {
+    /// JSON pointer to the replica count.
+    At(String),
+    /// The kind has no CRD, or its CRD has no scale subresource.
+    Absent,
+    /// Why the CRD can't be read.
+    Unknown(String),
+}
+
+impl Scale {
+    /// Reads one version of a CRD.
+    #[must_use]
+    pub fn of(definition: &Value, version: &str) -> Self {
+        let mut versions = definition["spec"]["versions"]
+            .as_array()
+            .into_iter()
+            .flatten();
+        let found = versions.find(|it| it["name"] == version);
+        let path = found.and_then(|it| it["subresources"]["scale"]["specReplicasPath"].as_str());
+        let pointer = |path: &str| path.replace('~', "~0").replace('/', "~1").replace('.', "/");
+        path.map_or(Self::Absent, |path| Self::At(pointer(path)))
+    }
+}
+
+/// Why a workload can't be divided, with the next step.
+enum Obstacle {
+    Undivided(String),
+    Unknown(String),
+}
+
+impl Workloads {
+    /// Finds the workloads in a selection. `scale` is asked only about the objects that [`needing_definitions`] lists.
+    #[must_use]
+    pub fn of(
+        placement: &Placement,
+        manifests: &[Arc<Manifest>],
+        scale: &dyn Fn(&ManifestId) -> Scale,
+    ) -> Self {
+        let mut all = Self::default();
+        let objects = || manifests.iter().map(|manifest| &manifest.object);
+        let autoscalers = objects().chain(objects().flat_map(enveloped));
+        let facts = Facts {
+            scale,
+            autoscaled: autoscalers.filter_map(autoscaled).collect(),
+            ignored: ignored(placement),
+        };
+        for manifest in manifests.iter().filter(|it| asks(&it.object)) {
+            match facts.workload(manifest) {
+                Ok(workload) => all.divided.push(workload),
+                Err(obstacle) => all.refuse(&manifest.id, obstacle),
+            }
+        }
+        for object in objects().flat_map(enveloped).filter(|it| asks(it)) {
+            let why = "it is in an envelope; select the object itself, or remove the annotation";
+            let id = Manifest::of_snapshot(object.clone()).id;
+            all.refuse(&id, Obstacle::Undivided(why.to_owned()));
+        }
+        all.divided.stable_sort_by(|a, b| a.key.cmp(&b.key));
+        all
+    }
+
+    fn refuse(&mut self, id: &ManifestId, obstacle: Obstacle) {
+        let key = key_of(id);
+        let why = match obstacle {
+            Obstacle::Undivided(why) => format!("{id} is not divided: {why}"),
+            Obstacle::Unknown(why) => {
+                self.unknown.insert(key.clone());
+                format!("{id} can't be divided now: {why}")
+            }
+        };
+        self.refused.push(Refused { key, why });
+    }
+
+    /// The selection with the counts that the divided workloads have in the latest snapshot, or none if it already has
+    /// them. So no scaling changes the hash of a version, and a return to earlier manifests is recognized as one.
+    #[must_use]
+    pub fn unscaled(&self, selection: &Selection, stored: &[Arc<Manifest>]) -> Option<Selection> {
+        let stored = stored.iter().filter(|it| is_marked(&it.object));
+        let stored: HashMap<&ManifestId, &Value> = stored.map(|it| (&it.id, &it.object)).collect();
+        let unscaled = |manifest: &Manifest| {
+            let (before, key) = (stored.get(&manifest.id)?, key_of(&manifest.id));
+            let path = &self.divided.iter().find(|it| it.key == key)?.path;
+            (before.pointer(path) != manifest.object.pointer(path)).then(|| {
+                let mut manifest = manifest.clone();
+                replicas::copy(path, before, &mut manifest.object);
+                manifest.digest = Digest::of_json(&manifest.object);
+                Arc::new(manifest)
+            })
+        };
+        let all = selection.manifests.iter();
+        let all = all.map(|it| unscaled(it).unwrap_or_else(|| Arc::clone(it)));
+        let manifests: Vec<_> = all.collect();
+        let mut pairs = manifests.iter().zip(&selection.manifests);
+        let has_changed = pairs.any(|(new, old)| !Arc::ptr_eq(new, old));
+        has_changed.then(|| Selection {
+            hash: hash_of(&manifests),
+            manifests,
+            ..selection.clone()
+        })
+    }
+}
+
+/// What decides about a workload besides its own manifest.
+struct Facts<'a> {
+    scale: &'a dyn Fn(&ManifestId) -> Scale,
+    autoscaled: HashSet<ManifestId>,
+    ignored: Vec<IgnoredDifferences>,
+}
+
+impl Facts<'_> {
+    fn workload(&self, manifest: &Manifest) -> Result<Workload, Obstacle> {
+        let (id, object) = (&manifest.id, &manifest.object);
+        if !is_marked(object) {
+            return Err(Obstacle::Unknown(format!(
+                "its annotation {DIVIDE_REPLICAS} has an invalid value; set it to \"true\" or \"false\""
+            )));
+        }
+        let path = self.path(id)?;
+        if self.autoscaled.contains(&id.any_version()) {
+            return Err(Obstacle::Undivided(
+                "a placed HorizontalPodAutoscaler scales it on each cluster; remove the autoscaler or the annotation"
+                    .to_owned(),
+            ));
+        }
+        if self.is_ignored(object, &path) {
+            return Err(Obstacle::Undivided(format!(
+                "{path} is left to the clusters; remove it from ignoreDifferences and from {IGNORE_FIELDS}"
+            )));
+        }
+        let total = match object.pointer(&path) {
+            None if is_deployment(id) => Some(1),
+            count => count.and_then(|it| u32::try_from(i32::try_from(it.as_i64()?).ok()?).ok()),
+        };
+        let unknown = || format!("{path} has no number of replicas; set it on the hub");
+        let total = total.ok_or_else(|| Obstacle::Unknown(unknown()))?;
+        let key = key_of(id);
+        Ok(Workload { key, total, path })
+    }
+
+    fn path(&self, id: &ManifestId) -> Result<String, Obstacle> {
+        let undivided = |why: &str| Err(Obstacle::Undivided(why.to_owned()));
+        if is_deployment(id) {
+            return Ok(DEFAULT_PATH.to_owned());
+        }
+        if id.group == "apps" && id.kind == "StatefulSet" {
+            return undivided(
+                "the Pods of a StatefulSet have identities and volumes; set its replicas with overrides, and remove \
+                 the annotation",
+            );
+        }
+        match may_be_custom(id).then(|| (self.scale)(id)) {
+            Some(Scale::At(path)) => Ok(path),
+            Some(Scale::Unknown(why)) => Err(Obstacle::Unknown(format!(
+                "its CustomResourceDefinition can't be read ({why}); check the rights to read it"
+            ))),
+            Some(Scale::Absent) | None => undivided(
+                "it is neither a Deployment nor a custom resource with a scale subresource; add one to its \
+                 CustomResourceDefinition, or remove the annotation",
+            ),
+        }
+    }
+
+    fn is_ignored(&self, object: &Value, path: &str) -> bool {
+        let id = ObjectId::of(object);
+        let rules = self.ignored.iter();
+        let rules = rules.filter(|rule| ignore_rules::matches(rule, &id));
+        let of_rules = rules.flat_map(|rule| rule.json_pointers.iter().map(String::as_str));
+        let own = object["metadata"]["annotations"][IGNORE_FIELDS].as_str();
+        let own = own.unwrap_or_default().split([',', '\n']).map(str::trim);
+        own.chain(of_rules).any(|it| replicas::covers(it, path))
+    }
+}
+
+/// Whether any of these objects, or of the objects in their envelopes, asks for division.
+#[must_use]
+pub fn any_asks(manifests: &[Arc<Manifest>]) -> bool {
+    let mut objects = manifests.iter().map(|manifest| &manifest.object);
+    objects.any(|object| asks(object) || enveloped(object).any(asks))
+}
+
+/// The objects whose CRDs [`Workloads::of`] needs.
+pub fn needing_definitions(manifests: &[Arc<Manifest>]) -> impl Iterator<Item = &ManifestId> {
+    let marked = manifests.iter().filter(|it| is_marked(&it.object));
+    marked.map(|it| &it.id).filter(|id| may_be_custom(id))
+}
+
+fn annotation(object: &Value) -> &Value {
+    &object["metadata"]["annotations"][DIVIDE_REPLICAS]
+}
+
+fn is_marked(object: &Value) -> bool {
+    annotation(object) == "true"
+}
+
+fn asks(object: &Value) -> bool {
+    !annotation(object).is_null() && annotation(object) != "false"
+}
+
+fn is_deployment(id: &ManifestId) -> bool {
+    id.group == "apps" && id.kind == "Deployment"
+}
+
+/// The API server requires a dot in the group of a CRD.
+fn may_be_custom(id: &ManifestId) -> bool {
+    id.group.contains('.')
+}
+
+fn enveloped(object: &Value) -> impl Iterator<Item = &Value> {
+    let data = object["data"].as_object();
+    let data = data.filter(|_| envelopes(std::iter::once(object)) > 0);
+    data.into_iter().flat_map(|data| data.values())
+}
+
+fn autoscaled(object: &Value) -> Option<ManifestId> {
+    let id = ObjectId::of(object);
+    let is_autoscaler = id.group == "autoscaling" && id.kind == "HorizontalPodAutoscaler";
+    is_autoscaler.then(|| replicas::target_of(id.namespace, object))?
+}
+
+#[cfg(test)]
+mod tests;

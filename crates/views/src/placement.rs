@@ -2,6 +2,7 @@
 
 pub mod gates;
 pub mod progress;
+pub mod replicas;
 pub mod view;
 
 use std::iter::once;
@@ -26,6 +27,7 @@ use windlass_status::omissions::omitted_available;
 use windlass_status::transitions::placement_deletion_held;
 
 use self::gates::Gates;
+use self::replicas::Replicas;
 use crate::naming::fleet_name;
 use crate::table::{self, cells, line, table};
 use crate::timeouts::{self, Clocks};
@@ -123,6 +125,18 @@ pub fn of_clusters(
     limit: Option<usize>,
     clocks: Option<&Clocks>,
 ) -> String {
+    of_clusters_with(placement, now, limit, clocks, &Replicas::default())
+}
+
+/// As [`of_clusters`], with the sums of divided replicas and the column REPLICAS, if there are any.
+#[must_use]
+pub fn of_clusters_with(
+    placement: &Placement,
+    now: Timestamp,
+    limit: Option<usize>,
+    clocks: Option<&Clocks>,
+    replicas: &Replicas,
+) -> String {
     let (state, shown) = headline(placement);
     let mut text = format!(
         "{}: index {}, available on {}, {state} ({}) for {}\n",
@@ -141,6 +155,7 @@ pub fn of_clusters(
         // Omit the per-cluster entries, because they date from before the deletion.
         return text;
     }
+    text.extend(replicas.sums().map(|sum| format!("  {}\n", line(&sum))));
     let mut entries = sorted_entries(placement);
     if entries.is_empty() {
         return text + "no cluster has been selected\n";
@@ -151,17 +166,22 @@ pub fn of_clusters(
                 && cluster_summary_condition(entry).is_some_and(|c| c.status == "True")
         });
     }
-    let mut head = cells(["CLUSTER", "INDEX", "STATE", "REASON", "AGE"]);
+    let mut head = cells(["CLUSTER", "INDEX"]);
+    head.extend((!replicas.is_empty()).then(|| "REPLICAS".to_owned()));
+    head.extend(cells(["STATE", "REASON", "AGE"]));
     head.extend(clocks.iter().flat_map(|_| cells(["WAITING", "TIMES OUT"])));
     head.push("MESSAGE".to_owned());
-    let rows = entries.into_iter().map(|entry| row(entry, now, clocks));
+    let rows = entries
+        .into_iter()
+        .map(|entry| row(entry, now, clocks, replicas));
     text + "\n" + &table::truncated(head, rows, limit)
 }
 
-/// The class and the dependencies, and a line for each closed gate. Its message is left out if `shown` has it.
+/// The class and the dependencies, and a line for each closed gate and each kind of move. A message is left out if
+/// `shown` has it.
 fn gate_lines(placement: &Placement, shown: &str, now: Timestamp) -> String {
     let gates = Gates::of(placement);
-    let closed = gates.closed.iter().map(|gate| {
+    let closed = gates.closed.iter().chain(&gates.moves).map(|gate| {
         let (state, age) = (state(Some(gate)), age(Some(gate), now));
         let head = format!("{state} ({}) for {age}", gate.reason);
         match shown.contains(&gate.message) {
@@ -192,16 +212,24 @@ pub fn notes<'a>(placement: &'a Placement, shown: Option<&Condition>) -> Vec<&'a
         .collect()
 }
 
-fn row(entry: &PerClusterPlacementStatus, now: Timestamp, clocks: Option<&Clocks>) -> Vec<String> {
+fn row(
+    entry: &PerClusterPlacementStatus,
+    now: Timestamp,
+    clocks: Option<&Clocks>,
+    replicas: &Replicas,
+) -> Vec<String> {
     let shown = cluster_summary_condition(entry);
     let (cluster, silence) = (entry.cluster_name.as_deref(), mark_of(entry));
     let mut row = cells([
         cluster.unwrap_or("(none found)"),
         index(entry.observed_resource_index.as_deref()),
+    ]);
+    row.extend((!replicas.is_empty()).then(|| replicas.cell(cluster.unwrap_or_default())));
+    row.extend(cells([
         &silence.map_or_else(|| state(shown), |_| UNREACHABLE.to_owned()),
         reason(silence.or(shown)),
         &age(silence.or(shown), now),
-    ]);
+    ]));
     if let Some(clocks) = clocks {
         let running = cluster.and_then(|cluster| clocks.get(cluster));
         row.extend(timeouts::cells(running, now));

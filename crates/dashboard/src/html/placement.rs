@@ -61,6 +61,16 @@ pub fn page(overview: &Overview<'_>, runs: &[View], current: &Tab, tab: &Markup)
                     span.muted { (time(Some(gate.last_transition_time.0))) }
                 }
             }
+            @for found in &overview.gates.moves {
+                p id={ "move-" (found.type_) } {
+                    (found.type_) " " (toned(if found.status == "True" { Tone::Good } else { Tone::Waiting }, &found.reason)) " "
+                    @if !overview.waits_for.as_ref().is_some_and(|why| why.contains(&found.message)) { (long(&found.message)) " " }
+                    span.muted { (time(Some(found.last_transition_time.0))) }
+                }
+            }
+            @if !overview.replicas.is_empty() {
+                div #replicas { @for sum in overview.replicas.sums() { p { (long(&sum)) } } }
+            }
             @for note in &overview.notes { p { (long(note)) } }
             @for view in runs.iter().take(RUNS) {
                 p { "Update run " a href=(Route::run(&view.key())) { (view.run) } " " (run::phase(view.state)) @if !view.ended { " " (brief(&view.message)) } }
@@ -81,6 +91,7 @@ pub fn clusters(route: &Route, overview: &Overview<'_>) -> Markup {
     let conditions = stages.iter().map(|stage| stage.as_str());
     let headings: Vec<&str> = ["Cluster", "State", "Version"]
         .into_iter()
+        .chain((!overview.replicas.is_empty()).then_some("Replicas"))
         .chain(conditions)
         .chain(["Details"])
         .collect();
@@ -90,7 +101,7 @@ pub fn clusters(route: &Route, overview: &Overview<'_>) -> Markup {
         .filter(|on| on.name.contains(&route.search))
         .collect();
     let rows =
-        html! { @for on in matching.iter().take(route.rows) { (row(&overview.key, on, &stages)) } };
+        html! { @for on in matching.iter().take(route.rows) { (row(overview, on, &stages)) } };
     html! {
         (failures(&overview.key, &matching))
         (filter(route, &same_namespace(route)))
@@ -99,12 +110,14 @@ pub fn clusters(route: &Route, overview: &Overview<'_>) -> Markup {
     }
 }
 
-fn row(key: &ObjectKey, on: &OnCluster<'_>, stages: &[Stage]) -> Markup {
+fn row(overview: &Overview<'_>, on: &OnCluster<'_>, stages: &[Stage]) -> Markup {
+    let (key, replicas) = (&overview.key, overview.replicas);
     html! {
         tr id={ "c-" (on.name) } {
             th scope="row" { a href=(Route::placement(key, Tab::Objects(on.name.to_owned()))) { (on.name) } }
             td { (on.state.badge()) }
             td { (version(on.version)) }
+            @if !replicas.is_empty() { td { (replicas.cell(on.name)) } }
             @for stage in stages { td { (or_dash(mark(on.view.entry, *stage))) } }
             td { (details(on)) }
         }

@@ -21,6 +21,7 @@ use windlass_status::freshness::{Freshness, lag};
 use windlass_status::processing::reachable_since;
 use windlass_status::ready::is_failure;
 use windlass_views::placement::gates::Gates;
+use windlass_views::placement::replicas::Replicas;
 use windlass_views::placement::view::{self, ConditionView};
 use windlass_views::placement::{
     cluster_summary_condition, entries, has_failing_workload, notes, observed_index, of_placement,
@@ -123,6 +124,7 @@ pub struct Placed {
     placement: Arc<Placement>,
     restored: Vec<Entry>,
     leaving: Vec<Entry>,
+    replicas: Replicas,
     target: Option<u64>,
 }
 
@@ -147,6 +149,7 @@ pub struct Overview<'a> {
     pub waits_for: Option<String>,
     pub notes: Vec<&'a str>,
     pub gates: Gates<'a>,
+    pub replicas: &'a Replicas,
     pub policy: String,
     pub strategy: String,
     /// The target version of all clusters, if it is known.
@@ -252,6 +255,7 @@ impl Placed {
             placement,
             restored,
             leaving,
+            replicas: Replicas::of(bindings.iter().map(Arc::as_ref)),
         }
     }
 
@@ -294,6 +298,7 @@ impl Placed {
             waits_for,
             notes: notes(placement, summary),
             gates: Gates::of(placement),
+            replicas: &self.replicas,
             policy,
             strategy,
             target: self.target,

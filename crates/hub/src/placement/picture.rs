@@ -17,6 +17,7 @@ use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::left_out;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::snapshots::{Group, Groups};
+use windlass_plan::workloads::Workloads;
 use windlass_rollout::run::is_initialized;
 
 use super::actor::Actor;
@@ -99,6 +100,7 @@ impl Actor {
             clusters: self.read_clusters(&mut picture),
             picture,
             selected: None,
+            workloads: None,
             gated: Default::default(),
             timers: status_wait.into_iter().chain(evictions_wait).collect(),
             failure: None,
@@ -111,7 +113,8 @@ impl Actor {
     /// Computes the plan. If the plan needs a fact that costs a request, reads that fact and plans again.
     pub(super) async fn plan(&self, state: &mut State) -> PlacementPlan {
         loop {
-            let gates = self.read_gates(&state.picture);
+            let mut gates = self.read_gates(&state.picture);
+            gates.workloads.clone_from(&state.workloads);
             let (mut plan, gated) =
                 plan::plan_gated(&state.picture, state.clusters.others(), &gates);
             state.gated = gated;
@@ -218,7 +221,7 @@ impl Actor {
             .or_default()
             .deleted_overrides
             .held = selected.held();
-        let selection = Arc::clone(&selected.selection);
+        let (selection, workloads) = self.divided(picture, &selected.selection).await?;
         let stands = latest.and_then(Group::name);
         let hash = self.resources.hash_in(&key, latest, &selection).await?;
         let changed = latest.and_then(Group::hash) != Some(&hash.to_string());
@@ -251,7 +254,25 @@ impl Actor {
         picture.refused = self.refused(&key, None, wait.is_some());
         state.timers.extend(wait);
         state.selected = Some(selected);
+        state.workloads = Some(workloads);
         Ok(())
+    }
+
+    /// The selection as a snapshot stores it, and its divided workloads. A class that can't be used may still divide,
+    /// so scaling makes no version until it is fixed.
+    async fn divided(
+        &self,
+        picture: &Picture,
+        selection: &Arc<Selection>,
+    ) -> Result<(Arc<Selection>, Arc<Workloads>), ApiError> {
+        let (placement, selection) = (&*picture.placement, Arc::clone(selection));
+        let class = class_of(placement).map(|name| self.world.classes.get(name));
+        if class.is_none_or(|class| class.is_ok_and(|class| class.spec().replicas.is_none())) {
+            return Ok((selection, Arc::default()));
+        }
+        let latest = picture.groups.latest().map(|(_, group)| group);
+        let divided = self.resources.divided(placement, latest, selection).await?;
+        Ok((divided.selection, divided.workloads))
     }
 
     /// Reads the parts of the picture that the writes of a reconcile change.

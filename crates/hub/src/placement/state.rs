@@ -1,11 +1,13 @@
 //! The state of one reconcile of a placement.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use windlass_cluster::ApiError;
 use windlass_plan::placement::gates::GatePlan;
 use windlass_plan::placement::picture::Picture;
 use windlass_plan::placement::protection::Protected;
+use windlass_plan::workloads::Workloads;
 
 use super::clusters::Clusters;
 
@@ -15,6 +17,8 @@ pub(super) struct State {
     pub(super) clusters: Clusters,
     /// The selected objects, including those that protection adds; `None` if the selection is unknown.
     pub(super) selected: Option<Protected>,
+    /// The selected workloads whose replicas the clusters share; `None` if the selection is unknown.
+    pub(super) workloads: Option<Arc<Workloads>>,
     /// What the last plan has decided for the placement's class.
     pub(super) gated: GatePlan,
     /// When to reconcile again even if nothing changes, for each reason.

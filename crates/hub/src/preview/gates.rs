@@ -23,9 +23,10 @@ use windlass_health::Rules;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::placement::gates::{Gates, Source};
+use windlass_plan::workloads::Workloads;
 
-use super::HubState;
 use super::live::list;
+use super::{HubState, division};
 use crate::addons::gates::copy;
 use crate::caches::addons::name_of;
 use crate::caches::scoped::api_in;
@@ -83,6 +84,7 @@ pub struct GateState {
     checks: BTreeMap<ObjectKey, Vec<Arc<MetricCheck>>>,
     pub(super) strategies: BTreeMap<ObjectKey, Arc<UpdateStrategy>>,
     override_snapshots: BTreeMap<ObjectKey, Version>,
+    workloads: Option<Arc<Workloads>>,
     /// What the gates have asked for.
     asked: Mutex<BTreeSet<Item>>,
     warnings: Vec<String>,
@@ -109,6 +111,10 @@ pub async fn read(
             // An earlier round may have asked for an alternative that is not needed after all.
             refused.retain(|item, _| asked.contains(item));
             state.leave_out(live, &refused);
+            state.workloads = match state.may_divide(&live.picture.placement) {
+                true => division::read(client, live).await?,
+                false => Some(Arc::default()),
+            };
             return Ok(state);
         }
         for item in missing {
@@ -258,6 +264,12 @@ impl GateState {
         }
     }
 
+    /// Whether the placement's class divides replicas, or can't be used.
+    fn may_divide(&self, placement: &Placement) -> bool {
+        let class = class_of(placement).map(|name| self.class(name));
+        class.is_some_and(|class| !class.is_ok_and(|class| class.spec().replicas.is_none()))
+    }
+
     fn ask(&self, item: Item) {
         self.asked.lock().insert(item);
     }
@@ -276,6 +288,10 @@ impl Placements for GateState {
 }
 
 impl Source for GateState {
+    fn workloads(&self) -> Option<Arc<Workloads>> {
+        self.workloads.clone()
+    }
+
     fn class(&self, name: &str) -> Result<Arc<Class>, Problem> {
         self.ask(Item::Class(name.to_owned()));
         let found = self.classes.get(name).cloned();

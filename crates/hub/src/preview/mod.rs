@@ -7,6 +7,7 @@
 mod course;
 mod deleting;
 pub mod deletions;
+mod division;
 pub mod gates;
 mod live;
 pub mod runs;
@@ -50,12 +51,14 @@ use windlass_status::freshness::lag;
 
 use self::course::Course;
 pub use self::deleting::{Deleting, Leaving, Outcome};
+pub use self::division::ignore_scaling;
 use self::gates::GateState;
 pub use self::live::{Proposal, left_out, read, with_assumed_heartbeats};
 pub use self::runs::RunStep;
 pub use self::simulate::{Change, End, Kind, Rollout};
 pub use self::timing::timing_warning;
 pub use self::variants::Rendered;
+use windlass_plan::placement::gates::Gates;
 use windlass_plan::placement::picture::Picture;
 
 use crate::caches::overrides::without_effect::Meant;
@@ -329,12 +332,15 @@ pub fn targets(live: &HubState) -> Result<BTreeMap<String, Target>, &SelectError
     let current: BTreeMap<_, _> = current
         .map(|binding| (&binding.spec.target_cluster, binding))
         .collect_map();
-    let all = variants::by_cluster(live, &plan.schedule, &content).map(|(cluster, manifests)| {
-        let status = current
-            .get(cluster)
-            .and_then(|binding| binding.status.clone());
-        (cluster.clone(), Target { manifests, status })
-    });
+    let records = division::records(&picture.bindings);
+    let all = variants::by_cluster(live, &plan.schedule, &content, &records).map(
+        |(cluster, manifests)| {
+            let status = current
+                .get(cluster)
+                .and_then(|binding| binding.status.clone());
+            (cluster.clone(), Target { manifests, status })
+        },
+    );
     Ok(all.collect_map())
 }
 
@@ -359,7 +365,9 @@ fn decide(
     };
     let condition = scheduled(live, scheduling, now);
     let new = plan.creates_snapshot();
-    let variants = variants::of(live, &plan.schedule, &content);
+    let read = gates.map(|gates| Gates::read(&live.picture, gates));
+    let records = read.map(|gates| division::planned(&live.picture, &gates));
+    let variants = variants::of(live, &plan.schedule, &content, &records.unwrap_or_default());
     let broken = variants.iter().flat_map(|variant| {
         let refusal = variant.fault.iter().map(Fault::refusal);
         refusal.flat_map(|refusal| {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use kube::ResourceExt;
 use windlass_api::binding::BindingSpec;
 use windlass_api::collections::CollectMap;
+use windlass_api::division::REPLICAS;
 use windlass_api::scoped::Binding;
 use windlass_plan::content::Content;
 use windlass_plan::identifier::identifier;
@@ -19,6 +20,7 @@ use windlass_scheduler::Schedule;
 use windlass_status::digest::Digest;
 use windlass_status::kubefleet::ResourceHashes;
 
+use super::division::Records;
 use super::{Fault, HubState, Resource, Variant};
 
 /// The digests of a cluster's manifests, or its error. Clusters with equal forms share a variant.
@@ -32,6 +34,7 @@ pub(super) fn by_cluster<'a>(
     live: &'a HubState,
     schedule: &'a Schedule,
     content: &'a Content,
+    records: &'a Records,
 ) -> impl Iterator<Item = (&'a String, Rendered)> {
     let labels: BTreeMap<String, &BTreeMap<String, String>> = live
         .picture
@@ -48,7 +51,11 @@ pub(super) fn by_cluster<'a>(
         };
         live.picture.overrides.lists(&spec).set(&mut spec);
         let labels = labels.get(cluster).copied().unwrap_or(&none);
-        let binding = Binding::new("", spec);
+        let mut binding = Binding::new("", spec);
+        let record = records
+            .get(cluster)
+            .map(|it| (REPLICAS.to_owned(), it.clone()));
+        binding.annotations_mut().extend(record);
         let find = |key| live.picture.overrides.version(key);
         let loaded = LoadedAssignment::of(&binding, content, labels, &find);
         (cluster, loaded.manifests(live.filter.confinement()))
@@ -56,10 +63,15 @@ pub(super) fn by_cluster<'a>(
 }
 
 /// Groups the selected clusters by their rendered manifests. Groups are ordered by their first cluster.
-pub(super) fn of(live: &HubState, schedule: &Schedule, content: &Content) -> Vec<Variant> {
+pub(super) fn of(
+    live: &HubState,
+    schedule: &Schedule,
+    content: &Content,
+    records: &Records,
+) -> Vec<Variant> {
     let mut variants: Vec<Variant> = Vec::new();
     let mut known: BTreeMap<Form, usize> = BTreeMap::new();
-    for (cluster, rendered) in by_cluster(live, schedule, content) {
+    for (cluster, rendered) in by_cluster(live, schedule, content, records) {
         let form = match &rendered {
             Ok(manifests) => Ok(manifests.iter().map(|manifest| manifest.digest).collect()),
             Err(refusal) => Err(refusal.clone()),

@@ -223,7 +223,8 @@ impl Resources {
         held::message_while_stuck(&key, placed, &self.inner.filter, unserved.as_ref())
     }
 
-    async fn stored_objects(
+    /// The objects of a placement's latest snapshot. It is read only if it differs from what was `found`.
+    pub(super) async fn stored_objects(
         &self,
         placement: &ObjectKey,
         group: &Group,

@@ -16,12 +16,14 @@
 //! | `fetch` | the selected objects, fetched once per version |
 //! | `excluded` | objects of kinds that are not placed, for commands that list them |
 //! | `held` | objects of the latest snapshot that stay although the selectors no longer find them |
+//! | `divided` | workloads whose replicas the clusters share; their scaling makes no new version |
 //! | `stored` | whether a snapshot contains the selection, whichever hub has made it |
 //!
 //! The hub does not poll: a change of an object, of a namespace or of the available kinds wakes the placements that
 //! it can affect, and these select again.
 
 mod current;
+mod divided;
 mod excluded;
 mod fetch;
 mod held;
@@ -55,6 +57,7 @@ use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::selection::{matcher, order, renders};
 use windlass_render::manifest::ManifestId;
 
+use self::divided::Divisions;
 pub use self::fetch::HubObject;
 use self::fetch::Store;
 use self::held::Holds;
@@ -105,6 +108,7 @@ struct Inner {
     kept: Kept,
     stored: Stored,
     holds: Holds,
+    divisions: Divisions,
     settling: Mutex<Settling>,
     /// Number of selections so far.
     #[cfg(test)]
@@ -180,6 +184,7 @@ impl Resources {
                 kept: Kept::default(),
                 stored: Stored::default(),
                 holds: Holds::default(),
+                divisions: Divisions::default(),
                 settling: Mutex::default(),
                 #[cfg(test)]
                 selection_count: Default::default(),
@@ -310,6 +315,7 @@ impl Resources {
         self.inner.kept.forget(placement);
         self.inner.stored.forget(placement);
         self.inner.holds.forget(placement);
+        self.inner.divisions.forget(placement);
         self.inner.interests.lock().remove(placement);
         self.inner.watches.keep_only(placement, &HashSet::new());
         self.inner.store.hold(placement, Vec::new());

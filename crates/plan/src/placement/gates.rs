@@ -49,6 +49,11 @@ pub trait Source: Placements {
     fn strategy(&self, key: &ObjectKey) -> Option<Arc<UpdateStrategy>>;
     /// The override snapshot with this key.
     fn override_snapshot(&self, key: &ObjectKey) -> Option<Version>;
+
+    /// The value of [`Gates::workloads`].
+    fn workloads(&self) -> Option<Arc<Workloads>> {
+        None
+    }
 }
 
 /// The part of a placement's picture that its class and dependencies need. By default it has neither.
@@ -118,7 +123,10 @@ impl Gates {
     #[must_use]
     pub fn read(picture: &Picture, source: &dyn Source) -> Self {
         let (placement, key) = (&*picture.placement, picture.key());
-        let mut gates = Self::default();
+        let mut gates = Self {
+            workloads: source.workloads(),
+            ..Self::default()
+        };
         if dependencies_of(placement).next().is_some() {
             let read = |found: &Arc<Placement>| Dependency::read(picture, found, source);
             let found = resolve(placement, source);

@@ -4,6 +4,8 @@ use serde::Serialize;
 use windlass_aggregator::readiness::Readiness;
 use windlass_api::Condition;
 use windlass_api::class::{GateCondition, GateReason, class_of, dependencies_of};
+use windlass_api::division::REPLICAS_DIVIDED;
+use windlass_api::moves::MoveCondition;
 use windlass_api::scoped::Placement;
 use windlass_status::conditions::find;
 
@@ -24,6 +26,9 @@ pub struct Gates<'a> {
     /// The conditions of the gates that are closed.
     #[serde(rename = "closedGates", skip_serializing_if = "Vec::is_empty")]
     pub closed: Vec<&'a Condition>,
+    /// The conditions about failovers, rebalancing and divided replicas, whatever their status.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub moves: Vec<&'a Condition>,
 }
 
 impl<'a> Gates<'a> {
@@ -34,20 +39,25 @@ impl<'a> Gates<'a> {
                 && GateCondition::parse(&condition.type_).is_some()
                 && !is_outdated(placement, condition)
         };
+        let is_move = |condition: &&Condition| {
+            condition.type_ == REPLICAS_DIVIDED || MoveCondition::parse(&condition.type_).is_some()
+        };
         Self {
+            moves: conditions(placement).iter().filter(is_move).collect(),
             class: class_of(placement),
             depends_on: dependencies_of(placement).collect(),
             closed: conditions(placement).iter().filter(is_closed).collect(),
         }
     }
 
-    /// The closed gates that a message doesn't already report.
+    /// The closed gates and blocked moves that a message doesn't already report.
     fn besides(&self, message: &str) -> impl Iterator<Item = &'a Condition> {
-        let closed = self.closed.iter().copied();
+        let blocked = self.moves.iter().filter(|it| it.status == "False");
+        let closed = self.closed.iter().chain(blocked).copied();
         closed.filter(move |condition| !message.contains(&condition.message))
     }
 
-    /// Adds the messages of the closed gates to a message.
+    /// Adds the messages of the closed gates and blocked moves to a message.
     pub(super) fn appended_to(&self, message: &str) -> String {
         let gates = self.besides(message).map(|it| it.message.as_str());
         let parts = [message].into_iter().chain(gates);

@@ -8,6 +8,7 @@ use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{Condition, Time};
 
 use super::gates::{Gates, is_pending};
+use super::replicas::Replicas;
 use super::{
     cluster_summary_condition, conditions, counts, entries, has_failing_workload, observed_index,
     of_placement, sorted_entries, unfinished,
@@ -39,6 +40,17 @@ pub struct View<'a> {
     gates: Gates<'a>,
     /// The placement's clusters, sorted by name.
     clusters: Vec<Cluster<'a>>,
+    /// The counts of divided workloads. Absent unless the caller has read the bindings.
+    #[serde(skip_serializing_if = "Replicas::is_empty")]
+    replicas: Replicas,
+}
+
+impl View<'_> {
+    /// Adds the counts of divided workloads.
+    #[must_use]
+    pub fn with_replicas(self, replicas: Replicas) -> Self {
+        Self { replicas, ..self }
+    }
 }
 
 /// The placement on one cluster.
@@ -147,6 +159,7 @@ pub fn of<'a>(placement: &'a Placement, clocks: Option<&'a Clocks>) -> View<'a> 
         summary: of_placement(placement).map(ConditionView::of),
         rollout: unfinished(placement).map(|(_, ready)| ConditionView::of(ready)),
         gates: Gates::of(placement),
+        replicas: Replicas::default(),
         clusters: sorted.map(|entry| Cluster::of(entry, clocks)).collect(),
     }
 }

@@ -217,6 +217,10 @@ async fn read(hub: &kube::Client, key: &ObjectKey, args: &Args) -> Result<Visibl
         exists: true,
         filter: args.selection.filter()?,
     };
-    let state = tenant::read(hub, proposal).await;
-    state.context("reading the hub")
+    let mut visible = tenant::read(hub, proposal)
+        .await
+        .context("reading the hub")?;
+    let unscaled = preview::ignore_scaling(hub, &mut visible.state).await;
+    unscaled.context("reading the hub")?;
+    Ok(visible)
 }

@@ -25,7 +25,7 @@ use windlass_hub::caches::scoped::api_in;
 use windlass_views::addon;
 use windlass_views::naming::placement_text;
 use windlass_views::object::Summary;
-use windlass_views::placement::{self, of_clusters, of_placements, view};
+use windlass_views::placement::{self, of_clusters_with, of_placements, view};
 use windlass_views::reference::{PLACEMENTS, Reference};
 use windlass_views::table::line;
 
@@ -303,7 +303,7 @@ async fn of_named(client: &Client, key: &ObjectKey, args: &Args) -> Result<(), F
         return watch::follow(api, key, args.output, args.timeout).await;
     }
     silence::mark(client, std::slice::from_mut(&mut placement)).await;
-    let (clocks, unknown) = match read::clocks(client, &placement).await {
+    let (clocks, mut unknown) = match read::clocks(client, &placement).await {
         Ok(clocks) => (Some(clocks), String::new()),
         // Users who can read only placements still see the status.
         Err(error) => {
@@ -314,7 +314,15 @@ async fn of_named(client: &Client, key: &ObjectKey, args: &Args) -> Result<(), F
             (None, why)
         }
     };
-    let mut text = of_clusters(&placement, now(), None, clocks.as_ref()) + &unknown;
+    let replicas = read::replicas(client, &placement).await;
+    let replicas = replicas.unwrap_or_else(|error| {
+        unknown += &format!(
+            "can't read the replicas of each cluster: {}\n",
+            error.message()
+        );
+        placement::replicas::Replicas::default()
+    });
+    let mut text = of_clusters_with(&placement, now(), None, clocks.as_ref(), &replicas) + &unknown;
     if args.output == Output::Wide {
         text += &format!("\n{}", placement::resources(&placement));
         text += &match left_out::read(client, &placement, args.selection.filter()?).await {
@@ -329,7 +337,7 @@ async fn of_named(client: &Client, key: &ObjectKey, args: &Args) -> Result<(), F
     }
     args.output.print(
         &text,
-        &view::of(&placement, clocks.as_ref()),
+        &view::of(&placement, clocks.as_ref()).with_replicas(replicas),
         [placement::name(&placement)],
     )
 }

@@ -14,6 +14,7 @@ use windlass_hub::preview::{self, Proposal};
 use windlass_plan::selection::interest::{Interest, Object as Candidate};
 use windlass_plan::selection::matcher;
 use windlass_render::manifest::ManifestId;
+use windlass_render::replicas::divided_field;
 
 use super::Object;
 
@@ -35,6 +36,19 @@ pub async fn check(
         return Err(vec![format!(
             "placement {key} belongs to Addon {addon}: restore the Addon's earlier version and values, then: {then}"
         )]);
+    }
+    let shares = objects
+        .iter()
+        .filter(|it| divided_field(&it.manifest).is_some());
+    let shares = Vec::from_iter(shares.map(|object| {
+        format!(
+            "the cluster has only a share of the replicas of {}, so their total is unknown: apply the objects on the \
+             hub with the total, and a class that divides it, then: {then}",
+            object.id
+        )
+    }));
+    if !shares.is_empty() {
+        return Err(shares);
     }
     let proposal = Proposal {
         placement: placement.clone(),

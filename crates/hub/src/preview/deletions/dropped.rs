@@ -129,7 +129,8 @@ impl Next {
         let selection = live.selection.as_ref().ok().filter(|_| !is_deleted)?;
         let plan = plan::rollout(&live.picture);
         let content = variants::content(live, &plan.latest, selection);
-        let targets = variants::by_cluster(live, &plan.schedule, &content)
+        let records = crate::preview::division::records(&live.picture.bindings);
+        let targets = variants::by_cluster(live, &plan.schedule, &content, &records)
             .map(|(cluster, rendered)| (cluster.clone(), rendered))
             .collect_map();
         Some(Self { content, targets })

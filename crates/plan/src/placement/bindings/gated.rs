@@ -133,10 +133,11 @@ pub(super) fn note_previous(inputs: &Inputs<'_>, digests: &mut Digests, binding:
     if current.is_some() && current == digest(inputs, digests, &target) {
         return;
     }
-    let readiness = binding
-        .live
-        .as_ref()
-        .map(|live| inputs.picture.classify(live, current.map(|it| crate::shares::digest(it, live))));
+    let readiness = binding.live.as_ref().map(|live| {
+        inputs
+            .picture
+            .classify(live, current.map(|it| crate::shares::digest(it, live)))
+    });
     let is_available = matches!(readiness, Some(Readiness::Ready | Readiness::ReadyAt(_)));
     let previous = match change(inputs, digests, next) {
         Change::Revert => Some("none".to_owned()),

@@ -1,4 +1,4 @@
-//! Reads Addons, objects of other kinds, and the processing clocks of a placement.
+//! Reads Addons, objects of other kinds, and the processing clocks and replica counts of a placement.
 
 use kube::api::{Api, ApiResource};
 use kube::{Client, ResourceExt};
@@ -14,6 +14,7 @@ use windlass_cluster::cache::once::{self, Found};
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Discovery};
 use windlass_hub::caches::scoped::api_in;
+use windlass_views::placement::replicas::{Replicas, is_divided};
 use windlass_views::timeouts::{self, Clocks};
 
 use super::target::KindNames;
@@ -46,15 +47,29 @@ pub async fn addon(client: &Client, name: &str) -> Result<Addon, Failure> {
     })
 }
 
+/// Reads the replica counts of a placement's clusters, if it divides any.
+///
+/// # Errors
+/// The bindings can't be read.
+pub async fn replicas(client: &Client, placement: &Placement) -> Result<Replicas, ApiError> {
+    if !is_divided(placement) {
+        return Ok(Replicas::default());
+    }
+    Ok(Replicas::of(&bindings(client, placement).await?.objects))
+}
+
+async fn bindings(client: &Client, placement: &Placement) -> Result<Found<Binding>, ApiError> {
+    let namespace = placement.namespace().unwrap_or_default();
+    let api: Api<Binding> = api_in(client.clone(), &namespace);
+    once::list(&api, Some(&placement_selector(&placement.name_any()))).await
+}
+
 /// Reads the clocks of a placement's clusters.
 ///
 /// # Errors
 /// The bindings or clusters can't be read.
 pub async fn clocks(client: &Client, placement: &Placement) -> Result<Clocks, ApiError> {
-    let namespace = placement.namespace().unwrap_or_default();
-    let bindings: Api<Binding> = api_in(client.clone(), &namespace);
-    let label = placement_selector(&placement.name_any());
-    let found = once::list(&bindings, Some(&label)).await?;
+    let found = bindings(client, placement).await?;
     objects::warn_unreadable(&found.unreadable);
     let mut bindings = found.objects;
     if !timeouts::any_running(placement, &bindings) {

@@ -1,0 +1,78 @@
+//! Divided replicas in a preview.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use kube::{Client, ResourceExt};
+use windlass_api::division::REPLICAS;
+use windlass_api::scoped::Binding;
+use windlass_cluster::{ApiError, Discovery};
+use windlass_plan::placement::gates::Gates;
+use windlass_plan::placement::picture::Picture;
+use windlass_plan::placement::plan::plan_gated;
+use windlass_plan::workloads::{Workloads, any_asks};
+
+use super::HubState;
+use crate::select::Resources;
+
+/// The annotation [`REPLICAS`] of each cluster that has one.
+pub(super) type Records = BTreeMap<String, String>;
+
+/// Finds the workloads of a placement whose class divides replicas. As on the hub, their scaling makes no new version
+/// in `live`. Returns none if the selection is unknown.
+pub(super) async fn read(
+    client: &Client,
+    live: &mut HubState,
+) -> Result<Option<Arc<Workloads>>, ApiError> {
+    let Ok(selection) = &mut live.selection else {
+        return Ok(None);
+    };
+    if !any_asks(&selection.manifests) {
+        return Ok(Some(Arc::default()));
+    }
+    let (discovery, picture) = (Discovery::new(client.clone()), &mut live.picture);
+    let resources = Resources::new(client.clone(), discovery, Arc::new(|_| {}));
+    let latest = picture.groups.latest().map(|(_, group)| group);
+    let found = Arc::new(selection.clone());
+    let divided = resources.divided(&picture.placement, latest, found).await?;
+    let key = picture.key();
+    selection.hash = resources.hash_in(&key, latest, &divided.selection).await?;
+    selection.manifests.clone_from(&divided.selection.manifests);
+    picture.hash = selection.hash;
+    picture.manifests.clone_from(&selection.manifests);
+    Ok(Some(divided.workloads))
+}
+
+/// Takes the scaling of divided workloads out of `live`, for a comparison that does not read the placement's class.
+///
+/// # Errors
+/// The hub did not answer.
+pub async fn ignore_scaling(client: &Client, live: &mut HubState) -> Result<(), ApiError> {
+    if !records(&live.picture.bindings).is_empty() {
+        read(client, live).await?;
+    }
+    Ok(())
+}
+
+/// The records that the clusters have now.
+pub(super) fn records(bindings: &[Arc<Binding>]) -> Records {
+    let record = |binding: &Arc<Binding>| {
+        let text = binding.annotations().get(REPLICAS)?;
+        let stays = binding.metadata.deletion_timestamp.is_none();
+        stays.then(|| (binding.spec.target_cluster.clone(), text.clone()))
+    };
+    bindings.iter().filter_map(record).collect()
+}
+
+/// The records that the clusters have after the next plan.
+pub(super) fn planned(picture: &Picture, gates: &Gates) -> Records {
+    if gates
+        .workloads
+        .as_ref()
+        .is_some_and(|it| it.divided.is_empty() && it.unknown.is_empty())
+    {
+        return Records::new();
+    }
+    let (plan, _) = plan_gated(picture, None, gates);
+    records(&plan.bindings.after(&picture.bindings, picture.now))
+}

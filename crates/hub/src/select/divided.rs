@@ -1,0 +1,153 @@
+//! Finds the divided workloads in a selection, and takes their scaling out of it (docs/replicas.md).
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
+use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
+use kube::{Api, ResourceExt};
+use parking_lot::Mutex;
+use windlass_api::ObjectKey;
+use windlass_api::scoped::Placement;
+use windlass_cluster::ApiError;
+use windlass_plan::selection::outcome::Selection;
+use windlass_plan::snapshots::Group;
+use windlass_plan::workloads::{Scale, Workloads, any_asks, needing_definitions};
+use windlass_render::manifest::ManifestId;
+
+use super::{Resources, crd_kind};
+
+/// A selection whose placement divides replicas.
+#[derive(Clone)]
+pub(crate) struct Divided {
+    /// The workloads, with their totals on the hub.
+    pub workloads: Arc<Workloads>,
+    /// The selection, with the counts of the latest snapshot.
+    pub selection: Arc<Selection>,
+}
+
+/// The last result for each placement with such workloads. It is safe to lose.
+#[derive(Default)]
+pub(super) struct Divisions(Mutex<HashMap<ObjectKey, Last>>);
+
+#[derive(Clone)]
+struct Last {
+    /// Any change of a selected object or of its CRD makes a new selection.
+    input: Arc<Selection>,
+    /// The generation of the placement, and the UID of its latest snapshot.
+    basis: (Option<i64>, Option<String>),
+    scales: HashMap<GroupVersionKind, Defined>,
+    result: Divided,
+}
+
+/// The scale subresource of a kind, and the resourceVersion of the CRD that it was read from.
+#[derive(Clone)]
+struct Defined {
+    scale: Scale,
+    version: Option<String>,
+}
+
+impl Divisions {
+    pub(super) fn forget(&self, placement: &ObjectKey) {
+        self.0.lock().remove(placement);
+    }
+}
+
+impl Resources {
+    /// Prepares the selection of a placement whose class divides replicas. It reads each version of a CRD once.
+    ///
+    /// # Errors
+    /// The hub's API server did not answer. Then nothing may be decided.
+    pub(crate) async fn divided(
+        &self,
+        placement: &Placement,
+        latest: Option<&Group>,
+        input: Arc<Selection>,
+    ) -> Result<Divided, ApiError> {
+        let (key, divisions) = (ObjectKey::of(placement), &self.inner.divisions);
+        let snapshot = latest.and_then(|group| group.master.as_ref()?.uid());
+        let basis = (placement.metadata.generation, snapshot);
+        let last = divisions.0.lock().get(&key).cloned();
+        let known = match last {
+            Some(last) if last.basis == basis && Arc::ptr_eq(&last.input, &input) => {
+                return Ok(last.result);
+            }
+            last => last.map(|last| last.scales).unwrap_or_default(),
+        };
+        let mut result = Divided {
+            workloads: Arc::default(),
+            selection: Arc::clone(&input),
+        };
+        if !any_asks(&input.manifests) {
+            divisions.forget(&key);
+            return Ok(result);
+        }
+        let mut scales = HashMap::new();
+        let kinds: Vec<_> = needing_definitions(&input.manifests)
+            .map(ManifestId::gvk)
+            .collect();
+        for kind in kinds {
+            let before = known.get(&kind);
+            if !scales.contains_key(&kind) {
+                scales.insert(kind.clone(), self.scale(&key, &kind, before).await?);
+            }
+        }
+        let scale = |id: &ManifestId| {
+            scales
+                .get(&id.gvk())
+                .map_or(Scale::Absent, |it| it.scale.clone())
+        };
+        result.workloads = Arc::new(Workloads::of(placement, &input.manifests, &scale));
+        if let Some(group) = latest {
+            let stored = self.stored_objects(&key, group, &input).await?;
+            if let Some(unscaled) = result.workloads.unscaled(&input, &stored) {
+                result.selection = Arc::new(unscaled);
+            }
+        }
+        let last = Last {
+            input,
+            basis,
+            scales,
+            result: result.clone(),
+        };
+        divisions.0.lock().insert(key, last);
+        Ok(result)
+    }
+
+    /// The scale subresource of a kind: the `known` one, if the watch shows the same version of the CRD.
+    async fn scale(
+        &self,
+        placement: &ObjectKey,
+        kind: &GroupVersionKind,
+        known: Option<&Defined>,
+    ) -> Result<Defined, ApiError> {
+        let unread = |scale| Defined {
+            scale,
+            version: None,
+        };
+        // Protection can keep an object whose kind is gone.
+        let Some(served) = self.inner.discovery.kind(kind).await? else {
+            let why = "the hub does not serve the kind".to_owned();
+            return Ok(unread(Scale::Unknown(why)));
+        };
+        let name = format!("{}.{}", served.resource.plural, kind.group);
+        let mut watches = self.inner.watches.used_by(placement).into_iter();
+        let watch = watches.find(|(kind, ..)| *kind == crd_kind());
+        let seen = watch.and_then(|(.., cache)| cache.get(&ObjectKey::cluster(&name)));
+        let seen = seen.and_then(|meta| meta.resource_version());
+        if let Some(known) = known.filter(|known| seen.is_some() && known.version == seen) {
+            return Ok(known.clone());
+        }
+        let resource = ApiResource::erase::<CustomResourceDefinition>(&());
+        let api: Api<DynamicObject> = Api::all_with(self.inner.watches.client().clone(), &resource);
+        match api.get_opt(&name).await.map_err(ApiError::from_kube) {
+            Ok(Some(found)) => Ok(Defined {
+                scale: Scale::of(&found.data, &kind.version),
+                version: found.resource_version(),
+            }),
+            Ok(None) => Ok(unread(Scale::Absent)),
+            Err(ApiError::Rejected(why)) => Ok(unread(Scale::Unknown(why))),
+            Err(error) => Err(error),
+        }
+    }
+}

@@ -1,0 +1,158 @@
+//! The replicas that a placement's clusters are asked to run, from their bindings.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+use windlass_api::binding::BindingState;
+use windlass_api::division::{REPLICAS_DIVIDED, Shares};
+use windlass_api::moves::is_failed_over;
+use windlass_api::scoped::{Binding, Placement};
+use windlass_api::text;
+use windlass_status::conditions::find;
+
+/// The divided workloads of a placement, sorted by key. It is empty if the placement has none.
+#[derive(Serialize, Clone, Debug, Default)]
+pub struct Replicas(Vec<Workload>);
+
+#[derive(Serialize, Clone, Debug, Default)]
+#[serde(rename_all = "camelCase")]
+struct Workload {
+    /// The key in the bindings' records.
+    workload: String,
+    sum: u64,
+    /// The part of the sum on clusters whose work others have taken over.
+    on_failed_clusters: u64,
+    /// The part of the sum on other clusters that are no longer selected.
+    on_deselected_clusters: u64,
+    clusters: BTreeMap<String, u32>,
+}
+
+/// Whether the status of a placement says that its bindings may have counts.
+#[must_use]
+pub fn is_divided(placement: &Placement) -> bool {
+    find(super::conditions(placement), REPLICAS_DIVIDED).is_some()
+}
+
+impl Replicas {
+    /// Reads the bindings of one placement. Those that are being deleted or have no version yet run nothing. One with
+    /// an unreadable record reports that in its status.
+    #[must_use]
+    pub fn of<'a>(bindings: impl IntoIterator<Item = &'a Binding>) -> Self {
+        let mut all: BTreeMap<String, Workload> = BTreeMap::new();
+        for binding in bindings {
+            let runs = binding.metadata.deletion_timestamp.is_none()
+                && !binding.spec.resource_snapshot_name.is_empty();
+            let Some(Ok(shares)) = Shares::of(binding).filter(|_| runs) else {
+                continue;
+            };
+            for (key, share) in shares.workloads {
+                let (workload, count) = (all.entry(key).or_default(), u64::from(share.count));
+                workload.sum += count;
+                if is_failed_over(binding) {
+                    workload.on_failed_clusters += count;
+                } else if binding.spec.state == BindingState::Unscheduled {
+                    workload.on_deselected_clusters += count;
+                }
+                let cluster = binding.spec.target_cluster.clone();
+                workload.clusters.insert(cluster, share.count);
+            }
+        }
+        let named = all
+            .into_iter()
+            .map(|(workload, rest)| Workload { workload, ..rest });
+        Self(named.collect())
+    }
+
+    /// Whether no cluster has a count.
+    #[must_use]
+    pub const fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// One sentence with the sum of each workload.
+    pub fn sums(&self) -> impl Iterator<Item = String> {
+        self.0.iter().map(Workload::text)
+    }
+
+    /// The counts of a cluster, in the order of [`Self::sums`].
+    #[must_use]
+    pub fn cell(&self, cluster: &str) -> String {
+        let count = |workload: &Workload| {
+            let count = workload.clusters.get(cluster);
+            count.map_or_else(|| "-".to_owned(), u32::to_string)
+        };
+        Vec::from_iter(self.0.iter().map(count)).join(", ")
+    }
+}
+
+impl Workload {
+    fn text(&self) -> String {
+        let (kind, name) = self.workload.split_once('/').unwrap_or_default();
+        let kind = kind.split_once('.').map_or(kind, |(kind, _)| kind);
+        let used = self.clusters.values().filter(|count| **count > 0).count();
+        let sum = format!(
+            "{kind} {}: {} on {}",
+            name.trim_start_matches('/'),
+            text::count(usize::try_from(self.sum).unwrap_or(usize::MAX), "replica"),
+            text::count(used, "cluster")
+        );
+        let parts = [
+            (self.on_failed_clusters, "have failed over"),
+            (self.on_deselected_clusters, "are no longer selected"),
+        ];
+        let parts = parts.into_iter().filter(|(count, _)| *count > 0);
+        let parts = parts.map(|(count, state)| format!("{count} of them on clusters that {state}"));
+        Vec::from_iter(std::iter::once(sum).chain(parts)).join(", ")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use windlass_api::division::REPLICAS;
+    use windlass_api::moves::FAILED_OVER;
+
+    use super::*;
+    use crate::placement::of_clusters_with;
+    use crate::testing::placements::{condition, rolling};
+
+    fn binding(cluster: &str, count: u32, state: BindingState, mark: &str) -> Binding {
+        let record =
+            json!({"serial": 1, "workloads": {"Deployment.apps/shop/web": {"count": count}}});
+        let mut binding = Binding::new(cluster, windlass_api::binding::BindingSpec::default());
+        binding.spec.target_cluster = cluster.to_owned();
+        binding.spec.resource_snapshot_name = "web-0-snapshot".to_owned();
+        binding.spec.state = state;
+        let annotations = [(REPLICAS, record.to_string()), (mark, String::new())];
+        binding.metadata.annotations = Some(annotations.map(|(k, v)| (k.to_owned(), v)).into());
+        binding
+    }
+
+    #[test]
+    fn status_shows_counts_their_sum_and_the_conditions_of_moves() {
+        let bindings = [
+            binding("east", 6, BindingState::Bound, FAILED_OVER),
+            binding("west", 10, BindingState::Bound, ""),
+            binding("north", 2, BindingState::Unscheduled, ""),
+            binding("south", 0, BindingState::Bound, ""),
+        ];
+        let mut placement = rolling();
+        let conditions = placement.status.as_mut().unwrap().conditions.as_mut();
+        let failover = condition("Failover", "False", "NoCandidate", "no cluster fits");
+        conditions
+            .unwrap()
+            .push(serde_json::from_value(failover).unwrap());
+        let now = "2026-01-01T00:05:00Z".parse().unwrap();
+        let text = of_clusters_with(&placement, now, None, None, &Replicas::of(&bindings));
+        for expected in [
+            "  Failover=False (NoCandidate) for 5m: no cluster fits\n",
+            "  Deployment shop/web: 18 replicas on 3 clusters, 6 of them on clusters that have failed over, \
+             2 of them on clusters that are no longer selected\n",
+            "CLUSTER        INDEX   REPLICAS   STATE",
+            "west           2       10         Available",
+            "(none found)   -       -          Scheduled=False",
+        ] {
+            assert!(text.contains(expected), "{expected}\n{text}");
+        }
+    }
+}
