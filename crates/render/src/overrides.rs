@@ -173,6 +173,16 @@ impl<'a> Override<'a> {
             .any(|rule| rule_matches(rule, cluster).unwrap_or(true))
     }
 
+    /// Whether a rule of type Delete keeps this object off the cluster.
+    #[must_use]
+    pub fn deletes(&self, id: &ObjectId<'_>, cluster: Cluster<'_>) -> bool {
+        let deletes = |rule: &OverrideRule| {
+            rule.override_type == Some(OverrideType::Delete)
+                && rule_matches(rule, cluster).unwrap_or(false)
+        };
+        self.rules.iter().any(deletes) && self.selects(id)
+    }
+
     /// Whether this is a ClusterResourceOverride. Only administrators write those, so they are not confined.
     pub(crate) const fn is_administrators(&self) -> bool {
         matches!(self.selectors, Selectors::Cluster(_))

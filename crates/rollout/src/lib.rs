@@ -16,7 +16,7 @@ mod view;
 
 pub use budget::{DEFAULT_BUDGET_PERCENT, resolve};
 pub use eviction::{
-    EvictionBinding, EvictionPlan, EvictionTarget, EvictionView, Outcome, Verdict, is_over,
+    EvictionBinding, EvictionPlan, EvictionTarget, EvictionView, Outcome, Verdict, Why, is_over,
     plan_evictions,
 };
 pub use rolling::{RollingPlan, plan_rolling};

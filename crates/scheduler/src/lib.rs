@@ -19,6 +19,7 @@
 mod affinity;
 mod context;
 mod decision;
+pub mod division;
 pub mod eligibility;
 mod pick_n;
 mod pool;

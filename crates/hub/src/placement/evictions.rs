@@ -65,7 +65,8 @@ impl Actor {
             if let Some(wait) = self.evictions_wait(picture) {
                 return Ok(Some(wait));
             }
-            plan.evictions = evictions::plan(picture, &plan.latest);
+            let gates = self.read_gates(picture);
+            plan.evictions = evictions::plan_gated(picture, &gates, &plan.latest);
         }
         let open = &picture.evictions.all;
         self.evict(&picture.key(), &plan.evictions, open, &picture.bindings)

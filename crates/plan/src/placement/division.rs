@@ -1,17 +1,224 @@
 //! Divides the replicas of workloads among the bindings of a placement (docs/replicas.md).
+//!
+//! Counts change without regard to rollouts, windows and approvals. For each workload, the first matching row applies:
+//!
+//! | binding | its count |
+//! |---|---|
+//! | the workload or its total is unknown, or the class has a problem | stays |
+//! | an override deletes the workload | none |
+//! | has no version, in the placement's first rollout | none; its share is kept free |
+//! | has no version, and was selected later | none; the others keep everything |
+//! | its version lacks the workload, or its annotation | none; its share is kept free |
+//! | the workload is no longer divided, or is refused | stays until the binding gets the latest version |
+//! | deselected, evicted, or a move removes it | goes to 0 as the others become available |
+//! | failed over | stays; the others divide the total |
+//! | unhealthy | stays; the others divide the rest |
+//! | any other | grows to its share at once, and shrinks as the others become available |
 
+mod counts;
+mod parties;
+mod summary;
+#[cfg(test)]
+mod tests;
+mod versions;
+
+use std::collections::{BTreeMap, HashMap};
+
+use kube_core::ResourceExt;
+use windlass_api::division::{DEFAULT_PATH, DIVIDE_REPLICAS, REPLICAS, Share, Shares};
 use windlass_api::scoped::Binding;
+use windlass_render::ObjectId;
+use windlass_scheduler::division::Rules;
 
-use super::gates::division_report::DivisionReport;
+use self::counts::{Count, Role, Seat};
+use self::parties::Party;
+use self::summary::Finding;
+use self::versions::Versions;
+use super::gates::division_report::{DivisionReport, Reason};
 use super::gates::holds::Holds;
-use super::writes::PlacementPlan;
+use super::picture::Picture;
+use super::replicas::{self, has_record, reports_diff};
+use super::writes::{Missing, PlacementPlan};
+use crate::shares::key_of;
+use crate::workloads::{Workload, Workloads};
+
+/// The shares of one binding, by workload.
+type Draft = BTreeMap<String, Share>;
 
 /// Adds the replica counts to the bindings of a plan that is otherwise complete.
-pub(super) fn plan(_holds: &Holds<'_>, _plan: &mut PlacementPlan) -> DivisionReport {
-    DivisionReport::default()
+pub(super) fn plan(holds: &Holds<'_>, plan: &mut PlacementPlan) -> DivisionReport {
+    let (picture, class) = (holds.picture, holds.gates.class());
+    let replicas = class.and_then(|class| class.spec().replicas.as_ref());
+    if replicas.is_none() && !picture.bindings.iter().any(|it| has_record(it)) {
+        return DivisionReport::default();
+    }
+    let name = class.map_or("", |class| class.name());
+    let rules = match replicas.map(Rules::new).transpose() {
+        Ok(rules) => rules,
+        Err((at, why)) => {
+            let why = format!("PlacementClass {name}: spec.replicas.clusters[{at}]: {why}");
+            return DivisionReport::new(Reason::RulesInvalid, &why);
+        }
+    };
+    let workloads = replicas::workloads(holds.gates).filter(|_| picture.unselected.is_none());
+    let Some(workloads) = workloads else {
+        let why = match holds.class_problem() {
+            Some(_) => "The replica counts stay until the class can be used; see ClassReady",
+            None => "The replica counts stay until the hub knows the selected workloads",
+        };
+        return DivisionReport::new(Reason::CountsKept, why);
+    };
+    let parties = parties::of(picture, plan, rules.as_ref());
+    let outcome = decide(picture, &plan.latest.name, workloads, &parties);
+    let mut report = match summary::of(&outcome.findings) {
+        Some((reason, message)) => DivisionReport::new(reason, &message),
+        None if rules.is_some() => {
+            let why = format!(
+                "PlacementClass {name} has replicas, but no selected workload has the annotation {DIVIDE_REPLICAS}: \"true\""
+            );
+            DivisionReport::new(Reason::NoWorkload, &why)
+        }
+        None => DivisionReport::default(),
+    };
+    report.wake_at = parties.iter().filter_map(|party| party.available_at).min();
+    plan.missing = plan
+        .missing
+        .take()
+        .or(outcome.missing.map(Missing::Content));
+    plan.annotate(&picture.bindings, REPLICAS, outcome.records);
+    // Some steps of a move change no cluster, so no status triggers the next one.
+    if report.reason() == Some(Reason::Moving) && !plan.bindings.is_empty() {
+        report.wake_at = Some(picture.now);
+    }
+    report
 }
 
 /// Whether a binding that is to be removed must stay until other clusters have its replicas.
-pub(super) fn keeps_replicas(_holds: &Holds<'_>, _binding: &Binding) -> bool {
-    false
+pub(super) fn keeps_replicas(holds: &Holds<'_>, binding: &Binding) -> bool {
+    replicas::are_needed(holds.gates, binding)
+}
+
+struct Outcome {
+    /// The records that change, by the name of their binding; none removes one.
+    records: HashMap<String, Option<String>>,
+    findings: Vec<Finding>,
+    /// A snapshot whose content the decision needs.
+    missing: Option<String>,
+}
+
+fn decide(picture: &Picture, latest: &str, all: &Workloads, parties: &[Party<'_>]) -> Outcome {
+    let mut versions = Versions::new(picture, latest, &all.divided, parties);
+    let is_divided = |key: &String| all.divided.iter().any(|it| it.key == *key);
+    let mut drafts: Vec<Draft> = Vec::new();
+    for party in parties {
+        let stored = party.stored.iter().flat_map(|it| &it.workloads);
+        let former = stored.filter(|(key, _)| {
+            all.unknown.contains(*key) || !is_divided(key) && versions.divides(party, key)
+        });
+        let mut draft = Draft::new();
+        draft.extend(former.map(|(key, share)| (key.clone(), share.clone())));
+        drafts.push(draft);
+    }
+    // In the first rollout, an empty record reserves the share of a binding without a version.
+    let has_started = |party: &Party<'_>| {
+        let stored = party.stored.as_ref();
+        stored.is_some_and(|record| !record.workloads.is_empty())
+    };
+    let is_first = !parties.iter().any(has_started);
+    let reserves = |party: &Party<'_>| {
+        party.snapshot().is_empty()
+            && !all.divided.is_empty()
+            && (is_first || party.stored.is_some())
+    };
+    let mut findings: Vec<Finding> = all.refused.iter().map(Finding::of_refused).collect();
+    for workload in &all.divided {
+        let seating = (&mut versions, &reserves as &dyn Fn(&Party<'_>) -> bool);
+        findings.push(divide(
+            picture,
+            workload,
+            seating,
+            parties.iter().zip(&mut drafts),
+        ));
+    }
+    let records = parties.iter().zip(drafts).filter_map(|(party, draft)| {
+        let record = (reserves(party) || !draft.is_empty()).then(|| record(party, draft));
+        let is_stored = record == party.stored && record.is_some() == has_record(party.next);
+        let text = || record.and_then(|record| serde_json::to_string(&record).ok());
+        (!is_stored).then(|| (party.next.name_any(), text()))
+    });
+    Outcome {
+        records: records.collect(),
+        findings,
+        missing: versions.missing,
+    }
+}
+
+/// Adds the next shares of one workload to the drafts.
+fn divide<'a, 'b>(
+    picture: &Picture,
+    workload: &Workload,
+    (versions, reserves): (&mut Versions<'a>, &dyn Fn(&Party<'_>) -> bool),
+    parties: impl Iterator<Item = (&'a Party<'a>, &'b mut Draft)>,
+) -> Finding {
+    let key = &workload.key;
+    let id = std::cell::LazyCell::new(|| {
+        let manifest = picture.manifests.iter().find(|it| key_of(&it.id) == *key);
+        manifest.map(|manifest| ObjectId::of(&manifest.object))
+    });
+    let (mut seats, mut drafts, mut newcomers) = (Vec::new(), Vec::new(), Vec::new());
+    let mut is_gradual = false;
+    for (party, draft) in parties {
+        if party.has_overrides() && id.is_some_and(|id| party.leaves_out(picture, &id)) {
+            continue;
+        }
+        let (role, count) = match party.role {
+            role if versions.divides(party, key) => (role, party.count(key)),
+            Role::Outgoing { .. } | Role::FailedOver => continue,
+            _ if reserves(party) || !party.snapshot().is_empty() => (Role::Reserved, None),
+            _ => {
+                newcomers.push(party.cluster());
+                continue;
+            }
+        };
+        // A report of differences runs nothing, so there is nothing to wait for.
+        is_gradual |= role != Role::Reserved && !reports_diff(party.next);
+        seats.push(Seat {
+            cluster: party.cluster(),
+            role,
+            quota: party.quota,
+            count,
+            target: 0,
+        });
+        drafts.push(draft);
+    }
+    let no_room = counts::step(key, workload.total, &mut seats, is_gradual);
+    for (seat, draft) in seats.iter().zip(drafts) {
+        draft.extend(
+            seat.count
+                .map(|count| (key.clone(), share(workload, count))),
+        );
+    }
+    Finding::of(workload, &seats, no_room, &newcomers)
+}
+
+fn share(workload: &Workload, count: Count) -> Share {
+    let mut share = Share::default();
+    share.count = count.all;
+    share.path = (workload.path != DEFAULT_PATH).then(|| workload.path.clone());
+    share.from = (count.pending() > 0).then_some(count.settled);
+    share
+}
+
+/// The record with these shares. Its serial increases if the cluster gets anything else.
+fn record(party: &Party<'_>, draft: Draft) -> Shares {
+    fn delivered(all: &Draft) -> impl Iterator<Item = (&String, u32, &Option<String>)> {
+        all.iter()
+            .map(|(key, share)| (key, share.count, &share.path))
+    }
+    let mut record = Shares::default();
+    let stored = party.stored.as_ref().unwrap_or(&record);
+    let differs = delivered(&stored.workloads).ne(delivered(&draft));
+    record.serial = stored.serial.wrapping_add(differs.into());
+    record.workloads = draft;
+    record
 }

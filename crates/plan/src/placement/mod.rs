@@ -18,6 +18,7 @@ pub mod protection;
 pub mod readiness;
 mod records;
 mod removals;
+mod replicas;
 mod run_facts;
 pub mod runs;
 pub mod status;

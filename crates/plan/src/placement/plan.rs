@@ -70,15 +70,16 @@ pub fn plan_gated(
         runs::apply_step(&mut plan.bindings, picture, step);
     }
     let mut gated = gate_plan(holds, &mut plan, held);
+    plan.missing = plan.runs.needs_current.then_some(Missing::Current);
+    evictions::mark(holds, &mut plan);
     gated.report.division = super::division::plan(holds, &mut plan);
     gated.wake_at = runs::sooner(gated.wake_at, gated.report.division.wake_at);
-    plan.missing = plan.runs.needs_current.then_some(Missing::Current);
     // During a large rollout most reconciles end here, so they don't copy the picture.
     if picture.status_waits && picture.evictions.all.is_empty() {
         return (plan, gated);
     }
     let after = after(picture, &plan.bindings);
-    plan.evictions = evictions::plan(&after, &plan.latest);
+    plan.evictions = evictions::plan_gated(&after, gates, &plan.latest);
     if !picture.status_waits
         && let Some(draft) = report(&after, &plan, &gated.report)
     {

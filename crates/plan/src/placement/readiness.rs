@@ -11,6 +11,7 @@
 //! | too few clusters are selected | Reconciling | that of Scheduled |
 //! | a cluster waits for the class, a dependency, a window or an automatic run | Stalled if a user must act, else Reconciling | that of the gate |
 //! | all clusters are updated, but checks still measure, or the automatic run did not succeed | Reconciling, or Stalled | RunInProgress, VersionNotRolledOut |
+//! | all reachable clusters are updated, but divided replicas are moving, left over or refused | Stalled if a user must act, else Reconciling | that of ReplicasDivided |
 //! | a reachable cluster is not updated | Reconciling | Progressing, or RolloutPending if it waits for an update run |
 //! | a cluster is unreachable | Reconciling | ReadyWhereReachable |
 //! | otherwise | as the other conditions say | theirs |
@@ -32,6 +33,7 @@ use windlass_status::conditions::{self, find};
 use windlass_status::runs::stages;
 
 use super::bindings::behind;
+use super::gates::division_report;
 use super::gates::report::Report;
 use super::picture::{Picture, Writes};
 use super::runs::RunsPlan;
@@ -114,14 +116,21 @@ fn decide(
     if let Some(pause) = gate.map(|gate| &gate.message).or(pause.as_ref()) {
         message = format!("{message} {pause}.");
     }
+    let objection = division_report::objection(status);
     let reason = match (summary.blocking().next(), unfulfilled) {
         _ if summary.has_timed_out() => {
             return Readiness::new(State::Stalled, Cause::Timeout.as_str(), &message);
         }
         (Some(cause), _) => cause.as_str(),
-        _ if is_done && !has_silence && gate.is_none() => return reported,
+        _ if is_done && !has_silence && gate.is_none() => {
+            let objection = objection.filter(|_| reported.state == State::Ready);
+            return objection.unwrap_or(reported);
+        }
         (None, Some(scheduled)) => &scheduled.reason,
-        (None, None) if is_done && gate.is_none() => READY_WHERE_REACHABLE,
+        (None, None) if is_done && gate.is_none() => match objection {
+            Some(objection) => return objection,
+            None => READY_WHERE_REACHABLE,
+        },
         (None, None) => match gate {
             Some(gate) => return Readiness::new(gate.state(), gate.reason.as_str(), &message),
             None if pause.is_some() => ROLLOUT_PENDING,
@@ -195,6 +204,7 @@ pub(super) fn report(
     status: &mut PlacementStatus,
 ) {
     gates.write_to(picture, status);
+    gates.division.write_to(picture, status);
     super::health_rules::report(picture, status);
     match picture.status_form {
         StatusForm::KubeFleet => clear(status),

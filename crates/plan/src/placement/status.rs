@@ -32,7 +32,7 @@ use super::picture::{Picture, Writes};
 use super::policy::{decided_generation, verdict};
 use super::protection::{held_clusters, is_protected};
 use super::writes::PlacementPlan;
-use super::{readiness, records};
+use super::{readiness, records, replicas};
 use crate::binding_status::running;
 use crate::cluster::is_push;
 use crate::identifier::identifier;
@@ -100,7 +100,8 @@ pub(super) fn decided(picture: &Picture, plan: &PlacementPlan, gates: &Report) -
     };
     let others = contents.shared(Some(&plan.policy.latest), latest);
     let selected = schedule.selected.iter().map(|one| shown(picture, one));
-    let decisions: Vec<_> = selected.chain(schedule.shown().iter().cloned()).collect();
+    let mut decisions: Vec<_> = selected.chain(schedule.shown().iter().cloned()).collect();
+    replicas::add_counts(&picture.bindings, &mut decisions);
     let mut message = vec![schedule.message.clone()];
     message.extend(notes(picture));
     message.extend(schedule.trouble.iter().cloned());

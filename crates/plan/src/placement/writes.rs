@@ -1,7 +1,12 @@
 //! The result of planning a placement: everything to write.
 
+use std::collections::HashMap;
+use std::sync::Arc;
+
 use jiff::Timestamp;
+use kube_core::ResourceExt;
 use windlass_api::placement::PlacementStatus;
+use windlass_api::scoped::Binding;
 use windlass_rollout::EvictionPlan;
 use windlass_scheduler::Schedule;
 
@@ -44,6 +49,39 @@ pub enum Missing {
 }
 
 impl PlacementPlan {
+    /// Sets an annotation on the bindings with these names, or removes it where the value is none. A binding that the
+    /// plan writes anyway needs no further write.
+    pub(super) fn annotate(
+        &mut self,
+        live: &[Arc<Binding>],
+        key: &str,
+        mut values: HashMap<String, Option<String>>,
+    ) {
+        if values.is_empty() {
+            return;
+        }
+        let set = |binding: &mut Binding, value| match value {
+            Some(value) => binding.annotations_mut().insert(key.to_owned(), value),
+            None => binding.annotations_mut().remove(key),
+        };
+        let writes = &mut self.bindings;
+        for binding in writes.create.iter_mut().chain(&mut writes.replace) {
+            if let Some(value) = values.remove(&binding.name_any()) {
+                set(binding, value);
+            }
+        }
+        for binding in &writes.delete {
+            values.remove(&binding.name_any());
+        }
+        for binding in live {
+            if let Some(value) = values.remove(&binding.name_any()) {
+                let mut next = Binding::clone(binding);
+                set(&mut next, value);
+                writes.replace.push(next);
+            }
+        }
+    }
+
     /// Whether the plan creates a resource snapshot.
     #[must_use]
     pub fn creates_snapshot(&self) -> bool {

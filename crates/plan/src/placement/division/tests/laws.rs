@@ -1,0 +1,136 @@
+//! What holds for one workload, whichever writes of a plan succeed.
+
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+use windlass_scheduler::division::{Quota, divide};
+
+use super::super::counts::{Count, Role, Seat, step};
+
+const NAMES: [&str; 4] = ["a", "b", "c", "d"];
+
+fn seats(weights: [u32; 4]) -> Vec<Seat<'static>> {
+    let seat = |(cluster, weight)| Seat {
+        cluster,
+        role: Role::Active,
+        quota: Some(Quota::weighted(weight)),
+        count: None,
+        target: 0,
+    };
+    NAMES.into_iter().zip(weights).map(seat).collect()
+}
+
+fn counts(seats: &[Seat<'_>]) -> Vec<u32> {
+    seats.iter().map(Seat::all).collect()
+}
+
+fn confirm(seat: &mut Seat<'_>) {
+    if let Some(Count { all, settled }) = seat.count.as_mut().filter(|_| seat.role == Role::Active)
+    {
+        *settled = *all;
+    }
+}
+
+#[test]
+fn others_take_over_from_a_failed_cluster_and_give_back_once_it_is_available() {
+    let mut seats = seats([3, 2, 1, 0]);
+    for (role, is_available, expected) in [
+        (Role::Active, true, [6, 4, 2, 0]),
+        (Role::Ill, true, [6, 4, 2, 0]),
+        (Role::FailedOver, true, [6, 8, 4, 0]),
+        (Role::FailedOver, true, [6, 8, 4, 0]),
+        (Role::Ill, false, [6, 8, 4, 0]),
+        (Role::Active, false, [6, 8, 4, 0]),
+        (Role::Active, true, [6, 4, 2, 0]),
+    ] {
+        seats[0].role = role;
+        seats.iter_mut().filter(|_| is_available).for_each(confirm);
+        step("web", 12, &mut seats, true);
+        assert_eq!(counts(&seats), expected, "{role:?}");
+    }
+}
+
+#[derive(Clone, Debug)]
+enum Event {
+    Scale(u32),
+    Weigh(usize, u32),
+    Become(usize, Role),
+    Available(usize),
+    /// A plan, with the writes that succeed.
+    Plan([bool; 4]),
+}
+
+fn events() -> impl Strategy<Value = Vec<Event>> {
+    let role = prop_oneof![
+        3 => Just(Role::Active),
+        1 => Just(Role::Ill),
+        1 => Just(Role::FailedOver),
+        1 => any::<bool>().prop_map(|is_ill| Role::Outgoing { is_ill }),
+    ];
+    let event = prop_oneof![
+        1 => (0..40_u32).prop_map(Event::Scale),
+        1 => (0..4_usize, 1..5_u32).prop_map(|(at, weight)| Event::Weigh(at, weight)),
+        2 => (0..4_usize, role).prop_map(|(at, role)| Event::Become(at, role)),
+        3 => (0..4_usize).prop_map(Event::Available),
+        5 => any::<[bool; 4]>().prop_map(Event::Plan),
+    ];
+    prop::collection::vec(event, 0..60)
+}
+
+/// The sum of the counts and of the settled counts, without clusters that have failed over.
+fn sums(seats: &[Seat<'_>]) -> [u32; 2] {
+    let seats = seats.iter().filter(|seat| seat.role != Role::FailedOver);
+    let counts = seats.filter_map(|seat| seat.count);
+    counts.fold([0; 2], |[all, settled], it| {
+        [all + it.all, settled + it.settled]
+    })
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig {
+        cases: 2000,
+        rng_seed: RngSeed::Fixed(1),
+        failure_persistence: None,
+        ..ProptestConfig::default()
+    })]
+
+    #[test]
+    fn sum_never_drops_below_the_total_and_is_exact_at_rest(events in events()) {
+        let (mut seats, mut total) = (seats([1; 4]), 12);
+        for event in events {
+            match event {
+                Event::Scale(new) => total = new,
+                Event::Weigh(at, weight) => seats[at].quota = Some(Quota::weighted(weight)),
+                Event::Become(at, role) => seats[at].role = role,
+                Event::Available(at) => confirm(&mut seats[at]),
+                Event::Plan(succeeds) => {
+                    let (mut next, before) = (seats.clone(), sums(&seats));
+                    step("web", total, &mut next, true);
+                    for ((seat, next), succeeds) in seats.iter_mut().zip(next).zip(succeeds) {
+                        if matches!(seat.role, Role::Ill | Role::FailedOver) && seat.count.is_some() {
+                            prop_assert_eq!(seat.all(), next.all());
+                        }
+                        seat.count = if succeeds { next.count } else { seat.count };
+                    }
+                    for (before, after) in before.into_iter().zip(sums(&seats)) {
+                        prop_assert!(after >= before.min(total), "{seats:?}");
+                    }
+                }
+            }
+        }
+        for (at, seat) in seats.iter_mut().enumerate() {
+            if at == 0 || !matches!(seat.role, Role::Outgoing { .. }) {
+                seat.role = Role::Active;
+            }
+        }
+        for _ in 0..2 {
+            step("web", total, &mut seats, true);
+            seats.iter_mut().for_each(confirm);
+        }
+        let quota = |seat: &Seat<'static>| match seat.role {
+            Role::Active => (seat.cluster, seat.quota.unwrap()),
+            _ => (seat.cluster, Quota::NONE),
+        };
+        let quotas = Vec::from_iter(seats.iter().map(quota));
+        prop_assert_eq!(counts(&seats), divide("web", total, &quotas).counts);
+    }
+}
