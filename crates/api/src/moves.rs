@@ -49,6 +49,9 @@ pub struct Replacement {
     /// Whether the copy has ever been available. Until then, the move can be cancelled.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_available: bool,
+    /// Whether the app had persistent volumes when the move began. Their claims may outlast that version.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_volumes: bool,
 }
 
 impl Replacement {
@@ -58,6 +61,7 @@ impl Replacement {
         Self {
             reason,
             was_available: false,
+            has_volumes: false,
         }
     }
 }
@@ -69,7 +73,7 @@ impl Replacement {
 pub struct Rebalance {
     /// The moves that the user has seen and asked for.
     pub moves: Vec<Route>,
-    /// The user accepts that the moves delete persistent volumes.
+    /// The user accepts that new copies start without the data of persistent volumes. The old copies then stay.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub allow_volumes: bool,
 }

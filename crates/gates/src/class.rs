@@ -6,6 +6,7 @@ use windlass_api::class::{ClassSpec, GateReason, PlacementClass};
 use windlass_api::{IntOrString, ObjectKey};
 
 use crate::check::Check;
+use crate::failover::Failover;
 use crate::problem::Problem;
 use crate::windows::Windows;
 
@@ -15,6 +16,7 @@ pub struct Class {
     object: Arc<PlacementClass>,
     checks: Vec<Check>,
     windows: Windows,
+    failover: Option<Failover>,
 }
 
 impl Class {
@@ -35,7 +37,17 @@ impl Class {
         let checks = spec.checks.iter().map(|check| {
             Check::new(check).map_err(|why| invalid(format!("check {}: {why}", check.name)))
         });
+        let rules = spec.replicas.iter().flat_map(|replicas| &replicas.clusters);
+        for (at, rule) in rules.enumerate() {
+            if let Some((min, max)) = rule.min.zip(rule.max).filter(|(min, max)| min > max) {
+                return Err(invalid(format!(
+                    "spec.replicas.clusters[{at}]: min {min} is more than max {max}"
+                )));
+            }
+        }
+        let failover = spec.failover.as_ref().map(Failover::new).transpose();
         Ok(Self {
+            failover: failover.map_err(invalid)?,
             checks: checks.collect::<Result<_, _>>()?,
             windows: Windows::new(&spec.windows).map_err(invalid)?,
             object,
@@ -70,6 +82,12 @@ impl Class {
     #[must_use]
     pub const fn windows(&self) -> &Windows {
         &self.windows
+    }
+
+    /// The failover settings, if the class has any.
+    #[must_use]
+    pub const fn failover(&self) -> Option<&Failover> {
+        self.failover.as_ref()
     }
 
     /// Checks whether a placement may use the class.

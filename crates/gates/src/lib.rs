@@ -6,10 +6,12 @@
 pub mod check;
 mod class;
 pub mod dependencies;
+mod failover;
 pub mod notification;
 mod problem;
 pub mod query;
 pub mod windows;
 
 pub use class::Class;
+pub use failover::Failover;
 pub use problem::Problem;

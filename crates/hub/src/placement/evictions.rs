@@ -16,7 +16,6 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::placement::evictions;
-use windlass_plan::placement::open::OpenEvictions;
 use windlass_plan::placement::picture::Picture;
 use windlass_plan::placement::plan::PlacementPlan;
 use windlass_plan::snapshots::LatestSnapshot;
@@ -34,6 +33,8 @@ impl Actor {
     pub(super) fn add_evictions(&self, picture: &mut Picture) -> Option<Duration> {
         let key = picture.key();
         let open = self.open_evictions(&key);
+        // Moves ask the budget, too.
+        picture.evictions.budget = self.world.evictions.budgets.get(&key);
         if open.is_empty() {
             return None;
         }
@@ -41,11 +42,8 @@ impl Actor {
             return Some(wait);
         }
         let known = self.world.evictions.of(&key);
-        picture.evictions = OpenEvictions {
-            all: open,
-            evicted: known.iter().filter_map(took).collect(),
-            budget: self.world.evictions.budgets.get(&key),
-        };
+        picture.evictions.all = open;
+        picture.evictions.evicted = known.iter().filter_map(took).collect();
         None
     }
 

@@ -25,8 +25,9 @@ use windlass_status::digest::Digest;
 use self::rolling::{apply_rolling, roll};
 use super::gates::Gates;
 use super::gates::holds::{Held, Holds};
+use super::move_edits::Edits;
 use super::picture::Picture;
-use super::records;
+use super::{records, slots};
 use crate::binding_status::report::version_digest;
 use crate::overrides::permission::Effect;
 use crate::overrides::resolved::{Lists, Resolved};
@@ -53,6 +54,7 @@ struct Inputs<'a> {
     picture: &'a Picture,
     holds: &'a Holds<'a>,
     desired: &'a Desired<'a>,
+    edits: &'a Edits,
     /// Key of the placement.
     key: ObjectKey,
     /// Clusters that exist and don't leave.
@@ -221,16 +223,25 @@ fn target_of(inputs: &Inputs<'_>, apply: &ApplyStrategy, binding: &Binding) -> B
 #[must_use]
 pub fn plan(picture: &Picture, desired: &Desired<'_>) -> BindingPlan {
     let gates = Gates::default();
-    plan_gated(&Holds::of(picture, &gates), desired, &mut Held::default())
+    plan_gated(
+        &Holds::of(picture, &gates),
+        (desired, &Edits::default()),
+        &mut Held::default(),
+    )
 }
 
-/// As [`plan`], and records what the placement's gates hold back.
-pub(super) fn plan_gated(holds: &Holds<'_>, desired: &Desired<'_>, held: &mut Held) -> BindingPlan {
+/// As [`plan`], with the edits of moves. Records what the placement's gates hold back.
+pub(super) fn plan_gated(
+    holds: &Holds<'_>,
+    (desired, edits): (&Desired<'_>, &Edits),
+    held: &mut Held,
+) -> BindingPlan {
     let picture = holds.picture;
     let inputs = &Inputs {
         picture,
         holds,
         desired,
+        edits,
         key: picture.key(),
         members: staying(&picture.clusters),
     };
@@ -353,7 +364,11 @@ fn existing(
         match decisions.get(live.spec.target_cluster.as_str()) {
             Some(decision) => keep(inputs, &mut next, decision),
             None if leaves(live, &inputs.members) => gone = true,
-            None => removal::give_up(&mut next),
+            None if inputs.edits.removed.contains(&live.spec.target_cluster) => gone = true,
+            None => {
+                slots::forget(&mut next);
+                removal::give_up(&mut next);
+            }
         }
     }
     Wanted {
@@ -380,6 +395,7 @@ fn keep(inputs: &Inputs<'_>, next: &mut Binding, decision: &ClusterDecision) {
         next.annotations_mut()
             .retain(|key, _| key != labels::PREVIOUS_BINDING_STATE && key != labels::EVICTED);
     }
+    inputs.edits.apply(inputs.holds, next);
 }
 
 /// The first name for a cluster that none of its `ending` bindings has.
@@ -415,6 +431,7 @@ fn new_binding(inputs: &Inputs<'_>, decision: &ClusterDecision, ending: &[&Bindi
     )]));
     binding.metadata.finalizers = Some(vec![labels::WORK_FINALIZER.to_owned()]);
     removal::note(&mut binding, inputs.picture.strategy());
+    inputs.edits.apply(inputs.holds, &mut binding);
     binding
 }
 

@@ -2,6 +2,7 @@
 
 pub(super) mod division_report;
 pub(super) mod holds;
+pub(super) mod move_report;
 pub(super) mod record;
 pub(super) mod report;
 pub(super) mod runs;

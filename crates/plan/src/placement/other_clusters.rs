@@ -8,13 +8,17 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use jiff::Timestamp;
 use kube_core::ResourceExt;
+use windlass_aggregator::reachable::unreachable;
 use windlass_api::binding::BindingState;
+use windlass_api::class::class_of;
+use windlass_api::moves::REBALANCE;
 use windlass_api::snapshot::ClusterDecision;
 use windlass_rollout::run::is_initialized;
 use windlass_scheduler::Schedule;
 use windlass_status::runs::stages;
 
 use super::picture::Picture;
+use super::slots;
 use super::writes::PlacementPlan;
 use crate::removal::is_selected;
 
@@ -46,6 +50,7 @@ impl OtherClusters {
         let selected = schedule.selected.iter().map(|one| &*one.cluster_name);
         let is_settled = picture.unselected.is_none()
             && is_current
+            && !may_need_cluster(picture)
             && picture.bindings.len() == schedule.selected.len()
             && bound(picture).into_iter().eq(selected);
         is_settled.then(|| Self {
@@ -91,6 +96,20 @@ impl OtherClusters {
     }
 }
 
+/// Whether a move may have to choose a cluster before anything else changes.
+fn may_need_cluster(picture: &Picture) -> bool {
+    if picture.placement.annotations().contains_key(REBALANCE) {
+        return true;
+    } else if class_of(&*picture.placement).is_none() || !slots::is_pick_n(picture) {
+        return false;
+    }
+    let unhealthy = unreachable(&picture.clusters);
+    slots::all(picture).values().any(|copies| {
+        let mut clusters = copies.iter().map(|it| &*it.spec.target_cluster);
+        clusters.all(|cluster| unhealthy.contains_key(cluster))
+    })
+}
+
 fn bound(picture: &Picture) -> BTreeSet<&str> {
     let bindings = picture.bindings.iter();
     bindings.map(|one| &*one.spec.target_cluster).collect()
@@ -101,6 +120,8 @@ fn inputs(picture: &Picture) -> u64 {
     let mut hasher = DefaultHasher::new();
     let placement = &picture.placement.metadata;
     (&placement.uid, placement.generation).hash(&mut hasher);
+    let request = picture.placement.annotations().get(REBALANCE);
+    (class_of(&*picture.placement), request).hash(&mut hasher);
     for policy in &picture.policies {
         (policy.name_any(), &policy.metadata.uid).hash(&mut hasher);
     }

@@ -5,24 +5,19 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
-use kube_core::ResourceExt;
 use windlass_aggregator::Scheduling;
 use windlass_aggregator::readiness::Readiness;
 use windlass_aggregator::summary::Summary;
-use windlass_api::binding::BindingState;
 use windlass_api::placement::PlacementStatus;
-use windlass_api::scoped::Binding;
 use windlass_rollout::EvictionPlan;
-use windlass_scheduler::{
-    ClusterView, ExistingBinding, Schedule, SchedulingView, may_become_eligible, schedule,
-};
+use windlass_scheduler::{Schedule, may_become_eligible};
 
 use super::bindings::{BindingPlan, Desired};
 use super::gates::holds::{Held, Holds};
 use super::gates::report::Report;
 use super::gates::{GatePlan, Gates};
+use super::moves::{self, Moves};
 use super::other_clusters::OtherClusters;
 use super::picture::{Picture, Writes};
 use super::policy::PolicyPlan;
@@ -30,7 +25,9 @@ use super::run_facts::RunFacts;
 use super::runs::{RunStep, RunsPlan};
 use super::versions::{self, SnapshotPlan};
 pub use super::writes::{Missing, PlacementPlan};
-use super::{auto_run, bindings, evictions, policy, readiness, runs, status, summary};
+use super::{
+    auto_run, bindings, division, evictions, policy, readiness, runs, scheduling, status, summary,
+};
 use crate::selection::error::SelectError;
 use crate::snapshots::LatestSnapshot;
 
@@ -54,9 +51,13 @@ pub fn plan_gated(
     gates: &Gates,
 ) -> (PlacementPlan, GatePlan) {
     let (holds, mut held) = (&Holds::of(picture, gates), Held::default());
-    let mut plan = match &picture.unselected {
-        None => gated_rollout(holds, &mut held),
-        Some(_) => unchanged(picture),
+    let (mut plan, moves) = match &picture.unselected {
+        None => rollout_with_moves(holds, &mut held),
+        Some(_) => {
+            let plan = unchanged(picture);
+            let moves = moves::undecided(holds, &plan.latest);
+            (plan, moves)
+        }
     };
     if picture.unselected.is_none() {
         if let Some(others) = others {
@@ -70,10 +71,13 @@ pub fn plan_gated(
         runs::apply_step(&mut plan.bindings, picture, step);
     }
     let mut gated = gate_plan(holds, &mut plan, held);
-    plan.missing = plan.runs.needs_current.then_some(Missing::Current);
+    let needs_current = plan.runs.needs_current.then_some(Missing::Current);
+    plan.missing = plan.missing.take().or(needs_current);
     evictions::mark(holds, &mut plan);
-    gated.report.division = super::division::plan(holds, &mut plan);
+    gated.report.division = division::plan(holds, &mut plan);
     gated.wake_at = runs::sooner(gated.wake_at, gated.report.division.wake_at);
+    gated.wake_at = runs::sooner(gated.wake_at, moves.wake_at);
+    (gated.moves, gated.report.moves) = (moves.plan, moves.report);
     // During a large rollout most reconciles end here, so they don't copy the picture.
     if picture.status_waits && picture.evictions.all.is_empty() {
         return (plan, gated);
@@ -145,17 +149,23 @@ pub fn rollout(picture: &Picture) -> PlacementPlan {
 }
 
 pub(super) fn gated_rollout(holds: &Holds<'_>, held: &mut Held) -> PlacementPlan {
+    rollout_with_moves(holds, held).0
+}
+
+fn rollout_with_moves(holds: &Holds<'_>, held: &mut Held) -> (PlacementPlan, Moves) {
     let picture = holds.picture;
     let (snapshots, latest) = content(picture);
     let policy = policy::plan(picture);
-    let schedule = schedule_on(picture, &policy.latest);
+    let mut schedule = schedule_on(picture, &policy.latest);
+    let mut moves = moves::plan(holds, &latest, &mut schedule, held);
     let desired = Desired {
         selected: &schedule.selected,
         policy_snapshot: &policy.latest,
         latest: &latest,
     };
-    let bindings = bindings::plan_gated(holds, &desired, held);
-    PlacementPlan {
+    let bindings = bindings::plan_gated(holds, (&desired, &moves.edits), held);
+    moves.name_bindings(&bindings);
+    let plan = PlacementPlan {
         snapshots,
         latest,
         policy,
@@ -164,8 +174,9 @@ pub(super) fn gated_rollout(holds: &Holds<'_>, held: &mut Held) -> PlacementPlan
         bindings,
         status: None,
         evictions: EvictionPlan::default(),
-        missing: None,
-    }
+        missing: moves.missing.take().map(Missing::Content),
+    };
+    (plan, moves)
 }
 
 /// If it is unknown what the placement selects, its clusters keep what they run. Only the bindings of leaving clusters
@@ -252,85 +263,16 @@ fn content(picture: &Picture) -> (Option<SnapshotPlan>, LatestSnapshot) {
     (Some(plan), latest)
 }
 
-fn clusters(picture: &Picture) -> impl Iterator<Item = ClusterView<'_>> {
-    picture.clusters.iter().map(|cluster| {
-        let mut cluster = ClusterView::of(cluster);
-        let last_heartbeat = picture.heartbeats.get(cluster.name).copied();
-        cluster.membership.last_heartbeat = cluster.membership.last_heartbeat.max(last_heartbeat);
-        cluster
-    })
-}
-
 /// The clusters that the scheduler passes over because of a temporary problem. The placement may select them later.
 #[must_use]
 pub fn ineligible(picture: &Picture) -> BTreeSet<String> {
-    let paused = clusters(picture).filter(|cluster| may_become_eligible(cluster, picture.now));
+    let paused =
+        scheduling::clusters(picture).filter(|cluster| may_become_eligible(cluster, picture.now));
     paused.map(|cluster| cluster.name.to_owned()).collect()
 }
 
 /// Selects the clusters. `policy_snapshot` names the latest policy snapshot.
 #[must_use]
 pub fn schedule_on(picture: &Picture, policy_snapshot: &str) -> Schedule {
-    let clusters: Vec<ClusterView<'_>> = clusters(picture).collect();
-    // A binding may refer to a policy snapshot that does not exist, for example after a restore. That alone is no
-    // reason to select another cluster. In normal operation the hub keeps every policy snapshot that a binding refers
-    // to.
-    let is_lost = |name: &str| {
-        !name.is_empty()
-            && picture
-                .policies
-                .iter()
-                .all(|known| known.name_any() != name)
-    };
-    let mut existing: Vec<ExistingBinding<'_>> = picture
-        .bindings
-        .iter()
-        .map(|binding| ExistingBinding {
-            cluster: &binding.spec.target_cluster,
-            state: binding.spec.state.clone(),
-            deleting: binding.metadata.deletion_timestamp.is_some(),
-            current_policy: binding.spec.scheduling_policy_snapshot_name == policy_snapshot
-                || is_lost(&binding.spec.scheduling_policy_snapshot_name),
-            score: binding.spec.cluster_decision.cluster_score,
-        })
-        .collect();
-    existing.extend(lost(picture, policy_snapshot));
-    let view = SchedulingView {
-        policy: picture.policy(),
-        namespace: picture.placement.metadata.namespace.as_deref(),
-        clusters: &clusters,
-        existing: &existing,
-    };
-    schedule(&view, picture.now)
-}
-
-/// Clusters that the policy has selected but that no longer have a binding, although nobody gave them up: somebody
-/// deleted the binding by mistake. The placement still runs there, so the scheduler prefers these clusters to others
-/// with the same score.
-fn lost<'a>(
-    picture: &'a Picture,
-    policy_snapshot: &str,
-) -> impl Iterator<Item = ExistingBinding<'a>> {
-    let counts = |binding: &&Arc<Binding>| {
-        binding.metadata.deletion_timestamp.is_none()
-            || binding.spec.state == BindingState::Unscheduled
-    };
-    let bindings = picture.bindings.iter().filter(counts);
-    let known: BTreeSet<&str> = bindings.map(|b| &*b.spec.target_cluster).collect();
-    let policy = picture.policies.iter();
-    let policy = policy.filter(move |policy| policy.name_any() == policy_snapshot);
-    let decisions = policy.flat_map(|policy| {
-        let status = policy.status.as_ref();
-        status.and_then(|status| status.cluster_decisions.as_deref())
-    });
-    let chosen = decisions.flatten().filter(|decision| decision.selected);
-    chosen
-        .filter(move |decision| !known.contains(&*decision.cluster_name))
-        .map(|decision| ExistingBinding {
-            cluster: &decision.cluster_name,
-            state: BindingState::Bound,
-            deleting: false,
-            current_policy: false,
-            score: None,
-        })
+    scheduling::select(picture, policy_snapshot)
 }

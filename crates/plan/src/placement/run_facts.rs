@@ -30,7 +30,7 @@ use super::gates::succeeded::Succeeded;
 use super::gates::superseded;
 use super::picture::Picture;
 use super::protection::would_hold;
-use super::{policy, records, summary};
+use super::{policy, records, run_replacements, summary};
 use crate::overrides::resolved::{Lists, Resolved};
 use crate::removal::selected;
 use crate::selection::error::SelectError;
@@ -177,10 +177,12 @@ impl<'a> Views<'a> {
             .filter(|binding| would_hold(&facts.picture.placement, binding))
             .map(|binding| binding.spec.target_cluster.as_str())
             .filter(|cluster| !facts.selected.contains(cluster));
+        let mut members = members(&facts.picture.clusters);
+        run_replacements::relabel(facts.picture, &mut members);
         Self {
             protected: protected.collect(),
             bindings: bindings_for_runs(facts),
-            members: members(&facts.picture.clusters),
+            members,
             apply: apply_strategy(facts.picture.strategy()),
             facts,
             holds: None,
@@ -293,6 +295,7 @@ impl<'a> Views<'a> {
         records::note_ran(self.facts.picture, run, &mut exceptions);
         if let Some(holds) = self.holds {
             superseded::note_verified(holds, run, &mut exceptions);
+            run_replacements::note(holds, run, &mut exceptions);
         }
         exceptions.blocked = summary::blocked_in(self.facts.picture, self.facts.latest, run);
         exceptions.is_partial = is_catch_up(run);

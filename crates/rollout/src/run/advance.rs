@@ -12,6 +12,7 @@ use windlass_status::runs::{clusters_in, index_used};
 
 use super::gates::Wait;
 use super::pass::{NAMED, Pass, Verdict};
+use super::replacements;
 use super::stage::fail_stage;
 use super::stamp::{self, Stamp};
 use super::view::{Exceptions, RunPlan, RunView};
@@ -155,13 +156,16 @@ fn decide(
         may_begin: state == RunState::Run,
     };
     let verdict = if status.rollback_status.is_some() {
+        replacements::join_rollback(&pass, status);
         back::step(&pass, status, plan)
     } else {
+        replacements::join(&pass, status);
         forward(&pass, status, plan)
     };
     let verdict = match verdict {
         Verdict::Exceeded(message, OnExceeded::Rollback) => {
             back::begin(&pass, status, &message);
+            replacements::join_rollback(&pass, status);
             back::step(&pass, status, plan)
         }
         Verdict::Exceeded(message, OnExceeded::Stop) => Verdict::Failed(message),
@@ -392,11 +396,15 @@ fn note_joined(pass: &Pass<'_>, status: &mut UpdateRunStatus, plan: &RunPlan) {
         .filter(|cluster| walk::is_open(cluster) || !lost(&cluster.cluster_name))
         .map(|cluster| cluster.cluster_name.as_str())
         .collect();
+    let exceptions = pass.clusters.exceptions;
     let joined: Vec<String> = pass
         .view
         .selected
         .iter()
         .filter(|cluster| !taking_part.contains(**cluster) && pass.clusters.is_member(cluster))
+        .filter(|cluster| {
+            !exceptions.replaced.contains(**cluster) && !exceptions.updated.contains(**cluster)
+        })
         .take(JOINED)
         .map(|cluster| (*cluster).to_owned())
         .collect();

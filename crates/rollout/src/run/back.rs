@@ -40,7 +40,7 @@ pub fn begin(pass: &Pass<'_>, status: &mut UpdateRunStatus, why: &str) {
         .set(list, RunCondition::RolledBack, Status::Unknown, reason, why);
 }
 
-fn way_back(pass: &Pass<'_>, cluster: &ClusterStatus) -> ClusterStatus {
+pub fn way_back(pass: &Pass<'_>, cluster: &ClusterStatus) -> ClusterStatus {
     let ran = pass
         .clusters
         .exceptions

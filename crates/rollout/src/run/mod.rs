@@ -18,6 +18,7 @@ mod holder;
 mod init;
 mod pass;
 mod removal;
+mod replacements;
 mod room;
 mod stage;
 mod stamp;

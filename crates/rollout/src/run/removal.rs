@@ -80,6 +80,12 @@ fn remove(pass: &Pass<'_>, stage: &mut StageStatus, plan: &mut RunPlan) -> Found
             stage.start_time.get_or_insert(now);
         }
         found.under_way += 1;
+        let draining = &pass.clusters.exceptions.draining;
+        if draining.contains(cluster.cluster_name.as_str()) {
+            let why = "other clusters have not taken over its replicas";
+            note_time(pass.stamp, cluster, why, plan, &mut found);
+            continue;
+        }
         note_time(
             pass.stamp,
             cluster,

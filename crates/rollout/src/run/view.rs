@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use windlass_api::Condition;
 use windlass_api::binding::{BindingSpec, BindingState};
 use windlass_api::placement::{ApplyStrategy, NamespacedName};
-use windlass_api::run::{ClusterVersion, UpdateRunStatus};
+use windlass_api::run::{ClusterStatus, ClusterVersion, UpdateRunStatus};
 use windlass_api::scoped::{ApprovalRequest, UpdateRun};
 use windlass_status::assignment::{Assignment, OverrideSnapshots};
 use windlass_status::ready::Readiness;
@@ -57,6 +57,16 @@ pub struct Exceptions<'a> {
     pub gates: Gates<'a>,
     /// The run is only for some of the selected clusters, so the others have not joined later.
     pub is_partial: bool,
+    /// Clusters whose work another cluster has taken over. The run skips them.
+    pub replaced: BTreeSet<&'a str>,
+    /// The entries for replacements that the run doesn't have yet, by the cluster that they replace.
+    pub replacements: BTreeMap<&'a str, ClusterStatus>,
+    /// Replacements that have the run's version, so that they don't wait for the next run.
+    pub updated: BTreeSet<&'a str>,
+    /// Clusters that must not be removed yet, because others have not taken over their replicas.
+    pub draining: BTreeSet<&'a str>,
+    /// Clusters that run no replica of a divided workload.
+    pub without_replicas: BTreeSet<&'a str>,
 }
 
 /// A member cluster.

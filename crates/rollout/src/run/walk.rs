@@ -83,6 +83,10 @@ impl<'a> Clusters<'a> {
                 "The placement no longer selects the cluster",
             );
         }
+        if self.exceptions.replaced.contains(cluster) {
+            let message = "The cluster has failed over, so its replacement is updated instead";
+            return Place::Out(RunReason::ClusterUnreachable, message);
+        }
         self.bindings
             .get(cluster)
             .map_or(Place::Coming, |binding| Place::Bound(binding))
@@ -466,8 +470,14 @@ pub fn start(stamp: Stamp, cluster: &mut ClusterStatus) {
 fn succeed(walk: &Walk<'_>, cluster: &mut ClusterStatus) {
     let (list, reason) = (&mut cluster.conditions, RunReason::ClusterUpdatingSucceeded);
     stamp::remove(list, RunCondition::InReach);
+    let idle = &walk.clusters.exceptions.without_replicas;
+    let message = match walk.is_forward && idle.contains(&*cluster.cluster_name) {
+        true => "The cluster has no replicas of a divided workload, so it has not tested it",
+        false => "",
+    };
+    let message = short(message, walk.longest);
     walk.stamp
-        .set_true(list, RunCondition::Succeeded, reason, "");
+        .set_true(list, RunCondition::Succeeded, reason, &message);
 }
 
 fn fail(walk: &Walk<'_>, cluster: &mut ClusterStatus, why: &str) {

@@ -175,7 +175,9 @@ pub(super) fn note_replacements(inputs: &Inputs<'_>, all: &mut [Wanted]) {
         is_lost && has_version && !old.uid().is_some_and(|uid| replaced.contains(&uid))
     });
     let mut lost = Vec::from_iter(lost);
-    for new in all.iter_mut().filter(|binding| binding.live.is_none()) {
+    let is_new =
+        |it: &&mut Wanted| it.live.is_none() && it.next.spec.resource_snapshot_name.is_empty();
+    for new in all.iter_mut().filter(is_new) {
         let cluster = &new.next.spec.target_cluster;
         let fits = |old: &&Arc<Binding>| is_pick_n || old.spec.target_cluster == *cluster;
         if let Some(old) = lost.iter().position(fits).map(|at| lost.swap_remove(at)) {

@@ -24,12 +24,14 @@ pub(super) fn roll(inputs: &Inputs<'_>, wanted: &[Wanted], held: &mut Held) -> R
         .strategy()
         .and_then(|strategy| strategy.rolling_update.as_ref());
     let apply = apply_strategy(inputs.picture.strategy());
-    let wanted: Vec<&Wanted> = wanted
+    let edits = inputs.edits;
+    let (set_aside, wanted): (Vec<&Wanted>, Vec<&Wanted>) = wanted
         .iter()
         .filter(|binding| !binding.gone)
         // Protection keeps these bindings, so they must not use the surge budget of their replacements.
         .filter(|binding| !holds_deselected(&inputs.picture.placement, &binding.next))
-        .collect();
+        .filter(|binding| !edits.draining.contains(&binding.next.spec.target_cluster))
+        .partition(|binding| edits.set_aside.contains(&binding.next.spec.target_cluster));
     let names: Vec<String> = wanted
         .iter()
         .map(|binding| binding.next.name_any())
@@ -41,14 +43,21 @@ pub(super) fn roll(inputs: &Inputs<'_>, wanted: &[Wanted], held: &mut Held) -> R
         .map(|(binding, name)| rollout_binding(inputs, &apply, &mut digests, (binding, name)))
         .collect();
     let excluded = gated::hold(inputs, &mut bindings, &wanted, held);
+    let target = target_count(inputs.picture.policy(), &bindings) + edits.extra;
     let view = RollingView {
         bindings: &bindings,
-        target: target_count(inputs.picture.policy(), &bindings).saturating_sub(excluded),
+        target: target.saturating_sub(excluded),
         max_unavailable: config.and_then(|config| config.max_unavailable.as_ref()),
         max_surge: config.and_then(|config| config.max_surge.as_ref()),
     };
     let mut plan = plan_rolling(&view, inputs.picture.now);
     gated::hold_removals(inputs, &bindings, &mut plan.remove, held);
+    for binding in set_aside {
+        let name = binding.next.name_any();
+        if !rollout_binding(inputs, &apply, &mut digests, (binding, &name)).on_target {
+            plan.held.push(name);
+        }
+    }
     plan
 }
 
@@ -100,7 +109,7 @@ fn rollout_binding<'a>(
         cluster: &spec.target_cluster,
         state: spec.state.clone(),
         deleting: binding.next.metadata.deletion_timestamp.is_some(),
-        waits,
+        waits: waits || inputs.edits.pinned.contains(&spec.target_cluster),
         on_target: !waits && has == wanted && same_leave && spec.apply_strategy.is_some(),
         settings_only: same_content || (same_objects && same_leave && quiet),
         readiness: with_drift(Readiness::of(readiness, has.apply.reports_diff()), binding),

@@ -3,6 +3,7 @@
 use windlass_aggregator::readiness::State;
 use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::conditions::Status;
+use windlass_api::moves::MoveCondition;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::scoped::Scope;
 use windlass_api::text;
@@ -11,6 +12,7 @@ use windlass_status::conditions::{NewCondition, remove, set};
 
 use super::division_report::DivisionReport;
 use super::holds::{Held, Holds};
+use super::move_report::MoveReport;
 use crate::placement::picture::Picture;
 
 /// Maximum number of clusters that a message names.
@@ -67,6 +69,7 @@ pub struct Report {
     /// A problem of the class or the dependencies holds a cluster back.
     is_held: bool,
     pub division: DivisionReport,
+    pub moves: MoveReport,
 }
 
 impl Report {
@@ -148,6 +151,17 @@ impl Report {
                 observed_generation: picture.placement.metadata.generation,
             };
             is_set |= set(list, new, picture.now);
+        }
+        for type_ in [MoveCondition::Failover, MoveCondition::Rebalance] {
+            match self
+                .moves
+                .condition(type_, picture.placement.metadata.generation)
+            {
+                Some(new) => is_set |= set(list, new, picture.now),
+                // While the selection is unknown, only an obstacle is reported.
+                None if picture.unselected.is_some() => {}
+                None => drop(remove(list, type_.as_str())),
+            }
         }
         // The next roll-up sorts the conditions, and another order would cause a write.
         if is_set {

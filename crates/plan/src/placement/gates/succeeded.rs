@@ -17,6 +17,7 @@ use crate::overrides::resolved::{Lists, Resolved};
 use crate::overrides::version::Version;
 use crate::owner::parent_of_named;
 use crate::placement::picture::Picture;
+use crate::placement::slots;
 use crate::removal::selected;
 use crate::snapshots::LatestSnapshot;
 
@@ -62,8 +63,13 @@ impl<'a> Succeeded<'a> {
     /// The clusters that have another version, and that a catch-up run updates. A cluster that a later run has
     /// updated and left behind is not among them, because it must not go back unless somebody asks for that.
     pub fn lagging(&self) -> impl Iterator<Item = &'a Arc<Binding>> {
-        selected(&self.picture.bindings).filter(|binding| {
+        // Runs skip a cluster that is replaced. It catches up on its way back.
+        let replaced = slots::replaced(self.picture);
+        selected(&self.picture.bindings).filter(move |binding| {
             let spec = &binding.spec;
+            if replaced.contains_key(&*spec.target_cluster) {
+                return false;
+            }
             let name = &self.picture.placement.name_any();
             let Some(index) = names::master_snapshot_index(name, &spec.resource_snapshot_name)
             else {

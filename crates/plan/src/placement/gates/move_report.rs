@@ -1,0 +1,78 @@
+//! The conditions of a placement that report its moves.
+
+use windlass_api::collections::StableSort;
+use windlass_api::conditions::Status;
+use windlass_api::moves::{MoveCondition, MoveState};
+use windlass_api::text;
+use windlass_status::conditions::NewCondition;
+
+/// Maximum number of moves that a message describes.
+const NAMED: usize = 5;
+/// Maximum length of a message, in bytes.
+const LONGEST: usize = 2048;
+
+/// The state of each move. A condition without notes is removed.
+#[derive(Debug, Default)]
+pub struct MoveReport {
+    notes: Vec<(MoveCondition, MoveState, String)>,
+}
+
+impl MoveReport {
+    /// Adds a sentence to a condition.
+    pub fn note(&mut self, condition: MoveCondition, state: MoveState, sentence: String) {
+        self.notes.push((condition, state, sentence));
+    }
+
+    pub fn has(&self, condition: MoveCondition) -> bool {
+        self.notes.iter().any(|(of, ..)| *of == condition)
+    }
+
+    /// A condition with the reason of its most urgent note.
+    pub fn condition(
+        &self,
+        condition: MoveCondition,
+        generation: Option<i64>,
+    ) -> Option<NewCondition<'static>> {
+        let notes = self.notes.iter().filter(|(of, ..)| *of == condition);
+        let mut notes: Vec<_> = notes.map(|(_, state, text)| (*state, text)).collect();
+        notes.stable_sort_by_key(|(state, _)| urgency(*state));
+        notes.dedup();
+        let (state, _) = *notes.first()?;
+        let mut sentences: Vec<String> = notes.iter().take(NAMED).map(|it| it.1.clone()).collect();
+        if notes.len() > NAMED {
+            sentences.push(format!("{} more not shown", notes.len() - NAMED));
+        }
+        Some(NewCondition {
+            type_: condition.as_str(),
+            status: match urgency(state) {
+                Urgency::NoService | Urgency::ExtraCopy => Status::False,
+                _ => Status::True,
+            },
+            reason: state.as_str(),
+            message: text::shortened(&sentences.join(". "), LONGEST),
+            observed_generation: generation,
+        })
+    }
+}
+
+/// The most urgent is first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Urgency {
+    NoService,
+    ExtraCopy,
+    Moving,
+    Waiting,
+    Moved,
+    Idle,
+}
+
+const fn urgency(state: MoveState) -> Urgency {
+    match state {
+        MoveState::NotNeeded => Urgency::Idle,
+        MoveState::FailedOver => Urgency::Moved,
+        MoveState::Waiting => Urgency::Waiting,
+        MoveState::Moving => Urgency::Moving,
+        MoveState::RemovalBlocked => Urgency::ExtraCopy,
+        _ => Urgency::NoService,
+    }
+}

@@ -1,0 +1,226 @@
+//! Decides which unhealthy copies have failed over, and adds their replacements.
+
+use std::collections::BTreeSet;
+
+use kube_core::ResourceExt;
+use windlass_api::moves::{MoveReason, MoveState, Replacement};
+use windlass_gates::Failover;
+use windlass_scheduler::Schedule;
+use windlass_status::duration;
+
+use super::Moves;
+use super::additions::{Addition, add, candidates};
+use super::copy::{Context, Copy, Slot};
+use super::timers::{Loss, braked, loss};
+use super::volumes::has_volumes;
+use crate::move_plan::Phase;
+use crate::placement::slots::is_pick_n;
+
+/// A slot in which no copy can do the work.
+pub(super) struct Need {
+    slot: usize,
+    /// The copy that did it last.
+    source: usize,
+    record: Replacement,
+}
+
+/// Marks the lost copies of a slot whose work another copy can do. Otherwise returns what the slot needs.
+pub(super) fn find_loss(
+    context: &Context<'_>,
+    (at, slot): (usize, &mut Slot<'_>),
+    moves: &mut Moves,
+) -> Option<Need> {
+    let mut lost = BTreeSet::new();
+    if let Some(settings) = context.settings {
+        for copy in slot.copies.iter().filter(|copy| !copy.is_healthy()) {
+            if is_lost(context, settings, copy, moves) {
+                lost.insert(copy.name);
+            }
+        }
+    }
+    let can_serve = |copy: &&Copy<'_>| {
+        let is_away = copy.is_failed_over() || copy.record.moves_to.is_some();
+        !copy.is_evicting() && !lost.contains(copy.name) && (copy.is_healthy() || !is_away)
+    };
+    let serving = slot.copies.iter().filter(can_serve);
+    if let Some(other) = serving.min_by_key(|copy| (!copy.is_healthy(), !copy.is_in_service())) {
+        // The addition of a new copy has already been reported.
+        let other = (other.name, other.is_arriving());
+        for copy in slot.copies.iter_mut().filter(|it| lost.contains(it.name)) {
+            let is_news = copy.is_in_service() && !other.1;
+            copy.record.failed_over.get_or_insert(context.picture.now);
+            if is_news {
+                let message = format!("Cluster {} takes over, because {}", other.0, cause(copy));
+                let (kind, route) = (
+                    (Phase::Started, MoveReason::Failover),
+                    (copy.name, Some(other.0)),
+                );
+                moves.step(kind, route, copy.binding.name_any(), message);
+            }
+        }
+        return None;
+    }
+    let copies = slot.copies.iter().enumerate();
+    let wanted = copies.filter(|(_, it)| it.is_evicting() || lost.contains(it.name));
+    let (source, copy) = wanted
+        .max_by_key(|(_, it)| (it.is_evicting(), it.is_in_service(), it.record.failed_over))?;
+    let mut record = Replacement::new(MoveReason::Eviction);
+    if !copy.is_evicting() {
+        record.reason = MoveReason::Failover;
+        record.has_volumes = slot.copies.iter().any(|it| has_volumes(context, it, moves));
+    }
+    if record.has_volumes && !context.settings.is_some_and(Failover::allows_volumes) {
+        let sentence = format!(
+            "{}, but the app has persistent volumes, and their data can't move. To start it elsewhere without the \
+             data, set spec.failover.allowVolumes in its PlacementClass",
+            unhealthy(copy)
+        );
+        moves.note_failover(MoveState::HasVolumes, sentence);
+        return None;
+    }
+    Some(Need {
+        slot: at,
+        source,
+        record,
+    })
+}
+
+/// Whether an unhealthy copy's time is up. If not, reports what it waits for.
+fn is_lost(context: &Context<'_>, settings: &Failover, copy: &Copy<'_>, moves: &mut Moves) -> bool {
+    let unhealthy = unhealthy(copy);
+    if !is_pick_n(context.picture) && !copy.is_divided() {
+        let sentence =
+            format!("{unhealthy}, but only PickN placements and divided replicas fail over");
+        moves.note_failover(MoveState::NotApplicable, sentence);
+        return false;
+    }
+    if !copy.is_failed_over() {
+        moves.plan.unhealthy.insert(copy.name.to_owned());
+    }
+    let (state, sentence) = match loss(context, settings, copy) {
+        Loss::Now => return true,
+        Loss::Braked => (MoveState::FleetUnhealthy, braked(context)),
+        Loss::At(at) => {
+            moves.wake(at);
+            (
+                MoveState::Waiting,
+                format!("{unhealthy}; it fails over at {at:.0}"),
+            )
+        }
+        Loss::Queued => {
+            let after = duration::show(settings.after());
+            let sentence =
+                format!("{unhealthy}; it fails over {after} after its turn in the fleet has come");
+            (MoveState::Waiting, sentence)
+        }
+    };
+    moves.note_failover(state, sentence);
+    false
+}
+
+fn unhealthy(copy: &Copy<'_>) -> String {
+    let since = copy.unhealthy_since.unwrap_or_default();
+    format!("Cluster {} has been unhealthy since {since:.0}", copy.name)
+}
+
+fn cause(copy: &Copy<'_>) -> String {
+    match copy.is_evicting() {
+        true => format!("an eviction removes the copy on cluster {}", copy.name),
+        false => format!("cluster {} is unhealthy", copy.name),
+    }
+}
+
+/// Adds a replacement to each slot that needs one. Without a replacement, other clusters take over divided replicas.
+pub(super) fn replace(
+    context: &Context<'_>,
+    (slots, needs): (&mut [Slot<'_>], Vec<Need>),
+    schedule: &mut Schedule,
+    moves: &mut Moves,
+) {
+    if needs.is_empty() {
+        return;
+    }
+    let staying = staying(schedule, slots, &needs);
+    let is_healthy = |name: &str| {
+        context
+            .clusters
+            .get(name)
+            .is_some_and(|it| super::is_healthy(it))
+    };
+    let has_others = staying.iter().any(|name| is_healthy(name));
+    let candidates =
+        is_pick_n(context.picture).then(|| candidates(context, schedule, &staying, needs.len()));
+    let (found, why_not) = candidates.map(|it| (it.found, it.why_not)).unzip();
+    let mut found = found.into_iter().flatten();
+    for need in needs {
+        let Some(slot) = slots.get_mut(need.slot) else {
+            continue;
+        };
+        let Some(source) = slot.copies.get(need.source) else {
+            continue;
+        };
+        let is_failover = need.record.reason == MoveReason::Failover;
+        if let Some(decision) = found.next() {
+            let sentence = format!(
+                "Cluster {} replaces {}, and is not available yet",
+                decision.cluster_name, source.name
+            );
+            let addition = Addition {
+                home: slot.home,
+                source,
+                decision,
+                record: need.record,
+                cause: cause(source),
+            };
+            add(context, addition, schedule, moves);
+            if is_failover {
+                moves.note_failover(MoveState::Moving, sentence);
+            }
+        } else if !is_failover || !share(source, has_others, why_not.as_deref(), moves) {
+            continue;
+        }
+        let source = slot.copies.get_mut(need.source).filter(|_| is_failover);
+        if let Some(source) = source {
+            source.record.failed_over.get_or_insert(context.picture.now);
+        }
+    }
+}
+
+/// The selected clusters that go on doing the work, one for each slot.
+fn staying<'a>(schedule: &'a Schedule, slots: &[Slot<'_>], needs: &[Need]) -> BTreeSet<&'a str> {
+    let selected = schedule.selected.iter();
+    let mut staying: BTreeSet<&str> = selected.map(|it| &*it.cluster_name).collect();
+    let needy: BTreeSet<usize> = needs.iter().map(|need| need.slot).collect();
+    for (at, slot) in slots.iter().enumerate() {
+        let first = slot.copies.iter().min_by_key(|it| !it.is_in_service());
+        let first = first.filter(|_| !needy.contains(&at)).map(|it| it.name);
+        for copy in slot.copies.iter().filter(|it| Some(it.name) != first) {
+            staying.remove(copy.name);
+        }
+    }
+    staying
+}
+
+/// Reports a lost copy without a replacement. Returns whether the other clusters take over its replicas.
+fn share(copy: &Copy<'_>, has_others: bool, why_not: Option<&str>, moves: &mut Moves) -> bool {
+    let is_shared = has_others && copy.is_divided();
+    if let Some(why) = why_not {
+        let sentence = format!("{}, but no cluster can replace it: {why}", unhealthy(copy));
+        moves.note_failover(MoveState::NoCandidate, sentence);
+    } else if !is_shared {
+        let sentence = format!(
+            "{}, but no healthy cluster can take over its replicas",
+            unhealthy(copy)
+        );
+        moves.note_failover(MoveState::NoCandidate, sentence);
+    }
+    if is_shared && !copy.is_failed_over() {
+        let message = format!(
+            "The other clusters take over replicas, because {}",
+            cause(copy)
+        );
+        let kind = (Phase::Started, MoveReason::Failover);
+        moves.step(kind, (copy.name, None), copy.binding.name_any(), message);
+    }
+    is_shared
+}

@@ -1,0 +1,135 @@
+//! Whether a copy has persistent volumes, whose data neither moves nor may be deleted.
+
+use std::sync::Arc;
+
+use serde_json::Value;
+use windlass_render::manifest::Manifest;
+
+use super::Moves;
+use super::copy::{Context, Copy};
+
+/// Fields that claim or mount a persistent volume, in workloads of any kind.
+const FIELDS: [&str; 3] = [
+    "persistentVolumeClaim",
+    "volumeClaimTemplate",
+    "volumeClaimTemplates",
+];
+
+/// Whether a copy has or had volumes. Until its content is known, it counts as one that has.
+pub(super) fn has_volumes(context: &Context<'_>, copy: &Copy<'_>, moves: &mut Moves) -> bool {
+    let (picture, spec) = (context.picture, &copy.binding.spec);
+    let status = copy.binding.status.as_ref();
+    let runs = status.and_then(|status| status.observed_resource_snapshot_name.as_deref());
+    let mut snapshots = runs.into_iter().chain([&*spec.resource_snapshot_name]);
+    let in_snapshot = |name: &str| {
+        if picture.groups.by_name(name).is_none() {
+            return in_manifests(&picture.manifests);
+        }
+        let content = picture.contents.get(name);
+        if content.is_none() {
+            moves.missing = Some(name.to_owned());
+        }
+        let content = content.and_then(Option::as_ref);
+        content.is_none_or(|content| in_manifests(&content.manifests))
+    };
+    let overrides = picture.overrides.versions(spec);
+    copy.replacement().is_some_and(|record| record.has_volumes)
+        || overrides
+            .iter()
+            .flatten()
+            .any(|it| in_patches(&it.content()))
+        || snapshots.any(in_snapshot)
+}
+
+fn in_manifests(manifests: &[Arc<Manifest>]) -> bool {
+    manifests.iter().any(|manifest| {
+        // A definition only describes such fields.
+        manifest.object["kind"] != "CustomResourceDefinition" && is_in(&manifest.object)
+    })
+}
+
+/// Whether a value is or contains a volume. An ephemeral volume ends with its Pod, so it doesn't count.
+fn is_in(value: &Value) -> bool {
+    match value {
+        Value::Array(items) => items.iter().any(is_in),
+        Value::Object(fields) => {
+            let kind = fields.get("kind").and_then(Value::as_str);
+            let is_volume = matches!(kind, Some("PersistentVolumeClaim" | "PersistentVolume"));
+            is_volume && fields.contains_key("metadata")
+                || fields.iter().any(|(name, value)| match value {
+                    Value::Object(_) if name == "ephemeral" => false,
+                    Value::Object(_) if FIELDS.contains(&name.as_str()) => true,
+                    Value::Array(items) if FIELDS.contains(&name.as_str()) => !items.is_empty(),
+                    other => is_in(other),
+                })
+        }
+        _ => false,
+    }
+}
+
+/// Whether an override may add a volume. A patch can name the field in its path.
+fn in_patches(spec: &Value) -> bool {
+    let text = spec["policy"].to_string();
+    is_in(spec) || FIELDS.iter().any(|name| text.contains(&format!("/{name}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn claims_and_their_uses_are_volumes_in_any_kind() {
+        let claim = json!({ "kind": "PersistentVolumeClaim", "metadata": { "name": "data" } });
+        let pod =
+            |volume: Value| json!({ "spec": { "template": { "spec": { "volumes": [volume] } } } });
+        let template = json!({ "volumeClaimTemplate": { "spec": {} } });
+        for (object, expected) in [
+            (claim.clone(), true),
+            (json!({ "kind": "PersistentVolume", "metadata": {} }), true),
+            (
+                json!({ "kind": "ResourceEnvelope", "data": { "a.yaml": claim } }),
+                true,
+            ),
+            (json!({ "spec": { "volumeClaimTemplates": [{}] } }), true),
+            (json!({ "spec": { "storage": template } }), true),
+            (
+                pod(json!({ "persistentVolumeClaim": { "claimName": "data" } })),
+                true,
+            ),
+            (json!({ "spec": { "volumeClaimTemplates": [] } }), false),
+            (pod(json!({ "ephemeral": template })), false),
+            (pod(json!({ "emptyDir": {} })), false),
+            (
+                json!({ "kind": "ConfigMap", "data": { "volumeClaimTemplates": "text" } }),
+                false,
+            ),
+            (
+                json!({ "spec": { "match": { "kind": "PersistentVolumeClaim" } } }),
+                false,
+            ),
+        ] {
+            assert_eq!(is_in(&object), expected, "{object}");
+        }
+    }
+
+    #[test]
+    fn an_override_can_add_a_volume_by_value_or_by_path() {
+        for (patch, expected) in [
+            (
+                json!({ "path": "/spec/volumeClaimTemplates/-", "value": {} }),
+                true,
+            ),
+            (
+                json!({ "path": "/volumes/-", "value": { "persistentVolumeClaim": {} } }),
+                true,
+            ),
+            (json!({ "path": "/spec/replicas", "value": 2 }), false),
+        ] {
+            let spec =
+                json!({ "policy": { "overrideRules": [{ "jsonPatchOverrides": [patch] }] } });
+            assert_eq!(in_patches(&spec), expected, "{spec}");
+        }
+    }
+}

@@ -1,0 +1,80 @@
+//! Adds the cluster that replaces one of a run's clusters, in the same stage.
+
+use std::collections::BTreeSet;
+
+use windlass_api::conditions::{RunCondition, RunReason};
+use windlass_api::run::{StageStatus, UpdateRunStatus};
+use windlass_status::runs::clusters_in;
+
+use super::pass::Pass;
+use super::{back, stamp};
+
+/// Adds the replacements to the stages that have not succeeded. The run updates and checks them there.
+pub(super) fn join(pass: &Pass<'_>, status: &mut UpdateRunStatus) {
+    let mut listed = listed(pass, status);
+    let stages = status.stages_status.iter_mut().flatten();
+    for stage in stages.filter(|it| !stamp::is(&it.conditions, RunCondition::Succeeded)) {
+        add(pass, stage, &mut listed, &|_| true);
+    }
+}
+
+/// Adds the replacements that have taken the run's version from a cluster, so that the rollback reaches them.
+pub(super) fn join_rollback(pass: &Pass<'_>, status: &mut UpdateRunStatus) {
+    let mut listed = listed(pass, status);
+    for stage in status.stages_status.iter_mut().flatten() {
+        let entries = &pass.clusters.exceptions.replacements;
+        let has_version = |lost: &str| entries.get(lost).is_some_and(|it| it.previous.is_some());
+        let added = add(pass, stage, &mut listed, &has_version);
+        for entry in &mut stage.clusters {
+            if !added.contains(&entry.cluster_name) {
+                continue;
+            }
+            let message = "The cluster got this version from a cluster that it replaces";
+            let reason = RunReason::ClusterChangedByOthers;
+            pass.stamp.set_true(
+                &mut entry.conditions,
+                RunCondition::Skipped,
+                reason,
+                message,
+            );
+            let mut stages = status.rollback_status.iter_mut().flatten();
+            if let Some(stage) = stages.find(|it| it.stage_name == stage.stage_name) {
+                stage.clusters.push(back::way_back(pass, entry));
+                stamp::remove(&mut stage.conditions, RunCondition::Succeeded);
+            }
+        }
+    }
+}
+
+/// The clusters of a run. Without replacements, nothing needs them.
+fn listed(pass: &Pass<'_>, status: &UpdateRunStatus) -> BTreeSet<String> {
+    if pass.clusters.exceptions.replacements.is_empty() {
+        return BTreeSet::new();
+    }
+    clusters_in(status)
+        .map(|it| it.cluster_name.clone())
+        .collect()
+}
+
+/// Inserts each replacement after the cluster that it replaces. Returns their names.
+fn add(
+    pass: &Pass<'_>,
+    stage: &mut StageStatus,
+    listed: &mut BTreeSet<String>,
+    is_wanted: &dyn Fn(&str) -> bool,
+) -> Vec<String> {
+    let mut added = Vec::new();
+    for (lost, entry) in &pass.clusters.exceptions.replacements {
+        let at = stage
+            .clusters
+            .iter()
+            .position(|it| it.cluster_name == *lost);
+        if let Some(at) = at.filter(|_| is_wanted(lost))
+            && listed.insert(entry.cluster_name.clone())
+        {
+            stage.clusters.insert(at + 1, entry.clone());
+            added.push(entry.cluster_name.clone());
+        }
+    }
+    added
+}
