@@ -1,0 +1,8 @@
+//! Failover, the way back and rebalancing. Numbers name the bug reports of Karmada that a test is about.
+
+mod failover;
+mod properties;
+mod rebalance;
+mod runs;
+mod way_back;
+mod world;

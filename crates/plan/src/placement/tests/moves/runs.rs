@@ -1,0 +1,167 @@
+//! Moves under strategy External, between and during update runs.
+
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+use windlass_status::runs::clusters;
+
+use super::super::overrides::{cro, rule};
+use super::world::{World, parse, pick};
+
+/// The stages name only `d` and `e`, so a replacement has none of its own.
+const STAGES: &[&[&str]] = &[&["e"], &["d"]];
+
+fn external() -> World {
+    let spec = json!({"policy": pick(2), "strategy": {"type": "External"}});
+    let mut world = World::new(spec, json!({"failover": {}}));
+    world.settle();
+    world
+}
+
+fn run(world: &mut World, spec: Value) {
+    world.start_run(STAGES, spec);
+    world.converge();
+}
+
+/// Clusters `d` and `e` run index 0, and index 1 waits for a run.
+fn waiting() -> World {
+    let mut world = external();
+    run(&mut world, json!({}));
+    world.edit();
+    world.settle();
+    world
+}
+
+/// Each cluster of the last run with its last condition, and the run's message.
+fn outcome(world: &World) -> (String, String) {
+    assert!(
+        world.picture.runs.is_empty(),
+        "{:#?}",
+        world.picture.runs[0].run.status
+    );
+    let run = world.ended.last().unwrap();
+    let all = clusters(run).map(|it| {
+        let last = it.conditions.iter().flatten().last();
+        format!(
+            "{} {}",
+            it.cluster_name,
+            last.map_or("Open", |it| &it.type_)
+        )
+    });
+    let conditions = run.status.as_ref().unwrap().conditions.as_ref().unwrap();
+    let end = conditions
+        .iter()
+        .find(|it| it.type_ == "Succeeded")
+        .unwrap();
+    (all.collect::<Vec<_>>().join(", "), end.message.clone())
+}
+
+fn overrides(world: &World, cluster: &str) -> String {
+    let named = &world
+        .binding(cluster)
+        .spec
+        .cluster_resource_override_snapshots;
+    named.clone().unwrap_or_default().join(" ")
+}
+
+#[test]
+fn replacement_gets_the_lost_version_without_a_run() {
+    let mut world = waiting();
+    world.lose("e");
+    world.converge();
+    world.expect("c0 d0 e0", "True FailedOver");
+    world.recover("e");
+    world.expect("d0 e0", "True NotNeeded");
+}
+
+#[test]
+fn replacement_gets_its_own_overrides_in_the_versions_that_were_rolled_out() {
+    let mut world = external();
+    let version = |name: &str, clusters: &[&str]| cro(name, &[rule(clusters, name)]);
+    let (all, peer) = (&["c", "d", "e"], &["c", "d"]);
+    let fixed = [version("home-0", &["e"]), version("own-0", &["c"])];
+    let rolled_out = [version("all-0", all), version("peer-0", peer)];
+    world.set_overrides(&[&fixed[..], &rolled_out].concat());
+    run(&mut world, json!({}));
+    let pending = [
+        version("all-1", all),
+        version("peer-1", peer),
+        version("new-0", all),
+    ];
+    world.set_overrides(&[&fixed[..], &pending].concat());
+    world.lose("e");
+    assert_eq!(overrides(&world, "c"), "all-0 own-0 peer-0");
+    world.converge();
+    world.recover("e");
+    world.expect("d0 e0", "True NotNeeded");
+    assert_eq!(overrides(&world, "e"), "all-0 home-0");
+}
+
+#[test]
+fn run_updates_the_replacement_in_the_stage_of_the_lost_cluster() {
+    for is_lost_before in [true, false] {
+        let mut world = waiting();
+        world.set_health("e", false);
+        if !is_lost_before {
+            run(&mut world, json!({}));
+        }
+        world.pass(300);
+        if is_lost_before {
+            world.converge();
+            world.start_run(STAGES, json!({}));
+        }
+        assert!(world.copies().starts_with("c1 d0"), "{}", world.copies());
+        world.converge();
+        let (clusters, message) = outcome(&world);
+        assert!(
+            clusters.contains("e Skipped") && clusters.contains("c Succeeded"),
+            "{clusters}"
+        );
+        assert_eq!(message, "2 clusters updated, 1 skipped");
+        world.recover("e");
+        world.expect("d1 e1", "True NotNeeded");
+    }
+}
+
+#[test]
+fn nothing_returns_while_a_run_is_under_way() {
+    let mut world = waiting();
+    world.lose("e");
+    world.converge();
+    world.set_health("e", true);
+    world.start_run(STAGES, json!({}));
+    world.pass(10_000);
+    world.expect("c1 d0 e0", "True FailedOver");
+    world.says("until update run run-1 ends");
+    world.converge();
+    world.expect("d1 e1", "True NotNeeded");
+}
+
+#[test]
+fn rollback_reaches_a_replacement_that_took_the_bad_version_from_a_finished_stage() {
+    let mut world = waiting();
+    let threshold = json!({"maxFailures": 0, "onExceeded": "Rollback", "count": ["ApplyFailed"]});
+    world.start_run(STAGES, json!({"failureThreshold": threshold}));
+    world.report("e");
+    world.settle();
+    world.lose("e");
+    assert_eq!(world.copies(), "c1 d1 e1");
+    world.report("c");
+    world.report("d");
+    let mut bindings = world.picture.bindings.iter_mut();
+    let failed = Arc::make_mut(bindings.find(|it| it.spec.target_cluster == "d").unwrap());
+    let applied = json!({"type": "Applied", "status": "False", "reason": "NotAllWorkHaveBeenApplied", "message": "",
+        "observedGeneration": failed.metadata.generation, "lastTransitionTime": world.picture.now});
+    failed.status.as_mut().unwrap().conditions = Some(vec![parse(applied)]);
+    world.converge();
+    assert_eq!(world.copies(), "c0 d0 e1");
+    assert!(
+        outcome(&world)
+            .1
+            .contains("2 clusters run their previous version again")
+    );
+    // The home gives up the bad version as soon as it answers.
+    world.set_health("e", true);
+    world.settle();
+    assert_eq!(world.copies(), "c0 d0 e0");
+}

@@ -1,0 +1,187 @@
+//! Which copy stays after a recovery, and when the other one is removed.
+
+use kube_core::ResourceExt;
+use serde_json::json;
+use windlass_api::labels::DELETION_PROTECTION;
+use windlass_api::moves::{FAILED_OVER, MOVES_TO, REPLACES};
+
+use super::world::{AFTER, RETURN_AFTER, World};
+
+#[test]
+fn on_return_decides_which_copy_stays_once_the_cluster_has_been_healthy_for_long_enough() {
+    for (mode, copies, state, steps) in [
+        (
+            "Return",
+            "e0",
+            "True NotNeeded",
+            &["Started Return d>e", "Finished Return d>e"][..],
+        ),
+        (
+            "Stay",
+            "d0",
+            "True NotNeeded",
+            &["Started Return e>d", "Finished Return e>d"],
+        ),
+        ("Both", "d0 e0", "True FailedOver", &[]),
+    ] {
+        let mut world = World::failed_over(1, json!({"onReturn": mode}));
+        world.set_health("e", true);
+        world.pass(RETURN_AFTER - 1);
+        world.expect("d0 e0", "True FailedOver");
+        world.pass(1);
+        world.expect(copies, state);
+        assert_eq!(world.steps, steps, "{mode}");
+        let marks = world
+            .picture
+            .bindings
+            .iter()
+            .flat_map(|it| it.annotations().keys());
+        let marks = marks.filter(|key| [REPLACES, FAILED_OVER, MOVES_TO].contains(&key.as_str()));
+        assert_eq!(marks.count(), usize::from(mode == "Both"), "{mode}");
+    }
+}
+
+#[test]
+fn cluster_that_flaps_causes_one_move_and_no_return() {
+    let mut world = World::failed_over(1, json!({}));
+    for _ in 0..10 {
+        world.set_health("e", true);
+        world.pass(RETURN_AFTER - 1);
+        world.lose("e");
+    }
+    world.expect("d0 e0", "True FailedOver");
+    assert!(world.steps.is_empty(), "{:?}", world.steps);
+}
+
+/// #5803
+#[test]
+fn recovery_before_the_replacement_is_available_cancels_the_move() {
+    for mode in ["Return", "Stay", "Both"] {
+        let mut world = World::running(1, json!({"onReturn": mode}));
+        world.lose("e");
+        world.set_health("e", true);
+        world.settle();
+        world.expect("e0", "True NotNeeded");
+        assert_eq!(
+            world.steps,
+            ["Started Failover e>d", "Cancelled Failover e>d"]
+        );
+        world.edit();
+        world.converge();
+        assert_eq!(world.copies(), "e1");
+    }
+}
+
+/// #3736
+#[test]
+fn no_timeout_removes_a_copy_while_the_other_one_is_not_available() {
+    for (mode, last) in [("Return", "e"), ("Stay", "d")] {
+        let mut world = World::failed_over(1, json!({"onReturn": mode}));
+        let mut bindings = world.picture.bindings.iter_mut();
+        let binding = bindings.find(|it| it.spec.target_cluster == last).unwrap();
+        std::sync::Arc::make_mut(binding).status = None;
+        world.set_health("e", true);
+        world.pass(1_000_000);
+        assert_eq!(world.copies(), "d0 e0", "{mode}");
+        world.says("is available");
+        world.converge();
+        assert_eq!(world.copies(), format!("{last}0"));
+    }
+}
+
+#[test]
+fn removal_waits_for_a_recent_heartbeat_of_the_cluster_that_stays() {
+    let mut world = World::failed_over(1, json!({}));
+    world.set_health("e", true);
+    world.pass(RETURN_AFTER - 11);
+    world.silent.insert("e".to_owned());
+    world.pass(11);
+    world.expect("d0 e0", "True Moving");
+    assert!(world.plan().1.moves.awaits_contact.contains("e"));
+    world.silent.clear();
+    world.settle();
+    world.expect("e0", "True NotNeeded");
+}
+
+#[test]
+fn disruption_budget_limits_the_removal_but_not_the_addition() {
+    for (budget, is_allowed) in [
+        (json!({"minAvailable": 3}), false),
+        (json!({"maxUnavailable": 0}), false),
+        (json!({"minAvailable": 2}), true),
+        (json!({"minAvailable": "100%"}), true),
+        (json!({"maxUnavailable": 1}), true),
+    ] {
+        let mut world = World::running(2, json!({}));
+        world.set_budget(Some(budget));
+        world.lose("e");
+        world.converge();
+        world.recover("e");
+        if !is_allowed {
+            world.expect("c0 d0 e0", "False RemovalBlocked");
+            world.set_budget(None);
+            world.settle();
+        }
+        world.expect("d0 e0", "True NotNeeded");
+    }
+}
+
+#[test]
+fn replacement_serves_again_if_the_home_fails_while_the_removal_waits() {
+    let mut world = World::failed_over(1, json!({}));
+    world.set_budget(Some(json!({"minAvailable": 2})));
+    world.recover("e");
+    world.set_budget(None);
+    world.set_health("e", false);
+    world.pass(1);
+    world.set_health("e", true);
+    world.pass(RETURN_AFTER - 1);
+    world.expect("d0 e0", "True Moving");
+    world.lose("e");
+    world.expect("d0 e0", "True FailedOver");
+    assert!(!world.binding("d").annotations().contains_key(MOVES_TO));
+}
+
+/// #4990
+#[test]
+fn recovered_home_takes_over_at_once_when_its_replacement_is_lost() {
+    for mode in ["Return", "Stay"] {
+        let mut world = World::failed_over(1, json!({"onReturn": mode}));
+        world.set_health("e", true);
+        world.lose("d");
+        world.expect("d0 e0", "True FailedOver");
+        world.says("Cluster e replaces d");
+        world.recover("d");
+        world.expect("e0", "True NotNeeded");
+    }
+}
+
+#[test]
+fn protection_or_a_class_without_failover_keeps_both_copies() {
+    let mut world = World::failed_over(1, json!({}));
+    world.annotate(DELETION_PROTECTION, "all");
+    world.recover("e");
+    world.expect("d0 e0", "False RemovalBlocked");
+
+    let mut world = World::failed_over(1, json!({}));
+    world.set_class(json!({}));
+    world.recover("e");
+    world.expect("d0 e0", "True FailedOver");
+    world.says("evict it");
+}
+
+#[test]
+fn brake_and_a_new_hub_delay_the_return() {
+    let mut world = World::failed_over(1, json!({}));
+    for name in ["a", "b", "c"] {
+        world.set_health(name, false);
+    }
+    world.recover("e");
+    world.expect("d0 e0", "False FleetUnhealthy");
+    world.set_health("a", true);
+    world.gates.brake.since = Some(world.picture.now);
+    world.pass(AFTER);
+    world.expect("d0 e0", "True FailedOver");
+    world.pass(RETURN_AFTER - AFTER);
+    world.expect("e0", "True NotNeeded");
+}
