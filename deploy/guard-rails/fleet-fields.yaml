@@ -51,7 +51,8 @@ spec:
         object.spec.clusterDecision == oldObject.spec.clusterDecision &&
         object.spec.?applyStrategy == oldObject.spec.?applyStrategy &&
         object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences &&
-        ['windlass.dev/previous-digest', 'windlass.dev/replaces-snapshot'].all(key,
+        ['previous-digest', 'replaces-snapshot', 'replaces', 'replacement', 'failed-over', 'moves-to', 'replicas',
+        'evicting'].map(name, 'windlass.dev/' + name).all(key,
         variables.annotations[?key] == variables.annotationsBefore[?key]) &&
         variables.labels[?'kubernetes-fleet.io/parent-CRP'] == variables.labelsBefore[?'kubernetes-fleet.io/parent-CRP'])
       reason: Forbidden
@@ -74,6 +75,14 @@ spec:
         request.userInfo.username + ' may not set the annotations windlass.dev/delivery, windlass.dev/purge, ' +
         'windlass.dev/force-leave and windlass.dev/migrate-to of a ' +
         'MemberCluster: join, leave and migrate do (docs/security.md, guard rails)'
+    # The annotation bypasses the brake and the delay of failovers, for the placements of all users.
+    - expression: >-
+        !variables.isCluster ||
+        variables.annotations[?'windlass.dev/lost'] == variables.annotationsBefore[?'windlass.dev/lost']
+      reason: Forbidden
+      messageExpression: >-
+        request.userInfo.username + ' may not set or remove the annotation windlass.dev/lost of a MemberCluster: ' +
+        'ask an administrator (docs/security.md, guard rails)'
     - expression: >-
         !variables.isCluster || request.operation == 'CREATE' || object.spec.identity == oldObject.spec.identity
       reason: Forbidden

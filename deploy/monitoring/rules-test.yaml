@@ -72,6 +72,23 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'windlass_failover_brake_engaged{pod="leader"}', values: '1x120'}
+      - {series: 'windlass_failover_brake_engaged{pod="standby"}', values: '0x120'}
+    alert_rule_test:
+      - alertname: WindlassFailoverBrakeEngaged
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: Most clusters are unhealthy, so the hub may be cut off. It fails nothing over.
+              runbook_url: docs/monitoring.md#windlassfailoverbrakeengaged
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_failover_brake_engaged{pod="leader"}', values: '0x116 1x3'}
+    alert_rule_test: [{alertname: WindlassFailoverBrakeEngaged, eval_time: 2h, exp_alerts: []}]
+
+  - interval: 1m
+    input_series:
       - {series: 'windlass_member_claimed{cluster="east"}', values: '0x120'}
     alert_rule_test:
       - alertname: WindlassClusterClaimedByAnotherHub

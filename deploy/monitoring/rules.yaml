@@ -60,6 +60,13 @@ spec:
           annotations:
             summary: Cluster {{ $labels.cluster }} does not answer.
             runbook_url: docs/monitoring.md#windlassclusterunhealthy
+        - alert: WindlassFailoverBrakeEngaged
+          expr: max(windlass_failover_brake_engaged) == 1
+          for: 5m
+          labels: {severity: warning}
+          annotations:
+            summary: Most clusters are unhealthy, so the hub may be cut off. It fails nothing over.
+            runbook_url: docs/monitoring.md#windlassfailoverbrakeengaged
         - alert: WindlassClusterClaimedByAnotherHub
           expr: max by (cluster) (windlass_member_claimed) == 0
           for: 5m

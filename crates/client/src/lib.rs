@@ -8,6 +8,7 @@ pub mod member_clusters;
 pub mod member_credentials;
 pub mod objects;
 pub mod plan;
+pub mod rebalance;
 pub mod rollback;
 pub mod runs;
 pub mod suggest;

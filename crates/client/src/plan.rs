@@ -6,11 +6,13 @@ pub mod files;
 pub mod gates;
 pub mod input;
 pub mod left_out;
+pub mod moves;
 mod names;
 mod outline;
 pub mod proposal;
 mod switch;
 pub mod text;
+pub mod without;
 
 use std::sync::Arc;
 
@@ -23,6 +25,7 @@ use windlass_cluster::clock;
 use windlass_hub::ApiFilter;
 use windlass_hub::preview::deletions::Deletion;
 use windlass_hub::preview::gates::GateState;
+use windlass_hub::preview::moves::Moves;
 use windlass_hub::preview::tenant::{self, Outline};
 use windlass_hub::preview::{self, HubState, Preview, Proposal};
 use windlass_plan::placement::forecast::Forecast;
@@ -48,6 +51,9 @@ pub struct View {
     /// What the class and the dependencies would do, if the placement has any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub gates: Option<Gates>,
+    /// The failovers and other moves that would follow, and the replicas of each cluster.
+    #[serde(flatten)]
+    pub moves: Moves,
     /// What a switch from ReportDiff to an apply does on each cluster.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     switch_to_apply: Vec<switch::Switch>,
@@ -142,15 +148,16 @@ impl View {
     ) -> Result<Self, Failure> {
         // Simulating a rollout over a large fleet takes seconds.
         let simulate = move || {
-            let (preview, forecast) = preview::preview_gated(&live, &gates, clock::now());
+            let (preview, forecast, moves) = preview::preview_moves(&live, &gates, clock::now());
             let is_held = forecast.as_ref().is_some_and(|it| it.holds_back);
             let gates = Gates::of(forecast, gates.hides_run() && live.picture.is_external());
             let decided = preview.decided.as_ref().filter(|_| !is_held);
             let warning =
                 decided.and_then(|decided| preview::timing_warning(&live, &decided.rollout));
-            (preview, gates, warning, live)
+            (preview, gates, moves, warning, live)
         };
-        let (preview, gates, warning, live) = clock::spawn_blocking("plan", simulate).await?;
+        let (preview, gates, moves, warning, live) =
+            clock::spawn_blocking("plan", simulate).await?;
         let switch_to_apply = match preview.decided {
             Some(_) => switch::read(client, &live, own).await?,
             None => Vec::new(),
@@ -159,6 +166,7 @@ impl View {
         view.warnings.splice(..0, warning);
         view.switch_to_apply = switch_to_apply;
         view.gates = gates;
+        view.moves = moves;
         Ok(view)
     }
 
@@ -175,6 +183,7 @@ impl View {
             preview,
             outline: None,
             gates: None,
+            moves: Moves::default(),
             switch_to_apply: Vec::new(),
             deletions: deletions.objects,
             warnings: deletions.warnings,
@@ -214,7 +223,7 @@ impl View {
                 let outline = self.outline.as_ref().map(outline::text).transpose()?;
                 let gates = self.gates.as_ref();
                 let after_outline = gates.filter(|_| outline.is_some()).map(|it| it.text(all));
-                text::of(&self.preview, gates, &self.warnings, all)
+                text::of(&self.preview, (gates, &self.moves), &self.warnings, all)
                     + &outline.unwrap_or_default()
                     + &after_outline.unwrap_or_default()
                     + &left_out::text(left_out, all)

@@ -47,3 +47,15 @@ pub enum Phase {
     /// The move is no longer needed.
     Cancelled,
 }
+
+impl Phase {
+    /// The word in metrics and previews.
+    #[must_use]
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Started => "Started",
+            Self::Finished => "Finished",
+            Self::Cancelled => "Cancelled",
+        }
+    }
+}

@@ -17,6 +17,7 @@ mod migrate;
 mod operator;
 mod orphans;
 mod plan;
+mod rebalance;
 mod recover;
 mod rollback;
 mod run;
@@ -65,6 +66,8 @@ pub enum Command {
     Orphans(orphans::Args),
     /// Preview what a new or changed placement would do. Nothing is changed.
     Plan(plan::Args),
+    /// Move a PickN placement to the clusters that its policy would choose now. It adds before it removes.
+    Rebalance(rebalance::Args),
     /// Compare versions that clusters keep because the hub does not know them, and choose which one to use.
     Recover(recover::Args),
     /// Roll a placement with strategy External back to an earlier version.
@@ -122,6 +125,7 @@ impl Command {
             Self::Operator(args) => operator::run(args).await,
             Self::Orphans(args) => orphans::run(args).await,
             Self::Plan(args) => plan::run(args).await,
+            Self::Rebalance(args) => rebalance::run(args).await,
             Self::Recover(args) => recover::run(args).await,
             Self::Rollback(args) => rollback::run(args).await,
             Self::Run(args) => run::run(args).await,

@@ -10,6 +10,7 @@ mod agent_process;
 mod architecture;
 mod authored;
 mod bad_input;
+mod brake;
 mod causes;
 mod checks;
 mod classes;
@@ -28,6 +29,7 @@ mod join_pull;
 mod lifecycle;
 mod member;
 mod messages;
+mod moving;
 mod namespaced;
 mod notifications;
 mod observe;
@@ -36,6 +38,7 @@ mod overrides;
 mod own_agent;
 mod protect;
 mod pulled;
+mod rebalance;
 mod recover;
 mod replicas;
 mod restore;
@@ -51,6 +54,7 @@ fn main() -> std::process::ExitCode {
         architecture::tests(),
         authored::tests(),
         bad_input::tests(),
+        brake::tests(),
         causes::tests(),
         checks::tests(),
         classes::tests(),
@@ -76,6 +80,7 @@ fn main() -> std::process::ExitCode {
         own_agent::tests(),
         protect::tests(),
         pulled::tests(),
+        rebalance::tests(),
         recover::tests(),
         replicas::tests(),
         restore::tests(),

@@ -1,6 +1,6 @@
 //! The notifications of placement classes.
 
-mod receiver;
+pub(crate) mod receiver;
 
 use std::time::Duration;
 

@@ -25,7 +25,7 @@ pub struct Files {
 }
 
 /// The classes, update strategies and Addons in manifests.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Others {
     pub(super) proposed: Proposed,
     /// Unknown fields, and objects that the API server would reject.

@@ -90,7 +90,10 @@ impl Input {
     }
 }
 
-fn all(manifests: Vec<Value>, default_namespace: &str) -> Result<Vec<Requested>, Failure> {
+pub(super) fn all(
+    manifests: Vec<Value>,
+    default_namespace: &str,
+) -> Result<Vec<Requested>, Failure> {
     let mut keys = BTreeSet::new();
     let one = |manifest| {
         let wanted = named(Some(manifest), None, None, default_namespace)?;

@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 
 use windlass_api::text;
 use windlass_hub::preview::deletions::Deletion;
+use windlass_hub::preview::moves::Moves;
 use windlass_hub::preview::{
     Blame, Change, Cluster, Decided, End, Fate, Fault, Kind, Preview, Rollout, Variant, Version,
 };
@@ -21,7 +22,7 @@ const UNPICKED: usize = 20;
 /// The preview of a new or changed placement. `all` shows long lists in full.
 pub(crate) fn of(
     preview: &Preview,
-    gates: Option<&Gates>,
+    (gates, moves): (Option<&Gates>, &Moves),
     warnings: &[String],
     all: bool,
 ) -> String {
@@ -39,7 +40,7 @@ pub(crate) fn of(
         preview
             .decided
             .as_ref()
-            .map(|found| of_decided(found, gates, all)),
+            .map(|found| of_decided(found, (gates, moves), all)),
     );
     text
 }
@@ -75,7 +76,7 @@ pub(super) fn resources_line(count: usize, version: &Version) -> String {
     format!("Resources: {count}, {state} (index {})\n", version.index)
 }
 
-fn of_decided(decided: &Decided, gates: Option<&Gates>, all: bool) -> String {
+fn of_decided(decided: &Decided, (gates, moves): (Option<&Gates>, &Moves), all: bool) -> String {
     let mut text = resources_line(decided.resources.len(), &decided.snapshot);
     text.push_str("\nCLUSTERS\n");
     text.push_str(&clusters(&decided.clusters, all));
@@ -96,6 +97,7 @@ fn of_decided(decided: &Decided, gates: Option<&Gates>, all: bool) -> String {
         );
     }
     text.push_str(&rollout(&decided.rollout, gates));
+    text.push_str(&super::moves::text(moves, all));
     text.extend(gates.map(|gates| gates.text(all)));
     if !decided.update_runs.is_empty() {
         text.push_str("\nUPDATE RUNS\n");
@@ -225,6 +227,9 @@ pub fn end(rollout: &Rollout) -> String {
         End::Complete => text.push_str(
             "Each step starts when the clusters of the previous step are ready. This preview assumes that they \
              become ready.\n",
+        ),
+        End::External if !rollout.steps.is_empty() => text.push_str(
+            "nothing else changes automatically: with strategy External, you roll out with an update run\n",
         ),
         End::External => text.push_str(
             "nothing changes automatically: with strategy External, you roll out with an update run\n",
@@ -446,7 +451,12 @@ STATUS AT THE END
 ClusterResourcePlacementAvailable=True (ResourceAvailable): on 2 clusters
 ";
         assert_eq!(
-            of(&preview(), None, &["spec.x is dropped".to_owned()], false),
+            of(
+                &preview(),
+                (None, &Moves::default()),
+                &["spec.x is dropped".to_owned()],
+                false
+            ),
             expected
         );
     }

@@ -4,7 +4,7 @@ use http::StatusCode;
 use maud::{Markup, html};
 use windlass_api::Condition;
 use windlass_api::text::{count, list};
-use windlass_client::plan::{View, deletions, ending, gates, text};
+use windlass_client::plan::{View, deletions, ending, gates, moves, text};
 use windlass_hub::preview::deletions::{Action, Deletion};
 use windlass_hub::preview::{Cluster, Decided, Fate};
 use windlass_plan::identifier::id_of;
@@ -52,13 +52,14 @@ pub fn page(
 
 fn plan(view: &View) -> Markup {
     let preview = &view.preview;
-    let switches = view.switch_text();
+    let (switches, moves) = (view.switch_text(), moves::text(&view.moves, false));
     html! {
         h2 { (preview.kind) " " (preview.name) " " span.tag { @if preview.exists { "exists" } @else { "would be new" } } }
         @for warning in &view.warnings { p.notice { (long(warning)) } }
         @if let Some(scheduled) = &preview.scheduled { p { (condition(scheduled)) } }
         @if !view.deletions.is_empty() { (deleted(&view.deletions)) }
         @if let Some(deleting) = &preview.deleting { (code(ending::of(deleting))) }
+        @if !moves.is_empty() { (code(moves.trim())) }
         @if let Some(found) = &preview.decided { (decided(found, view.gates.as_ref())) } @else if let Some(found) = &view.gates { (gated(found)) }
         @if !switches.is_empty() { (code(switches.trim())) }
     }

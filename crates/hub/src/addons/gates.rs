@@ -175,6 +175,28 @@ mod tests {
 
     use super::*;
 
+    #[test]
+    fn the_message_says_why_the_placement_cannot_move_or_divide() {
+        let rows = [
+            ("Failover", "False", "Available. Why"),
+            ("Rebalance", "False", "Available. Why"),
+            ("ReplicasDivided", "False", "Available. Why"),
+            ("Failover", "True", "Available."),
+            ("Ready", "False", "Available."),
+        ];
+        for (type_, status, expected) in rows {
+            let condition = json!({"type": type_, "status": status, "reason": "R", "message": "Why",
+                "lastTransitionTime": "2027-01-01T00:00:00Z"});
+            let mut placement = Placement::new("p", Default::default());
+            placement.status = serde_json::from_value(json!({"conditions": [condition]})).unwrap();
+            let placed = with_obstacles(&placement, Placed::Available("Available.".to_owned()));
+            assert!(
+                matches!(placed, Placed::Available(message) if message == expected),
+                "{type_}"
+            );
+        }
+    }
+
     fn addon(annotations: &Value, placement: &Value) -> Addon {
         let spec = json!({"chart": {"repository": "r", "name": "c"}, "namespace": "n", "placement": placement});
         let addon = json!({"metadata": {"name": "a", "annotations": annotations}, "spec": spec});

@@ -144,7 +144,7 @@ pub(super) fn with_custom(
 }
 
 /// Returns a function that sets conditions in the given list.
-pub(super) fn condition_setter(
+pub(crate) fn condition_setter(
     list: &mut Vec<Condition>,
     observed_generation: Option<i64>,
     now: Timestamp,
@@ -259,7 +259,7 @@ pub(crate) fn agent_mut(status: &mut MemberClusterStatus) -> Option<&mut AgentSt
     agents.find(|agent| agent.type_ == MEMBER_AGENT)
 }
 
-pub(super) fn conditions_of(cluster: &MemberCluster) -> &[Condition] {
+pub(crate) fn conditions_of(cluster: &MemberCluster) -> &[Condition] {
     let status = cluster.status.as_ref();
     status
         .and_then(|s| s.conditions.as_deref())

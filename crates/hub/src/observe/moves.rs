@@ -27,7 +27,7 @@ impl MoveMetrics {
         // Without a series at 0, `increase` would miss the first move.
         for reason in [Failover, Return, Rebalance, Eviction] {
             for phase in [Phase::Started, Phase::Finished, Phase::Cancelled] {
-                moves.with_label_values(&[reason.as_str(), word(phase)]);
+                moves.with_label_values(&[reason.as_str(), phase.as_str()]);
             }
         }
         let brake = IntGauge::new(
@@ -40,18 +40,10 @@ impl MoveMetrics {
     }
 }
 
-const fn word(phase: Phase) -> &'static str {
-    match phase {
-        Phase::Started => "Started",
-        Phase::Cancelled => "Cancelled",
-        _ => "Finished",
-    }
-}
-
 impl Observer {
     /// Reports a step of a move, after its binding was written.
     pub(crate) fn moved(&self, placement: &Placement, step: &Step) {
-        let (reason, phase) = (step.reason.as_str(), word(step.phase));
+        let (reason, phase) = (step.reason.as_str(), step.phase.as_str());
         self.moves.moves.with_label_values(&[reason, phase]).inc();
         let transition = Transition {
             cluster: Some(step.from.clone()),

@@ -2,12 +2,14 @@
 
 use windlass_api::Condition;
 use windlass_plan::placement::forecast::{self, Forecast};
-use windlass_plan::placement::gates::Gates;
 use windlass_plan::placement::picture::Picture;
 use windlass_plan::placement::plan::{self, PlacementPlan};
+use windlass_scheduler::Schedule;
 
 use super::HubState;
+use super::division::{self, Records};
 use super::gates::GateState;
+use super::moves::{self, Moves};
 use super::runs::{self, RunStep};
 use super::simulate::{self, Broken, Rollout};
 
@@ -18,6 +20,9 @@ pub(super) struct Course {
     /// The placement's conditions after the rollout, if every cluster becomes ready. Update runs don't advance.
     pub conditions: Vec<Condition>,
     pub forecast: Option<Forecast>,
+    pub moves: Moves,
+    /// The selected clusters and their shares of replicas at the end, if the placement can move.
+    pub end: Option<(Schedule, Records)>,
 }
 
 impl Course {
@@ -29,15 +34,22 @@ impl Course {
             update_runs: runs::next(&live.picture, &plan.runs),
             conditions: conditions(&plan::plan(&without_runs(ended))),
             forecast: None,
+            moves: Moves::default(),
+            end: None,
         }
     }
 
     /// The course of a placement with a class or dependencies.
     pub fn gated(live: &HubState, broken: &Broken, source: &GateState) -> Self {
-        let gates = Gates::read(&live.picture, source);
-        let (rollout, ended) = simulate::gated_rollout(live, broken, &gates);
+        let gates = forecast::gates(&live.picture, source);
+        let ended = simulate::gated_rollout(live, broken, &gates);
+        let bindings = (&live.picture.bindings[..], &ended.picture.bindings[..]);
+        let moves = Moves {
+            replicas: moves::replicas(bindings, &ended.picture.unreachable),
+            moves: ended.moves,
+        };
         let next = forecast::settle(live.picture.clone(), source);
-        let end = forecast::settle(without_runs(ended), source);
+        let end = forecast::settle(without_runs(ended.picture), source);
         // A run starts from the present state. A rolling update continues until a gate stops it.
         let decisive = if live.picture.is_external() {
             &next
@@ -45,7 +57,13 @@ impl Course {
             &end
         };
         Self {
-            rollout,
+            rollout: ended.rollout,
+            moves,
+            end: forecast::can_move(&live.picture, &gates).then(|| {
+                let (picture, plan) = (end.picture(), end.plan());
+                let bindings = plan.bindings.after(&picture.bindings, picture.now);
+                (plan.schedule.clone(), division::records(&bindings))
+            }),
             update_runs: runs::next(next.picture(), &next.plan().runs),
             conditions: conditions(end.plan()),
             forecast: Some(decisive.forecast()),

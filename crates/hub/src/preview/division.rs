@@ -7,9 +7,6 @@ use kube::{Client, ResourceExt};
 use windlass_api::division::REPLICAS;
 use windlass_api::scoped::Binding;
 use windlass_cluster::{ApiError, Discovery};
-use windlass_plan::placement::gates::Gates;
-use windlass_plan::placement::picture::Picture;
-use windlass_plan::placement::plan::plan_gated;
 use windlass_plan::workloads::{Workloads, any_asks};
 
 use super::HubState;
@@ -62,17 +59,4 @@ pub(super) fn records(bindings: &[Arc<Binding>]) -> Records {
         stays.then(|| (binding.spec.target_cluster.clone(), text.clone()))
     };
     bindings.iter().filter_map(record).collect()
-}
-
-/// The records that the clusters have after the next plan.
-pub(super) fn planned(picture: &Picture, gates: &Gates) -> Records {
-    if gates
-        .workloads
-        .as_ref()
-        .is_some_and(|it| it.divided.is_empty() && it.unknown.is_empty())
-    {
-        return Records::new();
-    }
-    let (plan, _) = plan_gated(picture, None, gates);
-    records(&plan.bindings.after(&picture.bindings, picture.now))
 }

@@ -22,11 +22,12 @@ use windlass_gates::{Class, Problem};
 use windlass_health::Rules;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::placement_of_run;
+use windlass_plan::placement::forecast;
 use windlass_plan::placement::gates::{Gates, Source};
 use windlass_plan::workloads::Workloads;
 
 use super::live::list;
-use super::{HubState, division};
+use super::{HubState, division, stored};
 use crate::addons::gates::copy;
 use crate::caches::addons::name_of;
 use crate::caches::scoped::api_in;
@@ -48,6 +49,12 @@ impl Proposed {
     /// Validates a new or changed class, and adds it. This compiles its health rules, so it can take a moment.
     pub fn add_class(&mut self, class: PlacementClass) {
         self.classes.insert(class.name_any(), validate(class));
+    }
+
+    /// Whether a class with this name is new or changed.
+    #[must_use]
+    pub fn has_class(&self, name: &str) -> bool {
+        self.classes.contains_key(name)
     }
 
     /// The name of each invalid class, and its first mistake.
@@ -115,6 +122,11 @@ pub async fn read(
                 true => division::read(client, live).await?,
                 false => Some(Arc::default()),
             };
+            if forecast::can_move(&live.picture, &Gates::read(&live.picture, &state)) {
+                state
+                    .warnings
+                    .extend(stored::read_for_moves(client, live).await?);
+            }
             return Ok(state);
         }
         for item in missing {

@@ -9,14 +9,18 @@ mod deleting;
 pub mod deletions;
 mod division;
 pub mod gates;
+mod health;
 mod live;
+pub mod moves;
 pub mod runs;
 pub mod simulate;
+mod stored;
 pub mod tenant;
 #[cfg(test)]
 mod tests;
 mod timing;
 mod variants;
+pub mod without;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -36,8 +40,8 @@ use windlass_api::{Condition, text};
 use windlass_plan::content::Content;
 use windlass_plan::identifier::identifier;
 use windlass_plan::overrides::resolved::placement_key;
-use windlass_plan::placement::forecast::Forecast;
-use windlass_plan::placement::plan;
+use windlass_plan::placement::forecast::{self, Forecast};
+use windlass_plan::placement::plan::{self, PlacementPlan};
 use windlass_plan::placement::policy::verdict;
 use windlass_plan::placement::status::standing;
 use windlass_plan::removal::selected;
@@ -51,14 +55,16 @@ use windlass_status::freshness::lag;
 
 use self::course::Course;
 pub use self::deleting::{Deleting, Leaving, Outcome};
+use self::division::Records;
 pub use self::division::ignore_scaling;
 use self::gates::GateState;
 pub use self::live::{Proposal, left_out, read, with_assumed_heartbeats};
+use self::moves::Moves;
 pub use self::runs::RunStep;
+use self::simulate::Broken;
 pub use self::simulate::{Change, End, Kind, Rollout};
 pub use self::timing::timing_warning;
 pub use self::variants::Rendered;
-use windlass_plan::placement::gates::Gates;
 use windlass_plan::placement::picture::Picture;
 
 use crate::caches::overrides::without_effect::Meant;
@@ -264,22 +270,35 @@ pub fn preview_gated(
     gates: &GateState,
     now: Timestamp,
 ) -> (Preview, Option<Forecast>) {
+    let (preview, forecast, _) = preview_moves(live, gates, now);
+    (preview, forecast)
+}
+
+/// As [`preview_gated`]. Also returns the placement's moves and its divided replicas.
+#[must_use]
+pub fn preview_moves(
+    live: &HubState,
+    gates: &GateState,
+    now: Timestamp,
+) -> (Preview, Option<Forecast>, Moves) {
     let placement = &*live.picture.placement;
     let has_gates = class_of(placement).is_some() || dependencies_of(placement).next().is_some();
-    preview_with(live, has_gates.then_some(gates), now)
+    let is_needed = has_gates || forecast::can_move(&live.picture, &Default::default());
+    let (preview, forecast, moves) = preview_with(live, is_needed.then_some(gates), now);
+    (preview, forecast.filter(|_| has_gates), moves)
 }
 
 fn preview_with(
     live: &HubState,
     gates: Option<&GateState>,
     now: Timestamp,
-) -> (Preview, Option<Forecast>) {
+) -> (Preview, Option<Forecast>, Moves) {
     let deleting = deleting::of(live, now);
     let (condition, decided) = match &live.selection {
         _ if deleting.is_some() => (None, None),
         Ok(selection) => {
-            let (condition, decided, forecast) = decide(live, selection, gates, now);
-            (condition, Some((decided, forecast)))
+            let (condition, decided, rest) = decide(live, selection, gates, now);
+            (condition, Some((decided, rest)))
         }
         Err(SelectError::User(message)) => {
             let condition = scheduled(live, Scheduling::InvalidSelectors(message), now);
@@ -291,7 +310,8 @@ fn preview_with(
             | SelectError::Api { message, .. },
         ) => (scheduled(live, Scheduling::Undecided(message), now), None),
     };
-    let (decided, forecast) = decided.unzip();
+    let (decided, rest) = decided.unzip();
+    let (forecast, moves) = rest.unwrap_or_default();
     let preview = Preview {
         kind: live.picture.placement.kind_text().to_owned(),
         namespace: live.picture.placement.namespace(),
@@ -301,7 +321,7 @@ fn preview_with(
         scheduled: condition,
         decided,
     };
-    (preview, forecast.flatten())
+    (preview, forecast, moves)
 }
 
 /// The state of a cluster when the rollout is complete.
@@ -349,7 +369,7 @@ fn decide(
     selection: &Selection,
     gates: Option<&GateState>,
     now: Timestamp,
-) -> (Option<Condition>, Decided, Option<Forecast>) {
+) -> (Option<Condition>, Decided, (Option<Forecast>, Moves)) {
     let plan = plan::plan(&live.picture);
     let (_, reason) = verdict(&plan.schedule);
     let mut messages = vec![plan.schedule.message.clone()];
@@ -365,22 +385,8 @@ fn decide(
     };
     let condition = scheduled(live, scheduling, now);
     let new = plan.creates_snapshot();
-    let read = gates.map(|gates| Gates::read(&live.picture, gates));
-    let records = read.map(|gates| division::planned(&live.picture, &gates));
-    let variants = variants::of(live, &plan.schedule, &content, &records.unwrap_or_default());
-    let broken = variants.iter().flat_map(|variant| {
-        let refusal = variant.fault.iter().map(Fault::refusal);
-        refusal.flat_map(|refusal| {
-            let clusters = variant.clusters.iter().cloned();
-            clusters.map(move |cluster| (cluster, refusal.clone()))
-        })
-    });
-    let broken = broken.collect_map();
+    let (course, schedule, variants) = follow(live, gates, &plan, &content);
     let manifests = selection.manifests.iter();
-    let course = match gates {
-        Some(gates) => Course::gated(live, &broken, gates),
-        None => Course::of(live, &broken, &plan),
-    };
     let decided = Decided {
         snapshot: Version {
             name: plan.latest.name,
@@ -388,15 +394,52 @@ fn decide(
             new,
         },
         resources: manifests.map(|manifest| identifier(manifest)).collect(),
-        idle_overrides: idle(live, &content, &plan.schedule),
-        clusters: clusters(&plan.schedule, &live.picture.bindings),
+        idle_overrides: idle(live, &content, &schedule),
+        clusters: clusters(&schedule, &live.picture.bindings),
         variants,
         pending: live.pending.clone(),
         update_runs: course.update_runs,
         conditions: course.conditions,
         rollout: course.rollout,
     };
-    (condition, decided, course.forecast)
+    (condition, decided, (course.forecast, course.moves))
+}
+
+/// Simulates the change. Returns its course, and the selected clusters and their manifests at the end.
+fn follow(
+    live: &HubState,
+    gates: Option<&GateState>,
+    plan: &PlacementPlan,
+    content: &Content,
+) -> (Course, Schedule, Vec<Variant>) {
+    let simulate = |broken: &Broken| match gates {
+        Some(gates) => Course::gated(live, broken, gates),
+        None => Course::of(live, broken, plan),
+    };
+    let first = variants::of(live, &plan.schedule, content, &Records::new());
+    let known = broken(&first);
+    let mut course = simulate(&known);
+    let Some((schedule, records)) = course.end.take() else {
+        return (course, plan.schedule.clone(), first);
+    };
+    // The manifests for a replacement, or with a share of replicas, may have faults of their own.
+    let last = variants::of(live, &schedule, content, &records);
+    let all = broken(&last);
+    if all != known {
+        course = simulate(&all);
+    }
+    (course, schedule, last)
+}
+
+fn broken(variants: &[Variant]) -> Broken {
+    let broken = variants.iter().flat_map(|variant| {
+        let refusal = variant.fault.iter().map(Fault::refusal);
+        refusal.flat_map(|refusal| {
+            let clusters = variant.clusters.iter().cloned();
+            clusters.map(move |cluster| (cluster, refusal.clone()))
+        })
+    });
+    broken.collect_map()
 }
 
 /// A message for each object that no cluster can apply.

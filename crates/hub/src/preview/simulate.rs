@@ -2,11 +2,12 @@
 //! and plans again until nothing changes.
 //!
 //! The simulation assumes that each reachable cluster becomes ready with its new content. A cluster that has failed
-//! with its current content, or is silent, stays that way.
+//! with its current content, or is silent, stays that way. The timers of failovers and returns run out.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::ResourceExt;
 use serde::Serialize;
@@ -16,17 +17,19 @@ use windlass_plan::binding_status::refused;
 use windlass_plan::overrides::resolved::Lists;
 use windlass_plan::placement::bindings::{BindingPlan, Digests};
 use windlass_plan::placement::forecast;
-use windlass_plan::placement::gates::Gates;
+use windlass_plan::placement::gates::{GatePlan, Gates};
 use windlass_plan::placement::picture::Picture;
-use windlass_plan::placement::plan::PlacementPlan;
+use windlass_plan::placement::plan::{PlacementPlan, plan_gated};
 use windlass_plan::placement::protection::holds_deselected;
+use windlass_plan::placement::runs::sooner;
 use windlass_plan::render::Refusal;
 use windlass_plan::snapshots::LatestSnapshot;
 use windlass_status::assignment::Assignment;
 use windlass_status::digest::Digest;
 use windlass_status::ready::{Facts, Readiness, classify};
 
-use super::HubState;
+use super::moves::{Move, counts};
+use super::{HubState, health};
 
 /// Maximum number of simulated cluster decisions, counted once per cluster and plan. A rollout over thousands of
 /// clusters, one at a time, is not simulated to its end.
@@ -62,7 +65,7 @@ pub struct Change {
 pub enum Kind {
     /// The cluster gets the resources.
     Add,
-    /// The cluster gets another version of the resources, or another apply strategy.
+    /// The cluster gets another version of the resources, another apply strategy, or another share of replicas.
     Update,
     /// The cluster loses the resources.
     Remove,
@@ -95,47 +98,83 @@ pub enum End {
 /// Simulates the rollout. Also returns the picture at its end.
 #[must_use]
 pub fn rollout(live: &HubState, broken: &Broken) -> (Rollout, Picture) {
-    gated_rollout(live, broken, &Gates::default())
+    let ended = gated_rollout(live, broken, &Gates::default());
+    (ended.rollout, ended.picture)
+}
+
+/// The result of a simulation.
+pub(super) struct Ended {
+    pub rollout: Rollout,
+    pub moves: Vec<Move>,
+    pub picture: Picture,
 }
 
 /// As [`rollout`], with the placement's gates. The simulation ends where they hold clusters back.
-pub(super) fn gated_rollout(live: &HubState, broken: &Broken, gates: &Gates) -> (Rollout, Picture) {
-    let opening = forecast::next_opening(&live.picture, gates);
-    let mut simulation = Simulation {
-        picture: live.picture.clone(),
-        bindings: live.picture.bindings.iter().map(by_name).collect(),
-        moved: live.picture.bindings.iter().map(|b| b.name_any()).collect(),
-        digests: Digests::default(),
-    };
-    let mut rollout = Rollout::default();
-    // Each iteration updates or settles a cluster, or passes the end of a waiting period.
+pub(super) fn gated_rollout(live: &HubState, broken: &Broken, gates: &Gates) -> Ended {
+    // The steps must not include what waits for a window.
+    until(
+        live,
+        broken,
+        gates,
+        forecast::next_opening(&live.picture, gates),
+    )
+}
+
+/// As [`gated_rollout`]. It waits only for the timers that end before `limit`.
+pub(super) fn until(
+    live: &HubState,
+    broken: &Broken,
+    gates: &Gates,
+    limit: Option<Timestamp>,
+) -> Ended {
+    let mut simulation = Simulation::of(live, gates);
+    let (mut rollout, mut moves) = (Rollout::default(), Vec::new());
+    rollout.end = End::Unknown;
+    // Each iteration updates or settles a cluster, or passes the end of a waiting period. A move takes several.
     let clusters = live.picture.bindings.len() + live.picture.clusters.len();
-    let max_rounds = 4 * clusters + 16;
+    let max_rounds = (4 * clusters + 16) * if simulation.can_move { 3 } else { 1 };
     for _ in 0..max_rounds.min(MAX_DECISIONS / clusters.max(1)) {
-        simulation.picture.bindings = simulation.bindings.values().cloned().collect();
-        let plan = forecast::rollout(&simulation.picture, gates);
+        let (plan, gated) = simulation.plan(gates);
         let step = changes(&simulation.bindings, &plan);
         if !step.is_empty() {
             rollout.steps.push(step);
         }
+        let delay = simulation
+            .picture
+            .now
+            .duration_since(live.picture.now)
+            .as_secs();
+        moves.extend(
+            gated
+                .moves
+                .steps
+                .into_iter()
+                .map(|step| Move::of(step, delay)),
+        );
         forecast::add_snapshots(&mut simulation.picture, &plan);
-        let moved = simulation.carry_out(live, &plan.bindings);
+        let moved = simulation.carry_out(&plan.bindings);
         let settled = simulation.settle(live, &plan.latest, broken);
-        if moved || settled {
+        if moved || settled || health::permit(&mut simulation.picture, &gated.moves.unhealthy) {
             continue;
         }
-        // The steps must not include what waits for a window.
-        let wake_at = plan.bindings.wake_at;
-        match wake_at.filter(|at| opening.is_none_or(|opening| *at < opening)) {
-            Some(at) if at > simulation.picture.now => simulation.picture.now = at,
-            _ => {
+        let wake_at = sooner(plan.bindings.wake_at, gated.wake_at);
+        match wake_at
+            .filter(|at| *at > simulation.picture.now && limit.is_none_or(|limit| *at < limit))
+        {
+            Some(at) if simulation.can_move => health::wait_until(&mut simulation.picture, at),
+            Some(at) => simulation.picture.now = at,
+            None => {
                 rollout.end = simulation.end(live, &plan, broken);
-                return (rollout, simulation.ended());
+                break;
             }
         }
     }
-    rollout.end = End::Unknown;
-    (rollout, simulation.ended())
+    let picture = simulation.ended();
+    Ended {
+        rollout,
+        moves,
+        picture,
+    }
 }
 
 /// The changes that a plan makes on clusters, in the order of its writes.
@@ -185,6 +224,9 @@ pub(super) fn is_in_progress(picture: &Picture, binding: &Binding, digest: Optio
 }
 
 fn differs(old: &Binding, next: &Binding) -> bool {
+    if counts(old) != counts(next) {
+        return true;
+    }
     let (old, next) = (&old.spec, &next.spec);
     // Writing out the defaults of a strategy keeps the assignment, but still changes the binding.
     Assignment::of(old) != Assignment::of(next) || old.apply_strategy != next.apply_strategy
@@ -198,15 +240,48 @@ struct Simulation {
     /// Names of the bindings that have changed since the last check whether their clusters are ready.
     moved: BTreeSet<String>,
     digests: Digests,
+    can_move: bool,
 }
 
 impl Simulation {
+    fn of(live: &HubState, gates: &Gates) -> Self {
+        let (mut picture, can_move) = (
+            live.picture.clone(),
+            forecast::can_move(&live.picture, gates),
+        );
+        if can_move {
+            health::silence(&mut picture);
+            // The whole plan would also compute the status, and take the steps of update runs.
+            picture.status_waits = true;
+            for open in &mut picture.runs {
+                open.is_stuck = true;
+            }
+        }
+        Self {
+            bindings: picture.bindings.iter().map(by_name).collect(),
+            moved: picture.bindings.iter().map(|b| b.name_any()).collect(),
+            digests: Digests::default(),
+            picture,
+            can_move,
+        }
+    }
+
+    fn plan(&mut self, gates: &Gates) -> (PlacementPlan, GatePlan) {
+        self.picture.bindings = self.bindings.values().cloned().collect();
+        match self.can_move {
+            true => plan_gated(&self.picture, None, gates),
+            false => (forecast::rollout(&self.picture, gates), GatePlan::default()),
+        }
+    }
+
     /// Carries out the writes of bindings. Returns whether there were any.
-    fn carry_out(&mut self, live: &HubState, plan: &BindingPlan) -> bool {
+    fn carry_out(&mut self, plan: &BindingPlan) -> bool {
         for next in plan.create.iter().chain(&plan.replace) {
             let mut next = next.clone();
             let generation = next.metadata.generation.unwrap_or_default();
-            next.metadata.generation = Some(generation + 1);
+            let old = self.bindings.get(&next.name_any());
+            let is_new = old.is_none_or(|old| old.spec != next.spec);
+            next.metadata.generation = Some(generation + i64::from(is_new));
             self.moved.insert(next.name_any());
             self.bindings.insert(next.name_any(), Arc::new(next));
         }
@@ -218,7 +293,7 @@ impl Simulation {
         // A reachable cluster completes a removal at once. A cluster outside the fleet has nothing to remove.
         self.bindings.retain(|_, binding| {
             binding.metadata.deletion_timestamp.is_none()
-                || live
+                || self
                     .picture
                     .unreachable
                     .contains(&binding.spec.target_cluster)
@@ -239,14 +314,18 @@ impl Simulation {
                 latest,
                 &live.picture.overrides,
             );
+            // A replacement, or another share of replicas, may come with an earlier version.
+            let snapshot = binding.spec.resource_snapshot_name.clone();
             let on_its_way = holds(binding)
-                && binding.spec.resource_snapshot_name == latest.name
+                && (snapshot == latest.name || self.can_move && digest.is_some())
                 && is_in_progress(&self.picture, binding, digest);
             if on_its_way {
                 // A cluster that waits for its turn still has its earlier overrides, and reaches that earlier state.
                 let has_wanted =
                     || Lists::of(&binding.spec) == live.picture.overrides.lists(&binding.spec);
-                let refusal = broken.get(&binding.spec.target_cluster);
+                let refusal = broken
+                    .get(&binding.spec.target_cluster)
+                    .filter(|_| snapshot == latest.name);
                 let refusal =
                     refusal.filter(|why| matches!(why, Refusal::Content(_)) || has_wanted());
                 let status = match (refusal, digest) {
@@ -254,7 +333,7 @@ impl Simulation {
                         refused::status(binding, digest, &latest.name, refusal, self.picture.now)
                     }
                     _ => {
-                        let about = digest.map(|digest| (digest, latest.name.as_str()));
+                        let about = digest.map(|digest| (digest, snapshot.as_str()));
                         refused::arrived(binding, about, self.picture.now)
                     }
                 };
@@ -267,6 +346,7 @@ impl Simulation {
 
     fn ended(mut self) -> Picture {
         self.picture.bindings = self.bindings.into_values().collect();
+        self.picture.status_waits = false;
         self.picture
     }
 
@@ -289,7 +369,7 @@ impl Simulation {
         };
         let waiting = clusters(&|b| plan.bindings.held.contains(&b.name_any()) || unscheduled(b));
         let silent =
-            clusters(&|b| holds(b) && live.picture.unreachable.contains(&b.spec.target_cluster));
+            clusters(&|b| holds(b) && self.picture.unreachable.contains(&b.spec.target_cluster));
         let faulty = |b: &Binding| broken.get(&b.spec.target_cluster).filter(|_| holds(b));
         let failing = clusters(&|b| matches!(faulty(b), Some(Refusal::Override(_))));
         let refusing = clusters(&|b| matches!(faulty(b), Some(Refusal::Content(_))));

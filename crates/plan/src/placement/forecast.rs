@@ -13,6 +13,9 @@ use kube_core::ResourceExt;
 use serde::Serialize;
 use windlass_api::class::{AUTO_RUN_RECORD, GateReason, class_of};
 use windlass_api::collections::StableSort;
+use windlass_api::division::REPLICAS;
+use windlass_api::moves::{FAILED_OVER, MOVES_TO, REBALANCE, REPLACES};
+use windlass_api::scoped::Binding;
 use windlass_api::{Time, names, text};
 use windlass_gates::Problem;
 
@@ -23,6 +26,7 @@ use super::gates::succeeded::has_latest;
 use super::gates::{GatePlan, Gates, Source};
 use super::picture::Picture;
 use super::plan::{PlacementPlan, gated_rollout, plan_gated};
+use crate::brake::Brake;
 use crate::removal::selected;
 use crate::snapshots::{Groups, meta_of};
 
@@ -118,6 +122,28 @@ pub struct Settled {
     gated: GatePlan,
 }
 
+/// The gates for a preview. The picture must have the whole fleet.
+#[must_use]
+pub fn gates(picture: &Picture, source: &dyn Source) -> Gates {
+    let mut gates = Gates::read(picture, source);
+    gates.skips_delay = true;
+    gates.brake = Brake::of(&picture.clusters);
+    gates
+}
+
+/// Whether a placement can move or divides replicas, or has done so. [`rollout`] is then only a part of its plan.
+#[must_use]
+pub fn can_move(picture: &Picture, gates: &Gates) -> bool {
+    let spec = gates.class().map(|class| class.spec());
+    let has_record = |binding: &Arc<Binding>| {
+        let mut keys = [REPLACES, FAILED_OVER, MOVES_TO, REPLICAS].into_iter();
+        keys.any(|key| binding.annotations().contains_key(key))
+    };
+    spec.is_some_and(|spec| spec.failover.is_some() || spec.replicas.is_some())
+        || picture.placement.annotations().contains_key(REBALANCE)
+        || picture.bindings.iter().any(has_record)
+}
+
 /// As [`super::plan::rollout`], with the placement's gates.
 #[must_use]
 pub fn rollout(picture: &Picture, gates: &Gates) -> PlacementPlan {
@@ -149,14 +175,13 @@ pub fn add_snapshots(picture: &mut Picture, plan: &PlacementPlan) {
 pub fn settle(mut picture: Picture, source: &dyn Source) -> Settled {
     // Only an automatic run waits for these writes, and under another strategy they would be the rollout itself.
     if picture.is_external() {
-        let first = rollout(&picture, &Gates::read(&picture, source));
+        let first = rollout(&picture, &gates(&picture, source));
         add_snapshots(&mut picture, &first);
         picture.bindings = first.bindings.after(&picture.bindings, picture.now);
     }
     let mut records = 0..RECORDS;
     loop {
-        let mut gates = Gates::read(&picture, source);
-        gates.skips_delay = true;
+        let gates = gates(&picture, source);
         let (plan, mut gated) = plan_gated(&picture, None, &gates);
         let Some(record) = records.next().and_then(|_| gated.record.take()) else {
             return Settled {

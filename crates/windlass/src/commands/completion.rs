@@ -128,7 +128,7 @@ fn with_names(command: Command) -> Command {
     let complete = |arg: Arg| {
         let names = match (name.as_str(), arg.get_id().as_str()) {
             (_, "placement" | "what") => Names::Placements,
-            (_, "cluster") | ("drain" | "leave" | "migrate" | "uncordon", "name") => {
+            (_, "cluster" | "without") | ("drain" | "leave" | "migrate" | "uncordon", "name") => {
                 Names::Clusters
             }
             (_, "run") => Names::Runs,

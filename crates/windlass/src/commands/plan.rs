@@ -10,10 +10,12 @@ use serde_json::Value;
 use windlass_client::Failure;
 use windlass_client::plan::files::Files;
 use windlass_client::plan::input::Input;
+use windlass_client::plan::without::{Subject, WhatIf};
 use windlass_client::plan::{View, left_out, proposal};
 use windlass_views::naming::{self, fleet_name};
 use windlass_views::reference::{PLACEMENTS, Reference};
 
+use crate::exit::Exit;
 use crate::flags::connection::Connection;
 use crate::flags::members::MemberAccess;
 use crate::flags::reference;
@@ -27,6 +29,7 @@ use crate::terminal::output::Output;
   windlass plan web --set spec.policy.numberOfClusters=5
   windlass plan web -n team -f changed.yaml -o json
   windlass plan web --delete -f renamed.yaml    preview the deletion of web, after renamed.yaml is applied
+  windlass plan --without east                  preview what happens to all placements if cluster east fails
 
 The command changes nothing. It does not check rules that only the API server can check; for these, use
 kubectl apply --dry-run=server.")]
@@ -48,6 +51,9 @@ pub struct Args {
     /// Preview the deletion of PLACEMENT. Nothing is deleted.
     #[arg(long, requires = "placement")]
     delete: bool,
+    /// Preview what happens if this cluster fails; can be repeated. Without PLACEMENT, this covers all placements.
+    #[arg(long, value_name = "CLUSTER", conflicts_with_all = ["delete", "manifests"])]
+    without: Vec<String>,
     #[command(flatten)]
     connection: Connection,
     #[command(flatten)]
@@ -69,7 +75,10 @@ pub struct Args {
 impl Args {
     pub fn check(&self) -> Result<(), Failure> {
         match (&self.placement, &self.file[..]) {
-            (None, []) => Err(proposal::UNNAMED.into()),
+            (None, []) if self.without.is_empty() => Err(proposal::UNNAMED.into()),
+            (None, _) if !self.without.is_empty() && !self.set.is_empty() => {
+                Err(Exit::usage("with --without, --set needs the name of a placement").into())
+            }
             _ => Ok(()),
         }
     }
@@ -143,7 +152,27 @@ async fn input(args: &Args, registry: &Registry) -> Result<(Client, Input), Fail
     Ok((client, input.with(files.others)))
 }
 
+/// Answers "what if these clusters fail?".
+async fn what_if(args: &Args) -> Result<(), Failure> {
+    let (registry, filter) = (Registry::new(), args.selection.filter()?);
+    let (client, subject) = if args.placement.is_some() {
+        let (client, input) = input(args, &registry).await?;
+        (client, Subject::One(input, args.set.clone()))
+    } else {
+        let files = Files::read(&args.file, true)?;
+        let client = reader(&args.connection.files(), &registry, true).await?;
+        let namespace = args.namespace.clone().filter(|it| !it.is_empty());
+        (client, Subject::Fleet(files, namespace))
+    };
+    let answer = WhatIf::read(&client, &args.without, subject, &filter).await?;
+    let text = answer.text(args.all || args.output == Output::Wide);
+    args.output.print(&text, &answer, answer.names())
+}
+
 pub async fn run(args: Args) -> Result<(), Failure> {
+    if !args.without.is_empty() {
+        return what_if(&args).await;
+    }
     let (registry, filter) = (Registry::new(), args.selection.filter()?);
     let (client, input) = input(&args, &registry).await?;
     let own = args.members.credentials(&args.connection.files(), None)?;

@@ -21,7 +21,7 @@ pub fn guard_rails_reject_tenant_attacks(fleet: &Fleet) {
     let own = "belong in namespace fleet-system only";
     let of_fleet = "it belongs to the fleet";
     let only_hub = "only the hub does";
-    let rows: [(&str, &str, &str, &str); 35] = [
+    let rows: [(&str, &str, &str, &str); 37] = [
         ("tenant", "create -f -", &planted, own),
         ("admin", "create -f -", &planted, own),
         (
@@ -178,6 +178,18 @@ pub fn guard_rails_reject_tenant_attacks(fleet: &Fleet) {
         ),
         (
             "tenant",
+            "annotate cluster member-1 windlass.dev/lost=true",
+            "",
+            "windlass.dev/lost",
+        ),
+        (
+            "tenant",
+            &at("annotate crb BINDING windlass.dev/moves-to=member-2"),
+            "",
+            "only the resource snapshot, overrides and state of a binding",
+        ),
+        (
+            "tenant",
             "annotate cluster member-1 windlass.dev/migrate-to=pull",
             "",
             "windlass.dev/migrate-to",
@@ -267,7 +279,7 @@ pub fn guard_rails_allow_routine_requests(fleet: &Fleet) {
         "hub",
         &pod("fleet-system").replace("name: a,", "name: held,"),
     );
-    let rows: [(&str, &str, &str); 18] = [
+    let rows: [(&str, &str, &str); 20] = [
         (
             "tenant",
             "patch pod held -n fleet-system --subresource=status -p {\"metadata\":{\"annotations\":{\"cni\":\"10.0.0.1\"}}}",
@@ -278,6 +290,16 @@ pub fn guard_rails_allow_routine_requests(fleet: &Fleet) {
         ("tenant", "create secret generic mine -n shop", ""),
         ("tenant", "create -f -", &placement("mine", "name: shop")),
         ("tenant", "delete crp shop", ""),
+        (
+            "tenant",
+            "annotate crp shop windlass.dev/rebalance={\"moves\":[]}",
+            "",
+        ),
+        (
+            "admin",
+            "annotate cluster member-1 windlass.dev/lost=true",
+            "",
+        ),
         ("tenant", "label cluster member-1 zone=b", ""),
         (
             "tenant",

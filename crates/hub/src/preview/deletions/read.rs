@@ -6,20 +6,19 @@ use std::sync::Arc;
 
 use futures::FutureExt;
 use futures::future::join_all;
-use kube::{Api, Client, ResourceExt};
+use kube::{Api, Client};
 use windlass_api::collections::CollectMap;
 use windlass_api::placement::ResourceSelectorTerm;
-use windlass_api::scoped::{Placement, Scope, Snapshot};
+use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP};
 use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, clock};
-use windlass_plan::content::{Content, hashes_of, sources_of};
-use windlass_plan::render::{self, Origin};
-use windlass_plan::snapshots::Group;
+use windlass_plan::render;
 use windlass_render::manifest::ManifestId;
 
 use super::super::HubState;
 use super::super::live::{self, Proposal};
+use super::super::stored::content;
 use super::dropped::{
     Earlier, Loss, Next, has_delivered, losses, reports_diff, snapshots_on_cluster,
 };
@@ -106,27 +105,6 @@ async fn earlier(client: &Client, live: &HubState) -> Result<Earlier, ApiError> 
         None => None,
     };
     Ok(Earlier { contents, found })
-}
-
-async fn content(
-    client: &Client,
-    live: &HubState,
-    (index, group): (u64, &Group),
-) -> Result<Content, ApiError> {
-    let key = live.picture.key();
-    let api: Api<Snapshot> = api_in(client.clone(), &key.namespace);
-    let (mut objects, mut origins) = (Vec::new(), Vec::new());
-    let names: Vec<String> = group.objects().map(|part| part.name_any()).collect();
-    for (part, name) in names.iter().enumerate() {
-        let snapshot = api.get(name).await.map_err(ApiError::from_kube)?;
-        let sources = sources_of(&snapshot).into_iter();
-        origins.extend(sources.map(|source| Origin { part, source }));
-        let selected = snapshot.spec.selected_resources.into_iter();
-        objects.extend(selected.map(|raw| raw.0));
-    }
-    let hashes = hashes_of(&objects);
-    let opened = render::open_stored(group, objects, &origins, &live.filter);
-    Ok(opened.into_content(key, (index, group), hashes))
 }
 
 /// The objects that the selectors find, without those that protection keeps.

@@ -1,0 +1,109 @@
+//! Finds the moves of a rebalance, and what has become of them. It only reads.
+
+use kube::{Api, Client};
+use serde::Serialize;
+use windlass_api::moves::{REBALANCE, Route, is_failed_over, is_moving_away};
+use windlass_api::scoped::{Binding, Placement};
+use windlass_api::{ObjectKey, labels};
+use windlass_cluster::ApiError;
+use windlass_hub::ApiFilter;
+use windlass_hub::caches::scoped::api_in;
+use windlass_hub::preview::{self, Proposal};
+
+use crate::{Failure, api_failure, objects};
+
+/// A move of a rebalance.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Move {
+    /// The two clusters.
+    #[serde(flatten)]
+    pub route: Route,
+    /// How far the move is.
+    pub state: State,
+}
+
+/// How far a move is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub enum State {
+    /// The new cluster has no copy, or one that has failed or is being removed.
+    NotStarted,
+    /// Both clusters have a copy.
+    Added,
+    /// Only the new cluster has a copy.
+    Moved,
+}
+
+impl Move {
+    /// The state of a move, according to the placement's bindings.
+    #[must_use]
+    pub fn of(route: &Route, bindings: &[Binding]) -> Self {
+        let on = |cluster: &str| {
+            let mut staying = bindings
+                .iter()
+                .filter(|it| it.metadata.deletion_timestamp.is_none());
+            staying.find(|binding| binding.spec.target_cluster == cluster)
+        };
+        let serves = on(&route.to).is_some_and(|it| !is_failed_over(it) && !is_moving_away(it));
+        let state = match (on(&route.from).is_some(), serves) {
+            (_, false) => State::NotStarted,
+            (true, true) => State::Added,
+            (false, true) => State::Moved,
+        };
+        let route = route.clone();
+        Self { route, state }
+    }
+}
+
+/// The moves to the clusters that a placement's policy would choose now, and warnings about what the user can't read.
+///
+/// # Errors
+/// The hub can't be read, or the placement can't be rebalanced.
+pub async fn routes(
+    client: &Client,
+    placement: &Placement,
+    filter: ApiFilter,
+    allow_volumes: bool,
+) -> Result<(Vec<Route>, Vec<String>), Failure> {
+    let proposal = Proposal {
+        placement: placement.clone(),
+        exists: true,
+        filter,
+    };
+    let failed = |error: ApiError| {
+        match error {
+        ApiError::Rejected(why) => format!(
+            "{why}; to choose clusters, this command must read the fleet. Without these rights, name the moves in \
+             the placement's annotation {REBALANCE} (docs/failover.md)"
+        )
+        .into(),
+        error => api_failure("reading the hub", &error),
+    }
+    };
+    let mut live = preview::read(client, proposal).await.map_err(failed)?;
+    let gates = preview::gates::read(client, &mut live, Default::default()).await;
+    let gates = gates.map_err(failed)?;
+    let routes = preview::moves::rebalance(client, &mut live, &gates, allow_volumes).await;
+    Ok((routes.map_err(failed)??, gates.warnings().to_vec()))
+}
+
+/// Reads how far each move is.
+///
+/// # Errors
+/// The bindings can't be read.
+pub async fn progress(
+    client: &Client,
+    placement: &ObjectKey,
+    routes: &[Route],
+) -> Result<Vec<Move>, Failure> {
+    let api: Api<Binding> = api_in(client.clone(), &placement.namespace);
+    let label = format!("{}={}", labels::PARENT_PLACEMENT, placement.name);
+    let bindings = objects::list(&api, Some(&label)).await;
+    let bindings = bindings.map_err(|error| api_failure("reading the bindings", &error))?;
+    Ok(routes
+        .iter()
+        .map(|route| Move::of(route, &bindings))
+        .collect())
+}

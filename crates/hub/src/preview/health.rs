@@ -1,0 +1,63 @@
+//! Changes the health of clusters in a simulation, as the hub's member actor would.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use kube::ResourceExt;
+use windlass_aggregator::reachable::unreachable;
+use windlass_api::conditions::Status;
+use windlass_api::member::MemberCluster;
+use windlass_api::moves::FAILOVER_ALLOWED;
+use windlass_plan::placement::picture::Picture;
+use windlass_plan::placement::plan::ineligible;
+use windlass_status::conditions::is_true;
+
+use crate::members::status::{agent_mut, condition_setter, conditions_of};
+
+/// Makes these clusters unhealthy from `now`. Those that already are keep their time.
+pub(super) fn fail(fleet: &mut [Arc<MemberCluster>], names: &BTreeSet<String>, now: Timestamp) {
+    for cluster in fleet.iter_mut().filter(|it| names.contains(&it.name_any())) {
+        let status = Arc::make_mut(cluster).status.get_or_insert_default();
+        let agent = agent_mut(status).map(|agent| agent.conditions.get_or_insert_default());
+        let put = |list| condition_setter(list, None, now)("Healthy", Status::False, "Assumed", "");
+        agent.into_iter().for_each(put);
+        let own = status.conditions.get_or_insert_default();
+        condition_setter(own, None, now)("Healthy", Status::False, "Assumed", "");
+    }
+}
+
+/// Lets no unhealthy cluster answer. The last report of a silent agent says that its cluster is healthy.
+pub(super) fn silence(picture: &mut Picture) {
+    let unhealthy = unreachable(&picture.clusters).into_keys();
+    picture.unreachable.extend(unhealthy.map(str::to_owned));
+}
+
+/// Allows failovers from these clusters, without a wait for their turn. Returns whether that changes anything.
+pub(super) fn permit(picture: &mut Picture, names: &BTreeSet<String>) -> bool {
+    let mut has_changed = false;
+    for cluster in picture.clusters.iter_mut().filter(|_| !names.is_empty()) {
+        if names.contains(&cluster.name_any()) && !is_true(conditions_of(cluster), FAILOVER_ALLOWED)
+        {
+            let status = Arc::make_mut(cluster).status.get_or_insert_default();
+            let list = status.conditions.get_or_insert_default();
+            condition_setter(list, None, picture.now)(
+                FAILOVER_ALLOWED,
+                Status::True,
+                "Assumed",
+                "",
+            );
+            has_changed = true;
+        }
+    }
+    has_changed
+}
+
+/// Lets time pass. The clusters that can get placements now keep sending heartbeats.
+pub(super) fn wait_until(picture: &mut Picture, at: Timestamp) {
+    let silent = ineligible(picture);
+    let names = picture.clusters.iter().map(|cluster| cluster.name_any());
+    let alive = names.filter(|name| !silent.contains(name) && !picture.unreachable.contains(name));
+    picture.heartbeats.extend(alive.map(|name| (name, at)));
+    picture.now = at;
+}

@@ -1,0 +1,94 @@
+//! Reads what only some previews need: the content of snapshots, and the disruption budget.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use kube::{Api, Client, ResourceExt};
+use windlass_api::eviction::ClusterResourcePlacementDisruptionBudget as Budget;
+use windlass_api::scoped::Snapshot;
+use windlass_cluster::ApiError;
+use windlass_cluster::cache::once;
+use windlass_plan::content::{Content, hashes_of, sources_of};
+use windlass_plan::placement::plan;
+use windlass_plan::render::{self, Origin};
+use windlass_plan::snapshots::Group;
+
+use super::{HubState, variants};
+use crate::caches::scoped::api_in;
+
+/// Adds what moves depend on: the versions on the clusters, which may have volumes, and the budget. Returns a warning
+/// for each of them that the user may not read.
+pub(super) async fn read_for_moves(
+    client: &Client,
+    live: &mut HubState,
+) -> Result<Vec<String>, ApiError> {
+    let mut warnings = Vec::new();
+    if let Ok(selection) = &live.selection {
+        let latest = plan::rollout(&live.picture).latest;
+        let content = Arc::new(variants::content(live, &latest, selection));
+        live.picture.contents.insert(latest.name, Some(content));
+    }
+    for name in on_clusters(live) {
+        let group = live.picture.groups.by_name(&name);
+        let found = match group.filter(|(_, group)| group.is_complete()) {
+            Some(group) => content(client, live, group).await.map(Some),
+            None => Ok(None),
+        };
+        let found = match found {
+            Err(ApiError::Rejected(why) | ApiError::NotFound(why)) => {
+                warnings.push(format!(
+                    "can't read snapshot {name}, so this preview assumes that it has volumes. The reason: {why}"
+                ));
+                None
+            }
+            other => other?,
+        };
+        live.picture.contents.insert(name, found.map(Arc::new));
+    }
+    let key = live.picture.key();
+    if key.namespace.is_empty() {
+        match once::get::<Budget>(&Api::all(client.clone()), &key.name).await {
+            Ok(mut found) => live.picture.evictions.budget = found.objects.pop().map(Arc::new),
+            Err(ApiError::Rejected(why)) => warnings.push(format!(
+                "can't read the disruption budget, so this preview ignores it. The reason: {why}"
+            )),
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(warnings)
+}
+
+/// The snapshots that clusters have or are getting, and whose content the picture lacks.
+fn on_clusters(live: &HubState) -> BTreeSet<String> {
+    let names = live.picture.bindings.iter().flat_map(|binding| {
+        let status = binding.status.as_ref();
+        let runs = status.and_then(|it| it.observed_resource_snapshot_name.as_ref());
+        runs.into_iter()
+            .chain([&binding.spec.resource_snapshot_name])
+    });
+    let is_missing =
+        |name: &&String| !name.is_empty() && !live.picture.contents.contains_key(*name);
+    names.filter(is_missing).cloned().collect()
+}
+
+/// The content of a complete snapshot group.
+pub(super) async fn content(
+    client: &Client,
+    live: &HubState,
+    (index, group): (u64, &Group),
+) -> Result<Content, ApiError> {
+    let key = live.picture.key();
+    let api: Api<Snapshot> = api_in(client.clone(), &key.namespace);
+    let (mut objects, mut origins) = (Vec::new(), Vec::new());
+    let names: Vec<String> = group.objects().map(|part| part.name_any()).collect();
+    for (part, name) in names.iter().enumerate() {
+        let snapshot = api.get(name).await.map_err(ApiError::from_kube)?;
+        let sources = sources_of(&snapshot).into_iter();
+        origins.extend(sources.map(|source| Origin { part, source }));
+        let selected = snapshot.spec.selected_resources.into_iter();
+        objects.extend(selected.map(|raw| raw.0));
+    }
+    let hashes = hashes_of(&objects);
+    let opened = render::open_stored(group, objects, &origins, &live.filter);
+    Ok(opened.into_content(key, (index, group), hashes))
+}

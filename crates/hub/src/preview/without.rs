@@ -1,0 +1,165 @@
+//! What would happen to a placement if some clusters failed now, and stayed unhealthy.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use kube::ResourceExt;
+use serde::Serialize;
+use windlass_aggregator::reachable::unreachable;
+use windlass_api::class::{GateCondition, class_of};
+use windlass_api::collections::StableSort;
+use windlass_api::member::MemberCluster;
+use windlass_api::moves::MoveCondition;
+use windlass_api::scoped::{Binding, Placement};
+use windlass_api::text;
+use windlass_plan::brake::Brake;
+use windlass_plan::placement::forecast;
+use windlass_plan::placement::plan::plan_gated;
+use windlass_status::conditions::find;
+use windlass_status::defaults::EffectiveApply;
+
+use super::gates::GateState;
+use super::moves::{self, Moves};
+use super::simulate::{self, Broken, holds};
+use super::{HubState, health};
+
+/// The reason of a placement that has no failover settings.
+pub const NO_FAILOVER: &str = "NoFailover";
+
+/// The clusters that are assumed to fail.
+#[derive(Clone, Debug)]
+pub struct Outage {
+    failing: BTreeSet<String>,
+    /// These clusters, and those that are already unhealthy.
+    unhealthy: BTreeSet<String>,
+    brake: Brake,
+}
+
+/// What an outage does to a placement that is on one of its clusters.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Effect {
+    /// Kind of the placement.
+    pub kind: String,
+    /// Its namespace, if it is namespaced.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub namespace: Option<String>,
+    /// Name of the placement.
+    pub name: String,
+    /// The reason that its condition Failover would have at the end, or [`NO_FAILOVER`].
+    pub reason: String,
+    /// What has happened by then, or why nothing moves.
+    pub message: String,
+    /// The moves, and the replicas after them.
+    #[serde(flatten)]
+    pub moves: Moves,
+    /// The healthy clusters that run the placement at the end. A cluster with no replica of any divided workload
+    /// doesn't count.
+    pub copies: Vec<String>,
+}
+
+impl Outage {
+    /// An outage of these clusters of a fleet.
+    #[must_use]
+    pub fn of(fleet: &[Arc<MemberCluster>], failing: BTreeSet<String>, now: Timestamp) -> Self {
+        let mut fleet = fleet.to_vec();
+        health::fail(&mut fleet, &failing, now);
+        Self {
+            failing,
+            unhealthy: unreachable(&fleet).into_keys().map(str::to_owned).collect(),
+            brake: Brake::of(&fleet),
+        }
+    }
+
+    /// The brake during the outage.
+    #[must_use]
+    pub const fn brake(&self) -> Brake {
+        self.brake
+    }
+
+    /// Whether one of these bindings runs something on a failing cluster.
+    #[must_use]
+    pub fn hits(&self, bindings: &[Arc<Binding>]) -> bool {
+        let mut running = bindings.iter().filter(|binding| runs(binding));
+        running.any(|binding| self.failing.contains(&binding.spec.target_cluster))
+    }
+
+    /// The effect on a placement that can't fail over. It needs no plan.
+    #[must_use]
+    pub fn without_failover(&self, placement: &Placement, bindings: &[Arc<Binding>]) -> Effect {
+        let message = match class_of(placement) {
+            Some(class) => format!("PlacementClass {class} has no spec.failover"),
+            None => "The placement has no class with spec.failover".to_owned(),
+        };
+        Effect {
+            kind: placement.kind_text().to_owned(),
+            namespace: placement.namespace(),
+            name: placement.name_any(),
+            reason: NO_FAILOVER.to_owned(),
+            message,
+            moves: Moves {
+                moves: Vec::new(),
+                replicas: moves::replicas((bindings, bindings), &self.unhealthy),
+            },
+            copies: self.copies(bindings),
+        }
+    }
+
+    /// Simulates the outage for a placement; none if it is not on a failing cluster. If it `is_changed`, that change is
+    /// rolled out first.
+    #[must_use]
+    pub fn simulate(
+        &self,
+        mut live: HubState,
+        gates: &GateState,
+        is_changed: bool,
+    ) -> Option<Effect> {
+        let broken = Broken::new();
+        if is_changed {
+            let gates = forecast::gates(&live.picture, gates);
+            live.picture = simulate::gated_rollout(&live, &broken, &gates).picture;
+        }
+        if !self.hits(&live.picture.bindings) {
+            return None;
+        }
+        health::fail(&mut live.picture.clusters, &self.failing, live.picture.now);
+        health::silence(&mut live.picture);
+        let gates = forecast::gates(&live.picture, gates);
+        let ended = simulate::until(&live, &broken, &gates, None);
+        let (before, after) = (&live.picture.bindings, &ended.picture.bindings);
+        let mut effect = self.without_failover(&live.picture.placement, after);
+        effect.moves = Moves {
+            replicas: moves::replicas((before, after), &self.unhealthy),
+            moves: ended.moves,
+        };
+        let status = plan_gated(&ended.picture, None, &gates).0.status;
+        let conditions = status.and_then(|it| it.conditions).unwrap_or_default();
+        let class = find(&conditions, GateCondition::ClassReady.as_str());
+        let problem = class.filter(|_| gates.class().is_none());
+        if let Some(condition) = find(&conditions, MoveCondition::Failover.as_str()).or(problem) {
+            effect.reason.clone_from(&condition.reason);
+            effect.message.clone_from(&condition.message);
+        }
+        Some(effect)
+    }
+
+    fn copies(&self, bindings: &[Arc<Binding>]) -> Vec<String> {
+        let serves = |binding: &&Arc<Binding>| {
+            let counts = moves::counts(binding);
+            runs(binding)
+                && !self.unhealthy.contains(&binding.spec.target_cluster)
+                && (counts.is_empty() || counts.values().any(|count| *count > 0))
+        };
+        let serving = bindings.iter().filter(serves);
+        let mut names: Vec<_> = serving.map(|it| it.spec.target_cluster.clone()).collect();
+        names.stable_sort_by(|a, b| text::natural_order(a, b));
+        names
+    }
+}
+
+fn runs(binding: &Binding) -> bool {
+    holds(binding)
+        && binding.metadata.deletion_timestamp.is_none()
+        && !EffectiveApply::of(binding.spec.apply_strategy.as_ref()).reports_diff()
+}

@@ -1,0 +1,320 @@
+//! `windlass rebalance`: moves a PickN placement to the clusters that its policy would choose now.
+//!
+//! The command writes the moves to an annotation, and the hub carries them out. The report comes from the bindings, so
+//! it shows what has happened, and not what was requested.
+
+use std::time::Duration;
+
+use kube::{Client, ResourceExt};
+use serde::Serialize;
+use tokio::sync::watch;
+use windlass_api::conditions::Status;
+use windlass_api::moves::{MoveCondition, MoveState, REBALANCE, Rebalance};
+use windlass_api::scoped::Placement;
+use windlass_api::{Condition, ObjectKey, text};
+use windlass_client::rebalance::{Move, State, progress, routes};
+use windlass_client::{Failure, api_failure, objects};
+use windlass_cluster::{ApiError, Cache, Writer, clock};
+use windlass_hub::caches::scoped::api_in;
+use windlass_status::conditions::{find, status};
+use windlass_views::naming::{fleet_name, placement_text};
+use windlass_views::table::line;
+
+use crate::flags::connection::Connection;
+use crate::flags::selection::SelectionFlags;
+use crate::flags::{namespace, reference, values};
+use crate::kubernetes::{update, wait};
+use crate::terminal::output::Output;
+use crate::terminal::stdio::print_line;
+
+const FIELD_MANAGER: &str = "windlass-rebalance";
+
+#[derive(clap::Args)]
+#[command(after_help = "Examples:
+  windlass rebalance web --dry-run    show the moves
+  windlass rebalance web              request them, and wait
+
+The hub removes a copy only after the new one is available, and within the placement's disruption budget.")]
+pub struct Args {
+    /// The placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME.
+    placement: String,
+    /// Namespace of a ResourcePlacement; without it, PLACEMENT is a ClusterResourcePlacement.
+    #[arg(long, short, env = "WINDLASS_NAMESPACE")]
+    namespace: Option<String>,
+    /// Show the moves, and change nothing.
+    #[arg(long)]
+    dry_run: bool,
+    /// Move an app with persistent volumes. The new copy starts without the data, and the old one stays until you
+    /// evict it.
+    #[arg(long)]
+    allow_volumes: bool,
+    /// How long to wait: 120, 120s or 2m. After that, the hub continues; run the command again to follow it.
+    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "10m", value_parser = values::seconds)]
+    timeout: Duration,
+    /// Output format.
+    #[arg(long, short, env = "WINDLASS_OUTPUT", default_value = "table")]
+    output: Output,
+    #[command(flatten)]
+    connection: Connection,
+    #[command(flatten, next_help_heading = "Use the same values as the hub")]
+    selection: SelectionFlags,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Report<'a> {
+    kind: &'a str,
+    #[serde(skip_serializing_if = "str::is_empty")]
+    namespace: &'a str,
+    name: &'a str,
+    dry_run: bool,
+    moves: &'a [Move],
+    /// The hub's last message, unless all moves have happened.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    message: Option<&'a str>,
+}
+
+/// Why the command stops waiting.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum End {
+    /// The request is no longer on the placement.
+    Over,
+    /// The hub can't continue until a user acts.
+    Refused,
+    TimedOut,
+}
+
+pub async fn run(args: Args) -> Result<(), Failure> {
+    let chosen = args.namespace.as_deref().unwrap_or_default();
+    let key = reference::placement(&args.placement, chosen, &args.connection)?;
+    let hub = args.connection.writer(FIELD_MANAGER).await?;
+    let client = hub.client();
+    let placement = staying(objects::existing(client, &key).await?, &key)?;
+    let request = args.request(client, &placement).await?;
+    // An empty request ends an earlier one that can't continue.
+    let is_requested = placement.annotations().contains_key(REBALANCE);
+    if args.dry_run || request.moves.is_empty() && !is_requested {
+        let moves = progress(client, &key, &request.moves).await?;
+        return args.print(&placement, &moves, None);
+    }
+    let outdated = write(&hub, &placement, &request).await?;
+    for route in &request.moves {
+        args.say(&format!("moving from {} to {}", route.from, route.to));
+    }
+    let mut message = None;
+    let followed = args.follow(client, &key, (&request, outdated), &mut message);
+    let end = tokio::time::timeout(args.timeout, followed).await;
+    let end = end.unwrap_or(Ok(End::TimedOut))?;
+    let moves = progress(client, &key, &request.moves).await?;
+    // The hub ends a request although it keeps an old copy, if that has volumes or is on an unhealthy cluster.
+    let is_open =
+        |it: &&Move| it.state == State::NotStarted || it.state == State::Added && end != End::Over;
+    let open = moves.iter().filter(is_open).count();
+    args.print(&placement, &moves, message.as_deref().filter(|_| open > 0))?;
+    if open == 0 && moves.iter().any(|it| it.state == State::Added) {
+        let flags = namespace::flags(&key.namespace);
+        args.say(&format!(
+            "To see why an old copy stays: windlass status {}{flags}",
+            key.name
+        ));
+    }
+    match open {
+        0 => Ok(()),
+        _ => Err(args.failure(&placement, open, end, message.as_deref())),
+    }
+}
+
+impl Args {
+    /// The request that is in progress. If there is none, or if it can't continue, the moves are chosen now.
+    async fn request(&self, client: &Client, placement: &Placement) -> Result<Rebalance, Failure> {
+        let mut request = Rebalance::of(placement)
+            .and_then(Result::ok)
+            .unwrap_or_default();
+        if !request.moves.is_empty()
+            && !condition(placement).is_some_and(|it| needs_user(it, &request))
+        {
+            self.say("a rebalance is already in progress");
+            request.allow_volumes |= self.allow_volumes;
+            return Ok(request);
+        }
+        let filter = self.selection.filter()?;
+        let (new, warnings) = routes(client, placement, filter, self.allow_volumes).await?;
+        for warning in warnings {
+            eprintln!("windlass: {}", line(&warning));
+        }
+        let mut earlier = progress(client, &ObjectKey::of(placement), &request.moves).await?;
+        earlier.retain(|it| {
+            it.state == State::Added && new.iter().all(|route| route.from != it.route.from)
+        });
+        request.moves = earlier.into_iter().map(|it| it.route).chain(new).collect();
+        request.allow_volumes = self.allow_volumes;
+        Ok(request)
+    }
+
+    /// Prints the hub's messages until the request ends. `outdated` is the condition from before the request.
+    async fn follow(
+        &self,
+        client: &Client,
+        key: &ObjectKey,
+        (request, outdated): (&Rebalance, Option<Condition>),
+        message: &mut Option<String>,
+    ) -> Result<End, Failure> {
+        let (notifier, mut changes) = watch::channel(());
+        let api = api_in(client.clone(), &key.namespace);
+        let cache: Cache<Placement> =
+            wait::watch_one("placement", api, &key.name, wait::notify(&notifier));
+        let until = clock::monotonic() + wait::SYNC_TIMEOUT;
+        wait::first_answer(&cache, "watching the placement", until, None).await?;
+        loop {
+            changes.mark_unchanged();
+            let placement = staying(objects::current(&cache, key)?.as_deref().cloned(), key)?;
+            let stored = Rebalance::of(&placement).and_then(Result::ok);
+            if stored.is_none_or(|stored| stored.moves != request.moves) {
+                return Ok(End::Over);
+            }
+            if let Some(condition) =
+                condition(&placement).filter(|it| Some(*it) != outdated.as_ref())
+            {
+                let now = line(&condition.message);
+                let before = message.replace(now.clone());
+                if needs_user(condition, request) {
+                    return Ok(End::Refused);
+                }
+                if before.as_ref() != Some(&now) {
+                    self.say(&now);
+                }
+            }
+            changes.changed().await?;
+        }
+    }
+
+    /// Prints progress. Data formats keep standard output for the result.
+    fn say(&self, text: &str) {
+        match self.output.is_text() {
+            true => print_line(text),
+            false => eprintln!("{text}"),
+        }
+    }
+
+    fn print(
+        &self,
+        placement: &Placement,
+        moves: &[Move],
+        message: Option<&str>,
+    ) -> Result<(), Failure> {
+        let (key, kind) = (ObjectKey::of(placement), placement.kind_text());
+        let text = match moves {
+            [] => format!(
+                "nothing needs to move: {} is on the clusters that its policy would choose now\n",
+                placement_text(&key)
+            ),
+            moves => moves.iter().map(|it| sentence(it, self.dry_run)).collect(),
+        };
+        let report = Report {
+            kind,
+            namespace: &key.namespace,
+            name: &key.name,
+            dry_run: self.dry_run,
+            moves,
+            message,
+        };
+        self.output
+            .print(&text, &report, [fleet_name(kind, &key.name)])
+    }
+
+    fn failure(
+        &self,
+        placement: &Placement,
+        open: usize,
+        end: End,
+        message: Option<&str>,
+    ) -> Failure {
+        let key = ObjectKey::of(placement);
+        let (name, flags) = (&key.name, namespace::flags(&key.namespace));
+        let (what, open) = (placement_text(&key), text::count(open, "move"));
+        let why = message.unwrap_or("The hub has not reported on the request; check that it runs");
+        let kind = placement.kind_text().to_lowercase();
+        let cancel =
+            format!("To cancel the request: kubectl annotate {kind} {name} {REBALANCE}-{flags}");
+        match end {
+            End::Over => format!(
+                "the rebalance of {what} has ended, but {open} did not happen: the request was withdrawn, or the \
+                 fleet has changed\nTo see what the policy chooses now: windlass rebalance {name} --dry-run{flags}"
+            ),
+            End::Refused => format!("the hub can't rebalance {what}: {why}\n{cancel}"),
+            End::TimedOut => format!(
+                "{open} of {what} did not finish within {} s: {why}\nThe hub continues. To follow it: windlass \
+                 rebalance {name}{flags}\n{cancel}",
+                self.timeout.as_secs()
+            ),
+        }
+        .into()
+    }
+}
+
+fn staying(placement: Option<Placement>, key: &ObjectKey) -> Result<Placement, Failure> {
+    let placement = placement.filter(|it| it.metadata.deletion_timestamp.is_none());
+    placement.ok_or_else(|| {
+        format!(
+            "{} does not exist, or is being deleted",
+            placement_text(key)
+        )
+        .into()
+    })
+}
+
+/// Stores the request, unless the placement has it. Returns the condition about an earlier request, if there is one.
+async fn write(
+    hub: &Writer,
+    seen: &Placement,
+    request: &Rebalance,
+) -> Result<Option<Condition>, Failure> {
+    if Rebalance::of(seen).is_some_and(|stored| stored.is_ok_and(|stored| stored == *request)) {
+        return Ok(None);
+    }
+    let (key, json) = (ObjectKey::of(seen), serde_json::to_string(request)?);
+    let mut live = seen.clone();
+    for _ in 0..update::TRIES {
+        update::annotate(&mut live, REBALANCE, &json);
+        match hub.replace(&live).await {
+            Ok(written) => return Ok(condition(&written).cloned()),
+            Err(ApiError::Conflict(_)) => update::conflict_delay().await,
+            Err(error) => return Err(api_failure("requesting the rebalance", &error)),
+        }
+        live = staying(objects::existing(hub.client(), &key).await?, &key)?;
+        let is_same = (live.uid(), &live.spec) == (seen.uid(), &seen.spec)
+            && live.annotations().get(REBALANCE) == seen.annotations().get(REBALANCE);
+        if !is_same {
+            break;
+        }
+    }
+    let name = placement_text(&key);
+    Err(
+        format!("nothing was requested, because {name} has just changed; run the command again")
+            .into(),
+    )
+}
+
+fn condition(placement: &Placement) -> Option<&Condition> {
+    let conditions = placement.status.as_ref()?.conditions.as_deref()?;
+    find(conditions, MoveCondition::Rebalance.as_str())
+}
+
+/// Whether waiting is of no use. A budget may still allow a removal. With consent, volumes only keep the old copies.
+fn needs_user(condition: &Condition, request: &Rebalance) -> bool {
+    match MoveState::parse(&condition.reason) {
+        Some(MoveState::RemovalBlocked) => false,
+        Some(MoveState::HasVolumes) => !request.allow_volumes,
+        _ => status(condition) == Status::False,
+    }
+}
+
+fn sentence(Move { route, state, .. }: &Move, is_dry_run: bool) -> String {
+    let (from, to) = (&route.from, &route.to);
+    match state {
+        State::Moved => format!("moved from {from} to {to}\n"),
+        State::Added => format!("added {to}, but {from} still has its copy\n"),
+        _ if is_dry_run => format!("would move from {from} to {to}\n"),
+        _ => format!("not moved from {from} to {to}\n"),
+    }
+}

@@ -1,0 +1,147 @@
+//! The fleet-wide brake on failovers, and how moves are reported. member-3 has an agent.
+
+use jiff::Timestamp;
+use windlass_tests::{Fleet, Group, eventually, scenarios};
+
+use crate::fleets;
+use crate::moving::{
+    assert_has, class, cli, field, pick, place, prefer, wait_for_event, wait_for_reason,
+    wait_for_series,
+};
+use crate::notifications::receiver::Receiver;
+
+const HUB_FLAGS: [&str; 1] = ["--leader-elect=false"];
+const ALLOWED: &str = "FailoverAllowed";
+
+struct Bed {
+    fleet: Fleet,
+    receiver: Receiver,
+}
+
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! { set_up;
+        permissions_are_limited_in_rate_and_renewed_after_a_restart,
+        the_brake_stops_failovers_except_from_a_lost_cluster after [
+            permissions_are_limited_in_rate_and_renewed_after_a_restart,
+        ],
+        a_recovery_releases_the_brake_and_the_app_returns after [
+            permissions_are_limited_in_rate_and_renewed_after_a_restart,
+            the_brake_stops_failovers_except_from_a_lost_cluster,
+        ],
+    };
+    vec![list.build()]
+}
+
+fn set_up() -> Bed {
+    let (mut fleet, receiver) = (fleets::with_crds("brake", 5), Receiver::start(&[]));
+    fleet.start_hub_with(&HUB_FLAGS);
+    fleet.join_pull("member-3", &[]);
+    fleet.kubectl(
+        "hub",
+        r#"patch cluster member-3 --type=merge -p {"spec":{"heartbeatPeriodSeconds":2}}"#,
+    );
+    fleets::join(&fleet, &["member-1", "member-2", "member-4", "member-5"]);
+    let secret = format!(
+        "{{apiVersion: v1, kind: Secret, metadata: {{name: chat, namespace: fleet-system}}, stringData: {{url: '{}'}}}}",
+        receiver.url()
+    );
+    fleet.apply("hub", &secret);
+    let quick =
+        "failover: {after: 1s, returnAfter: 1s}, notifications: [{secretRef: {name: chat}}]";
+    fleet.apply("hub", &class("quick", quick));
+    fleet.apply("hub", &class("slow", "failover: {after: 1h}"));
+    prefer(&fleet, "batch", &[], &["member-1", "member-3"]);
+    prefer(&fleet, "web", &[], &["member-2"]);
+    place(&fleet, "batch", "slow", &pick("batch", 2), "");
+    place(&fleet, "web", "quick", &pick("web", 1), "");
+    Bed { fleet, receiver }
+}
+
+/// Waits until member-1 and member-3 have permissions from after `since`, and returns the later one.
+fn permissions_after(fleet: &Fleet, since: Timestamp) -> Timestamp {
+    let time = |cluster: &str| {
+        let path = format!("{{.status.conditions[?(@.reason==\"{ALLOWED}\")].lastTransitionTime}}");
+        let time = fleet.get("hub", &format!("cluster {cluster}"), &path);
+        time.parse::<Timestamp>().ok().filter(|at| *at > since)
+    };
+    let both = || time("member-1").zip(time("member-3"));
+    eventually("both clusters have a permission", || both().is_some());
+    let (first, second) = both().unwrap();
+    // Both times are rounded down.
+    assert!(
+        first.duration_since(second).abs().as_secs() >= 9,
+        "{first}, {second}"
+    );
+    first.max(second)
+}
+
+fn permissions_are_limited_in_rate_and_renewed_after_a_restart(Bed { fleet, .. }: &mut Bed) {
+    fleet.control("stop", "member-1");
+    fleet.kill_agent("member-3");
+    let last = permissions_after(fleet, Timestamp::UNIX_EPOCH);
+    assert_eq!(field(fleet, "crp batch", "Failover", "reason"), "Waiting");
+
+    // The new process must not trust the stored health: the agent may be back.
+    fleet.kill_hub();
+    eventually("the permissions are from an earlier second", || {
+        windlass_cluster::clock::now() > last
+    });
+    fleet.start_hub_with(&HUB_FLAGS);
+    wait_for_reason(fleet, "cluster member-3", ALLOWED, "HealthNotConfirmed");
+    permissions_after(fleet, last);
+    assert_eq!(field(fleet, "cluster member-2", ALLOWED, "status"), "");
+    wait_for_series(fleet, "windlass_failover_brake_engaged 0");
+}
+
+fn the_brake_stops_failovers_except_from_a_lost_cluster(Bed { fleet, receiver }: &mut Bed) {
+    assert_has(
+        &cli(fleet, "plan --without member-2"),
+        &[
+            "3 of 5 clusters are unhealthy: the brake engages",
+            "web FleetUnhealthy - none",
+        ],
+    );
+    fleet.control("stop", "member-2");
+    wait_for_reason(fleet, "crp web", "Failover", "FleetUnhealthy");
+    wait_for_reason(fleet, "cluster member-2", ALLOWED, "FleetUnhealthy");
+    wait_for_series(fleet, "windlass_failover_brake_engaged 1");
+    wait_for_event(fleet, "web", "Warning MoveBlocked Move");
+    assert_eq!(
+        receiver.wait_for("MoveBlocked").json()["data"]["reason"],
+        "FleetUnhealthy"
+    );
+    assert_has(&fleet.log(), &["the failover brake is engaged"]);
+
+    fleet.kubectl("hub", "annotate cluster member-2 windlass.dev/lost=true");
+    let data = receiver.wait_for("MoveStarted").json()["data"].take();
+    assert_eq!([&data["reason"], &data["from"]], ["Failover", "member-2"]);
+    let replacement = data["to"].as_str().unwrap();
+    eventually("the replacement has the app", || {
+        fleet.get(replacement, "ns web", "{.kind}") == "Namespace"
+    });
+    wait_for_reason(fleet, "crp web", "Failover", "FailedOver");
+    wait_for_event(fleet, "web", "Normal MoveStarted Failover");
+    wait_for_series(
+        fleet,
+        r#"windlass_moves_total{phase="Started",reason="Failover"} 1"#,
+    );
+    assert_eq!(
+        field(fleet, "crp batch", "Failover", "reason"),
+        "FleetUnhealthy"
+    );
+}
+
+fn a_recovery_releases_the_brake_and_the_app_returns(Bed { fleet, receiver }: &mut Bed) {
+    fleet.control("start", "member-1");
+    fleet.control("start", "member-2");
+    fleet.start_agent("member-3");
+    for cluster in ["member-1", "member-2", "member-3"] {
+        wait_for_reason(fleet, &format!("cluster {cluster}"), ALLOWED, "");
+    }
+    wait_for_series(fleet, "windlass_failover_brake_engaged 0");
+    wait_for_event(fleet, "web", "Normal MoveFinished Return");
+    receiver.wait_for("The return of placement web");
+    for placement in ["crp web", "crp batch"] {
+        wait_for_reason(fleet, placement, "Failover", "NotNeeded");
+    }
+}
