@@ -19,6 +19,7 @@ mod commands;
 mod deletions;
 mod discover;
 mod evictions;
+mod failover;
 mod fleet;
 mod fleets;
 mod gates_cli;
@@ -63,6 +64,7 @@ fn main() -> std::process::ExitCode {
         deletions::tests(),
         discover::tests(),
         evictions::tests(),
+        failover::tests(),
         fleet::tests(),
         gates_cli::tests(),
         health::tests(),

@@ -12,6 +12,7 @@ pub(crate) fn tests() -> Vec<Group> {
         // `agent` is about KubeFleet's agent.
         pulled(crate::deletions::tests(), &["agent"]),
         pulled(crate::evictions::tests(), &[]),
+        pulled(crate::failover::tests(), &[]),
         pulled(crate::fleet::tests(), &[]),
         pulled(crate::health::tests(), &[]),
         pulled(crate::health_rules::tests(), &[]),

@@ -153,6 +153,7 @@ fn rollback_reaches_a_replacement_that_took_the_bad_version_from_a_finished_stag
     let applied = json!({"type": "Applied", "status": "False", "reason": "NotAllWorkHaveBeenApplied", "message": "",
         "observedGeneration": failed.metadata.generation, "lastTransitionTime": world.picture.now});
     failed.status.as_mut().unwrap().conditions = Some(vec![parse(applied)]);
+    world.pass(120);
     world.converge();
     assert_eq!(world.copies(), "c0 d0 e1");
     assert!(
