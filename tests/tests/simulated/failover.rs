@@ -13,7 +13,6 @@ const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 const HOME: &str = "member-3";
 const REPLACEMENT: &str = "member-2";
 const AFTER: Duration = Duration::from_secs(2);
-const FLAGS: [&str; 1] = ["--cluster-unhealthy-threshold=8s"];
 const GROUP: &str = "apiVersion: placement.kubernetes-fleet.io/v1beta1";
 const PICK_ONE: &str = "policy: {placementType: PickN, numberOfClusters: 1}";
 
@@ -47,7 +46,7 @@ pub(crate) fn tests() -> Vec<Group> {
 
 fn set_up() -> Fleet {
     let mut fleet = fleets::with_crds("failover", MEMBERS.len());
-    fleet.start_hub_with(&FLAGS);
+    fleet.start_hub();
     fleets::join(&fleet, &MEMBERS);
     for member in MEMBERS {
         let patch = r#"{"spec":{"heartbeatPeriodSeconds":1}}"#;
@@ -258,7 +257,7 @@ fn new_hub_finishes_the_way_back(fleet: &mut Fleet) {
         uids(fleet).iter().all(|uid| !uid.is_empty())
     });
     let before = uids(fleet);
-    fleet.start_hub_with(&FLAGS);
+    fleet.start_hub();
     for app in ["back", "stay", "staged", "tenant", "data"] {
         wait_for(fleet, app, "NotNeeded");
     }

@@ -1,0 +1,121 @@
+//! Measures one plan of a placement when a cluster is lost, with its status: `cargo bench -p windlass-plan`.
+#![allow(missing_docs, clippy::unwrap_used)]
+
+use std::sync::Arc;
+
+use divan::Bencher;
+use jiff::Timestamp;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use windlass_api::ObjectKey;
+use windlass_api::member::MemberCluster;
+use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStrategy};
+use windlass_gates::dependencies::Placements;
+use windlass_gates::{Class, Problem};
+use windlass_plan::overrides::version::Version;
+use windlass_plan::placement::forecast::add_snapshots;
+use windlass_plan::placement::gates::{Gates, Source};
+use windlass_plan::placement::picture::Picture;
+use windlass_plan::placement::plan::plan_gated;
+use windlass_plan::workloads::{Scale, Workloads};
+use windlass_render::manifest::Manifest;
+
+const NOW: Timestamp = Timestamp::constant(1_750_000_000, 0);
+const SIZES: [usize; 2] = [1_000, 10_000];
+
+fn main() {
+    divan::main();
+}
+
+/// The scheduler searches the whole fleet for a replacement.
+#[divan::bench(args = SIZES, sample_count = 20)]
+fn pick_3_gets_a_replacement(bencher: Bencher<'_, '_>, size: usize) {
+    let policy = json!({"placementType": "PickN", "numberOfClusters": 3});
+    measure(bencher, size, &policy);
+}
+
+/// Each cluster has a binding and about ten replicas.
+#[divan::bench(args = SIZES, sample_count = 20)]
+fn pick_all_takes_over_replicas(bencher: Bencher<'_, '_>, size: usize) {
+    measure(bencher, size, &json!({"placementType": "PickAll"}));
+}
+
+fn measure(bencher: Bencher<'_, '_>, size: usize, policy: &Value) {
+    let placement = json!({"metadata": {"name": "web", "uid": "u", "annotations": {"windlass.dev/class": "c"}},
+        "spec": {"resourceSelectors": [], "policy": policy}});
+    let deployment = json!({"apiVersion": "apps/v1", "kind": "Deployment", "spec": {"replicas": size * 10},
+        "metadata": {"name": "web", "namespace": "web", "annotations": {"windlass.dev/divide-replicas": "true"}}});
+    let mut picture = Picture::of(Arc::new(parse(placement)), NOW);
+    picture.manifests = vec![Arc::new(Manifest::of_snapshot(deployment))];
+    picture.clusters = (0..size).map(|number| cluster(number, true)).collect();
+    let mut gates = Gates::read(&picture, &OneClass);
+    let workloads = Workloads::of(&picture.placement, &picture.manifests, &|_| Scale::Absent);
+    gates.workloads = Some(Arc::new(workloads));
+    let (first, _) = plan_gated(&picture, None, &gates);
+    add_snapshots(&mut picture, &first);
+    picture.bindings = first.bindings.after(&[], NOW);
+    picture.contents.insert(first.latest.name, None);
+    picture.clusters[size - 1] = cluster(size - 1, false);
+    assert_eq!(plan_gated(&picture, None, &gates).1.moves.steps.len(), 1);
+    bencher.bench_local(|| plan_gated(&picture, None, &gates));
+}
+
+fn parse<T: DeserializeOwned>(value: Value) -> T {
+    serde_json::from_value(value).unwrap()
+}
+
+fn cluster(number: usize, is_healthy: bool) -> Arc<MemberCluster> {
+    let conditions = [("Joined", true), ("Healthy", is_healthy), ("FailoverAllowed", !is_healthy)];
+    let conditions = conditions.map(|(type_, is_true)| {
+        let status = if is_true { "True" } else { "False" };
+        json!({"type": type_, "status": status, "reason": "R", "message": "", "lastTransitionTime": NOW})
+    });
+    let site = if number.is_multiple_of(2) { "own" } else { "cloud" };
+    Arc::new(parse(json!({
+        "metadata": {"name": format!("cluster-{number:05}"), "labels": {"site": site}},
+        "spec": {"identity": {"kind": "User", "name": "x"}},
+        "status": {"conditions": conditions,
+            "agentStatus": [{"type": "MemberAgent", "lastReceivedHeartbeat": NOW, "conditions": conditions}]},
+    })))
+}
+
+/// A hub that has nothing but one class.
+struct OneClass;
+
+impl Placements for OneClass {
+    fn placement(&self, _: &ObjectKey) -> Option<Arc<Placement>> {
+        None
+    }
+
+    fn placement_of_addon(&self, _: &str) -> Option<String> {
+        None
+    }
+}
+
+impl Source for OneClass {
+    fn class(&self, name: &str) -> Result<Arc<Class>, Problem> {
+        let rules = json!([{"labelSelector": {"matchLabels": {"site": "own"}}, "weight": 3, "min": 1}, {}]);
+        let spec = json!({"failover": {"after": "0s", "allowVolumes": true}, "replicas": {"clusters": rules}});
+        Class::new(Arc::new(parse(json!({"metadata": {"name": name}, "spec": spec})))).map(Arc::new)
+    }
+
+    fn bindings(&self, _: &ObjectKey) -> Vec<Arc<Binding>> {
+        Vec::new()
+    }
+
+    fn runs(&self, _: &ObjectKey) -> Vec<Arc<UpdateRun>> {
+        Vec::new()
+    }
+
+    fn checks(&self, _: &UpdateRun) -> Vec<Arc<MetricCheck>> {
+        Vec::new()
+    }
+
+    fn strategy(&self, _: &ObjectKey) -> Option<Arc<UpdateStrategy>> {
+        None
+    }
+
+    fn override_snapshot(&self, _: &ObjectKey) -> Option<Version> {
+        None
+    }
+}
