@@ -65,12 +65,20 @@ fn parse<T: DeserializeOwned>(value: Value) -> T {
 }
 
 fn cluster(number: usize, is_healthy: bool) -> Arc<MemberCluster> {
-    let conditions = [("Joined", true), ("Healthy", is_healthy), ("FailoverAllowed", !is_healthy)];
+    let conditions = [
+        ("Joined", true),
+        ("Healthy", is_healthy),
+        ("FailoverAllowed", !is_healthy),
+    ];
     let conditions = conditions.map(|(type_, is_true)| {
         let status = if is_true { "True" } else { "False" };
         json!({"type": type_, "status": status, "reason": "R", "message": "", "lastTransitionTime": NOW})
     });
-    let site = if number.is_multiple_of(2) { "own" } else { "cloud" };
+    let site = if number.is_multiple_of(2) {
+        "own"
+    } else {
+        "cloud"
+    };
     Arc::new(parse(json!({
         "metadata": {"name": format!("cluster-{number:05}"), "labels": {"site": site}},
         "spec": {"identity": {"kind": "User", "name": "x"}},
@@ -94,9 +102,13 @@ impl Placements for OneClass {
 
 impl Source for OneClass {
     fn class(&self, name: &str) -> Result<Arc<Class>, Problem> {
-        let rules = json!([{"labelSelector": {"matchLabels": {"site": "own"}}, "weight": 3, "min": 1}, {}]);
+        let rules =
+            json!([{"labelSelector": {"matchLabels": {"site": "own"}}, "weight": 3, "min": 1}, {}]);
         let spec = json!({"failover": {"after": "0s", "allowVolumes": true}, "replicas": {"clusters": rules}});
-        Class::new(Arc::new(parse(json!({"metadata": {"name": name}, "spec": spec})))).map(Arc::new)
+        Class::new(Arc::new(parse(
+            json!({"metadata": {"name": name}, "spec": spec}),
+        )))
+        .map(Arc::new)
     }
 
     fn bindings(&self, _: &ObjectKey) -> Vec<Arc<Binding>> {

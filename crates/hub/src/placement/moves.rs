@@ -30,11 +30,6 @@ impl Actor {
         }
     }
 
-    /// Adds the disruption budget, which the picture otherwise has only during an eviction.
-    pub(super) fn add_budget(&self, picture: &mut Picture) {
-        picture.evictions.budget = self.world.evictions.budgets.get(&picture.key());
-    }
-
     /// Reports the steps whose bindings were written, and asks for what the plan waits for.
     pub(super) fn note_moves(&self, picture: &Picture, plan: &MovePlan, failed: &BTreeSet<String>) {
         for step in plan.steps.iter().filter(|it| !failed.contains(&it.binding)) {

@@ -108,7 +108,6 @@ impl Actor {
         let began = clock::precise_now();
         self.follow_fleet(&placement);
         let mut state = self.read(&placement).await;
-        self.add_budget(&mut state.picture);
         let plan = self.write_decisions(&mut state).await;
         let traces = &self.world.observer.traces;
         if is_change(&placement, &plan) {

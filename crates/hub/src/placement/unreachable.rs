@@ -9,6 +9,7 @@ use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingState;
 use windlass_api::division::REPLICAS;
+use windlass_api::moves::REPLACES;
 use windlass_api::scoped::Binding;
 use windlass_cluster::clock;
 use windlass_plan::cluster::is_push;
@@ -35,8 +36,7 @@ impl Actor {
         missing
     }
 
-    /// Lets the answers of clusters wake the placement only while a rollout, an eviction or a move of replicas may
-    /// wait for them.
+    /// Lets the answers of clusters wake the placement only while a rollout, an eviction or a move may wait for them.
     pub(super) fn note_waiting(&self, picture: &Picture, held: &BTreeSet<String>) {
         let placement = &picture.key();
         if !self.world.confirmed.is_waiting(placement) {
@@ -44,10 +44,13 @@ impl Actor {
         }
         let is_unscheduled =
             |binding: &Arc<Binding>| binding.spec.state == BindingState::Unscheduled;
-        let is_divided = |binding: &Arc<Binding>| binding.annotations().contains_key(REPLICAS);
+        let may_move = |binding: &Arc<Binding>| {
+            let annotations = binding.annotations();
+            annotations.contains_key(REPLICAS) || annotations.contains_key(REPLACES)
+        };
         let waits = !held.is_empty()
             || picture.bindings.iter().any(is_unscheduled)
-            || picture.bindings.iter().any(is_divided)
+            || picture.bindings.iter().any(may_move)
             || !picture.runs.is_empty()
             || !self.open_evictions(placement).is_empty();
         if !waits {
