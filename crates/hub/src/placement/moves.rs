@@ -6,7 +6,7 @@ use std::sync::Arc;
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::class::class_of;
-use windlass_api::moves::REBALANCE;
+use windlass_api::moves::{MoveCondition, REBALANCE};
 use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
 use windlass_plan::move_plan::MovePlan;
@@ -19,7 +19,13 @@ impl Actor {
     pub(super) fn follow_fleet(&self, placement: &Placement) {
         let class = class_of(placement).and_then(|name| self.world.classes.get(name).ok());
         let key = ObjectKey::of(placement);
+        // The removal of an unhealthy copy outlasts the request for a rebalance.
+        let mut conditions = placement
+            .status
+            .iter()
+            .flat_map(|it| it.conditions.iter().flatten());
         let can_move = placement.annotations().contains_key(REBALANCE)
+            || conditions.any(|it| MoveCondition::parse(&it.type_).is_some())
             || class.is_some_and(|class| {
                 let spec = class.spec();
                 spec.failover.is_some()

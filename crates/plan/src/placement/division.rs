@@ -26,6 +26,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use kube_core::ResourceExt;
 use windlass_api::division::{DEFAULT_PATH, DIVIDE_REPLICAS, REPLICAS, Share, Shares};
+use windlass_api::placement::PlacementType;
 use windlass_api::scoped::Binding;
 use windlass_render::ObjectId;
 use windlass_scheduler::division::Rules;
@@ -95,7 +96,21 @@ pub(super) fn plan(holds: &Holds<'_>, plan: &mut PlacementPlan) -> DivisionRepor
 
 /// Whether a binding that is to be removed must stay until other clusters have its replicas.
 pub(super) fn keeps_replicas(holds: &Holds<'_>, binding: &Binding) -> bool {
-    replicas::are_needed(holds.gates, binding)
+    replicas::are_needed(holds.gates, binding) && !asks_for_no_cluster(holds.picture)
+}
+
+/// Whether the policy says in so many words that the app must run nowhere. A selector that matches no cluster may be
+/// a mistake.
+fn asks_for_no_cluster(picture: &Picture) -> bool {
+    picture
+        .policy()
+        .is_some_and(|policy| match policy.placement_type {
+            Some(PlacementType::PickN) => policy.number_of_clusters == Some(0),
+            Some(PlacementType::PickFixed) => {
+                policy.cluster_names.iter().flatten().next().is_none()
+            }
+            _ => false,
+        })
 }
 
 struct Outcome {

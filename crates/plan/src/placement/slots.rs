@@ -15,6 +15,7 @@ use windlass_api::moves::{
 };
 use windlass_api::placement::PlacementType;
 use windlass_api::scoped::Binding;
+use windlass_api::snapshot::ClusterDecision;
 
 use super::picture::Picture;
 
@@ -101,6 +102,31 @@ pub(super) fn replaced(picture: &Picture) -> BTreeMap<&str, &Arc<Binding>> {
         }
     }
     found
+}
+
+/// Appends each copy's part in a move to the reason that its entry in the status shows.
+pub(super) fn add_roles(bindings: &[Arc<Binding>], decisions: &mut [ClusterDecision]) {
+    for binding in bindings.iter().filter(|it| is_copy(it)) {
+        let annotations = binding.annotations();
+        let replaces = home_of(binding).zip(replacement_of(binding));
+        let roles = [
+            replaces.map(|(home, it)| format!("; replaces cluster {home} (reason {})", it.reason)),
+            annotations
+                .get(FAILED_OVER)
+                .map(|at| format!("; failed over at {at}")),
+            annotations
+                .get(MOVES_TO)
+                .map(|to| format!("; moves to cluster {to}")),
+        ];
+        for role in roles.into_iter().flatten() {
+            let mut selected = decisions.iter_mut().filter(|it| it.selected);
+            if let Some(decision) =
+                selected.find(|it| it.cluster_name == binding.spec.target_cluster)
+            {
+                decision.reason += &role;
+            }
+        }
+    }
 }
 
 /// Removes the records of moves from a binding that the policy no longer selects.

@@ -32,7 +32,7 @@ use super::picture::{Picture, Writes};
 use super::policy::{decided_generation, verdict};
 use super::protection::{held_clusters, is_protected};
 use super::writes::PlacementPlan;
-use super::{readiness, records, replicas};
+use super::{readiness, records, replicas, slots};
 use crate::binding_status::running;
 use crate::cluster::is_push;
 use crate::identifier::identifier;
@@ -101,6 +101,7 @@ pub(super) fn decided(picture: &Picture, plan: &PlacementPlan, gates: &Report) -
     let others = contents.shared(Some(&plan.policy.latest), latest);
     let selected = schedule.selected.iter().map(|one| shown(picture, one));
     let mut decisions: Vec<_> = selected.chain(schedule.shown().iter().cloned()).collect();
+    slots::add_roles(&picture.bindings, &mut decisions);
     replicas::add_counts(&picture.bindings, &mut decisions);
     let mut message = vec![schedule.message.clone()];
     message.extend(notes(picture));

@@ -3,6 +3,7 @@
 mod failover;
 mod properties;
 mod rebalance;
+mod replicas;
 mod runs;
 mod way_back;
 mod world;

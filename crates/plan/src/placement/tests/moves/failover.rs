@@ -31,6 +31,22 @@ fn replacement_is_added_after_the_delay_and_the_old_copy_stays_bound() {
 }
 
 #[test]
+fn entry_of_each_cluster_names_its_part_in_the_move() {
+    let world = World::failed_over(1, json!({}));
+    let status = json!(world.picture.placement.status);
+    let entries = status["placementStatuses"].as_array().unwrap().iter();
+    let messages: Vec<_> = entries.map(|it| &it["conditions"][0]["message"]).collect();
+    let failed_over = format!("Picked by policy; failed over at {}", world.picture.now);
+    assert_eq!(
+        messages,
+        [
+            "Picked by policy; replaces cluster e (reason Failover)",
+            &failed_over
+        ]
+    );
+}
+
+#[test]
 fn plan_wakes_when_the_delay_ends() {
     let mut world = World::running(1, json!({"after": "90s"}));
     world.set_health("e", false);

@@ -267,6 +267,7 @@ impl World {
         }
         for binding in &mut bindings.create {
             binding.metadata.creation_timestamp = Some(Time(now));
+            binding.metadata.uid = Some(format!("{} {now}", binding.name_any()));
         }
         self.picture.bindings = bindings.after(&self.picture.bindings, now);
         self.picture
