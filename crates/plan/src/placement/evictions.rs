@@ -56,6 +56,10 @@ pub fn plan_gated(picture: &Picture, gates: &Gates, latest: &LatestSnapshot) -> 
 /// Marks the bindings whose replicas must move before their eviction, and unmarks those whose eviction is withdrawn.
 pub(super) fn mark(holds: &Holds<'_>, all: &mut PlacementPlan) {
     let picture = holds.picture;
+    let is_concerned = |it: &Arc<Binding>| replicas::has_record(it) || mark_of(it).is_some();
+    if !picture.bindings.iter().any(is_concerned) {
+        return;
+    }
     let verdicts = plan(picture, &all.latest).verdicts;
     // The hub leaves the evictions out of the picture while it waits for clusters, and after some failures.
     let is_complete = picture.unanswered.is_empty() && picture.unselected.is_none();

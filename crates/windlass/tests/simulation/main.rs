@@ -10,6 +10,7 @@ mod agents;
 mod apps;
 mod causes;
 mod costs;
+mod failover;
 mod fleet;
 mod gates;
 mod invariants;

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_aggregator::reachable::unreachable_since;
 use windlass_api::division::{EVICTING, Shares};
-use windlass_api::moves::{is_failed_over, is_moving_away};
+use windlass_api::moves::{REPLACES, Rebalance, is_failed_over, is_moving_away};
 use windlass_api::scoped::Binding;
 use windlass_render::{Cluster, ObjectId};
 use windlass_scheduler::division::{Quota, Rules};
@@ -140,7 +140,33 @@ pub fn of<'a>(
         party.check_availability(picture, plan, &mut digests);
         party
     };
-    bindings(picture, plan).map(party).collect()
+    let mut parties: Vec<_> = bindings(picture, plan).map(party).collect();
+    if let Some(Ok(request)) = Rebalance::of(&picture.placement) {
+        drain_sources(&request, &mut parties);
+    }
+    parties
+}
+
+/// A rebalance moves replicas straight to its new copy. Otherwise all clusters would first shrink to make room for one
+/// more, and then grow again.
+fn drain_sources(request: &Rebalance, parties: &mut [Party<'_>]) {
+    let is_new_copy = |party: &&Party<'_>| {
+        party.role == Role::Active
+            && !party.snapshot().is_empty()
+            && party.next.annotations().contains_key(REPLACES)
+    };
+    let copies: HashSet<&str> = parties
+        .iter()
+        .filter(is_new_copy)
+        .map(Party::cluster)
+        .collect();
+    let started = request.moves.iter().filter(|it| copies.contains(&*it.to));
+    let sources: HashSet<&str> = started.map(|route| &*route.from).collect();
+    for party in parties.iter_mut().filter(|it| it.role == Role::Active) {
+        if sources.contains(party.cluster()) {
+            party.role = Role::Outgoing { is_ill: false };
+        }
+    }
 }
 
 fn bindings<'a>(
