@@ -243,6 +243,10 @@ impl Delivery {
             (Heard::Report(report, again), outage) if is_done(&report) || outage.is_none() => {
                 (report, again)
             }
+            // The agent reports nothing new until it gets another answer, also after its cluster has recovered.
+            (Heard::Report(_, again), Some(wait)) => {
+                return self.removing(binding, wait).await.map(|_| again);
+            }
             (_, Some(wait)) => return self.removing(binding, wait).await,
             (Heard::Waits(left), None) => return Ok(Next::After(left)),
             (_, None) => {
