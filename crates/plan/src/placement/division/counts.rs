@@ -90,8 +90,8 @@ impl Seat<'_> {
 pub fn step(workload: &str, total: u32, seats: &mut [Seat<'_>], is_gradual: bool) -> u32 {
     let unplaced = aim(workload, total, seats);
     if is_gradual {
-        let has_failed = |seat: &Seat<'_>| seat.role == Role::FailedOver && seat.all() > 0;
-        let is_move = seats.iter().any(|it| it.excess() > 0 || has_failed(it));
+        // This includes clusters that can't shrink now, because they will when they have recovered.
+        let is_move = seats.iter().any(|seat| seat.all() > seat.target);
         shrink(total, seats);
         grow(seats, is_move);
         enforce_maximums(seats);

@@ -162,9 +162,10 @@ fn drain_sources(request: &Rebalance, parties: &mut [Party<'_>]) {
         .collect();
     let started = request.moves.iter().filter(|it| copies.contains(&*it.to));
     let sources: HashSet<&str> = started.map(|route| &*route.from).collect();
-    for party in parties.iter_mut().filter(|it| it.role == Role::Active) {
-        if sources.contains(party.cluster()) {
-            party.role = Role::Outgoing { is_ill: false };
+    for party in parties {
+        let is_ill = party.role == Role::Ill;
+        if sources.contains(party.cluster()) && (is_ill || party.role == Role::Active) {
+            party.role = Role::Outgoing { is_ill };
         }
     }
 }

@@ -104,7 +104,9 @@ impl Course {
     }
 
     fn supervise(&self) {
-        let options = options(&self.kubeconfig);
+        let mut options = options(&self.kubeconfig);
+        // There is only one hub, and Leases make a simulation much slower.
+        options.leader_election = None;
         drop(clock::spawn("supervisor", async move {
             loop {
                 let process = Process::default();

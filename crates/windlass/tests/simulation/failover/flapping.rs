@@ -7,13 +7,14 @@ use std::time::Duration;
 
 use serde_json::json;
 use windlass_cluster::clock;
-use windlass_cluster::simulated::{self, Wire};
+use windlass_cluster::simulated::{self, Process, Wire};
 use windlass_sim::Server;
 
 use super::app::{annotate, bindings, label, write_class};
 use crate::apps::{placement, rolling};
 use crate::fleet::HUB;
-use crate::scale::{joined, start, write};
+use crate::play::options;
+use crate::scale::{joined, write};
 use crate::{alone, number};
 
 /// For how many minutes each flapping cluster is down, and then up.
@@ -75,7 +76,9 @@ fn measure_the_moves_in_a_flapping_fleet() {
     let hours = number("WINDLASS_HOURS").unwrap_or(24);
     let measured = alone(async move || {
         let (folder, hub, members) = joined(clusters, wire).await;
-        let _process = start(&folder.join(HUB));
+        let mut options = options(&folder.join(HUB));
+        options.leader_election = None;
+        drop(Process::default().run(windlass_hub::run(options, std::future::pending())));
         clock::sleep(6 * TICK).await;
         let mut flapping = BTreeMap::new();
         for (number, pattern) in (20..=clusters).step_by(20).zip(PATTERNS.iter().cycle()) {

@@ -2,8 +2,10 @@
 
 use std::sync::Arc;
 
+use kube_core::ResourceExt;
 use serde_json::json;
 use windlass_api::division::EVICTING;
+use windlass_api::moves::REBALANCE;
 use windlass_rollout::Outcome;
 
 use super::fleet::{Fleet, parse};
@@ -77,6 +79,29 @@ fn unhealthy_cluster_keeps_its_count() {
         fleet.set_ill("a", false);
         assert_eq!(fleet.settle(), recovered);
     }
+}
+
+#[test]
+fn cluster_that_recovers_during_a_move_shrinks_only_once_the_growth_is_available() {
+    let mut fleet = Fleet::settled(&[1, 0], 10);
+    fleet.set_ill("a", true);
+    fleet.stuck.insert("b");
+    fleet.weigh("b", 1);
+    assert_eq!(fleet.settle(), ["10/5"]);
+    fleet.set_ill("a", false);
+    assert_eq!(fleet.settle(), ["10/5"]);
+}
+
+#[test]
+fn rebalance_leaves_the_other_clusters_alone() {
+    let mut fleet = Fleet::new(&[1, 1, 1], 12);
+    let policy = parse(json!({"placementType": "PickN", "numberOfClusters": 2}));
+    Arc::make_mut(&mut fleet.picture.placement).spec.policy = Some(policy);
+    assert_eq!(fleet.settle(), ["./6/6"]);
+    let request = json!({"moves": [{"from": "b", "to": "a"}]}).to_string();
+    let annotations = Arc::make_mut(&mut fleet.picture.placement).annotations_mut();
+    annotations.insert(REBALANCE.to_owned(), request);
+    assert_eq!(fleet.settle(), ["6/6/6", "6/0/6"]);
 }
 
 fn evict(fleet: &mut Fleet, cluster: &str) {
