@@ -139,17 +139,18 @@ fn aim(workload: &str, total: u32, seats: &mut [Seat<'_>]) -> u32 {
 }
 
 /// Pending replicas may already serve. So all reductions together are limited to what the shrinking clusters have and
-/// the others have settled, beyond the total. Settled replicas go only as far as other settled ones cover the total.
+/// the others have settled, beyond the total. That lets a user scale down clusters that never become available. But
+/// settled replicas, and all those of an outgoing cluster, go only as far as other settled ones cover the total.
 fn shrink<'a>(total: u32, seats: &mut [Seat<'a>]) {
-    let beyond_total = |replicas: &dyn Fn(&Seat<'a>) -> u32| {
-        let sum: u64 = seats.iter().map(|seat| u64::from(replicas(seat))).sum();
-        sum.saturating_sub(total.into())
+    let sum = |replicas: &dyn Fn(&Seat<'a>) -> u32| -> u64 {
+        seats.iter().map(|seat| u64::from(replicas(seat))).sum()
     };
-    let mut spare = beyond_total(&|seat| match seat.excess() {
+    let beyond_total = |replicas: u64| replicas.saturating_sub(total.into());
+    let relied_on = sum(&Seat::relied_on);
+    let mut spare = beyond_total(sum(&|seat| match seat.excess() {
         0 => seat.relied_on(),
         _ => seat.all(),
-    });
-    let mut settled = beyond_total(&Seat::relied_on);
+    }));
     let mut givers: Vec<_> = seats.iter_mut().filter(|it| it.excess() > 0).collect();
     givers.stable_sort_by_key(|seat| {
         let rank = match seat.role {
@@ -160,12 +161,15 @@ fn shrink<'a>(total: u32, seats: &mut [Seat<'a>]) {
         (rank, seat.cluster)
     });
     for seat in &mut givers {
-        let excess = seat.excess();
+        let mut wanted = seat.excess().min(seat.count.map_or(0, Count::pending));
+        if seat.role != Role::Active {
+            wanted = spend(&mut beyond_total(relied_on + u64::from(wanted)), wanted);
+        }
         if let Some(count) = &mut seat.count {
-            count.take(spend(&mut spare, excess.min(count.pending())));
+            count.take(spend(&mut spare, wanted));
         }
     }
-    settled = settled.min(spare);
+    let mut settled = beyond_total(relied_on).min(spare);
     for seat in givers {
         let excess = seat.excess();
         if let Some(count) = &mut seat.count {

@@ -49,6 +49,17 @@ fn others_take_over_from_a_failed_cluster_and_give_back_once_it_is_available() {
     }
 }
 
+#[test]
+fn scaling_down_takes_nothing_from_an_outgoing_cluster_whose_successor_is_not_available() {
+    let mut seats = seats([1, 1, 0, 0]);
+    seats[0].role = Role::Outgoing { is_ill: false };
+    for (seat, all) in seats.iter_mut().zip([6, 19]) {
+        seat.count = Some(Count { all, settled: 0 });
+    }
+    step("web", 17, &mut seats, true);
+    assert_eq!(counts(&seats), [6, 17, 0, 0]);
+}
+
 #[derive(Clone, Debug)]
 enum Event {
     Scale(u32),
