@@ -18,6 +18,7 @@ mod clusters;
 mod commands;
 mod deletions;
 mod discover;
+mod division;
 mod evictions;
 mod failover;
 mod fleet;
@@ -63,6 +64,7 @@ fn main() -> std::process::ExitCode {
         commands::tests(),
         deletions::tests(),
         discover::tests(),
+        division::tests(),
         evictions::tests(),
         failover::tests(),
         fleet::tests(),

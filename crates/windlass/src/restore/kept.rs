@@ -67,9 +67,9 @@ pub fn choose<'a>(kept: &[&'a Kept]) -> Result<&'a Kept, String> {
     let (one, another) = (first.content().revision, other.content().revision);
     if one.is_some() && one == another {
         return Err(format!(
-            "clusters {} and {} have the same version of placement {placement}, but overrides made them differ, so \
-             the hub can't restore the originals from them. On the hub, apply the objects that placement {placement} \
-             selects, and its overrides; then: windlass recover {placement} --accept hub{}",
+            "clusters {} and {} have the same version of placement {placement}, but divided replicas or overrides \
+             made them differ, so the hub can't restore the originals from them. On the hub, apply the objects that \
+             placement {placement} selects, and its overrides; then: windlass recover {placement} --accept hub{}",
             first.cluster(),
             other.cluster(),
             suggest::flags()
