@@ -85,7 +85,7 @@ fn scaling_needs_no_approval_and_survives_a_rollback(fleet: &Fleet) {
     };
     let finish = |name: &str| {
         eventually("the run is approved", || {
-            fleet.windlass(&["run", "approve", name]).is_ok()
+            app.try_windlass(&format!("run approve {name}")).is_ok()
         });
         eventually("the run succeeds", || {
             app.condition(&format!("csur {name}"), "Succeeded", "status") == "True"
@@ -272,7 +272,7 @@ fn adoption_refuses_a_share(fleet: &mut Fleet) {
     fleet.kubectl("hub", "delete crp lost");
     fleet.start_hub();
     eventually("the adoption is refused", || {
-        let adopted = fleet.windlass(&["orphans", "adopt", "lost-work", "--cluster", "member-1"]);
+        let adopted = App(fleet, "lost").try_windlass("orphans adopt lost-work --cluster member-1");
         adopted
             .unwrap_err()
             .contains("only a share of the replicas of Deployment lost/web")

@@ -6,7 +6,7 @@ use windlass_tests::{Fleet, eventually};
 pub(super) const API: &str = "placement.kubernetes-fleet.io/v1beta1";
 
 /// A class, a placement and a namespace with the same name.
-pub(super) struct App<'a>(&'a Fleet, &'a str);
+pub(super) struct App<'a>(pub &'a Fleet, pub &'a str);
 
 impl<'a> App<'a> {
     /// Creates the class, and the Deployment `web` in its namespace.
@@ -103,10 +103,14 @@ impl<'a> App<'a> {
         self.0.get("hub", what, &path)
     }
 
-    pub fn windlass(&self, command: &str) -> String {
+    pub fn try_windlass(&self, command: &str) -> Result<String, String> {
+        let hub = format!("--kubeconfig={}", self.0.kubeconfig("hub").display());
         self.0
-            .windlass(&Vec::from_iter(command.split(' ')))
-            .unwrap()
+            .windlass(&Vec::from_iter(command.split(' ').chain([&*hub])))
+    }
+
+    pub fn windlass(&self, command: &str) -> String {
+        self.try_windlass(command).unwrap()
     }
 
     /// Waits until `windlass status` prints these words.
