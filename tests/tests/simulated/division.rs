@@ -24,7 +24,7 @@ pub(crate) fn tests() -> Vec<Group> {
         workload_that_cannot_be_divided_is_named,
         autoscaler_on_a_cluster_is_reported,
         mirrored_status_follows_scaling,
-        adoption_refuses_a_share,
+        stopped_hub_divides_nothing_and_adoption_refuses_a_share,
     };
     vec![list.build(), moves::tests()]
 }
@@ -42,11 +42,11 @@ fn scaling_reaches_both_modes_without_a_version(fleet: &Fleet) {
     let app = App::create(fleet, "scaled", 8);
     app.place(&MEMBERS, &json!({}));
     app.runs([6, 2]);
-    for (total, shares) in [(1, [1, 0]), (0, [0, 0]), (12, [9, 3])] {
+    for (total, shares) in [(1, ["1", "0"]), (0, ["0", "0"]), (12, ["9", "3"])] {
         app.scale(total);
-        app.runs(shares);
+        app.windlass("wait scaled --timeout 60s");
+        assert_eq!(MEMBERS.map(|it| app.count(it)), shares);
     }
-    app.windlass("wait scaled --timeout 60s");
     assert_eq!(app.versions(), 1);
 
     let status = app.windlass("status scaled");
@@ -207,6 +207,8 @@ fn workload_that_cannot_be_divided_is_named(fleet: &Fleet) {
     };
     annotate("yes");
     app.reports("has an invalid value");
+    let why = app.try_windlass("wait refused --timeout 60s").unwrap_err();
+    assert!(why.contains("is stalled: Deployment refused/web"), "{why}");
     drop(fleet.settled(|_| true));
     app.runs([3, 1]);
 
@@ -248,6 +250,11 @@ fn autoscaler_on_a_cluster_is_reported(fleet: &Fleet) {
 
 fn mirrored_status_follows_scaling(fleet: &Fleet) {
     let app = App::create(fleet, "mirrored", 2);
+    app.apply(&json!({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole", "metadata": {"name": "mirror"},
+        "rules": [{"apiGroups": ["apps"], "resources": ["deployments/status"], "verbs": ["update"]}]}));
+    app.apply(&json!({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRoleBinding", "metadata": {"name": "mirror"},
+        "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "mirror"},
+        "subjects": [{"kind": "ServiceAccount", "namespace": "fleet-system", "name": "windlass"}]}));
     let mirror = json!({"type": "Mirror", "destination": "OriginalResource"});
     app.place(&MEMBERS[..1], &json!({"reportBackStrategy": mirror}));
     for total in [2, 5] {
@@ -260,11 +267,15 @@ fn mirrored_status_follows_scaling(fleet: &Fleet) {
     }
 }
 
-fn adoption_refuses_a_share(fleet: &mut Fleet) {
+fn stopped_hub_divides_nothing_and_adoption_refuses_a_share(fleet: &mut Fleet) {
     let app = App::create(fleet, "lost", 4);
     app.place(&MEMBERS[..1], &json!({}));
     app.windlass("wait lost --timeout 60s");
     fleet.kill_hub();
+    let app = App(fleet, "lost");
+    app.scale(6);
+    let why = app.try_windlass("wait lost --timeout 3s").unwrap_err();
+    assert!(why.contains("is not ready after 3 s"), "{why}");
     fleet.kubectl(
         "hub",
         r#"patch crp lost --type=merge -p {"metadata":{"finalizers":null}}"#,

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kube::{Client, ResourceExt};
+use windlass_api::class::class_of;
 use windlass_api::division::REPLICAS;
 use windlass_api::scoped::Binding;
 use windlass_cluster::{ApiError, Discovery};
@@ -41,14 +42,18 @@ pub(super) async fn read(
 }
 
 /// Takes the scaling of divided workloads out of `live`, for a comparison that does not read the placement's class.
+/// Returns these workloads. There are none unless a binding has counts.
 ///
 /// # Errors
 /// The hub did not answer.
-pub async fn ignore_scaling(client: &Client, live: &mut HubState) -> Result<(), ApiError> {
-    if !records(&live.picture.bindings).is_empty() {
-        read(client, live).await?;
+pub async fn ignore_scaling(
+    client: &Client,
+    live: &mut HubState,
+) -> Result<Arc<Workloads>, ApiError> {
+    if class_of(&*live.picture.placement).is_none() || records(&live.picture.bindings).is_empty() {
+        return Ok(Arc::default());
     }
-    Ok(())
+    Ok(read(client, live).await?.unwrap_or_default())
 }
 
 /// The records that the clusters have now.

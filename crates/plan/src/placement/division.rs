@@ -25,6 +25,7 @@ mod versions;
 use std::collections::{BTreeMap, HashMap};
 
 use kube_core::ResourceExt;
+use windlass_api::class::class_of;
 use windlass_api::division::{DEFAULT_PATH, DIVIDE_REPLICAS, REPLICAS, Share, Shares};
 use windlass_api::placement::PlacementType;
 use windlass_api::scoped::Binding;
@@ -51,6 +52,10 @@ pub(super) fn plan(holds: &Holds<'_>, plan: &mut PlacementPlan) -> DivisionRepor
     let (picture, class) = (holds.picture, holds.gates.class());
     let replicas = class.and_then(|class| class.spec().replicas.as_ref());
     if replicas.is_none() && !picture.bindings.iter().any(|it| has_record(it)) {
+        return DivisionReport::default();
+    }
+    // `windlass wait` and `diff` plan without reading the class. That does not end the division.
+    if holds.gates.class.is_none() && class_of(&*picture.placement).is_some() {
         return DivisionReport::default();
     }
     let name = class.map_or("", |class| class.name());

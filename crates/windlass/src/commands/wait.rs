@@ -4,6 +4,7 @@
 //! placement's generation hasn't changed. So the command also reads the objects, and runs the hub's planner on them.
 
 mod gates;
+mod replicas;
 mod tolerance;
 
 use std::time::Duration;
@@ -156,8 +157,9 @@ async fn until_settled(
         if needs_attention(&found) && found.message != last.message {
             eprintln!("{}: {}", naming::placement_text(key), line(&found.message));
         }
-        // A corrected class or annotation changes no generation, so give the hub a moment to see it.
-        let may_be_outdated = gates::is_stall(&found) && found != *last;
+        // A corrected class, annotation or total changes no generation, so give the hub a moment to see it.
+        let is_stall = gates::is_stall(&found) || replicas::is_stall(&placement, &found);
+        let may_be_outdated = is_stall && found != *last;
         *last = found;
         if may_be_outdated {
             pause = RECHECK.0;
@@ -198,8 +200,23 @@ async fn confirmed(
         exists: true,
         filter: filter.clone(),
     };
-    match tenant::read(hub, proposal).await {
-        Ok(visible) => Ok(compared(&visible, reported, tolerance)),
+    let read = async {
+        let mut visible = tenant::read(hub, proposal).await?;
+        let workloads = windlass_hub::preview::ignore_scaling(hub, &mut visible.state).await?;
+        Ok::<_, ApiError>((visible, workloads))
+    };
+    match read.await {
+        Ok((visible, workloads)) => {
+            let found = compared(&visible, reported, tolerance);
+            let unsettled = replicas::unsettled(&visible.state.picture, &workloads);
+            Ok(match unsettled.filter(|_| found.state == State::Ready) {
+                Some(workload) => waiting(&format!(
+                    "The hub has not divided the {} replicas of {} yet; check that it runs",
+                    workload.total, workload.key
+                )),
+                None => found,
+            })
+        }
         Err(error) if error.is_outage() => Ok(waiting(error.message())),
         Err(ApiError::Rejected(why)) => {
             Err(format!("{why}; to read only the placement, use --status-only").into())
@@ -220,6 +237,9 @@ fn compared(visible: &Visible, reported: Readiness, tolerance: Tolerance) -> Rea
             "The hub has no snapshot of the current objects and overrides; check that it runs, and that this \
              command has the same flags for what can be placed",
         );
+    }
+    if replicas::is_stall(&state.picture.placement, &reported) {
+        return reported;
     }
     if let Some(running) = gates::during_run(&state.picture, &reported) {
         return running;

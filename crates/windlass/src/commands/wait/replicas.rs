@@ -1,0 +1,39 @@
+//! What divided replicas mean for `windlass wait`. Scaling makes no snapshot and changes no generation of the
+//! placement, so only the counts on the bindings show whether the hub has seen it.
+
+use windlass_aggregator::readiness::{Readiness, State};
+use windlass_api::division::{REPLICAS_DIVIDED, Shares};
+use windlass_api::moves::is_failed_over;
+use windlass_api::scoped::Placement;
+use windlass_plan::placement::picture::Picture;
+use windlass_plan::workloads::{Workload, Workloads};
+use windlass_status::conditions::find;
+
+/// Whether the division needs a user's action.
+pub fn is_stall(placement: &Placement, found: &Readiness) -> bool {
+    let conditions = placement
+        .status
+        .as_ref()
+        .and_then(|it| it.conditions.as_deref());
+    let condition = find(conditions.unwrap_or_default(), REPLICAS_DIVIDED);
+    found.state == State::Stalled && condition.is_some_and(|it| it.reason == found.reason)
+}
+
+/// A workload whose counts don't add up to its total. Unreachable clusters may keep more than their share.
+pub fn unsettled<'a>(picture: &Picture, workloads: &'a Workloads) -> Option<&'a Workload> {
+    let bindings = picture.bindings.iter();
+    let bindings = bindings.filter(|binding| binding.metadata.deletion_timestamp.is_none());
+    let records = Vec::from_iter(bindings.filter_map(|binding| {
+        let may_keep = is_failed_over(binding) || picture.is_unknown(&binding.spec.target_cluster);
+        Some((Shares::of(binding)?.ok()?, may_keep))
+    }));
+    workloads.divided.iter().find(|workload| {
+        let (mut least, mut most) = (0, 0);
+        for (shares, may_keep) in &records {
+            let count = shares.workloads.get(&workload.key).map_or(0, |it| it.count);
+            most += u64::from(count);
+            least += if *may_keep { 0 } else { u64::from(count) };
+        }
+        !(least..=most).contains(&u64::from(workload.total))
+    })
+}
