@@ -5,7 +5,9 @@ use k8s_openapi::api::core::v1::Event;
 use kube::ResourceExt;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository};
 use windlass_api::conditions::{SCHEDULED, Stage};
+use windlass_api::division::REPLICAS;
 use windlass_api::member::MemberCluster;
+use windlass_api::moves::FAILED_OVER;
 use windlass_api::scoped::{
     Binding, MetricCheck, Placement, PolicySnapshot, SnapshotMeta, UpdateRun,
 };
@@ -46,11 +48,11 @@ impl Watched for Placement {
 
 impl Watched for Binding {
     fn trim(&mut self) {
-        (
-            self.metadata.annotations,
-            self.metadata.finalizers,
-            self.metadata.owner_references,
-        ) = (None, None, None);
+        (self.metadata.finalizers, self.metadata.owner_references) = (None, None);
+        self.metadata.annotations.take_if(|all| {
+            all.retain(|key, _| [REPLICAS, FAILED_OVER].contains(&key.as_str()));
+            all.is_empty()
+        });
         self.status
             .iter_mut()
             .for_each(|status| trim_messages(&mut status.conditions));

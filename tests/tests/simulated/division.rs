@@ -8,7 +8,7 @@ use std::path::Path;
 
 use serde_json::json;
 use windlass_tests::dashboard::Dashboard;
-use windlass_tests::{Fleet, Group, eventually, scenarios};
+use windlass_tests::{Fleet, Group, eventually, root, scenarios};
 
 use self::app::{API, App};
 use crate::fleets;
@@ -250,11 +250,8 @@ fn autoscaler_on_a_cluster_is_reported(fleet: &Fleet) {
 
 fn mirrored_status_follows_scaling(fleet: &Fleet) {
     let app = App::create(fleet, "mirrored", 2);
-    app.apply(&json!({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole", "metadata": {"name": "mirror"},
-        "rules": [{"apiGroups": ["apps"], "resources": ["deployments/status"], "verbs": ["update"]}]}));
-    app.apply(&json!({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRoleBinding", "metadata": {"name": "mirror"},
-        "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "mirror"},
-        "subjects": [{"kind": "ServiceAccount", "namespace": "fleet-system", "name": "windlass"}]}));
+    let rights = root().join("deploy/report-back/rights.yaml");
+    fleet.kubectl("hub", &format!("apply -f {}", rights.display()));
     let mirror = json!({"type": "Mirror", "destination": "OriginalResource"});
     app.place(&MEMBERS[..1], &json!({"reportBackStrategy": mirror}));
     for total in [2, 5] {
