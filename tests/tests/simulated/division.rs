@@ -70,7 +70,10 @@ fn scaling_reaches_both_modes_without_a_version(fleet: &Fleet) {
     assert_eq!(plan["decided"]["snapshot"]["new"], false, "{plan}");
     assert!(plan.to_string().contains(r#""replicas":9"#), "{plan}");
 
-    app.class(&json!({}));
+    fleet.kubectl(
+        "hub",
+        r#"patch placementclass scaled --type=merge -p {"spec":{"replicas":null}}"#,
+    );
     app.runs([12, 12]);
 }
 

@@ -26,7 +26,7 @@ impl<'a> App<'a> {
         self.0.apply("hub", &object.to_string());
     }
 
-    pub fn class(&self, spec: &Value) {
+    fn class(&self, spec: &Value) {
         self.apply(
             &json!({"apiVersion": "placement.windlass.dev/v1alpha1", "kind": "PlacementClass",
             "metadata": {"name": self.1}, "spec": spec}),
