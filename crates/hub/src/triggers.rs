@@ -486,8 +486,10 @@ impl caches::evictions::Triggers for Triggers {
                 return;
             }
             // Enqueue the placement even if it does not exist, so that the eviction gets a result.
-            if let Some(new) = change.new.as_deref().filter(|new| !is_over(new)) {
-                let placement = ObjectKey::cluster(&new.spec.placement_name);
+            // If an unfinished one is deleted, the replicas that have moved for it must return.
+            let last = change.new.as_deref().or(change.old.as_deref());
+            if let Some(last) = last.filter(|last| !is_over(last)) {
+                let placement = ObjectKey::cluster(&last.spec.placement_name);
                 enqueue(&this.queues.placements, placement, change.initial);
             }
         })

@@ -24,6 +24,7 @@ use windlass_rollout::{EvictionPlan, Outcome, Verdict, is_over};
 use windlass_status::conditions::{find, status};
 
 use super::actor::Actor;
+use super::state::State;
 
 /// How often the numbers in the message of a waiting eviction are updated.
 const MESSAGE_INTERVAL: Duration = Duration::from_secs(5);
@@ -52,9 +53,10 @@ impl Actor {
     /// before a budget that was created first.
     pub(super) async fn write_evictions(
         &self,
-        picture: &mut Picture,
+        state: &mut State,
         plan: &mut PlacementPlan,
     ) -> Result<Option<Duration>, ApiError> {
+        let picture = &mut state.picture;
         if evictions::is_final(&plan.evictions) {
             let budget = self.writer.get::<Budget>(None, &picture.key().name).await?;
             picture.evictions.budget = budget.map(Arc::new);
@@ -63,7 +65,8 @@ impl Actor {
             if let Some(wait) = self.evictions_wait(picture) {
                 return Ok(Some(wait));
             }
-            let gates = self.read_gates(picture);
+            let mut gates = self.read_gates(picture);
+            gates.workloads.clone_from(&state.workloads);
             plan.evictions = evictions::plan_gated(picture, &gates, &plan.latest);
         }
         let open = &picture.evictions.all;

@@ -68,6 +68,8 @@ impl Actor {
         }
         let mut gates = Gates::read(picture, &Cached(&self.world, &key));
         gates.brake = self.world.queues.failovers.brake();
+        gates.omits_evictions =
+            picture.evictions.all.is_empty() && !self.open_evictions(&key).is_empty();
         if let Some(memory) = gates.class().and_then(|_| self.memory.get(&key)) {
             gates.due.clone_from(&memory.due_run);
             gates.write_error.clone_from(&memory.gate_error);

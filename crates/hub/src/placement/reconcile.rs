@@ -264,7 +264,7 @@ impl Actor {
         if reported.is_ok() {
             self.observe(&state.picture, &plan);
         }
-        let evicted = self.write_evictions(&mut state.picture, &mut plan).await;
+        let evicted = self.write_evictions(&mut state, &mut plan).await;
         if let Some(error) = state.aborted {
             return Err(error);
         }

@@ -61,11 +61,11 @@ pub(super) fn mark(holds: &Holds<'_>, all: &mut PlacementPlan) {
         return;
     }
     let verdicts = plan(picture, &all.latest).verdicts;
-    // The hub leaves the evictions out of the picture while it waits for clusters, and after some failures.
-    let is_complete = picture.unanswered.is_empty() && picture.unselected.is_none();
     let is_open = |name: &String| {
         let verdict = verdicts.iter().find(|verdict| verdict.eviction == *name);
-        verdict.map_or(!is_complete, |verdict| verdict.outcome != Outcome::Invalid)
+        verdict.map_or(holds.gates.omits_evictions, |verdict| {
+            verdict.outcome != Outcome::Invalid
+        })
     };
     let mut marks = HashMap::new();
     for binding in &picture.bindings {

@@ -79,6 +79,8 @@ pub struct Gates {
     pub workloads: Option<Arc<Workloads>>,
     /// The fleet's brake on failovers.
     pub brake: Brake,
+    /// The placement has unfinished evictions that the picture leaves out, because they can't be decided now.
+    pub omits_evictions: bool,
 }
 
 /// A placement that another one depends on.

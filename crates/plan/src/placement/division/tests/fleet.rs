@@ -45,6 +45,7 @@ pub struct Fleet {
     pub annotation: &'static str,
     pub is_autoscaled: bool,
     pub knows_workloads: bool,
+    pub omits_evictions: bool,
     /// Clusters that don't become available.
     pub stuck: BTreeSet<&'static str>,
     /// Number of writes of bindings.
@@ -78,6 +79,7 @@ impl Fleet {
             annotation: "true",
             is_autoscaled: false,
             knows_workloads: true,
+            omits_evictions: false,
             stuck: BTreeSet::new(),
             writes: 0,
             contents: BTreeMap::new(),
@@ -153,6 +155,7 @@ impl Fleet {
         Gates {
             class: Some(class.map(Arc::new)),
             workloads: self.knows_workloads.then(|| Arc::new(workloads)),
+            omits_evictions: self.omits_evictions,
             ..Gates::default()
         }
     }

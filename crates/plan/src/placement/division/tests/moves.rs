@@ -163,8 +163,8 @@ fn withdrawn_eviction_returns_the_replicas() {
     evict(&mut fleet, "a");
     assert_eq!(fleet.settle(), ["4/8", "0/8"]);
     fleet.picture.evictions.all.clear();
-    fleet.picture.unanswered.insert("b".to_owned());
-    assert_eq!(fleet.settle(), ["0/8"], "the picture may lack evictions");
-    fleet.picture.unanswered.clear();
+    fleet.omits_evictions = true;
+    assert_eq!(fleet.settle(), ["0/8"]);
+    fleet.omits_evictions = false;
     assert_eq!(fleet.settle(), ["4/8", "4/4"]);
 }
