@@ -28,6 +28,8 @@ pub struct App {
     pub version: u64,
     /// No cluster can pull the image of this version.
     pub is_broken: bool,
+    /// The clusters that it must end on: with `Return`, its first ones, until a user moves it.
+    pub homes: Vec<String>,
 }
 
 impl App {
@@ -43,6 +45,7 @@ impl App {
             total: if is_divided { 6 + random.below(12) } else { 2 },
             version: 1,
             is_broken: false,
+            homes: Vec::new(),
         }
     }
 

@@ -95,6 +95,13 @@ impl Course {
         self.wait(5).await;
         (0..self.apps.len()).for_each(|at| self.start_run(at));
         self.wait(30).await;
+        for app in self.apps.iter_mut().filter(|it| it.on_return == "Return") {
+            let all = bindings(self.fleet.server(HUB), &app.name).into_iter();
+            app.homes = all
+                .filter(|it| !it.is_replacement)
+                .map(|it| it.cluster)
+                .collect();
+        }
         for _ in 0..10 + self.random.below(10) {
             self.step();
             let most = one_of(&mut self.random, &[3, 30, 120]);
@@ -250,6 +257,7 @@ impl Course {
     /// Evicts the divided app. An eviction of the other one may remove its last copy.
     fn evict(&mut self, member: &str) {
         self.counter += 1;
+        self.apps[1].homes.clear();
         let name = format!("eviction-{}", self.counter);
         self.net
             .note(|| format!("USER evicts from {member}: {name}"));
@@ -276,6 +284,7 @@ impl Course {
                 REBALANCE,
                 &json!(request.to_string()),
             );
+            self.apps[at].homes.clear();
         }
     }
 

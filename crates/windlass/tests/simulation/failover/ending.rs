@@ -91,6 +91,7 @@ impl Course {
             });
             deployed(self.fleet.server(member), &app.name) != expected
         };
+        let is_bound = |cluster: &String| bindings.iter().any(|it| it.cluster == *cluster);
         let why = if let Some(run) = app.open_run(&self.fleet) {
             format!("its run does not end: {}", run["status"]["conditions"])
         } else if bindings.iter().any(|it| it.is_failed_over || it.is_leaving) {
@@ -99,6 +100,8 @@ impl Course {
             "a rebalance does not end".to_owned()
         } else if bindings.len() < wanted || bindings.len() > wanted && app.on_return != "Both" {
             format!("it is not on {wanted} clusters")
+        } else if !app.homes.iter().all(is_bound) {
+            format!("it has not returned to {:?}", app.homes)
         } else if app.is_divided && bindings.iter().map(|it| it.count).sum::<u64>() != app.total {
             format!("its sum is not {}", app.total)
         } else if let Some(member) = MEMBERS.into_iter().find(differs) {
