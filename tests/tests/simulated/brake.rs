@@ -47,7 +47,7 @@ fn set_up() -> Bed {
     );
     fleet.apply("hub", &secret);
     let quick =
-        "failover: {after: 1s, returnAfter: 1s}, notifications: [{secretRef: {name: chat}}]";
+        "failover: {after: 1s, returnAfter: 1h}, notifications: [{secretRef: {name: chat}}]";
     fleet.apply("hub", &class("quick", quick));
     fleet.apply("hub", &class("slow", "failover: {after: 1h}"));
     prefer(&fleet, "batch", &[], &["member-1", "member-3"]);
@@ -80,6 +80,16 @@ fn permissions_are_limited_in_rate_and_renewed_after_a_restart(Bed { fleet, .. }
     fleet.kill_agent("member-3");
     let last = permissions_after(fleet, Timestamp::UNIX_EPOCH);
     assert_eq!(field(fleet, "crp batch", "Failover", "reason"), "Waiting");
+    let text = cli(fleet, "plan batch");
+    println!("{text}");
+    assert_has(
+        &text,
+        &[
+            "MOVES\nFailover in ",
+            "because cluster member-3 is unhealthy",
+            "1. add member-",
+        ],
+    );
 
     // The new process must not trust the stored health: the agent may be back.
     fleet.kill_hub();
@@ -139,6 +149,20 @@ fn a_recovery_releases_the_brake_and_the_app_returns(Bed { fleet, receiver }: &m
         wait_for_reason(fleet, &format!("cluster {cluster}"), ALLOWED, "");
     }
     wait_for_series(fleet, "windlass_failover_brake_engaged 0");
+    let text = cli(fleet, "plan web");
+    println!("{text}");
+    assert_has(
+        &text,
+        &[
+            "MOVES\nReturn in ",
+            "and the one on member-2 stays",
+            "remove member-",
+        ],
+    );
+    fleet.kubectl(
+        "hub",
+        r#"patch pclass quick --type=merge -p {"spec":{"failover":{"returnAfter":"1s"}}}"#,
+    );
     wait_for_event(fleet, "web", "Normal MoveFinished Return");
     receiver.wait_for("The return of placement web");
     for placement in ["crp web", "crp batch"] {

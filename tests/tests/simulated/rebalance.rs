@@ -169,7 +169,6 @@ fn plan_without_a_cluster_covers_every_placement_on_it(fleet: &Fleet) {
         place(fleet, name, class, policy, &objects);
     }
     let text = cli(fleet, "plan --without member-1");
-    println!("{text}");
     assert_has(
         &text,
         &[
@@ -178,6 +177,7 @@ fn plan_without_a_cluster_covers_every_placement_on_it(fleet: &Fleet) {
             "api FailedOver member-1 to the others in 1m member-2, member-3",
             "api Deployment api/app member-2 4 6",
             "db HasVolumes - none",
+            "db: Cluster member-1 is unhealthy, but the app has persistent volumes",
             "blog NoFailover - none",
             "cache NoCandidate - member-2, member-3",
             "logs NotApplicable - member-2, member-3",
@@ -213,7 +213,7 @@ fn plan_shows_the_replicas_after_a_change(fleet: &Fleet) {
         fleet,
         &format!("plan api -f {}", file(fleet, &class("shared", spec))),
     );
-    println!("{text}");
+    assert!(!text.contains("changed by overrides"), "{text}");
     assert_has(
         &text,
         &[

@@ -71,7 +71,11 @@ pub(super) fn of(
 ) -> Vec<Variant> {
     let mut variants: Vec<Variant> = Vec::new();
     let mut known: BTreeMap<Form, usize> = BTreeMap::new();
+    let none = Records::new();
+    let mut undivided =
+        by_cluster(live, schedule, content, &none).take_while(|_| !records.is_empty());
     for (cluster, rendered) in by_cluster(live, schedule, content, records) {
+        let overridden = undivided.next().and_then(|(_, manifests)| manifests.ok());
         let form = match &rendered {
             Ok(manifests) => Ok(manifests.iter().map(|manifest| manifest.digest).collect()),
             Err(refusal) => Err(refusal.clone()),
@@ -79,7 +83,7 @@ pub(super) fn of(
         let at = *known.entry(form).or_insert(variants.len());
         match variants.get_mut(at) {
             Some(variant) => variant.clusters.push(cluster.clone()),
-            None => variants.push(variant(cluster, content, rendered)),
+            None => variants.push(variant(cluster, content, rendered, overridden.as_deref())),
         }
     }
     variants
@@ -112,7 +116,13 @@ pub(super) fn content(live: &HubState, latest: &LatestSnapshot, selection: &Sele
     }
 }
 
-fn variant(cluster: &str, content: &Content, rendered: Rendered) -> Variant {
+/// `overridden`: the manifests without the cluster's share of replicas, if it may have one.
+fn variant(
+    cluster: &str,
+    content: &Content,
+    rendered: Rendered,
+    overridden: Option<&[Arc<Manifest>]>,
+) -> Variant {
     let mut variant = Variant {
         clusters: vec![cluster.to_owned()],
         resources: Vec::new(),
@@ -128,7 +138,7 @@ fn variant(cluster: &str, content: &Content, rendered: Rendered) -> Variant {
         }
     };
     let as_they_are: BTreeSet<Digest> = content.manifests.iter().map(|m| m.digest).collect();
-    for manifest in manifests.iter() {
+    for manifest in overridden.unwrap_or(&manifests) {
         variant.resources.push(Resource {
             id: identifier(manifest),
             changed: !as_they_are.contains(&manifest.digest),

@@ -139,7 +139,8 @@ impl Outage {
         let problem = class.filter(|_| gates.class().is_none());
         if let Some(condition) = find(&conditions, MoveCondition::Failover.as_str()).or(problem) {
             effect.reason.clone_from(&condition.reason);
-            effect.message.clone_from(&condition.message);
+            let assumed = format!("has been unhealthy since {:.0}", live.picture.now);
+            effect.message = condition.message.replace(&assumed, "is unhealthy");
         }
         Some(effect)
     }
