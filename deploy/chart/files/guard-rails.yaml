@@ -268,9 +268,10 @@ spec:
       && object.spec.schedulingPolicySnapshotName == oldObject.spec.schedulingPolicySnapshotName
       && object.spec.clusterDecision == oldObject.spec.clusterDecision && object.spec.?applyStrategy
       == oldObject.spec.?applyStrategy && object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences
-      && [''windlass.dev/previous-digest'', ''windlass.dev/replaces-snapshot''].all(key,
-      variables.annotations[?key] == variables.annotationsBefore[?key]) && variables.labels[?''kubernetes-fleet.io/parent-CRP'']
-      == variables.labelsBefore[?''kubernetes-fleet.io/parent-CRP''])'
+      && [''previous-digest'', ''replaces-snapshot'', ''replaces'', ''replacement'',
+      ''failed-over'', ''moves-to'', ''replicas'', ''evicting''].map(name, ''windlass.dev/''
+      + name).all(key, variables.annotations[?key] == variables.annotationsBefore[?key])
+      && variables.labels[?''kubernetes-fleet.io/parent-CRP''] == variables.labelsBefore[?''kubernetes-fleet.io/parent-CRP''])'
     messageExpression: 'request.userInfo.username + '' may change only the resource
       snapshot, overrides and state of a binding: '' + ''the rest belongs to the hub
       (docs/security.md, guard rails)'''
@@ -288,6 +289,12 @@ spec:
       windlass.dev/delivery, windlass.dev/purge, '' + ''windlass.dev/force-leave and
       windlass.dev/migrate-to of a '' + ''MemberCluster: join, leave and migrate do
       (docs/security.md, guard rails)'''
+    reason: Forbidden
+  - expression: '!variables.isCluster || variables.annotations[?''windlass.dev/lost'']
+      == variables.annotationsBefore[?''windlass.dev/lost'']'
+    messageExpression: 'request.userInfo.username + '' may not set or remove the annotation
+      windlass.dev/lost of a MemberCluster: '' + ''ask an administrator (docs/security.md,
+      guard rails)'''
     reason: Forbidden
   - expression: '!variables.isCluster || request.operation == ''CREATE'' || object.spec.identity
       == oldObject.spec.identity'

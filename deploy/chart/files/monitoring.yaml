@@ -608,6 +608,15 @@ spec:
       for: 5m
       labels:
         severity: warning
+    - alert: WindlassFailoverBrakeEngaged
+      annotations:
+        runbook_url: docs/monitoring.md#windlassfailoverbrakeengaged
+        summary: Most clusters are unhealthy, so the hub may be cut off. It fails
+          nothing over.
+      expr: max(windlass_failover_brake_engaged) == 1
+      for: 5m
+      labels:
+        severity: warning
     - alert: WindlassClusterClaimedByAnotherHub
       annotations:
         runbook_url: docs/monitoring.md#windlassclusterclaimedbyanotherhub
