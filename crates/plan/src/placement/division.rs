@@ -27,7 +27,6 @@ use std::collections::{BTreeMap, HashMap};
 use kube_core::ResourceExt;
 use windlass_api::class::class_of;
 use windlass_api::division::{DEFAULT_PATH, DIVIDE_REPLICAS, REPLICAS, Share, Shares};
-use windlass_api::placement::PlacementType;
 use windlass_api::scoped::Binding;
 use windlass_render::ObjectId;
 use windlass_scheduler::division::Rules;
@@ -97,25 +96,6 @@ pub(super) fn plan(holds: &Holds<'_>, plan: &mut PlacementPlan) -> DivisionRepor
         report.wake_at = Some(picture.now);
     }
     report
-}
-
-/// Whether a binding that is to be removed must stay until other clusters have its replicas.
-pub(super) fn keeps_replicas(holds: &Holds<'_>, binding: &Binding) -> bool {
-    replicas::are_needed(holds.gates, binding) && !asks_for_no_cluster(holds.picture)
-}
-
-/// Whether the policy says in so many words that the app must run nowhere. A selector that matches no cluster may be
-/// a mistake.
-fn asks_for_no_cluster(picture: &Picture) -> bool {
-    picture
-        .policy()
-        .is_some_and(|policy| match policy.placement_type {
-            Some(PlacementType::PickN) => policy.number_of_clusters == Some(0),
-            Some(PlacementType::PickFixed) => {
-                policy.cluster_names.iter().flatten().next().is_none()
-            }
-            _ => false,
-        })
 }
 
 struct Outcome {

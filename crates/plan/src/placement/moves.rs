@@ -36,12 +36,12 @@ use windlass_status::ready::Readiness;
 
 use self::copy::{Context, Copy, Slot, plus};
 use super::bindings::{BindingPlan, Digests};
-use super::division::keeps_replicas;
 use super::gates::Gates;
 use super::gates::holds::{Held, Holds};
 use super::gates::move_report::MoveReport;
 use super::move_edits::Edits;
 use super::picture::Picture;
+use super::replicas::keeps_replicas;
 use super::slots;
 use crate::move_plan::MovePlan;
 use crate::snapshots::LatestSnapshot;

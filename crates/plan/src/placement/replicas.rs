@@ -5,12 +5,15 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use windlass_api::division::{REPLICAS, Shares};
+use windlass_api::placement::PlacementType;
 use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
 use windlass_api::text;
 use windlass_status::defaults::EffectiveApply;
 
 use super::gates::Gates;
+use super::gates::holds::Holds;
+use super::picture::Picture;
 use crate::removal::selected;
 use crate::workloads::Workloads;
 
@@ -55,6 +58,25 @@ pub(super) fn are_needed(gates: &Gates, binding: &Binding) -> bool {
         let mut shares = record.workloads.iter();
         !reports_diff(binding) && shares.any(|(key, share)| share.count > 0 && is_divided(key))
     })
+}
+
+/// As [`are_needed`], unless the placement must run nowhere.
+pub(super) fn keeps_replicas(holds: &Holds<'_>, binding: &Binding) -> bool {
+    are_needed(holds.gates, binding) && !asks_for_no_cluster(holds.picture)
+}
+
+/// Whether the policy says in so many words that the app must run nowhere. A selector that matches no cluster may be
+/// a mistake.
+fn asks_for_no_cluster(picture: &Picture) -> bool {
+    picture
+        .policy()
+        .is_some_and(|policy| match policy.placement_type {
+            Some(PlacementType::PickN) => policy.number_of_clusters == Some(0),
+            Some(PlacementType::PickFixed) => {
+                policy.cluster_names.iter().flatten().next().is_none()
+            }
+            _ => false,
+        })
 }
 
 /// A workload's key for messages, such as `Deployment shop/web`.

@@ -11,9 +11,9 @@ use windlass_api::scoped::{Binding, UpdateRun};
 use windlass_rollout::run::{Exceptions, Member};
 use windlass_status::runs::{clusters, index_used};
 
-use super::division::keeps_replicas;
 use super::gates::holds::Holds;
 use super::picture::Picture;
+use super::replicas::keeps_replicas;
 use super::slots;
 use super::stand_in::overrides_for;
 use crate::overrides::resolved::Lists;

@@ -13,8 +13,8 @@ use super::copy::{Context, Copy, Slot, plus};
 use super::timers::{Recovery, braked, recovery};
 use crate::move_plan::Phase;
 use crate::placement::bindings::Digests;
-use crate::placement::division::keeps_replicas;
 use crate::placement::gates::holds::Held;
+use crate::placement::replicas::keeps_replicas;
 
 /// The cluster that stays must have answered within this time. Its health alone may be minutes old.
 const RECENT: SignedDuration = SignedDuration::from_secs(10);
