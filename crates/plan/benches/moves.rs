@@ -12,6 +12,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStrategy};
 use windlass_gates::dependencies::Placements;
 use windlass_gates::{Class, Problem};
+use windlass_plan::content::{Content, hashes_of};
 use windlass_plan::overrides::version::Version;
 use windlass_plan::placement::forecast::add_snapshots;
 use windlass_plan::placement::gates::{Gates, Source};
@@ -54,7 +55,19 @@ fn measure(bencher: Bencher<'_, '_>, size: usize, policy: &Value) {
     let (first, _) = plan_gated(&picture, None, &gates);
     add_snapshots(&mut picture, &first);
     picture.bindings = first.bindings.after(&[], NOW);
-    picture.contents.insert(first.latest.name, None);
+    let content = Content {
+        placement: picture.key(),
+        name: first.latest.name.clone(),
+        index: first.latest.index,
+        hash: first.latest.hash,
+        hashes: hashes_of(&[]),
+        manifests: picture.manifests.clone().into(),
+        selected: Vec::new(),
+        problems: Vec::new(),
+    };
+    picture
+        .contents
+        .insert(first.latest.name, Some(Arc::new(content)));
     picture.clusters[size - 1] = cluster(size - 1, false);
     assert_eq!(plan_gated(&picture, None, &gates).1.moves.steps.len(), 1);
     bencher.bench_local(|| plan_gated(&picture, None, &gates));
@@ -104,7 +117,7 @@ impl Source for OneClass {
     fn class(&self, name: &str) -> Result<Arc<Class>, Problem> {
         let rules =
             json!([{"labelSelector": {"matchLabels": {"site": "own"}}, "weight": 3, "min": 1}, {}]);
-        let spec = json!({"failover": {"after": "0s", "allowVolumes": true}, "replicas": {"clusters": rules}});
+        let spec = json!({"failover": {"after": "0s"}, "replicas": {"clusters": rules}});
         Class::new(Arc::new(parse(
             json!({"metadata": {"name": name}, "spec": spec}),
         )))

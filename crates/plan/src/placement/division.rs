@@ -27,7 +27,6 @@ use std::collections::{BTreeMap, HashMap};
 use kube_core::ResourceExt;
 use windlass_api::class::class_of;
 use windlass_api::division::{DEFAULT_PATH, DIVIDE_REPLICAS, REPLICAS, Share, Shares};
-use windlass_api::scoped::Binding;
 use windlass_render::ObjectId;
 use windlass_scheduler::division::Rules;
 

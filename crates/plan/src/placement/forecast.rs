@@ -134,7 +134,7 @@ pub fn gates(picture: &Picture, source: &dyn Source) -> Gates {
 /// Whether a placement can move or divides replicas, or has done so. [`rollout`] is then only a part of its plan.
 #[must_use]
 pub fn can_move(picture: &Picture, gates: &Gates) -> bool {
-    let spec = gates.class().map(|class| class.spec());
+    let spec = gates.class().map(windlass_gates::Class::spec);
     let has_record = |binding: &Arc<Binding>| {
         let mut keys = [REPLACES, FAILED_OVER, MOVES_TO, REPLICAS].into_iter();
         keys.any(|key| binding.annotations().contains_key(key))

@@ -7,10 +7,11 @@
 //! |---|---|
 //! | an unhealthy copy is lost, and gets a replacement | `timers`, `failover`, `additions` |
 //! | a user requests other clusters | `rebalance` |
-//! | one copy stays, and the others are marked | `way_back` |
+//! | one copy stays, and the others are marked | `way_back`, `catch_up` |
 //! | a marked copy is deleted | `removal` |
 
 mod additions;
+mod catch_up;
 mod copy;
 mod failover;
 mod rebalance;

@@ -15,23 +15,27 @@ use super::gates::holds::Holds;
 use super::picture::Picture;
 use super::replicas::keeps_replicas;
 use super::slots;
-use super::stand_in::overrides_for;
+use super::stand_in::{or_current, overrides_for};
 use crate::overrides::resolved::Lists;
 
-/// Gives a replacement the labels of its home, so that it is in the same stage. A rebalance is for good, so its copies
-/// keep their own.
+/// Gives a replacement the labels of its home, so that it is in the same stage. It keeps its own labels if it has come
+/// for good, or if both copies are in service.
 pub(super) fn relabel<'a>(picture: &'a Picture, members: &mut [Member<'a>]) {
     for (home, copies) in slots::shared(picture) {
-        let home = members.iter().find(|it| it.name == home);
-        let Some(labels) = home.map(|it| it.labels) else {
+        let found = members.iter().find(|it| it.name == home);
+        let Some(labels) = found.map(|it| it.labels) else {
             continue;
         };
+        let mut serving = copies.iter().filter(|it| slots::is_in_service(it));
+        let is_home_serving = serving.any(|it| it.spec.target_cluster == home);
         for copy in copies {
             let reason = slots::replacement_of(copy).map(|it| it.reason);
+            let keeps_own = reason == Some(MoveReason::Rebalance)
+                || is_home_serving && slots::is_in_service(copy);
             let member = members
                 .iter_mut()
                 .find(|it| it.name == copy.spec.target_cluster);
-            if let Some(member) = member.filter(|_| reason != Some(MoveReason::Rebalance)) {
+            if let Some(member) = member.filter(|_| !keeps_own) {
                 member.labels = labels;
             }
         }
@@ -43,15 +47,22 @@ pub(super) fn note<'a>(holds: &Holds<'a>, run: &UpdateRun, exceptions: &mut Exce
     let picture = holds.picture;
     let snapshot =
         index_used(run).map(|index| master_snapshot(&picture.placement.name_any(), index));
-    for (lost, replacement) in slots::replaced(picture) {
-        let name = replacement.spec.target_cluster.as_str();
-        exceptions.replaced.insert(lost);
+    let replaced = slots::replaced(picture);
+    exceptions.replaced.extend(replaced.keys());
+    let replacements = replaced.values().map(|it| (&*it.spec.target_cluster, *it));
+    for (name, replacement) in replacements.collect::<BTreeMap<_, _>>() {
         let has_version = Some(&replacement.spec.resource_snapshot_name) == snapshot.as_ref();
         if has_version {
             exceptions.updated.insert(name);
         }
-        let listed: BTreeMap<&str, _> = clusters(run).map(|it| (&*it.cluster_name, it)).collect();
-        if let Some(old) = listed.get(lost).filter(|_| !listed.contains_key(name)) {
+        let lost = clusters(run).filter_map(|old| {
+            let (lost, by) = replaced.get_key_value(&*old.cluster_name)?;
+            (by.spec.target_cluster == name).then_some((*lost, old))
+        });
+        // After several failovers, the cluster that the run has updated knows the way back.
+        let lost = lost.max_by_key(|(_, old)| old.previous.is_some());
+        if let Some((lost, old)) = lost.filter(|_| clusters(run).all(|it| it.cluster_name != name))
+        {
             let entry = entry(holds, run, (old, replacement), has_version);
             exceptions.replacements.insert(lost, entry);
         }
@@ -94,7 +105,12 @@ fn entry(
         .map(|previous| {
             let earlier = clusters(run).filter_map(|it| it.previous.as_ref());
             let earlier: Vec<_> = earlier.flat_map(|it| previous_of(it).keys()).collect();
-            let lists = overrides_for(holds, &previous_of(previous), route, &earlier);
+            let lists = overrides_for(
+                holds,
+                &previous_of(previous),
+                route,
+                &or_current(holds, earlier),
+            );
             ClusterVersion {
                 cluster_resource_override_snapshots: lists.cluster,
                 resource_override_snapshots: lists.namespaced,
@@ -105,7 +121,7 @@ fn entry(
         Lists::of(&replacement.spec)
     } else {
         let others: Vec<_> = clusters(run).flat_map(|it| lists_of(it).keys()).collect();
-        overrides_for(holds, &lists_of(old), route, &others)
+        overrides_for(holds, &lists_of(old), route, &or_current(holds, others))
     };
     ClusterStatus {
         cluster_name: replacement.spec.target_cluster.clone(),

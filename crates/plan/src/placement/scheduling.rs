@@ -69,6 +69,9 @@ pub(super) fn select(picture: &Picture, policy_snapshot: &str) -> Schedule {
     };
     let mut clusters: Vec<ClusterView<'_>> = clusters(picture).collect();
     let followers = followers(picture, &clusters, &is_current);
+    // The policy may reject the copies of an app with volumes, but no better cluster displaces them.
+    let fixed = followers.iter().filter(|it| it.has_volumes);
+    let fixed: BTreeSet<&str> = fixed.map(|it| it.leader).collect();
     let hidden: BTreeSet<&str> = followers.iter().map(Follower::cluster).collect();
     let mut existing: Vec<ExistingBinding<'_>> = picture
         .bindings
@@ -77,7 +80,7 @@ pub(super) fn select(picture: &Picture, policy_snapshot: &str) -> Schedule {
             cluster: &binding.spec.target_cluster,
             state: state(binding),
             deleting: binding.metadata.deletion_timestamp.is_some(),
-            current_policy: is_current(binding),
+            current_policy: is_current(binding) || fixed.contains(&*binding.spec.target_cluster),
             score: binding.spec.cluster_decision.cluster_score,
         })
         .chain(lost(picture, policy_snapshot))
@@ -107,6 +110,7 @@ fn state(binding: &Binding) -> BindingState {
 struct Follower<'a> {
     binding: &'a Binding,
     leader: &'a str,
+    has_volumes: bool,
 }
 
 impl<'a> Follower<'a> {
@@ -137,14 +141,33 @@ fn followers<'a>(
     let own: Vec<_> = own.copied().collect();
     let fitting = schedule_with(picture, Some(&all), &own, &copies).selected;
     let fitting: BTreeSet<&str> = fitting.iter().map(|it| &*it.cluster_name).collect();
+    let best = match copies.iter().all(|it| it.current_policy) {
+        true => Vec::new(),
+        false => schedule_with(picture, picture.policy(), clusters, &copies).selected,
+    };
     let mut found = Vec::new();
     for mut copies in slots.into_values() {
+        let has_volumes = copies
+            .iter()
+            .filter_map(|it| slots::replacement_of(it))
+            .any(|it| it.has_volumes);
         copies.retain(|it| fitting.contains(&*it.spec.target_cluster));
-        let leader = copies.iter().position(|it| slots::is_in_service(it));
-        if let Some(leader) = copies.get(leader.unwrap_or_default()) {
+        // Under a changed policy, a slot competes with its best copy.
+        let is_best = |copy: &Binding| {
+            best.iter()
+                .any(|it| it.cluster_name == copy.spec.target_cluster)
+        };
+        if let Some(leader) = copies
+            .iter()
+            .min_by_key(|it| (!is_best(it), !slots::is_in_service(it)))
+        {
             let leader = leader.spec.target_cluster.as_str();
             let others = copies.iter().filter(|it| it.spec.target_cluster != leader);
-            found.extend(others.map(|binding| Follower { binding, leader }));
+            found.extend(others.map(|binding| Follower {
+                binding,
+                leader,
+                has_volumes,
+            }));
         }
     }
     found

@@ -96,7 +96,8 @@ pub(super) fn replaced(picture: &Picture) -> BTreeMap<&str, &Arc<Binding>> {
         };
         let is_silent = |it: &Binding| picture.unreachable.contains(&it.spec.target_cluster);
         for copy in &copies {
-            if is_failed_over(copy) || is_moving_away(copy) && is_silent(copy) {
+            let is_evicting = copy.annotations().contains_key(EVICTING);
+            if is_failed_over(copy) || is_evicting || is_moving_away(copy) && is_silent(copy) {
                 found.insert(copy.spec.target_cluster.as_str(), *serving);
             }
         }

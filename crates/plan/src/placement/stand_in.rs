@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kube_core::ResourceExt;
-use windlass_api::ObjectKey;
 use windlass_api::binding::{BindingSpec, BindingState};
 use windlass_api::placement::{ApplyStrategy, NamespacedName};
 use windlass_api::scoped::Binding;
+use windlass_api::{ObjectKey, labels};
 use windlass_render::Cluster;
 
 use super::gates::holds::Holds;
@@ -27,8 +27,27 @@ pub(super) struct Taken {
 }
 
 impl Taken {
-    /// The version of `source` for another cluster; none if it has no version, or its snapshot is lost.
+    /// The version of `source` for a new copy; none if it has no version, or its snapshot is lost.
     pub fn of(holds: &Holds<'_>, source: &BindingSpec, cluster: &str) -> Option<Self> {
+        let others = or_current(holds, rolled_out(holds));
+        Self::with(holds, source, cluster, &others)
+    }
+
+    /// The version of `source` for an existing copy. Overrides that only concern that copy stay as they are.
+    pub fn following(holds: &Holds<'_>, source: &BindingSpec, copy: &BindingSpec) -> Option<Self> {
+        let others = match copy.resource_snapshot_name.is_empty() {
+            true => or_current(holds, rolled_out(holds)),
+            false => named_by(copy),
+        };
+        Self::with(holds, source, &copy.target_cluster, &others)
+    }
+
+    fn with(
+        holds: &Holds<'_>,
+        source: &BindingSpec,
+        cluster: &str,
+        others: &[ObjectKey],
+    ) -> Option<Self> {
         let (_, group) = holds
             .picture
             .groups
@@ -36,7 +55,7 @@ impl Taken {
         let clusters = (source.target_cluster.as_str(), cluster);
         group.is_complete().then(|| Self {
             snapshot: source.resource_snapshot_name.clone(),
-            lists: overrides_for(holds, &Lists::of(source), clusters, &rolled_out(holds)),
+            lists: overrides_for(holds, &Lists::of(source), clusters, others),
             apply: source.apply_strategy.clone(),
         })
     }
@@ -54,6 +73,7 @@ impl Taken {
         spec.apply_strategy.clone_from(&self.apply);
         self.lists.clone().set(spec);
         pinned::unpin(binding);
+        binding.annotations_mut().remove(labels::MOVED_BY_RUN);
         if picture.is_external() {
             permission::grant(binding, None);
             records::pin_labels(&picture.overrides, binding);
@@ -63,17 +83,18 @@ impl Taken {
     }
 }
 
-/// The override snapshots to use for overrides that the source doesn't have. The first one of an override counts.
-///
-/// A rolling update brings the current versions anyway. Under strategy External, they may still wait for a run.
+/// Adds the current override snapshots, for the overrides that have none in the list.
+pub(super) fn or_current(holds: &Holds<'_>, mut keys: Vec<ObjectKey>) -> Vec<ObjectKey> {
+    keys.extend(holds.picture.overrides.current().iter().map(Version::key));
+    keys
+}
+
+/// The override snapshots that have reached a cluster. The current ones may still wait for a run or a window.
 fn rolled_out(holds: &Holds<'_>) -> Vec<ObjectKey> {
     let picture = holds.picture;
-    if !picture.is_external() {
-        return Vec::new();
-    }
     let bound = selected(&picture.bindings).flat_map(|binding| named_by(&binding.spec));
     let mut bound = Vec::from_iter(bound.collect::<BTreeSet<_>>());
-    // While a run is under way, the oldest version is the one that has passed all stages.
+    // During a rollout, the oldest version is the one that has passed all stages.
     bound.sort_unstable_by_key(|key| (key.name.len(), key.name.clone()));
     let is_own = |key: &&ObjectKey| {
         picture
@@ -92,15 +113,14 @@ fn rolled_out(holds: &Holds<'_>) -> Vec<ObjectKey> {
 /// |---|---|
 /// | is in `named` | that one |
 /// | has a rule for the source, so it has not reached the source's version | none |
-/// | is in `others` | that one |
-/// | otherwise | the current one |
+/// | is in `others` | the first one there |
 pub(super) fn overrides_for(
     holds: &Holds<'_>,
     named: &Lists,
     (source, target): (&str, &str),
     others: &[ObjectKey],
 ) -> Lists {
-    let (picture, current) = (holds.picture, holds.picture.overrides.current());
+    let picture = holds.picture;
     let known = |key: &ObjectKey| -> Option<Version> {
         let succeeded = || holds.gates.succeeded_overrides.get(key).cloned();
         picture
@@ -123,11 +143,7 @@ pub(super) fn overrides_for(
     for key in named.keys() {
         chosen.insert(parent_of_named(&key), Some(key));
     }
-    for key in others
-        .iter()
-        .cloned()
-        .chain(current.iter().map(Version::key))
-    {
+    for key in others.iter().cloned() {
         let is_withheld = matches(&key, source, &source_labels) == Some(true);
         let entry = chosen.entry(parent_of_named(&key));
         entry.or_insert((!is_withheld).then_some(key));

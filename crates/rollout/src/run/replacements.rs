@@ -7,6 +7,7 @@ use windlass_api::run::{StageStatus, UpdateRunStatus};
 use windlass_status::runs::clusters_in;
 
 use super::pass::Pass;
+use super::walk::Place;
 use super::{back, stamp};
 
 /// Adds the replacements to the stages that have not succeeded. The run updates and checks them there.
@@ -15,6 +16,19 @@ pub(super) fn join(pass: &Pass<'_>, status: &mut UpdateRunStatus) {
     let stages = status.stages_status.iter_mut().flatten();
     for stage in stages.filter(|it| !stamp::is(&it.conditions, RunCondition::Succeeded)) {
         add(pass, stage, &mut listed, &|_| true);
+        reopen(pass, stage);
+    }
+}
+
+/// Takes back the clusters that were skipped for a replacement, and do their work again.
+fn reopen(pass: &Pass<'_>, stage: &mut StageStatus) {
+    for entry in &mut stage.clusters {
+        let skipped = stamp::find(&entry.conditions, RunCondition::Skipped);
+        if skipped.is_some_and(|it| it.reason == RunReason::ClusterUnreachable.as_str())
+            && matches!(pass.clusters.place(&entry.cluster_name), Place::Bound(_))
+        {
+            stamp::remove(&mut entry.conditions, RunCondition::Skipped);
+        }
     }
 }
 

@@ -84,7 +84,7 @@ impl<'a> Clusters<'a> {
             );
         }
         if self.exceptions.replaced.contains(cluster) {
-            let message = "The cluster has failed over, so its replacement is updated instead";
+            let message = "Another cluster replaces this one, and is updated instead";
             return Place::Out(RunReason::ClusterUnreachable, message);
         }
         self.bindings

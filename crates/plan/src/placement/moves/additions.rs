@@ -6,7 +6,7 @@ use windlass_api::collections::StableSort;
 use windlass_api::moves::Replacement;
 use windlass_api::snapshot::ClusterDecision;
 use windlass_api::text;
-use windlass_scheduler::{ClusterView, Schedule};
+use windlass_scheduler::{ClusterView, Schedule, tolerates};
 use windlass_status::processing::reachable_since;
 
 use super::Moves;
@@ -27,6 +27,21 @@ pub(super) fn obstacle(context: &Context<'_>, cluster: &str) -> Option<String> {
     }
     let dependency = context.holds.dependency(cluster)?;
     Some(format!("it waits {dependency}"))
+}
+
+/// Whether a copy's cluster takes no new placements, for example because somebody has cordoned it during its outage.
+pub(super) fn is_tainted(context: &Context<'_>, copy: &Copy<'_>) -> bool {
+    let tolerations = context
+        .picture
+        .policy()
+        .and_then(|it| it.tolerations.as_deref());
+    let mut taints = copy.cluster.spec.taints.iter().flatten();
+    taints.any(|taint| {
+        !tolerations
+            .unwrap_or_default()
+            .iter()
+            .any(|it| tolerates(it, taint))
+    })
 }
 
 /// The clusters that the policy would add to those that stay.

@@ -12,7 +12,7 @@ use super::Moves;
 use super::additions::{Addition, add, candidates};
 use super::copy::{Context, Copy, Slot};
 use super::timers::{Loss, braked, loss};
-use super::volumes::has_volumes;
+use super::volumes::{UNREAD, volumes};
 use crate::move_plan::Phase;
 use crate::placement::slots::is_pick_n;
 
@@ -67,7 +67,19 @@ pub(super) fn find_loss(
     let mut record = Replacement::new(MoveReason::Eviction);
     if !copy.is_evicting() {
         record.reason = MoveReason::Failover;
-        record.has_volumes = slot.copies.iter().any(|it| has_volumes(context, it, moves));
+        let known: Option<Vec<bool>> = slot
+            .copies
+            .iter()
+            .map(|it| volumes(context, it, moves))
+            .collect();
+        let Some(known) = known else {
+            moves.note_failover(
+                MoveState::Waiting,
+                format!("{}, but {UNREAD}", unhealthy(copy)),
+            );
+            return None;
+        };
+        record.has_volumes = known.contains(&true);
     }
     if record.has_volumes && !context.settings.is_some_and(Failover::allows_volumes) {
         let sentence = format!(

@@ -11,7 +11,8 @@ use windlass_scheduler::{ClusterView, Schedule};
 use super::Moves;
 use super::additions::{Addition, add, obstacle};
 use super::copy::{Context, Copy, Slot};
-use super::volumes::has_volumes;
+use super::volumes::{UNREAD, has_volumes, volumes};
+use crate::placement::protection::would_hold;
 use crate::placement::scheduling::{clusters, exclude, holding, schedule_with};
 use crate::placement::slots::is_pick_n;
 
@@ -85,11 +86,13 @@ pub(super) fn start(
             // An unhealthy cluster may never return, so the request does not wait for its removal.
             Some(to) if to.is_failed_over() || !from.is_healthy() && !to.is_arriving() => {}
             Some(to) if to.reason() != Some(MoveReason::Rebalance) => {}
-            // Copies with volumes stay, and must not keep the other moves from starting.
+            // Copies with volumes and protected copies stay, and must not keep the other moves from starting.
             Some(to)
                 if to
                     .replacement()
                     .is_some_and(|it| it.has_volumes && it.was_available) => {}
+            Some(to)
+                if !to.is_arriving() && would_hold(&context.picture.placement, from.binding) => {}
             Some(_) => under_way += 1,
             None => open.push((route, slot, from)),
         }
@@ -105,7 +108,13 @@ pub(super) fn start(
     )
     .max(1);
     for (route, slot, from) in open {
-        if under_way >= limit || moves.added.contains(slot.home) {
+        // The new copy would be outside the run, and its rollback.
+        if let Some(run) = context.open_run() {
+            let sentence = format!("The rebalance waits until update run {run} ends");
+            moves
+                .report
+                .note(MoveCondition::Rebalance, MoveState::Waiting, sentence);
+        } else if under_way >= limit || moves.added.contains(slot.home) {
             let sentence = format!(
                 "The move from cluster {} to {} waits for its turn",
                 route.from, route.to
@@ -146,7 +155,11 @@ fn begin(
         }
     };
     let mut record = Replacement::new(MoveReason::Rebalance);
-    record.has_volumes = has_volumes(context, from, moves);
+    let Some(has_volumes) = volumes(context, from, moves) else {
+        blocked(moves, MoveState::Waiting, UNREAD);
+        return false;
+    };
+    record.has_volumes = has_volumes;
     if record.has_volumes && !context.request.as_ref().is_some_and(|it| it.allow_volumes) {
         blocked(moves, MoveState::HasVolumes, VOLUMES);
         return false;

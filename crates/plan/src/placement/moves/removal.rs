@@ -85,7 +85,7 @@ fn wait(
         return None;
     } else if !copy.is_healthy() || picture.is_unknown(copy.name) {
         return Some("when that cluster is healthy again".to_owned());
-    } else if let Some(run) = context.open_run() {
+    } else if let Some(run) = context.open_run().filter(|_| !copy.is_arriving()) {
         return Some(format!("when update run {run} ends"));
     } else if !keeper.is_available() || keeps_replicas(context.holds, copy.binding) {
         return Some(format!("when the app is available on {to}"));

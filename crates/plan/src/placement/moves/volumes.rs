@@ -15,30 +15,38 @@ const FIELDS: [&str; 3] = [
     "volumeClaimTemplates",
 ];
 
-/// Whether a copy has or had volumes. Until its content is known, it counts as one that has.
+/// Why a move waits while [`volumes`] doesn't know.
+pub(super) const UNREAD: &str =
+    "the hub can't read the resource snapshot, so it doesn't know whether the app has volumes";
+
+/// As [`volumes`]. Until its content is known, a copy counts as one that has volumes.
 pub(super) fn has_volumes(context: &Context<'_>, copy: &Copy<'_>, moves: &mut Moves) -> bool {
+    volumes(context, copy, moves).unwrap_or(true)
+}
+
+/// Whether a copy has or had volumes; none if a snapshot has not been read.
+pub(super) fn volumes(context: &Context<'_>, copy: &Copy<'_>, moves: &mut Moves) -> Option<bool> {
     let (picture, spec) = (context.picture, &copy.binding.spec);
-    let status = copy.binding.status.as_ref();
-    let runs = status.and_then(|status| status.observed_resource_snapshot_name.as_deref());
-    let mut snapshots = runs.into_iter().chain([&*spec.resource_snapshot_name]);
-    let in_snapshot = |name: &str| {
-        if picture.groups.by_name(name).is_none() {
-            return in_manifests(&picture.manifests);
-        }
-        let content = picture.contents.get(name);
-        if content.is_none() {
-            moves.missing = Some(name.to_owned());
-        }
-        let content = content.and_then(Option::as_ref);
-        content.is_none_or(|content| in_manifests(&content.manifests))
-    };
     let overrides = picture.overrides.versions(spec);
-    copy.replacement().is_some_and(|record| record.has_volumes)
+    let mut found = copy.replacement().is_some_and(|record| record.has_volumes)
         || overrides
             .iter()
             .flatten()
-            .any(|it| in_patches(&it.content()))
-        || snapshots.any(in_snapshot)
+            .any(|it| in_patches(&it.content()));
+    let status = copy.binding.status.as_ref();
+    let runs = status.and_then(|status| status.observed_resource_snapshot_name.as_deref());
+    for name in runs.into_iter().chain([&*spec.resource_snapshot_name]) {
+        let group = picture.groups.by_name(name);
+        if group.is_none_or(|(_, group)| !group.is_complete()) {
+            found |= in_manifests(&picture.manifests);
+        } else if let Some(content) = picture.contents.get(name) {
+            found |= in_manifests(&content.as_ref()?.manifests);
+        } else {
+            moves.missing = Some(name.to_owned());
+            return None;
+        }
+    }
+    Some(found)
 }
 
 fn in_manifests(manifests: &[Arc<Manifest>]) -> bool {

@@ -18,13 +18,14 @@ use windlass_gates::Failover;
 use windlass_status::ready::Readiness;
 
 use super::Moves;
+use super::additions::is_tainted;
+use super::catch_up::catch_up;
 use super::copy::{Context, Copy, Slot};
 use super::timers::{Recovery, braked, recovery};
 use super::volumes::has_volumes;
 use crate::move_plan::Phase;
-use crate::placement::gates::holds::{Change, Held};
+use crate::placement::gates::holds::Held;
 use crate::placement::protection::would_hold;
-use crate::placement::stand_in::Taken;
 
 /// Records which replacements have become available.
 pub(super) fn note_arrivals(slot: &mut Slot<'_>, moves: &mut Moves) {
@@ -194,6 +195,7 @@ impl Pair<'_, '_> {
         let (keeper, other) = (self.keeper.name, self.other.name);
         let replaces = format!("Cluster {keeper} replaces {other}");
         let is_arriving = self.keeper.is_arriving();
+        let has_caught_up = catch_up(self.context, (self.keeper, self.other), self.held);
         if !self.other.is_healthy() {
             return Some(match is_arriving {
                 true => (
@@ -212,9 +214,6 @@ impl Pair<'_, '_> {
                 format!("{replaces}, which is healthy again, {what}"),
             ))
         };
-        if let Some(run) = self.context.open_run() {
-            return waits(&format!("until update run {run} ends"));
-        }
         if is_arriving && self.keeper.reason() == Some(MoveReason::Failover) {
             self.other.record.failed_over = None;
             std::mem::swap(self.keeper, self.other);
@@ -222,13 +221,15 @@ impl Pair<'_, '_> {
             std::mem::swap(self.keeper, self.other);
             return note;
         }
+        if let Some(run) = self.context.open_run() {
+            return waits(&format!("until update run {run} ends"));
+        }
         let is_home =
             self.other.reason().is_none() && self.keeper.reason() != Some(MoveReason::Rebalance);
         let returns = is_home && on_return(self.context) == OnReturn::Return;
         let stays = returns
             || on_return(self.context) == OnReturn::Both
                 && self.keeper.reason() != Some(MoveReason::Rebalance);
-        let has_caught_up = self.catch_up();
         match recovery(self.context, self.other) {
             Recovery::Done => {}
             Recovery::At(at) => {
@@ -241,6 +242,9 @@ impl Pair<'_, '_> {
         if !stays && self.why_kept().is_none() {
             return self.retire(MoveReason::Return);
         }
+        if is_tainted(self.context, self.other) {
+            return waits("until it has no taint that the placement does not tolerate");
+        }
         if !has_caught_up || !self.other.is_available() {
             return waits("until the same version is available there");
         }
@@ -248,31 +252,6 @@ impl Pair<'_, '_> {
         self.other.record.failed_over = None;
         self.moves.wake(self.context.picture.now);
         waits("but its return has not started yet")
-    }
-
-    /// Whether the other copy asks for the keeper's version. Under strategy External, update runs have skipped it, so
-    /// it takes that version here.
-    fn catch_up(&mut self) -> bool {
-        let (holds, keeper) = (self.context.holds, &self.keeper.binding.spec);
-        let spec = &self.other.binding.spec;
-        if !holds.picture.is_external() {
-            let has = &spec.resource_snapshot_name;
-            return *has == keeper.resource_snapshot_name || *has == self.context.latest.name;
-        }
-        let version = Taken::of(holds, keeper, self.other.name);
-        let Some(version) = version.filter(|it| !it.is_asked_by(spec)) else {
-            return true;
-        };
-        let index = |name: &str| holds.picture.groups.by_name(name).map(|(index, _)| index);
-        let change =
-            match index(&keeper.resource_snapshot_name) < index(&spec.resource_snapshot_name) {
-                true => Change::Revert,
-                false => Change::Update,
-            };
-        if !holds.holds(self.other.name, change, self.held) {
-            self.other.record.version = Some(version);
-        }
-        false
     }
 
     /// Both copies are in service.
@@ -336,7 +315,7 @@ impl Pair<'_, '_> {
     fn retire(&mut self, reason: MoveReason) -> Note {
         let (from, to) = (self.other.name, self.keeper.name);
         let is_cancelled = self.other.is_arriving();
-        if let Some(run) = self.context.open_run() {
+        if let Some(run) = self.context.open_run().filter(|_| !is_cancelled) {
             let sentence = format!("Cluster {from} keeps its copy until update run {run} ends");
             return Some((MoveState::Waiting, sentence));
         }

@@ -5,7 +5,8 @@ use serde_json::json;
 use windlass_api::binding::BindingState;
 use windlass_api::moves::{LOST, REPLACES};
 
-use super::world::{AFTER, World, claim, frozen, parse, pick, pick_among};
+use super::super::overrides::{cro, rule};
+use super::world::{AFTER, World, claim, frozen, parse, pick, pick_among, selector};
 use crate::placement::other_clusters::OtherClusters;
 
 #[test]
@@ -317,4 +318,52 @@ fn hub_reads_the_whole_fleet_only_while_a_slot_has_no_healthy_copy() {
     assert!(needs_fleet(&mut world));
     world.pass(AFTER);
     assert!(!needs_fleet(&mut world));
+}
+
+#[test]
+fn better_cluster_displaces_a_slot_only_if_it_beats_all_copies_and_they_have_no_volumes() {
+    for (best, has_volumes, expected) in [
+        (&["a", "e"][..], false, "d e"),
+        (&["a"], true, "d e"),
+        (&["a"], false, "a"),
+    ] {
+        let mut world = World::running(
+            1,
+            json!({"allowVolumes": true, "onReturn": "Stay", "returnAfter": "1h"}),
+        );
+        if has_volumes {
+            world.select(claim());
+            world.converge();
+        }
+        world.lose("e");
+        world.converge();
+        world.recover("e");
+        let mut policy = pick(1);
+        policy["affinity"] = json!({"clusterAffinity": {"preferredDuringSchedulingIgnoredDuringExecution":
+            [{"weight": 10, "preference": {"labelSelector": selector(best)}}]}});
+        world.set_policy(policy);
+        world.converge();
+        assert_eq!(
+            world.copies().replace(char::is_numeric, ""),
+            expected,
+            "{best:?}"
+        );
+    }
+}
+
+#[test]
+fn replacement_does_not_get_an_override_that_a_freeze_holds_back() {
+    let mut world = World::running(2, json!({}));
+    let version = |name: &str| cro(name, &[rule(&["c", "d"], name)]);
+    world.set_overrides(&[version("region-0")]);
+    world.converge();
+    world.set_class(frozen());
+    world.set_overrides(&[version("region-1")]);
+    world.lose("e");
+    let named = world
+        .binding("c")
+        .spec
+        .cluster_resource_override_snapshots
+        .clone();
+    assert_eq!(named.unwrap(), ["region-0"]);
 }

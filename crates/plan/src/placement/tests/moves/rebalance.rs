@@ -192,3 +192,12 @@ fn only_pick_n_can_be_rebalanced() {
             .contains("only a PickN")
     );
 }
+
+#[test]
+fn protected_copies_stay_without_holding_up_the_other_moves() {
+    let mut world = outdated(2, json!({}), &["a", "b"]);
+    world.annotate(windlass_api::labels::DELETION_PROTECTION, "all");
+    request(&mut world, false).unwrap();
+    world.converge();
+    assert_eq!(state(&world), is("a0 b0 d0 e0", "False RemovalBlocked"));
+}

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use serde_json::{Value, json};
+use windlass_api::moves::{REBALANCE, Route};
 use windlass_status::runs::clusters;
 
 use super::super::overrides::{cro, rule};
@@ -155,14 +156,93 @@ fn rollback_reaches_a_replacement_that_took_the_bad_version_from_a_finished_stag
     failed.status.as_mut().unwrap().conditions = Some(vec![parse(applied)]);
     world.pass(120);
     world.converge();
-    assert_eq!(world.copies(), "c0 d0 e1");
+    // The lost cluster must not start the bad version when it is back.
+    assert_eq!(world.copies(), "c0 d0 e0");
     assert!(
         outcome(&world)
             .1
             .contains("2 clusters run their previous version again")
     );
-    // The home gives up the bad version as soon as it answers.
+}
+
+#[test]
+fn home_that_takes_over_again_has_the_version_of_the_last_run() {
+    let mut world = waiting();
+    world.lose("e");
+    run(&mut world, json!({}));
+    world.set_health("c", false);
+    world.set_health("e", true);
+    world.pass(300);
+    world.expect("c1 d1 e1", "True FailedOver");
+    world.says("Cluster e replaces c");
+}
+
+#[test]
+fn home_does_not_take_a_version_that_is_not_available_on_its_replacement() {
+    let mut world = waiting();
+    world.lose("e");
+    world.converge();
+    world.start_run(STAGES, json!({}));
+    world.picture.runs.clear();
+    world.settle();
+    assert_eq!(world.copies(), "c1 d0 e0");
+}
+
+#[test]
+fn cancelled_move_gives_the_home_its_place_in_the_run_back() {
+    let mut world = waiting();
+    world.lose("e");
+    world.start_run(STAGES, json!({}));
+    assert_eq!(world.copies(), "c1 d0 e0");
     world.set_health("e", true);
     world.settle();
-    assert_eq!(world.copies(), "c0 d0 e0");
+    world.expect("d0 e1", "True NotNeeded");
+    world.converge();
+    assert_eq!(outcome(&world).0, "c Skipped, e Succeeded, d Succeeded");
+}
+
+#[test]
+fn second_replacement_knows_the_version_before_the_run() {
+    let mut world = waiting();
+    world.lose("e");
+    world.converge();
+    world.start_run(STAGES, json!({}));
+    world.lose("c");
+    let entry = clusters(&world.picture.runs[0].run).find(|it| it.cluster_name == "b");
+    let previous = entry
+        .unwrap()
+        .previous
+        .clone()
+        .unwrap()
+        .resource_snapshot_name;
+    assert_eq!(
+        previous.unwrap(),
+        world.binding("e").spec.resource_snapshot_name
+    );
+}
+
+#[test]
+fn replacement_that_stays_beside_its_home_is_in_its_own_stage() {
+    let mut world = waiting();
+    world.set_class(json!({"failover": {"onReturn": "Both"}}));
+    world.lose("e");
+    world.converge();
+    world.recover("e");
+    world.start_run(&[&["e"], &["c", "d"]], json!({}));
+    assert_eq!(world.copies(), "c0 d0 e1");
+}
+
+#[test]
+fn rebalance_waits_for_the_end_of_a_run() {
+    let mut world = waiting();
+    world.start_run(STAGES, json!({}));
+    world.annotate(
+        REBALANCE,
+        &json!({"moves": [Route::new("e", "a")]}).to_string(),
+    );
+    world.settle();
+    assert_eq!(world.copies(), "d0 e1");
+    world.says("until update run run-1 ends");
+    world.converge();
+    assert_eq!(world.copies(), "a1 d1");
 }

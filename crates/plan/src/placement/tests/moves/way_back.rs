@@ -5,7 +5,7 @@ use serde_json::json;
 use windlass_api::labels::DELETION_PROTECTION;
 use windlass_api::moves::{FAILED_OVER, MOVES_TO, REPLACES};
 
-use super::world::{AFTER, RETURN_AFTER, World};
+use super::world::{AFTER, RETURN_AFTER, World, parse};
 
 #[test]
 fn on_return_decides_which_copy_stays_once_the_cluster_has_been_healthy_for_long_enough() {
@@ -183,5 +183,17 @@ fn brake_and_a_new_hub_delay_the_return() {
     world.pass(AFTER);
     world.expect("d0 e0", "True FailedOver");
     world.pass(RETURN_AFTER - AFTER);
+    world.expect("e0", "True NotNeeded");
+}
+
+#[test]
+fn app_does_not_return_to_a_cordoned_cluster() {
+    let mut world = World::failed_over(1, json!({}));
+    world.cluster("e").spec.taints = Some(vec![parse(json!({"key": "k", "effect": "NoSchedule"}))]);
+    world.recover("e");
+    world.expect("d0 e0", "True FailedOver");
+    world.says("taint");
+    world.cluster("e").spec.taints = None;
+    world.settle();
     world.expect("e0", "True NotNeeded");
 }
