@@ -29,7 +29,8 @@ spec:
       openAPIV3Schema:
         description: |-
           PlacementClass defines how the placements that name it roll out: automatic update runs, metric checks, windows,
-          health rules and notifications. A placement names it in the annotation `windlass.dev/class`.
+          health rules, notifications, failover and the division of replicas. A placement names it in the annotation
+          `windlass.dev/class`.
         properties:
           apiVersion:
             description: APIVersion defines the versioned schema of this representation of an object.
@@ -216,6 +217,32 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              failover:
+                description: Moves placements away from unhealthy clusters. If unset, nothing moves.
+                properties:
+                  after:
+                    description: How long a cluster must be unhealthy before it fails over. Defaults to `5m`.
+                    maxLength: 32
+                    pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
+                    type: string
+                  allowVolumes:
+                    description: |-
+                      Allows the failover of apps with persistent volumes. The replacement starts without the data, and the hub
+                      removes neither copy. Defaults to false.
+                    type: boolean
+                  onReturn:
+                    description: Which copy stays after a cluster has recovered.
+                    enum:
+                    - Return
+                    - Stay
+                    - Both
+                    type: string
+                  returnAfter:
+                    description: How long a cluster must be healthy again before `onReturn` applies. Defaults to `10m`.
+                    maxLength: 32
+                    pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
+                    type: string
+                type: object
               healthRules:
                 description: Rules that decide whether placed objects are available. They replace the built-in rules for their kinds.
                 items:
@@ -277,6 +304,10 @@ spec:
                         - RunFailed
                         - RunSucceeded
                         - RolloutBlocked
+                        - MoveStarted
+                        - MoveFinished
+                        - MoveCancelled
+                        - MoveBlocked
                         type: string
                       maxItems: 16
                       minItems: 1
@@ -303,6 +334,75 @@ spec:
                   type: object
                 maxItems: 10
                 type: array
+              replicas:
+                description: Divides the replicas of annotated workloads among the selected clusters. If unset, each cluster runs all.
+                properties:
+                  clusters:
+                    description: |-
+                      The first rule that matches a cluster applies to it. A cluster without a rule gets no replicas. If no selected
+                      cluster has a rule, all get equal shares.
+                    items:
+                      description: The share of each cluster that a selector matches.
+                      properties:
+                        labelSelector:
+                          description: Labels of the MemberCluster. If unset or empty, the rule matches all clusters.
+                          properties:
+                            matchExpressions:
+                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                              items:
+                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
+                                properties:
+                                  key:
+                                    description: key is the label key that the selector applies to.
+                                    type: string
+                                  operator:
+                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                    type: string
+                                  values:
+                                    description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                    items:
+                                      type: string
+                                    type: array
+                                    x-kubernetes-list-type: atomic
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              type: array
+                              x-kubernetes-list-type: atomic
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                              type: object
+                          type: object
+                          x-kubernetes-map-type: atomic
+                        max:
+                          description: Maximum number of replicas of a workload on each cluster. If unset, there is no limit.
+                          format: int32
+                          minimum: 0
+                          type: integer
+                        min:
+                          description: Replicas that each cluster gets first, in any tier, as far as the total allows. Defaults to 0.
+                          format: int32
+                          minimum: 0
+                          type: integer
+                        tier:
+                          description: Lower tiers fill first. A tier gets more than its minimums only when all lower ones are at `max`. Defaults to 0.
+                          format: int32
+                          maximum: 1000
+                          minimum: 0
+                          type: integer
+                        weight:
+                          description: Share of each cluster, relative to the others in its tier. With 0, a cluster gets only `min`. Defaults to 1.
+                          format: int32
+                          maximum: 1000000
+                          minimum: 0
+                          type: integer
+                      type: object
+                    maxItems: 100
+                    type: array
+                type: object
               windows:
                 description: |-
                   Times at which the update of a cluster may or may not start. If there are Allow windows, one of them must be
