@@ -49,6 +49,9 @@ pub struct Share {
     /// The previous count, while a move waits for the additional replicas. It doesn't affect the cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub from: Option<u32>,
+    /// The last total, once the hub's object is no longer divided. It doesn't affect the cluster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub total: Option<u32>,
 }
 
 impl Shares {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use windlass_api::class::{ClassSpec, GateReason, PlacementClass};
 use windlass_api::{IntOrString, ObjectKey};
+use windlass_scheduler::division::Rules;
 
 use crate::check::Check;
 use crate::failover::Failover;
@@ -44,6 +45,9 @@ impl Class {
                     "spec.replicas.clusters[{at}]: min {min} is more than max {max}"
                 )));
             }
+        }
+        if let Some(Err((at, why))) = spec.replicas.as_ref().map(Rules::new) {
+            return Err(invalid(format!("spec.replicas.clusters[{at}]: {why}")));
         }
         let failover = spec.failover.as_ref().map(Failover::new).transpose();
         Ok(Self {

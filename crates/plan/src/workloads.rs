@@ -18,10 +18,10 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use windlass_api::collections::StableSort;
-use windlass_api::division::{DEFAULT_PATH, DIVIDE_REPLICAS};
+use windlass_api::division::{DEFAULT_PATH, DIVIDE_REPLICAS, Shares};
 use windlass_api::labels::IGNORE_FIELDS;
 use windlass_api::placement::IgnoredDifferences;
-use windlass_api::scoped::Placement;
+use windlass_api::scoped::{Binding, Placement};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::{ObjectId, envelopes, ignore_rules, replicas};
 use windlass_status::digest::Digest;
@@ -77,6 +77,17 @@ pub enum Scale {
 }
 
 impl Scale {
+    /// The path that a binding records for a workload.
+    #[must_use]
+    pub fn recorded(bindings: &[Arc<Binding>], id: &ManifestId) -> Option<Self> {
+        let key = key_of(id);
+        let mut records = bindings.iter().filter_map(|it| Shares::of(it)?.ok());
+        let share = records.find_map(|mut record| record.workloads.remove(&key))?;
+        Some(Self::At(
+            share.path.unwrap_or_else(|| DEFAULT_PATH.to_owned()),
+        ))
+    }
+
     /// Reads one version of a CRD.
     #[must_use]
     pub fn of(definition: &Value, version: &str) -> Self {

@@ -65,7 +65,7 @@ impl Actor {
             if let Some(wait) = self.evictions_wait(picture) {
                 return Ok(Some(wait));
             }
-            let mut gates = self.read_gates(picture);
+            let mut gates = self.read_gates(picture, None);
             gates.workloads.clone_from(&state.workloads);
             plan.evictions = evictions::plan_gated(picture, &gates, &plan.latest);
         }

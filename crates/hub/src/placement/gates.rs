@@ -14,12 +14,13 @@ use windlass_plan::placement::gates::{GatePlan, Gates, Source};
 use windlass_plan::placement::picture::Picture;
 
 use super::actor::Actor;
+use super::state::ReadClass;
 use crate::caches::addons::name_of;
 use crate::caches::scoped::get_live;
 use crate::world::World;
 
-/// The hub's caches as the source of the gates of the placement with this key.
-struct Cached<'a>(&'a World, &'a ObjectKey);
+/// The hub's caches as the source of the gates of the placement with this key. A class that was read before wins.
+struct Cached<'a>(&'a World, &'a ObjectKey, Option<&'a ReadClass>);
 
 impl Placements for Cached<'_> {
     fn placement(&self, key: &ObjectKey) -> Option<Arc<Placement>> {
@@ -34,7 +35,7 @@ impl Placements for Cached<'_> {
 
 impl Source for Cached<'_> {
     fn class(&self, name: &str) -> Result<Arc<Class>, Problem> {
-        self.0.classes.get(name)
+        self.2.cloned().unwrap_or_else(|| self.0.classes.get(name))
     }
 
     fn bindings(&self, placement: &ObjectKey) -> Vec<Arc<Binding>> {
@@ -61,12 +62,12 @@ impl Source for Cached<'_> {
 
 impl Actor {
     /// Reads the gates of a picture from the caches.
-    pub(super) fn read_gates(&self, picture: &Picture) -> Gates {
+    pub(super) fn read_gates(&self, picture: &Picture, class: Option<&ReadClass>) -> Gates {
         let key = picture.key();
         if dependencies_of(&*picture.placement).next().is_some() {
             self.world.queues.dependents.follow_graph(&key);
         }
-        let mut gates = Gates::read(picture, &Cached(&self.world, &key));
+        let mut gates = Gates::read(picture, &Cached(&self.world, &key, class));
         gates.brake = self.world.queues.failovers.brake();
         gates.omits_evictions =
             picture.evictions.all.is_empty() && !self.open_evictions(&key).is_empty();

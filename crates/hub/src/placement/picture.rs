@@ -21,7 +21,7 @@ use windlass_plan::workloads::Workloads;
 use windlass_rollout::run::is_initialized;
 
 use super::actor::Actor;
-use super::state::State;
+use super::state::{ReadClass, State};
 use crate::caches::BY_PLACEMENT;
 use crate::observe::rolled_up;
 use crate::select::{Known, remembered, waiting_in};
@@ -101,6 +101,7 @@ impl Actor {
             picture,
             selected: None,
             workloads: None,
+            class: None,
             gated: Default::default(),
             timers: status_wait.into_iter().chain(evictions_wait).collect(),
             failure: None,
@@ -113,7 +114,7 @@ impl Actor {
     /// Computes the plan. If the plan needs a fact that costs a request, reads that fact and plans again.
     pub(super) async fn plan(&self, state: &mut State) -> PlacementPlan {
         loop {
-            let mut gates = self.read_gates(&state.picture);
+            let mut gates = self.read_gates(&state.picture, state.class.as_ref());
             gates.workloads.clone_from(&state.workloads);
             let (mut plan, gated) =
                 plan::plan_gated(&state.picture, state.clusters.others(), &gates);
@@ -221,7 +222,9 @@ impl Actor {
             .or_default()
             .deleted_overrides
             .held = selected.held();
-        let (selection, workloads) = self.divided(picture, &selected.selection).await?;
+        state.class = class_of(&*picture.placement).map(|name| self.world.classes.get(name));
+        let divided = self.divided(picture, state.class.as_ref(), &selected.selection);
+        let (selection, workloads) = divided.await?;
         let stands = latest.and_then(Group::name);
         let hash = self.resources.hash_in(&key, latest, &selection).await?;
         let changed = latest.and_then(Group::hash) != Some(&hash.to_string());
@@ -263,15 +266,19 @@ impl Actor {
     async fn divided(
         &self,
         picture: &Picture,
+        class: Option<&ReadClass>,
         selection: &Arc<Selection>,
     ) -> Result<(Arc<Selection>, Arc<Workloads>), ApiError> {
-        let (placement, selection) = (&*picture.placement, Arc::clone(selection));
-        let class = class_of(placement).map(|name| self.world.classes.get(name));
-        if class.is_none_or(|class| class.is_ok_and(|class| class.spec().replicas.is_none())) {
+        let selection = Arc::clone(selection);
+        if class.is_none_or(|class| {
+            class
+                .as_ref()
+                .is_ok_and(|class| class.spec().replicas.is_none())
+        }) {
             return Ok((selection, Arc::default()));
         }
         let latest = picture.groups.latest().map(|(_, group)| group);
-        let divided = self.resources.divided(placement, latest, selection).await?;
+        let divided = self.resources.divided(picture, latest, selection).await?;
         Ok((divided.selection, divided.workloads))
     }
 

@@ -4,12 +4,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use windlass_cluster::ApiError;
+use windlass_gates::{Class, Problem};
 use windlass_plan::placement::gates::GatePlan;
 use windlass_plan::placement::picture::Picture;
 use windlass_plan::placement::protection::Protected;
 use windlass_plan::workloads::Workloads;
 
 use super::clusters::Clusters;
+
+/// A placement's class, or why it can't be used.
+pub(super) type ReadClass = Result<Arc<Class>, Problem>;
 
 /// The picture of a reconcile, and when the next one is due.
 pub(super) struct State {
@@ -19,6 +23,8 @@ pub(super) struct State {
     pub(super) selected: Option<Protected>,
     /// The selected workloads whose replicas the clusters share; `None` if the selection is unknown.
     pub(super) workloads: Option<Arc<Workloads>>,
+    /// The class for which the selection was prepared. A plan with a newer one could drop or miss counts.
+    pub(super) class: Option<ReadClass>,
     /// What the last plan has decided for the placement's class.
     pub(super) gated: GatePlan,
     /// When to reconcile again even if nothing changes, for each reason.

@@ -32,7 +32,7 @@ pub(super) async fn read(
     let resources = Resources::new(client.clone(), discovery, Arc::new(|_| {}));
     let latest = picture.groups.latest().map(|(_, group)| group);
     let found = Arc::new(selection.clone());
-    let divided = resources.divided(&picture.placement, latest, found).await?;
+    let divided = resources.divided(picture, latest, found).await?;
     let key = picture.key();
     selection.hash = resources.hash_in(&key, latest, &divided.selection).await?;
     selection.manifests.clone_from(&divided.selection.manifests);

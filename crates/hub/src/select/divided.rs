@@ -8,8 +8,8 @@ use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use kube::{Api, ResourceExt};
 use parking_lot::Mutex;
 use windlass_api::ObjectKey;
-use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
+use windlass_plan::placement::picture::Picture;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::snapshots::Group;
 use windlass_plan::workloads::{Scale, Workloads, any_asks, needing_definitions};
@@ -60,10 +60,11 @@ impl Resources {
     /// The hub's API server did not answer. Then nothing may be decided.
     pub(crate) async fn divided(
         &self,
-        placement: &Placement,
+        picture: &Picture,
         latest: Option<&Group>,
         input: Arc<Selection>,
     ) -> Result<Divided, ApiError> {
+        let placement = &*picture.placement;
         let (key, divisions) = (ObjectKey::of(placement), &self.inner.divisions);
         let snapshot = latest.and_then(|group| group.master.as_ref()?.uid());
         let basis = (placement.metadata.generation, snapshot);
@@ -92,10 +93,12 @@ impl Resources {
                 scales.insert(kind.clone(), self.scale(&key, &kind, before).await?);
             }
         }
-        let scale = |id: &ManifestId| {
-            scales
-                .get(&id.gvk())
-                .map_or(Scale::Absent, |it| it.scale.clone())
+        // A tenant's commands may not read CRDs, but the bindings record the path.
+        let scale = |id: &ManifestId| match scales.get(&id.gvk()).map(|it| &it.scale) {
+            Some(unknown @ Scale::Unknown(_)) => {
+                Scale::recorded(&picture.bindings, id).unwrap_or_else(|| unknown.clone())
+            }
+            other => other.cloned().unwrap_or(Scale::Absent),
         };
         result.workloads = Arc::new(Workloads::of(placement, &input.manifests, &scale));
         if let Some(group) = latest {

@@ -9,20 +9,23 @@
 //! | has no version, in the placement's first rollout | none; its share is kept free |
 //! | has no version, and was selected later | none; the others keep everything |
 //! | its version lacks the workload, or its annotation | none; its share is kept free |
-//! | the workload is no longer divided, or is refused | stays until the binding gets the latest version |
+//! | the class no longer has `replicas` | stays until the binding gets the latest version |
 //! | deselected, evicted, or a move removes it | goes to 0 as the others become available |
 //! | failed over | stays; the others divide the total |
 //! | unhealthy | stays; the others divide the rest |
 //! | any other | grows to its share at once, and shrinks as the others become available |
+//!
+//! A workload that only earlier versions divide keeps its last total (`former`).
 
 mod counts;
+mod former;
 mod parties;
 mod summary;
 #[cfg(test)]
 mod tests;
 mod versions;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use kube_core::ResourceExt;
 use windlass_api::class::class_of;
@@ -57,23 +60,24 @@ pub(super) fn plan(holds: &Holds<'_>, plan: &mut PlacementPlan) -> DivisionRepor
         return DivisionReport::default();
     }
     let name = class.map_or("", |class| class.name());
-    let rules = match replicas.map(Rules::new).transpose() {
-        Ok(rules) => rules,
-        Err((at, why)) => {
-            let why = format!("PlacementClass {name}: spec.replicas.clusters[{at}]: {why}");
-            return DivisionReport::new(Reason::RulesInvalid, &why);
-        }
-    };
+    // A class with an invalid selector can't be used, so it has no rules here.
+    let rules = replicas.and_then(|replicas| Rules::new(replicas).ok());
     let workloads = replicas::workloads(holds.gates).filter(|_| picture.unselected.is_none());
     let Some(workloads) = workloads else {
         let why = match holds.class_problem() {
             Some(_) => "The replica counts stay until the class can be used; see ClassReady",
             None => "The replica counts stay until the hub knows the selected workloads",
         };
+        hold_uncounted(picture, plan);
         return DivisionReport::new(Reason::CountsKept, why);
     };
     let parties = parties::of(picture, plan, rules.as_ref());
-    let outcome = decide(picture, &plan.latest.name, workloads, &parties);
+    let outcome = decide(
+        picture,
+        &plan.latest.name,
+        (workloads, rules.is_some()),
+        &parties,
+    );
     let mut report = match summary::of(&outcome.findings) {
         Some((reason, message)) => DivisionReport::new(reason, &message),
         None if rules.is_some() => {
@@ -91,31 +95,58 @@ pub(super) fn plan(holds: &Holds<'_>, plan: &mut PlacementPlan) -> DivisionRepor
         .or(outcome.missing.map(Missing::Content));
     plan.annotate(&picture.bindings, REPLICAS, outcome.records);
     // Some steps of a move change no cluster, so no status triggers the next one.
-    if report.reason() == Some(Reason::Moving) && !plan.bindings.is_empty() {
+    if (outcome.has_former || report.reason() == Some(Reason::Moving)) && !plan.bindings.is_empty()
+    {
         report.wake_at = Some(picture.now);
     }
     report
+}
+
+/// Keeps an update run from giving a cluster a divided workload while no count can be computed. The cluster would run
+/// the snapshot's total.
+fn hold_uncounted(picture: &Picture, plan: &mut PlacementPlan) {
+    let parties = parties::of(picture, plan, None);
+    let mut versions = Versions::new(picture, &plan.latest.name, &[], &parties);
+    let changing = parties
+        .iter()
+        .filter(|it| it.live.is_some() && it.changes_version());
+    let held = changing.filter(|it| versions.lacks_count(it));
+    let held: HashSet<String> = held.map(|it| it.next.name_any()).collect();
+    let missing = versions.missing.map(Missing::Content);
+    plan.missing = plan.missing.take().or(missing);
+    plan.bindings
+        .replace
+        .retain(|it| !held.contains(&it.name_any()));
 }
 
 struct Outcome {
     /// The records that change, by the name of their binding; none removes one.
     records: HashMap<String, Option<String>>,
     findings: Vec<Finding>,
+    /// Whether a workload is divided that no finding reports.
+    has_former: bool,
     /// A snapshot whose content the decision needs.
     missing: Option<String>,
 }
 
-fn decide(picture: &Picture, latest: &str, all: &Workloads, parties: &[Party<'_>]) -> Outcome {
+fn decide(
+    picture: &Picture,
+    latest: &str,
+    (all, has_rules): (&Workloads, bool),
+    parties: &[Party<'_>],
+) -> Outcome {
     let mut versions = Versions::new(picture, latest, &all.divided, parties);
-    let is_divided = |key: &String| all.divided.iter().any(|it| it.key == *key);
+    let former = has_rules.then(|| former::of(all, parties, &mut versions));
+    let former = former.unwrap_or_default();
+    let is_divided = |key: &String| all.divided.iter().chain(&former).any(|it| it.key == *key);
     let mut drafts: Vec<Draft> = Vec::new();
     for party in parties {
         let stored = party.stored.iter().flat_map(|it| &it.workloads);
-        let former = stored.filter(|(key, _)| {
+        let kept = stored.filter(|(key, _)| {
             all.unknown.contains(*key) || !is_divided(key) && versions.divides(party, key)
         });
         let mut draft = Draft::new();
-        draft.extend(former.map(|(key, share)| (key.clone(), share.clone())));
+        draft.extend(kept.map(|(key, share)| (key.clone(), share.clone())));
         drafts.push(draft);
     }
     // In the first rollout, an empty record reserves the share of a binding without a version.
@@ -139,6 +170,13 @@ fn decide(picture: &Picture, latest: &str, all: &Workloads, parties: &[Party<'_>
             parties.iter().zip(&mut drafts),
         ));
     }
+    for workload in &former {
+        let seating = (&mut versions, &reserves as &dyn Fn(&Party<'_>) -> bool);
+        divide(picture, workload, seating, parties.iter().zip(&mut drafts));
+        for share in drafts.iter_mut().filter_map(|it| it.get_mut(&workload.key)) {
+            share.total = Some(workload.total);
+        }
+    }
     let records = parties.iter().zip(drafts).filter_map(|(party, draft)| {
         let record = (reserves(party) || !draft.is_empty()).then(|| record(party, draft));
         let is_stored = record == party.stored && record.is_some() == has_record(party.next);
@@ -148,6 +186,7 @@ fn decide(picture: &Picture, latest: &str, all: &Workloads, parties: &[Party<'_>
     Outcome {
         records: records.collect(),
         findings,
+        has_former: !former.is_empty(),
         missing: versions.missing,
     }
 }

@@ -5,13 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use windlass_api::division::DIVIDE_REPLICAS;
+use windlass_api::division::{DEFAULT_PATH, DIVIDE_REPLICAS};
+use windlass_render::manifest::ManifestId;
 
 use super::parties::{Party, recorded};
 use crate::content::Content;
 use crate::placement::picture::Picture;
 use crate::shares::key_of;
-use crate::workloads::Workload;
+use crate::workloads::{Scale, Workload, Workloads};
 
 pub struct Versions<'a> {
     picture: &'a Picture,
@@ -19,8 +20,8 @@ pub struct Versions<'a> {
     current: Option<&'a str>,
     divided: &'a [Workload],
     recorded: BTreeSet<(&'a str, &'a str)>,
-    /// The annotated workloads by snapshot; none if it can't be read.
-    read: BTreeMap<&'a str, Option<BTreeSet<String>>>,
+    /// The divided workloads by snapshot; none if it can't be read.
+    read: BTreeMap<&'a str, Option<Workloads>>,
     /// A snapshot whose content is needed, and missing in the picture.
     pub missing: Option<String>,
 }
@@ -58,23 +59,58 @@ impl<'a> Versions<'a> {
         if self.recorded.contains(&(snapshot, workload)) {
             return true;
         }
-        let annotated = self.read.entry(snapshot).or_insert_with(|| {
+        let found = self.read(snapshot);
+        found.map_or(party.changes_version(), |all| {
+            all.unknown.contains(workload) || all.divided.iter().any(|it| it.key == workload)
+        })
+    }
+
+    /// The divided Deployments of a binding's version, unless that is the current one. The path of a custom resource's
+    /// count would need its CRD.
+    pub fn earlier_deployments(&mut self, party: &Party<'a>) -> Vec<Workload> {
+        let snapshot =
+            Some(party.snapshot()).filter(|it| !it.is_empty() && Some(*it) != self.current);
+        let found = snapshot.and_then(|snapshot| self.read(snapshot));
+        let all = found.into_iter().flat_map(|all| &all.divided);
+        all.filter(|it| it.key.starts_with("Deployment.apps/"))
+            .cloned()
+            .collect()
+    }
+
+    /// Whether a binding's version may divide a workload for which it has no count.
+    pub fn lacks_count(&mut self, party: &Party<'a>) -> bool {
+        let has_count = |key: &String| party.count(key).is_some();
+        self.read(party.snapshot()).is_none_or(|all| {
+            let mut keys = all.divided.iter().map(|it| &it.key).chain(&all.unknown);
+            !keys.all(has_count)
+        })
+    }
+
+    fn read(&mut self, snapshot: &'a str) -> Option<&Workloads> {
+        let found = self.read.entry(snapshot).or_insert_with(|| {
             let content = self.picture.contents.get(snapshot);
             if content.is_none() {
                 self.missing = Some(snapshot.to_owned());
             }
-            content?.as_deref().map(annotated_in)
+            Some(divided_in(self.picture, content?.as_deref()?, self.divided))
         });
-        let annotated = annotated.as_ref();
-        annotated.map_or(party.changes_version(), |all| all.contains(workload))
+        found.as_ref()
     }
 }
 
-fn annotated_in(content: &Content) -> BTreeSet<String> {
-    let annotated = content.manifests.iter().filter(|manifest| {
-        let annotations = manifest.object.pointer("/metadata/annotations");
-        let value = annotations.and_then(|all| all.get(DIVIDE_REPLICAS));
-        manifest.envelope.is_none() && value.is_some_and(|value| value == "true")
+/// The workloads that a snapshot divides, or may divide. Its own autoscalers and ignored fields count.
+fn divided_in(picture: &Picture, content: &Content, current: &[Workload]) -> Workloads {
+    let scale = |id: &ManifestId| {
+        let known = current.iter().find(|it| it.key == key_of(id));
+        Scale::At(known.map_or(DEFAULT_PATH, |it| &it.path).to_owned())
+    };
+    let mut all = Workloads::of(&picture.placement, &content.manifests, &scale);
+    let marked = content.manifests.iter().filter(|manifest| {
+        manifest.envelope.is_none()
+            && manifest.object["metadata"]["annotations"][DIVIDE_REPLICAS] == "true"
     });
-    annotated.map(|manifest| key_of(&manifest.id)).collect()
+    let marked: BTreeSet<String> = marked.map(|manifest| key_of(&manifest.id)).collect();
+    all.divided.retain(|it| marked.contains(&it.key));
+    all.unknown.retain(|key| marked.contains(key));
+    all
 }

@@ -17,8 +17,6 @@ const LONGEST: usize = 2048;
 /// The reasons of the condition ReplicasDivided, with the most urgent first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Reason {
-    /// A selector in the class is invalid, so all counts stay.
-    RulesInvalid,
     /// A workload asks for division, but can't be divided.
     WorkloadRefused,
     /// The rules leave replicas over.
@@ -35,13 +33,7 @@ pub enum Reason {
 }
 
 /// Each reason with its name, the status of the condition, and the state of a placement that is otherwise ready.
-const REASONS: [(Reason, &str, Status, Option<State>); 8] = [
-    (
-        Reason::RulesInvalid,
-        "ReplicaRulesInvalid",
-        Status::False,
-        Some(State::Stalled),
-    ),
+const REASONS: [(Reason, &str, Status, Option<State>); 7] = [
     (
         Reason::WorkloadRefused,
         "WorkloadNotDivisible",

@@ -112,3 +112,31 @@ fn cluster_on_which_an_override_deletes_the_workload_has_no_share() {
         Resolved::new(ObjectKey::cluster("web"), current, [], clusters, Vec::new());
     assert_eq!(fleet.settle(), ["-/6/6"]);
 }
+
+#[test]
+fn version_that_its_own_autoscaler_scales_gets_no_share() {
+    let mut fleet = external(&[1, 1], 8);
+    fleet.is_autoscaled = true;
+    fleet.settle();
+    roll_out(&mut fleet, "a", 0);
+    roll_out(&mut fleet, "b", 0);
+    fleet.is_autoscaled = false;
+    assert_eq!(fleet.settle(), ["-/-"]);
+    assert_eq!(roll_out(&mut fleet, "a", 1), ["4/-"]);
+}
+
+#[test]
+fn earlier_version_stays_divided_with_the_last_total() {
+    let mut fleet = external(&[1, 3], 4);
+    fleet.settle();
+    roll_out(&mut fleet, "a", 0);
+    roll_out(&mut fleet, "b", 0);
+    fleet.total = 16;
+    fleet.settle();
+    fleet.annotation = "false";
+    fleet.settle();
+    assert_eq!(roll_out(&mut fleet, "a", 1), ["-/12"]);
+    assert_eq!(roll_out(&mut fleet, "a", 0), ["4/12"]);
+    fleet.weigh("a", 3);
+    assert_eq!(fleet.settle(), ["8/12", "8/8"]);
+}

@@ -133,3 +133,55 @@ fn run_says_that_a_cluster_without_replicas_has_tested_nothing() {
         .map(|it| json!(it.conditions).to_string().contains("no replicas"));
     assert_eq!(says.collect::<Vec<_>>(), [true, false]);
 }
+
+#[test]
+fn run_gives_no_cluster_a_divided_workload_while_its_count_is_unknown() {
+    let mut world = divided(
+        json!({"policy": pick(2), "strategy": {"type": "External"}}),
+        Value::Null,
+        10,
+    );
+    world.start_run(&[&["d"], &["e"]], json!({}));
+    let workloads = world.gates.workloads.take();
+    world.converge();
+    assert_eq!(world.copies(), "d0 e-");
+    world.gates.workloads = workloads;
+    world.converge();
+    assert_eq!(counts(&world), "d4 e6");
+}
+
+#[test]
+fn rollback_to_a_workload_that_is_gone_divides_the_count_in_its_snapshot() {
+    let mut world = divided(
+        json!({"policy": pick(2), "strategy": {"type": "External"}}),
+        Value::Null,
+        10,
+    );
+    world.edit();
+    world.gates.workloads = Some(Arc::default());
+    for (index, expected) in [("1", "d0 e0"), ("0", "d4 e6")] {
+        world.settle();
+        world.start_run(&[&["d"], &["e"]], json!({"resourceSnapshotIndex": index}));
+        world.converge();
+        assert_eq!(counts(&world), expected);
+    }
+}
+
+#[test]
+fn invalid_selector_makes_the_class_unusable_so_that_no_cluster_gets_the_total() {
+    let mut world = divided(json!({"policy": pick(1)}), Value::Null, 10);
+    let selector = json!({"matchExpressions": [{"key": "site", "operator": "In"}]});
+    world.set_class(json!({"replicas": {"clusters": [{"labelSelector": selector}]}}));
+    world.set_policy(pick(2));
+    world.converge();
+    assert_eq!(
+        (world.copies(), counts(&world)),
+        ("d- e0".to_owned(), "d0 e10".to_owned())
+    );
+    assert!(
+        world
+            .condition("ClassReady")
+            .1
+            .contains("spec.replicas.clusters[0]")
+    );
+}
