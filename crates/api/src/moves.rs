@@ -21,6 +21,8 @@ pub const REPLACEMENT: &str = "windlass.dev/replacement";
 pub const FAILED_OVER: &str = "windlass.dev/failed-over";
 /// Annotation on a binding that a move removes: the cluster whose copy stays.
 pub const MOVES_TO: &str = "windlass.dev/moves-to";
+/// Annotation on a binding: the [`MoveReason`] while its divided replicas move to the other clusters, or back.
+pub const MOVING_REPLICAS: &str = "windlass.dev/moving-replicas";
 /// Annotation on a placement: a [`Rebalance`], as JSON. The hub removes it when the moves have ended.
 pub const REBALANCE: &str = "windlass.dev/rebalance";
 

@@ -167,7 +167,7 @@ pub fn of_clusters_with(
         });
     }
     let mut head = cells(["CLUSTER", "INDEX"]);
-    head.extend((!replicas.is_empty()).then(|| "REPLICAS".to_owned()));
+    head.extend((!replicas.is_empty()).then(|| replicas.heading("REPLICAS")));
     head.extend(cells(["STATE", "REASON", "AGE"]));
     head.extend(clocks.iter().flat_map(|_| cells(["WAITING", "TIMES OUT"])));
     head.push("MESSAGE".to_owned());
@@ -183,7 +183,11 @@ fn gate_lines(placement: &Placement, shown: &str, now: Timestamp) -> String {
     let gates = Gates::of(placement);
     let closed = gates.closed.iter().chain(&gates.moves).map(|gate| {
         let (state, age) = (state(Some(gate)), age(Some(gate), now));
-        let head = format!("{state} ({}) for {age}", gate.reason);
+        let head = match gate.status == "True" {
+            // The condition stays True through the steps of a move, so its age says nothing about the reason.
+            true => format!("{state} ({})", gate.reason),
+            false => format!("{state} ({}) for {age}", gate.reason),
+        };
         match shown.contains(&gate.message) {
             true => head,
             false => format!("{head}: {}", gate.message),

@@ -16,8 +16,14 @@ const AFTER: Duration = Duration::from_secs(2);
 const GROUP: &str = "apiVersion: placement.kubernetes-fleet.io/v1beta1";
 const PICK_ONE: &str = "policy: {placementType: PickN, numberOfClusters: 1}";
 
+const DIVIDED: &str = "{apiVersion: apps/v1, kind: Deployment,
+  metadata: {name: web, namespace: divided, annotations: {windlass.dev/divide-replicas: 'true'}},
+  spec: {replicas: 6, selector: {matchLabels: {app: web}},
+    template: {metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: 'web:1'}]}}}}";
+
 /// Each app, its class, and the members that have it before, during and after the outage.
-const APPS: [(&str, &str, [&str; 3]); 9] = [
+const APPS: [(&str, &str, [&str; 3]); 10] = [
+    ("divided", "divided", ["1 2 3", "1 2 3", "1 2 3"]),
     ("back", "return", ["3", "2 3", "3"]),
     ("stay", "stay", ["3", "2 3", "2"]),
     ("both", "both", ["3", "2 3", "2 3"]),
@@ -69,6 +75,10 @@ fn set_up() -> Fleet {
     ] {
         all.push(class(name, &format!("failover: {{{times}, {more}}}")));
     }
+    all.push(class(
+        "divided",
+        &format!("failover: {{{times}}}, replicas: {{}}"),
+    ));
     all.extend(APPS.map(|(name, class, _)| app(name, class)));
     fleet.apply("hub", &all.join("\n---\n"));
     wait_for_members(&fleet, 0);
@@ -97,7 +107,7 @@ fn app(name: &str, class: &str) -> String {
     let mut metadata = format!("name: {name}, annotations: {{windlass.dev/class: '{class}'}}");
     let mut selector = format!("kind: Namespace, name: {name}");
     let mut strategy = "rollingUpdate: {unavailablePeriodSeconds: 1}";
-    let mut later = Vec::new();
+    let (mut policy, mut later) = (PICK_ONE, Vec::new());
     match name {
         "tenant" => {
             kind = "ResourcePlacement".to_owned();
@@ -121,6 +131,10 @@ fn app(name: &str, class: &str) -> String {
                   spec: {{placementName: staged, stagedRolloutStrategyName: all, state: Run}}}}"
             ));
         }
+        "divided" => {
+            policy = "policy: {placementType: PickAll}";
+            all.push(DIVIDED.to_owned());
+        }
         "budget" => all.push(format!(
             "{{{GROUP}, kind: ClusterResourcePlacementDisruptionBudget, metadata: {{name: budget}}, spec: {{minAvailable: 2}}}}"
         )),
@@ -132,7 +146,7 @@ fn app(name: &str, class: &str) -> String {
     }
     all.push(format!(
         "{{{GROUP}, kind: {kind}, metadata: {{{metadata}}},
-          spec: {{resourceSelectors: [{{group: '', version: v1, {selector}}}], {PICK_ONE}, strategy: {{{strategy}}}}}}}"
+          spec: {{resourceSelectors: [{{group: '', version: v1, {selector}}}], {policy}, strategy: {{{strategy}}}}}}}"
     ));
     all.extend(later);
     all.join("\n---\n")
@@ -159,6 +173,15 @@ fn wait_for_members(fleet: &Fleet, column: usize) {
     }
 }
 
+/// Waits until each of these members runs this many replicas of the divided app.
+fn wait_for_replicas(fleet: &Fleet, members: &[&str], count: &str) {
+    eventually(&format!("{members:?} have {count} replicas each"), || {
+        members
+            .iter()
+            .all(|it| fleet.get(it, "-n divided deploy web", "{.spec.replicas}") == count)
+    });
+}
+
 fn condition(fleet: &Fleet, object: &str, type_: &str, field: &str) -> String {
     let path = format!("{{.status.conditions[?(@.type==\"{type_}\")].{field}}}");
     fleet.get("hub", object, &path)
@@ -178,10 +201,17 @@ fn wait_for(fleet: &Fleet, app: &str, reason: &str) -> String {
 
 fn class_with_a_mistake_is_rejected_or_reported(fleet: &Fleet) {
     let typo = class("typo", "replicas: {clusters: [{min: 3, max: 2}]}");
-    fleet.apply("hub", &format!("{typo}\n---\n{}", app("typo", "typo")));
-    eventually("the placement names the mistake", || {
-        condition(fleet, "crp typo", "ClassReady", "message").contains("min 3 is more than max 2")
-    });
+    match fleet.try_kubectl("hub", "apply -f -", Some(&typo)) {
+        Err(why) => assert!(why.contains("min must not be more than max"), "{why}"),
+        // A simulated API server evaluates no rules.
+        Ok(_) => {
+            fleet.apply("hub", &app("typo", "typo"));
+            eventually("the placement names the mistake", || {
+                condition(fleet, "crp typo", "ClassReady", "message")
+                    .contains("min 3 is more than max 2")
+            });
+        }
+    }
     for spec in [
         "failover: {after: soon}",
         "failover: {onReturn: Maybe}",
@@ -197,6 +227,7 @@ fn class_with_a_mistake_is_rejected_or_reported(fleet: &Fleet) {
 
 fn apps_move_when_a_member_stops(fleet: &mut Fleet) {
     wait_for(fleet, "back", "NotNeeded");
+    wait_for_replicas(fleet, &MEMBERS, "2");
     fleet.control("stop", HOME);
     let message = wait_for(fleet, "back", "FailedOver");
     print_delay(fleet);
@@ -222,6 +253,7 @@ fn apps_move_when_a_member_stops(fleet: &mut Fleet) {
     );
     assert!(wait_for(fleet, "data", "HasVolumes").contains("allowVolumes"));
     assert_eq!(condition(fleet, "crp off", "Failover", "reason"), "");
+    wait_for_replicas(fleet, &MEMBERS[..2], "3");
     let states = fleet.get("hub", "crb", "{.items[*].spec.state}");
     assert!(!states.contains("Unscheduled"), "{states}");
     // The lost cluster does not hold up the next version.
@@ -258,13 +290,14 @@ fn new_hub_finishes_the_way_back(fleet: &mut Fleet) {
     });
     let before = uids(fleet);
     fleet.start_hub();
-    for app in ["back", "stay", "staged", "tenant", "data"] {
+    for app in ["back", "stay", "staged", "tenant", "data", "divided"] {
         wait_for(fleet, app, "NotNeeded");
     }
     assert!(wait_for(fleet, "both", "FailedOver").contains("member-2"));
     assert!(wait_for(fleet, "consent", "HasVolumes").contains("both stay"));
     assert!(wait_for(fleet, "budget", "RemovalBlocked").contains("DisruptionBudget budget"));
     wait_for_members(fleet, 2);
+    wait_for_replicas(fleet, &MEMBERS, "2");
     assert_eq!(uids(fleet), before);
     assert_eq!(on(fleet, HOME, "back", "{.data.version}"), "2");
     assert_eq!(on(fleet, HOME, "staged", "{.data.version}"), "1");

@@ -22,6 +22,8 @@ pub struct Replicas {
 /// The share of each cluster that a selector matches.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
+#[schemars(extend("x-kubernetes-validations" = [
+    {"rule": "!has(self.min) || !has(self.max) || self.min <= self.max", "message": "min must not be more than max"}]))]
 #[non_exhaustive]
 pub struct ReplicaRule {
     /// Labels of the MemberCluster. If unset or empty, the rule matches all clusters.

@@ -65,7 +65,7 @@ pub fn page(overview: &Overview<'_>, runs: &[View], current: &Tab, tab: &Markup)
                 p id={ "move-" (found.type_) } {
                     (found.type_) " " (toned(if found.status == "True" { Tone::Good } else { Tone::Waiting }, &found.reason)) " "
                     @if !overview.waits_for.as_ref().is_some_and(|why| why.contains(&found.message)) { (long(&found.message)) " " }
-                    span.muted { (time(Some(found.last_transition_time.0))) }
+                    @if found.status != "True" { span.muted { (time(Some(found.last_transition_time.0))) } }
                 }
             }
             @if !overview.replicas.is_empty() {
@@ -89,9 +89,10 @@ pub fn page(overview: &Overview<'_>, runs: &[View], current: &Tab, tab: &Markup)
 pub fn clusters(route: &Route, overview: &Overview<'_>) -> Markup {
     let stages = overview.stages();
     let conditions = stages.iter().map(|stage| stage.as_str());
+    let replicas = overview.replicas.heading("Replicas");
     let headings: Vec<&str> = ["Cluster", "State", "Version"]
         .into_iter()
-        .chain((!overview.replicas.is_empty()).then_some("Replicas"))
+        .chain((!overview.replicas.is_empty()).then_some(replicas.as_str()))
         .chain(conditions)
         .chain(["Details"])
         .collect();

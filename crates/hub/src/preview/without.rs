@@ -146,11 +146,13 @@ impl Outage {
     }
 
     fn copies(&self, bindings: &[Arc<Binding>]) -> Vec<String> {
+        let has_replicas =
+            |binding: &Binding| moves::counts(binding).values().any(|count| *count > 0);
+        let is_scaled_to_zero = !bindings.iter().any(|binding| has_replicas(binding));
         let serves = |binding: &&Arc<Binding>| {
-            let counts = moves::counts(binding);
             runs(binding)
                 && !self.unhealthy.contains(&binding.spec.target_cluster)
-                && (counts.is_empty() || counts.values().any(|count| *count > 0))
+                && (is_scaled_to_zero || moves::counts(binding).is_empty() || has_replicas(binding))
         };
         let serving = bindings.iter().filter(serves);
         let mut names: Vec<_> = serving.map(|it| it.spec.target_cluster.clone()).collect();

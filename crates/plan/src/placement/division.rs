@@ -28,7 +28,7 @@ mod versions;
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use kube_core::ResourceExt;
-use windlass_api::class::class_of;
+use windlass_api::class::{CLASS, class_of};
 use windlass_api::division::{DEFAULT_PATH, DIVIDE_REPLICAS, REPLICAS, Share, Shares};
 use windlass_render::ObjectId;
 use windlass_scheduler::division::Rules;
@@ -43,7 +43,7 @@ use super::picture::Picture;
 use super::replicas::{self, has_record, reports_diff};
 use super::writes::{Missing, PlacementPlan};
 use crate::shares::key_of;
-use crate::workloads::{Workload, Workloads};
+use crate::workloads::{Workload, Workloads, any_asks};
 
 /// The shares of one binding, by workload.
 type Draft = BTreeMap<String, Share>;
@@ -53,7 +53,7 @@ pub(super) fn plan(holds: &Holds<'_>, plan: &mut PlacementPlan) -> DivisionRepor
     let (picture, class) = (holds.picture, holds.gates.class());
     let replicas = class.and_then(|class| class.spec().replicas.as_ref());
     if replicas.is_none() && !picture.bindings.iter().any(|it| has_record(it)) {
-        return DivisionReport::default();
+        return without_rules(holds);
     }
     // `windlass wait` and `diff` plan without reading the class. That does not end the division.
     if holds.gates.class.is_none() && class_of(&*picture.placement).is_some() {
@@ -100,6 +100,19 @@ pub(super) fn plan(holds: &Holds<'_>, plan: &mut PlacementPlan) -> DivisionRepor
         report.wake_at = Some(picture.now);
     }
     report
+}
+
+/// Reports workloads that ask for division, although the placement has no rules for it.
+fn without_rules(holds: &Holds<'_>) -> DivisionReport {
+    let has_no_class = class_of(&*holds.picture.placement).is_none();
+    if !(has_no_class || holds.gates.class().is_some()) || !any_asks(&holds.picture.manifests) {
+        return DivisionReport::default();
+    }
+    let why = format!(
+        "A selected workload has the annotation {DIVIDE_REPLICAS}, but each cluster runs all its replicas; name a \
+         PlacementClass with spec.replicas in the placement's annotation {CLASS}"
+    );
+    DivisionReport::new(Reason::NoRules, &why)
 }
 
 /// Keeps an update run from giving a cluster a divided workload while no count can be computed. The cluster would run

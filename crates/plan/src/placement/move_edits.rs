@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::Timestamp;
 use kube_core::ResourceExt;
 use serde_json::json;
-use windlass_api::moves::{FAILED_OVER, MOVES_TO, REPLACEMENT, REPLACES, Replacement};
+use windlass_api::moves::{
+    FAILED_OVER, MOVES_TO, MOVING_REPLICAS, MoveReason, REPLACEMENT, REPLACES, Replacement,
+};
 use windlass_api::scoped::Binding;
 
 use super::gates::holds::Holds;
@@ -25,6 +27,8 @@ pub(super) struct Edits {
     pub draining: BTreeSet<String>,
     /// Number of copies that a rolling update counts in addition to those that the policy asks for.
     pub extra: usize,
+    /// Number of slots that it does not count at all, because other clusters run their replicas.
+    pub absent: usize,
 }
 
 /// What a binding records about moves.
@@ -34,6 +38,8 @@ pub(super) struct Record {
     pub replaces: Option<(String, Replacement)>,
     pub failed_over: Option<Timestamp>,
     pub moves_to: Option<String>,
+    /// Why its replicas are moving to the other clusters, or back.
+    pub sharing: Option<MoveReason>,
     /// The version that the copy takes from another one now.
     pub version: Option<Taken>,
 }
@@ -50,6 +56,7 @@ impl Edits {
             (REPLACEMENT, replaces.map(|(_, it)| json!(it).to_string())),
             (FAILED_OVER, record.failed_over.map(|at| format!("{at:.0}"))),
             (MOVES_TO, record.moves_to.clone()),
+            (MOVING_REPLICAS, record.sharing.map(|it| it.to_string())),
         ] {
             if let Some(value) = value {
                 binding.annotations_mut().insert(key.to_owned(), value);

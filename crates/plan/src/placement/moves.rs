@@ -6,6 +6,7 @@
 //! | step | module |
 //! |---|---|
 //! | an unhealthy copy is lost, and gets a replacement | `timers`, `failover`, `additions` |
+//! | other clusters take over its replicas instead, and give them back | `sharing` |
 //! | a user requests other clusters | `rebalance` |
 //! | one copy stays, and the others are marked | `way_back`, `catch_up` |
 //! | a marked copy is deleted | `removal` |
@@ -16,6 +17,7 @@ mod copy;
 mod failover;
 mod rebalance;
 mod removal;
+mod sharing;
 mod timers;
 mod volumes;
 mod way_back;
@@ -27,7 +29,7 @@ use kube_core::ResourceExt;
 use windlass_aggregator::reachable::unreachable_since;
 use windlass_api::class::class_of;
 use windlass_api::member::MemberCluster;
-use windlass_api::moves::{MoveCondition, MoveState, REBALANCE, Rebalance, Route};
+use windlass_api::moves::{MOVING_REPLICAS, MoveCondition, MoveState, REBALANCE, Rebalance, Route};
 use windlass_api::scoped::Binding;
 use windlass_gates::Class;
 use windlass_scheduler::Schedule;
@@ -112,9 +114,10 @@ pub(super) fn plan(
     }
     let context = &context(holds, latest);
     let mut slots = read(context, &is_selected, &|it| needs_decision(context, it));
-    if let Some(Err(error)) = Rebalance::of(&picture.placement) {
+    if let Some(Err(_)) = Rebalance::of(&picture.placement) {
+        let example = r#"{"moves": [{"from": "CLUSTER", "to": "CLUSTER"}]}"#;
         let why = format!(
-            "the annotation {REBALANCE} is invalid: {error}. Remove it, and use windlass rebalance"
+            "the annotation {REBALANCE} is invalid; remove it, or give it the form {example}"
         );
         rebalance::blocked(&mut moves, MoveState::Blocked, &why);
     }
@@ -135,9 +138,8 @@ pub(super) fn plan(
         .filter(|_| !moves.report.has(MoveCondition::Failover))
     {
         let after = duration::show(settings.after());
-        let sentence = format!(
-            "No cluster needs a failover; one does after it has been unhealthy for {after}"
-        );
+        let sentence =
+            format!("No failover is needed. An unhealthy cluster fails over after {after}");
         moves.note_failover(MoveState::NotNeeded, sentence);
     }
     moves
@@ -151,6 +153,7 @@ fn decide(
     moves: &mut Moves,
 ) {
     let mut needs = Vec::new();
+    sharing::finish(context, slots, moves);
     for (at, slot) in slots.iter_mut().enumerate() {
         way_back::note_arrivals(slot, moves);
         needs.extend(failover::find_loss(context, (at, slot), moves));
@@ -195,10 +198,24 @@ impl Moves {
 /// Whether the placement neither has moves nor can get any. Most placements end here.
 fn is_unused(holds: &Holds<'_>) -> bool {
     let picture = holds.picture;
-    let is_plain = |it: &Binding| slots::home_of(it).is_none() && slots::is_in_service(it);
     holds.gates.class().and_then(Class::failover).is_none()
+        && !has_lost_settings(holds)
         && !picture.placement.annotations().contains_key(REBALANCE)
-        && picture.bindings.iter().all(|it| is_plain(it))
+        && picture.bindings.iter().all(|it| !has_marks(it))
+}
+
+/// Whether the placement could fail over until its class became unusable.
+fn has_lost_settings(holds: &Holds<'_>) -> bool {
+    let status = holds.picture.placement.status.iter();
+    let mut conditions = status.flat_map(|it| it.conditions.iter().flatten());
+    holds.class_problem().is_some()
+        && conditions.any(|it| it.type_ == MoveCondition::Failover.as_str())
+}
+
+fn has_marks(binding: &Binding) -> bool {
+    slots::home_of(binding).is_some()
+        || !slots::is_in_service(binding)
+        || binding.annotations().contains_key(MOVING_REPLICAS)
 }
 
 fn context<'a>(holds: &'a Holds<'a>, latest: &'a LatestSnapshot) -> Context<'a> {
@@ -225,8 +242,7 @@ fn is_healthy(cluster: &MemberCluster) -> bool {
 fn needs_decision(context: &Context<'_>, binding: &Binding) -> bool {
     let cluster = binding.spec.target_cluster.as_str();
     let mut routes = context.request.iter().flat_map(|it| &it.moves);
-    slots::home_of(binding).is_some()
-        || !slots::is_in_service(binding)
+    has_marks(binding)
         || context
             .clusters
             .get(cluster)
@@ -293,7 +309,7 @@ fn report_obstacle(
         slot.copies.len() > 1
             || context.settings.is_some() && slot.copies.iter().any(|it| !it.is_healthy())
     };
-    if slots.iter().any(is_needed) {
+    if has_lost_settings(context.holds) || slots.iter().any(is_needed) {
         moves.note_failover(state, format!("Nothing moves: {why}"));
     }
     for slot in slots {
@@ -312,11 +328,14 @@ pub(super) fn undecided(holds: &Holds<'_>, latest: &LatestSnapshot) -> Moves {
     moves
 }
 
-/// The unhealthy copies of a slot whose work another copy does.
+/// The unhealthy copies of a slot whose work another copy does, or whose replicas other clusters run.
 fn set_aside(slot: &Slot<'_>, moves: &Moves) -> Vec<String> {
     let is_covered = moves.added.contains(slot.home) || slot.copies.iter().any(Copy::is_in_service);
     let is_away = |it: &&Copy<'_>| !it.is_healthy() && !it.is_in_service() && !it.is_evicting();
-    let away = slot.copies.iter().filter(|it| is_covered && is_away(it));
+    let away = slot
+        .copies
+        .iter()
+        .filter(|it| (is_covered || it.is_divided()) && is_away(it));
     away.map(|copy| copy.name.to_owned()).collect()
 }
 
@@ -328,6 +347,7 @@ fn record(context: &Context<'_>, slot: Slot<'_>, moves: &mut Moves) {
         |it: &&Copy<'_>| !edits.set_aside.contains(it.name) && !edits.removed.contains(it.name);
     let counted = slot.copies.iter().filter(counts).count() + added;
     moves.edits.extra += counted.saturating_sub(1);
+    moves.edits.absent += usize::from(counted == 0);
     for mut copy in slot.copies {
         if let Some(until) = first_try(context, &copy) {
             moves.wake(until);

@@ -75,6 +75,9 @@ pub(super) fn note<'a>(holds: &Holds<'a>, run: &UpdateRun, exceptions: &mut Exce
         if shares.workloads.values().any(|share| share.count == 0) {
             exceptions.without_replicas.insert(cluster);
         }
+        if slots::is_absent(picture, binding) {
+            exceptions.absent.insert(cluster);
+        }
         if keeps_replicas(holds, binding) {
             exceptions.draining.insert(cluster);
         }

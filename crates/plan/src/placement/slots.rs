@@ -8,10 +8,10 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
-use windlass_api::division::EVICTING;
+use windlass_api::division::{EVICTING, REPLICAS};
 use windlass_api::moves::{
-    FAILED_OVER, MOVES_TO, MoveReason, REPLACEMENT, REPLACES, Replacement, is_failed_over,
-    is_moving_away,
+    FAILED_OVER, MOVES_TO, MOVING_REPLICAS, MoveReason, REPLACEMENT, REPLACES, Replacement,
+    is_failed_over, is_moving_away,
 };
 use windlass_api::placement::PlacementType;
 use windlass_api::scoped::Binding;
@@ -105,6 +105,13 @@ pub(super) fn replaced(picture: &Picture) -> BTreeMap<&str, &Arc<Binding>> {
     found
 }
 
+/// Whether a binding's cluster is unhealthy, and other clusters run its replicas. Update runs skip it.
+pub(super) fn is_absent(picture: &Picture, binding: &Binding) -> bool {
+    is_failed_over(binding)
+        && binding.annotations().contains_key(REPLICAS)
+        && picture.unreachable.contains(&binding.spec.target_cluster)
+}
+
 /// Appends each copy's part in a move to the reason that its entry in the status shows.
 pub(super) fn add_roles(bindings: &[Arc<Binding>], decisions: &mut [ClusterDecision]) {
     for binding in bindings.iter().filter(|it| is_copy(it)) {
@@ -133,7 +140,13 @@ pub(super) fn add_roles(bindings: &[Arc<Binding>], decisions: &mut [ClusterDecis
 /// Removes the records of moves from a binding that the policy no longer selects.
 pub(super) fn forget(binding: &mut Binding) {
     if let Some(annotations) = &mut binding.metadata.annotations {
-        for key in [REPLACES, REPLACEMENT, FAILED_OVER, MOVES_TO] {
+        for key in [
+            REPLACES,
+            REPLACEMENT,
+            FAILED_OVER,
+            MOVES_TO,
+            MOVING_REPLICAS,
+        ] {
             annotations.remove(key);
         }
     }

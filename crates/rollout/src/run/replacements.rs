@@ -20,11 +20,16 @@ pub(super) fn join(pass: &Pass<'_>, status: &mut UpdateRunStatus) {
     }
 }
 
-/// Takes back the clusters that were skipped for a replacement, and do their work again.
+/// Takes back the clusters that were skipped after a failover, and can do their work again.
 fn reopen(pass: &Pass<'_>, stage: &mut StageStatus) {
     for entry in &mut stage.clusters {
         let skipped = stamp::find(&entry.conditions, RunCondition::Skipped);
         if skipped.is_some_and(|it| it.reason == RunReason::ClusterUnreachable.as_str())
+            && !pass
+                .clusters
+                .exceptions
+                .absent
+                .contains(&*entry.cluster_name)
             && matches!(pass.clusters.place(&entry.cluster_name), Place::Bound(_))
         {
             stamp::remove(&mut entry.conditions, RunCondition::Skipped);

@@ -59,6 +59,8 @@ pub struct Exceptions<'a> {
     pub is_partial: bool,
     /// Clusters whose work another cluster has taken over. The run skips them.
     pub replaced: BTreeSet<&'a str>,
+    /// Unhealthy clusters whose replicas the others run. The run skips them, but a rollback waits for them.
+    pub absent: BTreeSet<&'a str>,
     /// The entries for replacements that the run doesn't have yet, by the cluster that they replace.
     pub replacements: BTreeMap<&'a str, ClusterStatus>,
     /// Replacements that have the run's version, so that they don't wait for the next run.

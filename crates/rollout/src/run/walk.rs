@@ -130,7 +130,20 @@ pub struct Walk<'a> {
     pub waits: &'a [Wait],
 }
 
-impl Walk<'_> {
+impl<'a> Walk<'a> {
+    /// As [`Clusters::place`], in the direction of this pass.
+    fn place(&self, cluster: &str) -> Place<'a> {
+        match self.clusters.place(cluster) {
+            Place::Bound(_)
+                if self.is_forward && self.clusters.exceptions.absent.contains(cluster) =>
+            {
+                let message = "The cluster is unhealthy, and the other clusters run its replicas";
+                Place::Out(RunReason::ClusterUnreachable, message)
+            }
+            other => other,
+        }
+    }
+
     /// Whether a gate keeps a cluster's binding from changing now. If so, adds the cluster to the result.
     fn holds(&self, cluster: &ClusterStatus, found: &mut Found) -> bool {
         let name = cluster.cluster_name.as_str();
@@ -196,7 +209,7 @@ pub struct Found {
 pub fn note_unwritten(walk: &Walk<'_>, way: &dyn Way, stage: &mut StageStatus) {
     let clusters = stage.clusters.iter_mut();
     for cluster in clusters.filter(|it| is_open(it) && is_started(it)) {
-        let Place::Bound(binding) = walk.clusters.place(&cluster.cluster_name) else {
+        let Place::Bound(binding) = walk.place(&cluster.cluster_name) else {
             continue;
         };
         if !lacks_version(walk, way, cluster, binding) {
@@ -262,7 +275,7 @@ fn follow(
     plan: &mut RunPlan,
     found: &mut Found,
 ) {
-    let binding = match walk.clusters.place(&cluster.cluster_name) {
+    let binding = match walk.place(&cluster.cluster_name) {
         Place::Out(reason, message) => return skip(walk, cluster, reason, message),
         Place::Coming => {
             found.unfinished += 1;
@@ -366,7 +379,7 @@ fn begin_with(
     plan: &mut RunPlan,
     found: &mut Found,
 ) {
-    let binding = match walk.clusters.place(&cluster.cluster_name) {
+    let binding = match walk.place(&cluster.cluster_name) {
         Place::Out(reason, message) => return skip(walk, cluster, reason, message),
         Place::Coming => {
             found.unfinished += 1;

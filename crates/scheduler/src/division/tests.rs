@@ -33,6 +33,7 @@ fn shown(workload: &str, total: u32, quotas: &[Quota]) -> String {
     }
 }
 
+/// Includes the inputs of Karmada #6735 and #6424.
 #[test]
 fn replicas_follow_the_weights() {
     let cases: [(&[u32], u32, &str); 14] = [
@@ -95,6 +96,7 @@ fn minimums_come_first_and_tiers_fill_up_to_their_maximums() {
     }
 }
 
+/// Karmada #4220
 #[test]
 fn remainders_of_different_workloads_land_on_all_clusters() {
     let mut found: BTreeMap<String, u32> = BTreeMap::new();

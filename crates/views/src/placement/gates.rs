@@ -61,7 +61,9 @@ impl<'a> Gates<'a> {
     pub(super) fn appended_to(&self, message: &str) -> String {
         let gates = self.besides(message).map(|it| it.message.as_str());
         let parts = [message].into_iter().chain(gates);
-        Vec::from_iter(parts.filter(|part| !part.is_empty())).join("; ")
+        let parts = parts.filter(|part| !part.is_empty()).map(str::to_owned);
+        let joined = parts.reduce(|all, next| format!("{}; {next}", all.trim_end_matches('.')));
+        joined.unwrap_or_default()
     }
 
     /// The class and the dependencies in words, if there are any.

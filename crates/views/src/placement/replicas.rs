@@ -74,6 +74,19 @@ impl Replicas {
         self.0.iter().map(Workload::text)
     }
 
+    /// The heading of the column. It names the workloads if there are several.
+    #[must_use]
+    pub fn heading(&self, title: &str) -> String {
+        let names = self
+            .0
+            .iter()
+            .filter_map(|it| it.workload.rsplit('/').next());
+        match self.0.len() {
+            0 | 1 => title.to_owned(),
+            _ => format!("{title} ({})", Vec::from_iter(names).join(", ")),
+        }
+    }
+
     /// The counts of a cluster, in the order of [`Self::sums`].
     #[must_use]
     pub fn cell(&self, cluster: &str) -> String {

@@ -36,7 +36,7 @@ const FIELD_MANAGER: &str = "windlass-rebalance";
 
 The hub removes a copy only after the new one is available, and within the placement's disruption budget.")]
 pub struct Args {
-    /// The placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME.
+    /// The placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME. That of an Addon is addon-NAME.
     placement: String,
     /// Namespace of a ResourcePlacement; without it, PLACEMENT is a ClusterResourcePlacement.
     #[arg(long, short, env = "WINDLASS_NAMESPACE")]
@@ -98,9 +98,8 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         return args.print(&placement, &moves, None);
     }
     let outdated = write(&hub, &placement, &request).await?;
-    for route in &request.moves {
-        args.say(&format!("moving from {} to {}", route.from, route.to));
-    }
+    let requested = text::count(request.moves.len(), "move");
+    args.say(&format!("requested {requested}"));
     let mut message = None;
     let followed = args.follow(client, &key, (&request, outdated), &mut message);
     let end = tokio::time::timeout(args.timeout, followed).await;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
-use windlass_api::placement::ApplyStrategy;
+use windlass_api::placement::{ApplyStrategy, PlacementType};
 use windlass_rollout::{
     Readiness, RollingPlan, RollingView, RolloutBinding, plan_rolling, target_count,
 };
@@ -43,7 +43,13 @@ pub(super) fn roll(inputs: &Inputs<'_>, wanted: &[Wanted], held: &mut Held) -> R
         .map(|(binding, name)| rollout_binding(inputs, &apply, &mut digests, (binding, name)))
         .collect();
     let excluded = gated::hold(inputs, &mut bindings, &wanted, held);
-    let target = target_count(inputs.picture.policy(), &bindings) + edits.extra;
+    let policy = inputs.picture.policy();
+    // The target of PickAll is the number of these bindings, which already leaves out the absent ones.
+    let absent = match policy.and_then(|it| it.placement_type) {
+        None | Some(PlacementType::PickAll) => 0,
+        Some(PlacementType::PickN | PlacementType::PickFixed) => edits.absent,
+    };
+    let target = (target_count(policy, &bindings) + edits.extra).saturating_sub(absent);
     let view = RollingView {
         bindings: &bindings,
         target: target.saturating_sub(excluded),

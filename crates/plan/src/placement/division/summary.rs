@@ -43,17 +43,28 @@ impl Finding {
             false => 0,
         });
         let (total, clusters) = (workload.total, placed.clusters.len());
-        let mut parts = vec![format!(
-            "{} has {} of {} on {}",
-            shown(&workload.key),
-            placed.replicas,
-            text::count(total, "replica"),
-            text::count(clusters, "cluster")
-        )];
+        let (name, on) = (shown(&workload.key), text::count(clusters, "cluster"));
+        let mut parts = vec![match placed.replicas > u64::from(total) {
+            true => format!(
+                "{name} has {} on {on} for a total of {total}",
+                text::count(placed.replicas, "replica")
+            ),
+            false => format!(
+                "{name} has {} of {} on {on}",
+                placed.replicas,
+                text::count(total, "replica")
+            ),
+        }];
         let mut reason = Reason::Divided;
+        if !seats.is_empty() && seats.iter().all(|seat| seat.quota.is_none()) {
+            parts.push(
+                "in equal shares, because no rule of the class matches a selected cluster"
+                    .to_owned(),
+            );
+        }
         if kept.replicas > 0 {
             parts.push(format!(
-                "{kept} can't be relied on, and other clusters take over"
+                "{kept} may not be running, so other clusters take over"
             ));
         }
         if reserved.replicas > 0 {

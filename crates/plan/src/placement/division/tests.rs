@@ -52,6 +52,7 @@ fn scaling_ignores_windows_and_reaches_clusters_on_older_versions() {
     );
 }
 
+/// Karmada #6333
 #[test]
 fn replicas_without_room_are_reported_and_stall_the_placement() {
     let mut fleet = Fleet::settled(&[3, 1], 8);
@@ -109,7 +110,7 @@ fn unreadable_record_is_written_again() {
 #[test]
 fn placement_without_division_has_no_record_and_no_condition() {
     let mut fleet = Fleet::new(&[1, 1], 4);
-    fleet.class = json!({});
+    (fleet.class, fleet.annotation) = (json!({}), "false");
     assert_eq!(fleet.settle(), ["-/-"]);
     assert_eq!(fleet.condition("ReplicasDivided").0, "");
 }

@@ -29,11 +29,13 @@ pub enum Reason {
     CountsKept,
     /// No workload asks for division.
     NoWorkload,
+    /// A workload asks for division, but the placement has no class with `replicas`.
+    NoRules,
     Divided,
 }
 
 /// Each reason with its name, the status of the condition, and the state of a placement that is otherwise ready.
-const REASONS: [(Reason, &str, Status, Option<State>); 7] = [
+const REASONS: [(Reason, &str, Status, Option<State>); 8] = [
     (
         Reason::WorkloadRefused,
         "WorkloadNotDivisible",
@@ -65,6 +67,7 @@ const REASONS: [(Reason, &str, Status, Option<State>); 7] = [
         Some(State::Reconciling),
     ),
     (Reason::NoWorkload, "NoDividedWorkload", Status::False, None),
+    (Reason::NoRules, "NoReplicaRules", Status::False, None),
     (Reason::Divided, "ReplicasDivided", Status::True, None),
 ];
 

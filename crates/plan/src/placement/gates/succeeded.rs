@@ -63,11 +63,13 @@ impl<'a> Succeeded<'a> {
     /// The clusters that have another version, and that a catch-up run updates. A cluster that a later run has
     /// updated and left behind is not among them, because it must not go back unless somebody asks for that.
     pub fn lagging(&self) -> impl Iterator<Item = &'a Arc<Binding>> {
-        // Runs skip a cluster that is replaced. It catches up on its way back.
+        // Runs skip a cluster that has failed over. It catches up on its way back.
         let replaced = slots::replaced(self.picture);
         selected(&self.picture.bindings).filter(move |binding| {
             let spec = &binding.spec;
-            if replaced.contains_key(&*spec.target_cluster) {
+            if replaced.contains_key(&*spec.target_cluster)
+                || slots::is_absent(self.picture, binding)
+            {
                 return false;
             }
             let name = &self.picture.placement.name_any();

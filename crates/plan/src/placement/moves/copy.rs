@@ -9,7 +9,8 @@ use windlass_aggregator::reachable::unreachable_since;
 use windlass_api::division::{EVICTING, REPLICAS};
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::{
-    FAILED_OVER, MOVES_TO, MoveCondition, MoveReason, MoveState, Rebalance, Replacement,
+    FAILED_OVER, MOVES_TO, MOVING_REPLICAS, MoveCondition, MoveReason, MoveState, Rebalance,
+    Replacement,
 };
 use windlass_api::scoped::Binding;
 use windlass_gates::Failover;
@@ -38,6 +39,14 @@ pub(super) struct Context<'a> {
 }
 
 impl Context<'_> {
+    /// How a user removes one copy. A ResourcePlacement can't be evicted.
+    pub fn how_to_remove(&self) -> &'static str {
+        match self.picture.placement.metadata.namespace {
+            None => "evict it",
+            Some(_) => "exclude its cluster in spec.policy",
+        }
+    }
+
     /// The update run that is under way. It relies on the copies and their versions.
     pub fn open_run(&self) -> Option<String> {
         let mut runs = self.picture.runs.iter();
@@ -81,6 +90,9 @@ impl<'a> Copy<'a> {
                 replaces: home.zip(slots::replacement_of(binding)),
                 failed_over: failed_over.map(|at| at.parse().unwrap_or(picture.now)),
                 moves_to: annotations.get(MOVES_TO).cloned(),
+                sharing: annotations
+                    .get(MOVING_REPLICAS)
+                    .and_then(|it| MoveReason::parse(it)),
                 version: None,
             },
             unhealthy_since: unreachable_since(cluster),

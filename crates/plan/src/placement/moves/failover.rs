@@ -8,12 +8,13 @@ use windlass_gates::Failover;
 use windlass_scheduler::Schedule;
 use windlass_status::duration;
 
-use super::Moves;
 use super::additions::{Addition, add, candidates};
 use super::copy::{Context, Copy, Slot};
 use super::timers::{Loss, braked, loss};
 use super::volumes::{UNREAD, volumes};
+use super::{Moves, sharing};
 use crate::move_plan::Phase;
+use crate::placement::replicas;
 use crate::placement::slots::is_pick_n;
 
 /// A slot in which no copy can do the work.
@@ -101,6 +102,14 @@ pub(super) fn find_loss(
 fn is_lost(context: &Context<'_>, settings: &Failover, copy: &Copy<'_>, moves: &mut Moves) -> bool {
     let unhealthy = unhealthy(copy);
     if !is_pick_n(context.picture) && !copy.is_divided() {
+        // A new binding gets its counts in this plan.
+        if replicas::workloads(context.holds.gates).is_some_and(|it| !it.divided.is_empty()) {
+            moves.note_failover(
+                MoveState::Waiting,
+                format!("{unhealthy}, and has no share of the replicas"),
+            );
+            return false;
+        }
         let sentence =
             format!("{unhealthy}, but only PickN placements and divided replicas fail over");
         moves.note_failover(MoveState::NotApplicable, sentence);
@@ -172,7 +181,9 @@ pub(super) fn replace(
             continue;
         };
         let is_failover = need.record.reason == MoveReason::Failover;
-        if let Some(decision) = found.next() {
+        let replacement = found.next();
+        let is_replaced = replacement.is_some();
+        if let Some(decision) = replacement {
             let sentence = format!(
                 "Cluster {} replaces {}, and is not available yet",
                 decision.cluster_name, source.name
@@ -193,6 +204,9 @@ pub(super) fn replace(
         }
         let source = slot.copies.get_mut(need.source).filter(|_| is_failover);
         if let Some(source) = source {
+            if !is_replaced && !source.is_failed_over() {
+                sharing::start(source, MoveReason::Failover, moves);
+            }
             source.record.failed_over.get_or_insert(context.picture.now);
         }
     }
@@ -225,14 +239,6 @@ fn share(copy: &Copy<'_>, has_others: bool, why_not: Option<&str>, moves: &mut M
             unhealthy(copy)
         );
         moves.note_failover(MoveState::NoCandidate, sentence);
-    }
-    if is_shared && !copy.is_failed_over() {
-        let message = format!(
-            "The other clusters take over replicas, because {}",
-            cause(copy)
-        );
-        let kind = (Phase::Started, MoveReason::Failover);
-        moves.step(kind, (copy.name, None), copy.binding.name_any(), message);
     }
     is_shared
 }

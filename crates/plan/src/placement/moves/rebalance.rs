@@ -18,7 +18,7 @@ use crate::placement::slots::is_pick_n;
 
 pub(super) const ONLY_PICK_N: &str = "only a PickN placement can be rebalanced, because the others already have all clusters that their policy chooses";
 const VOLUMES: &str = "the app has persistent volumes, and their data can't move. To add copies without the data, \
-    use windlass rebalance --allow-volumes; the old copies then stay until you evict them";
+    use windlass rebalance --allow-volumes; the old copies then stay until you remove them";
 
 /// Pairs the slots that the policy would not choose now with the clusters that it would choose instead. On a tie, the
 /// placement stays where it is.

@@ -17,12 +17,12 @@ use windlass_api::moves::{MoveReason, MoveState};
 use windlass_gates::Failover;
 use windlass_status::ready::Readiness;
 
-use super::Moves;
 use super::additions::is_tainted;
 use super::catch_up::catch_up;
 use super::copy::{Context, Copy, Slot};
 use super::timers::{Recovery, braked, recovery};
 use super::volumes::has_volumes;
+use super::{Moves, sharing};
 use crate::move_plan::Phase;
 use crate::placement::gates::holds::Held;
 use crate::placement::protection::would_hold;
@@ -109,26 +109,12 @@ fn restore(context: &Context<'_>, (slot, has_others): (&mut Slot<'_>, bool), mov
     let Some(copy) = copies.min_by_key(|it| !it.is_healthy()) else {
         return;
     };
-    let (name, is_shared) = (copy.name, has_others && copy.is_divided());
-    let until = match recovery(context, copy) {
-        Recovery::Unhealthy if !is_shared => return,
-        Recovery::Unhealthy => "it is healthy again".to_owned(),
-        Recovery::Braked if is_shared => {
-            return moves.note_failover(MoveState::FleetUnhealthy, braked(context));
-        }
-        Recovery::At(at) if is_shared => {
-            moves.wake(at);
-            format!("{at:.0}")
-        }
-        _ => {
-            copy.record.failed_over = None;
-            let message = format!("Cluster {name} is healthy again, and takes back its work");
-            let kind = (Phase::Finished, MoveReason::Return);
-            return moves.step(kind, (name, None), copy.binding.name_any(), message);
-        }
-    };
-    let sentence = format!("The other clusters run the replicas of cluster {name} until {until}");
-    moves.note_failover(MoveState::FailedOver, sentence);
+    if has_others && copy.is_divided() {
+        return sharing::give_back(context, copy, moves);
+    }
+    if copy.is_healthy() {
+        copy.record.failed_over = None;
+    }
 }
 
 fn on_return(context: &Context<'_>) -> OnReturn {
@@ -270,7 +256,8 @@ impl Pair<'_, '_> {
             }
             _ if on_return(self.context) == OnReturn::Both => {
                 let sentence = format!(
-                    "The copies on clusters {keeper} and {other} both stay, and count as one; to remove one, evict it"
+                    "The copies on clusters {keeper} and {other} both stay, and count as one; to remove one, {}",
+                    self.context.how_to_remove()
                 );
                 return Some((MoveState::FailedOver, sentence));
             }
@@ -297,16 +284,17 @@ impl Pair<'_, '_> {
         if !self.other.has_version() {
             return None;
         }
+        let remove = context.how_to_remove();
         let stay = format!("The copies on clusters {keeper} and {other} both stay");
         if would_hold(&context.picture.placement, self.other.binding) {
             let sentence = format!(
-                "{stay}, because the annotation {DELETION_PROTECTION} is all; to remove one, evict it"
+                "{stay}, because the annotation {DELETION_PROTECTION} is all; to remove one, {remove}"
             );
             return Some((MoveState::RemovalBlocked, sentence));
         }
         let recorded = self.keeper.replacement().is_some_and(|it| it.has_volumes);
         (recorded || has_volumes(context, self.other, self.moves)).then(|| {
-            let sentence = format!("{stay}, because they have persistent volumes; save the data of one, and then evict it");
+            let sentence = format!("{stay}, because they have persistent volumes; save the data of one, and then {remove}");
             (MoveState::HasVolumes, sentence)
         })
     }

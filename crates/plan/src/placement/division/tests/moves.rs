@@ -10,6 +10,7 @@ use windlass_rollout::Outcome;
 
 use super::fleet::{Fleet, parse};
 
+/// Karmada #3272
 #[test]
 fn move_grows_first_and_shrinks_once_the_growth_is_available() {
     let mut fleet = Fleet::settled(&[1, 0], 10);
@@ -39,6 +40,7 @@ fn stuck_move_can_be_scaled_down_and_called_off() {
     assert_eq!(fleet.settle(), ["8/0"]);
 }
 
+/// Karmada #7109
 #[test]
 fn deselected_cluster_stays_until_the_others_have_its_replicas() {
     let mut fleet = Fleet::settled(&[1, 1, 1], 12);
@@ -64,6 +66,7 @@ fn deselected_cluster_keeps_what_has_no_other_room() {
     assert_eq!(fleet.settle().last().unwrap(), "./.");
 }
 
+/// Karmada #1640
 #[test]
 fn unhealthy_cluster_keeps_its_count() {
     for (total, ill, recovered) in [
@@ -79,6 +82,12 @@ fn unhealthy_cluster_keeps_its_count() {
         fleet.set_ill("a", false);
         assert_eq!(fleet.settle(), recovered);
     }
+    let mut fleet = Fleet::settled(&[1, 1], 5);
+    let before = fleet.counts();
+    fleet.set_ill("a", true);
+    fleet.total = 10;
+    let expected = if before == "3/2" { "3/7" } else { "2/8" };
+    assert_eq!(fleet.settle(), [expected]);
 }
 
 #[test]

@@ -86,9 +86,10 @@ fn class_turns_division_on_at_once_and_off_with_the_latest_version() {
     fleet.class = json!({});
     assert_eq!(fleet.settle(), ["4/-"]);
     assert_eq!(roll_out(&mut fleet, "a", 1), ["-/-"]);
-    assert_eq!(fleet.condition("ReplicasDivided").0, "");
+    assert_eq!(fleet.condition("ReplicasDivided").1, "NoReplicaRules");
 }
 
+/// Karmada #386 and #1273
 #[test]
 fn workload_that_becomes_refused_is_rolled_out_undivided() {
     let mut fleet = Fleet::settled(&[1, 1], 8);

@@ -55,7 +55,7 @@ fn plan_wakes_when_the_delay_ends() {
     assert_eq!(wake_at.duration_since(world.picture.now).as_secs(), 90);
 }
 
-/// An OCM cluster on a bad link drops out of its placements.
+/// opendatahub-io/ai-edge PR 170: an OCM cluster on a bad link drops out of its placements.
 #[test]
 fn nothing_moves_without_failover_in_the_class() {
     let mut world = World::new(json!({"policy": pick(1)}), json!({}));
@@ -366,4 +366,14 @@ fn replacement_does_not_get_an_override_that_a_freeze_holds_back() {
         .cluster_resource_override_snapshots
         .clone();
     assert_eq!(named.unwrap(), ["region-0"]);
+}
+
+/// #6925
+#[test]
+fn condition_stays_and_says_why_when_a_mistake_elsewhere_in_the_class_turns_failover_off() {
+    let mut world = World::running(1, json!({}));
+    world.set_class(json!({"failover": {}, "replicas": {"clusters": [{"min": 3, "max": 2}]}}));
+    world.lose("e");
+    world.expect("e0", "False Blocked");
+    world.says("min 3 is more than max 2");
 }

@@ -62,7 +62,15 @@ fn healthy_clusters_take_over_the_share_and_give_it_back_for_every_placement_typ
         world.pass(1);
         world.converge();
         assert_eq!(counts(&world), "c2 d4 e6", "{policy}");
-        assert_eq!(world.steps, ["Started Failover e>", "Finished Return e>"]);
+        assert_eq!(
+            world.steps,
+            [
+                "Started Failover e>",
+                "Finished Failover e>",
+                "Started Return e>",
+                "Finished Return e>"
+            ]
+        );
     }
 }
 
@@ -184,4 +192,76 @@ fn invalid_selector_makes_the_class_unusable_so_that_no_cluster_gets_the_total()
             .1
             .contains("spec.replicas.clusters[0]")
     );
+}
+
+#[test]
+fn takeover_has_finished_only_when_the_additional_replicas_are_available() {
+    let mut world = divided(json!({}), json!({}), 16);
+    world.lose("e");
+    assert_eq!(world.condition("Failover").0, "True Moving");
+    assert_eq!(world.steps, ["Started Failover e>"]);
+    world.converge();
+    assert_eq!(world.condition("Failover").0, "True FailedOver");
+    assert_eq!(world.steps.last().unwrap(), "Finished Failover e>");
+}
+
+#[test]
+fn rollouts_pass_over_a_cluster_whose_replicas_others_run_and_it_catches_up_before_they_return() {
+    let names = ["c", "d", "e"];
+    let fixed = json!({"placementType": "PickFixed", "clusterNames": names});
+    let mut all = pick_among(3, &names);
+    all["placementType"] = json!("PickAll");
+    for (policy, strategy) in [
+        (&fixed, "RollingUpdate"),
+        (&all, "RollingUpdate"),
+        (&all, "External"),
+    ] {
+        let mut world = divided(
+            json!({"policy": policy, "strategy": {"type": strategy}}),
+            json!({}),
+            12,
+        );
+        let roll_out = |world: &mut World| {
+            world.settle();
+            if strategy == "External" {
+                world.start_run(&[&["e"], &["c", "d"]], json!({}));
+            }
+            world.converge();
+        };
+        roll_out(&mut world);
+        world.lose("e");
+        world.converge();
+        let mut next = world.picture.manifests[0].object.clone();
+        next["spec"]["paused"] = json!(false);
+        world.select(next);
+        roll_out(&mut world);
+        assert_eq!(world.copies(), "c1 d1 e0", "{policy} {strategy}");
+        world.recover("e");
+        if strategy == "External" {
+            world.says("until a rollout has brought it their version");
+            roll_out(&mut world);
+        }
+        assert_eq!(
+            (&*world.copies(), &*counts(&world)),
+            ("c1 d1 e1", "c2 d4 e6")
+        );
+    }
+}
+
+#[test]
+fn status_says_why_the_class_does_not_divide_as_its_author_meant() {
+    let mut world = divided(json!({"policy": pick(2)}), Value::Null, 10);
+    world.set_class(
+        json!({"replicas": {"clusters": [{"labelSelector": selector(&["typo"]), "max": 2}]}}),
+    );
+    world.converge();
+    assert!(
+        world
+            .condition("ReplicasDivided")
+            .1
+            .contains("no rule of the class matches")
+    );
+    world.set_class(json!({}));
+    world.converge();
+    assert_eq!(world.condition("ReplicasDivided").0, "False NoReplicaRules");
 }
