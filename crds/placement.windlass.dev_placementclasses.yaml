@@ -400,6 +400,9 @@ spec:
                           minimum: 0
                           type: integer
                       type: object
+                      x-kubernetes-validations:
+                      - message: min must not be more than max
+                        rule: '!has(self.min) || !has(self.max) || self.min <= self.max'
                     maxItems: 100
                     type: array
                 type: object

@@ -19290,6 +19290,9 @@ spec:
                           minimum: 0
                           type: integer
                       type: object
+                      x-kubernetes-validations:
+                      - message: min must not be more than max
+                        rule: '!has(self.min) || !has(self.max) || self.min <= self.max'
                     maxItems: 100
                     type: array
                 type: object
