@@ -177,7 +177,7 @@ impl Course {
         let server = self.fleet.server(member);
         match failure {
             Some(Failure::Cut) if self.fleet.agents.has(member) => {
-                self.net.cut_agent(member, Some(HUB))
+                self.net.cut_agent(member, Some(HUB));
             }
             Some(Failure::Down | Failure::Cut) => server.set_up(false),
             Some(Failure::Frozen) => server.set_frozen(true),
