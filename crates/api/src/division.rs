@@ -49,7 +49,8 @@ pub struct Share {
     /// The previous count, while a move waits for the additional replicas. It doesn't affect the cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub from: Option<u32>,
-    /// The last total, once the hub's object is no longer divided. It doesn't affect the cluster.
+    /// The total, for the time after the hub's object is no longer divided. Until then, only one binding has it, so
+    /// that scaling doesn't rewrite all. It doesn't affect the cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub total: Option<u32>,
 }

@@ -170,7 +170,7 @@ fn decide(
     let is_first = !parties.iter().any(has_started);
     let reserves = |party: &Party<'_>| {
         party.snapshot().is_empty()
-            && !all.divided.is_empty()
+            && all.divided.len() + former.len() > 0
             && (is_first || party.stored.is_some())
     };
     let mut findings: Vec<Finding> = all.refused.iter().map(Finding::of_refused).collect();
@@ -182,6 +182,9 @@ fn decide(
             seating,
             parties.iter().zip(&mut drafts),
         ));
+        if let Some(share) = drafts.iter_mut().find_map(|it| it.get_mut(&workload.key)) {
+            share.total = Some(workload.total);
+        }
     }
     for workload in &former {
         let seating = (&mut versions, &reserves as &dyn Fn(&Party<'_>) -> bool);

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use windlass_api::conditions::{RunCondition, RunReason};
+use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{StageStatus, UpdateRunStatus};
 use windlass_status::runs::clusters_in;
 
 use super::pass::Pass;
-use super::walk::Place;
+use super::walk::{Place, is_started};
 use super::{back, stamp};
 
 /// Adds the replacements to the stages that have not succeeded. The run updates and checks them there.
@@ -33,12 +33,22 @@ fn reopen(pass: &Pass<'_>, stage: &mut StageStatus) {
             && matches!(pass.clusters.place(&entry.cluster_name), Place::Bound(_))
         {
             stamp::remove(&mut entry.conditions, RunCondition::Skipped);
+            // The outage must not count against the cluster's time.
+            if is_started(entry) {
+                let (list, reason) = (&mut entry.conditions, RunReason::ClusterUnreachable);
+                pass.stamp
+                    .set(list, RunCondition::InReach, Status::False, reason, "");
+            }
         }
     }
 }
 
 /// Adds the replacements that have taken the run's version from a cluster, so that the rollback reaches them.
 pub(super) fn join_rollback(pass: &Pass<'_>, status: &mut UpdateRunStatus) {
+    let stages = status.rollback_status.iter_mut().flatten();
+    for stage in stages.filter(|it| !stamp::is(&it.conditions, RunCondition::Succeeded)) {
+        reopen(pass, stage);
+    }
     let mut listed = listed(pass, status);
     for stage in status.stages_status.iter_mut().flatten() {
         let entries = &pass.clusters.exceptions.replacements;

@@ -38,9 +38,7 @@ pub fn of<'a>(
             });
             *remembered = share.total.max(*remembered);
             if party.role != Role::FailedOver {
-                workload.total = workload
-                    .total
-                    .saturating_add(share.from.unwrap_or(share.count));
+                workload.total = workload.total.saturating_add(share.count);
             }
         }
     }

@@ -4,6 +4,7 @@
 use kube_core::ResourceExt;
 use windlass_api::moves::{MoveReason, MoveState, is_failed_over};
 use windlass_api::scoped::Binding;
+use windlass_status::runs::index_used;
 
 use super::Moves;
 use super::copy::{Context, Copy, Slot};
@@ -102,10 +103,17 @@ pub(super) fn give_back(context: &Context<'_>, copy: &mut Copy<'_>, moves: &mut 
     moves.note_failover(MoveState::FailedOver, sentence);
 }
 
-/// Whether a copy asks for a version that serves elsewhere. Rollouts have passed it over while it was away.
+/// Whether a copy asks for a version that serves elsewhere, or that is being rolled out. Rollouts have passed it over
+/// while it was away.
 fn has_caught_up(context: &Context<'_>, copy: &Copy<'_>) -> bool {
     let (picture, has) = (context.picture, &copy.binding.spec.resource_snapshot_name);
     let mut serving = selected(&picture.bindings).filter(|it| slots::is_in_service(it));
+    let index = picture.groups.by_name(has).map(|(index, _)| index);
     !picture.is_external() && *has == context.latest.name
+        || index.is_some()
+            && picture
+                .runs
+                .iter()
+                .any(|open| index_used(&open.run) == index)
         || serving.any(|it| it.spec.resource_snapshot_name == *has)
 }

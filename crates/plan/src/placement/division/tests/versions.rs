@@ -141,3 +141,12 @@ fn earlier_version_stays_divided_with_the_last_total() {
     fleet.weigh("a", 3);
     assert_eq!(fleet.settle(), ["8/12", "8/8"]);
 }
+
+#[test]
+fn canary_keeps_its_share_when_the_annotation_is_reverted_on_the_hub() {
+    let mut fleet = external(&[1, 1, 1], 9);
+    fleet.settle();
+    roll_out(&mut fleet, "a", 0);
+    fleet.annotation = "false";
+    assert_eq!(fleet.settle(), ["3/-/-"]);
+}

@@ -265,3 +265,24 @@ fn status_says_why_the_class_does_not_divide_as_its_author_meant() {
     world.converge();
     assert_eq!(world.condition("ReplicasDivided").0, "False NoReplicaRules");
 }
+
+#[test]
+fn canary_that_is_ahead_of_the_others_gets_its_share_back_during_the_run() {
+    let mut world = divided(
+        json!({"policy": pick_among(2, &["d", "e"]), "strategy": {"type": "External"}}),
+        json!({}),
+        10,
+    );
+    world.start_run(&[&["e"], &["d"]], json!({}));
+    world.converge();
+    let mut next = world.picture.manifests[0].object.clone();
+    next["spec"]["paused"] = json!(false);
+    world.select(next);
+    world.start_run(&[&["e"], &["d"]], json!({}));
+    Arc::make_mut(&mut world.picture.runs[0].run).spec.state = Some(parse(json!("Stop")));
+    world.converge();
+    world.lose("e");
+    world.converge();
+    world.recover("e");
+    assert_eq!((&*world.copies(), &*counts(&world)), ("d0 e1", "d4 e6"));
+}

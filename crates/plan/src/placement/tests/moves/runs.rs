@@ -246,3 +246,15 @@ fn rebalance_waits_for_the_end_of_a_run() {
     world.converge();
     assert_eq!(world.copies(), "a1 d1");
 }
+
+#[test]
+fn outage_does_not_count_against_a_cluster_that_gets_its_place_back() {
+    let mut world = waiting();
+    let threshold = json!({"maxFailures": 0, "unavailableAfter": "2m"});
+    world.start_run(STAGES, json!({"failureThreshold": threshold}));
+    world.lose("e");
+    world.set_health("e", true);
+    world.settle();
+    world.converge();
+    assert_eq!(outcome(&world).0, "e Succeeded, c Skipped, d Succeeded");
+}
