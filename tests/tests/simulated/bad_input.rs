@@ -268,7 +268,8 @@ fn hanging_member_does_not_block_other_members(fleet: &Fleet) {
             .all(|name| value(fleet, "member-2", name, "c") == "x")
     });
     others_go_on(fleet, &["member-2"], "hangs");
-    eventually("the member is unhealthy, and why is said", || {
+    // An agent notices at its next heartbeat, which may be a minute away, and then waits for the probe to time out.
+    within(AGAIN, "the member is unhealthy, and why is said", || {
         let message = "{.status.conditions[?(@.type==\"Healthy\")].message}";
         fleet.get("hub", "cluster member-1", healthy) == "False"
             && fleet

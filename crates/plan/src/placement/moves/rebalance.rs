@@ -18,7 +18,7 @@ use crate::placement::slots::is_pick_n;
 
 pub(super) const ONLY_PICK_N: &str = "only a PickN placement can be rebalanced, because the others already have all clusters that their policy chooses";
 const VOLUMES: &str = "the app has persistent volumes, and their data can't move. To add copies without the data, \
-    use windlass rebalance --allow-volumes; the old copies then stay until you remove them";
+    add the flag --allow-volumes; the old copies then stay until you remove them";
 
 /// Pairs the slots that the policy would not choose now with the clusters that it would choose instead. On a tie, the
 /// placement stays where it is.
@@ -148,7 +148,7 @@ fn begin(
         Ok(decision) => decision,
         Err(why) => {
             let why = format!(
-                "cluster {to} can't take the placement: {why}. Run windlass rebalance again, or remove the annotation {REBALANCE}"
+                "cluster {to} can't take the placement: {why}. Request another rebalance, or remove the annotation {REBALANCE}"
             );
             blocked(moves, MoveState::NoCandidate, &why);
             return false;
