@@ -28,7 +28,6 @@ use jiff::{SignedDuration, Timestamp};
 use kube_core::ResourceExt;
 use windlass_aggregator::reachable::unreachable_since;
 use windlass_api::class::class_of;
-use windlass_api::member::MemberCluster;
 use windlass_api::moves::{MOVING_REPLICAS, MoveCondition, MoveState, REBALANCE, Rebalance, Route};
 use windlass_api::scoped::Binding;
 use windlass_gates::Class;
@@ -44,7 +43,7 @@ use super::gates::holds::{Held, Holds};
 use super::gates::move_report::MoveReport;
 use super::move_edits::Edits;
 use super::picture::Picture;
-use super::replicas::keeps_replicas;
+use super::replicas::{has_record, keeps_replicas};
 use super::slots;
 use crate::move_plan::MovePlan;
 use crate::snapshots::LatestSnapshot;
@@ -98,6 +97,10 @@ pub(super) fn plan(
     held: &mut Held,
 ) -> Moves {
     let (picture, mut moves) = (holds.picture, Moves::default());
+    let is_unused = is_unused(holds);
+    if is_unused && !picture.bindings.iter().any(|it| has_record(it)) {
+        return moves;
+    }
     let selected: BTreeSet<String> = schedule
         .selected
         .iter()
@@ -109,7 +112,7 @@ pub(super) fn plan(
         .iter()
         .filter(|it| !is_selected(it) && keeps_replicas(holds, it));
     moves.edits.draining = draining.map(|it| it.spec.target_cluster.clone()).collect();
-    if is_unused(holds) {
+    if is_unused {
         return moves;
     }
     let context = &context(holds, latest);
@@ -161,7 +164,7 @@ fn decide(
     failover::replace(context, (slots, needs), schedule, moves);
     rebalance::start(context, slots, schedule, moves);
     let is_serving = |name: &str| {
-        context.clusters.get(name).is_some_and(|it| is_healthy(it))
+        context.is_healthy(name)
             && slots
                 .iter()
                 .all(|slot| slot.find(name).is_none_or(Copy::is_in_service))
@@ -234,10 +237,6 @@ fn context<'a>(holds: &'a Holds<'a>, latest: &'a LatestSnapshot) -> Context<'a> 
     }
 }
 
-fn is_healthy(cluster: &MemberCluster) -> bool {
-    unreachable_since(cluster).is_none()
-}
-
 /// Whether anything about the slot of a binding may change.
 fn needs_decision(context: &Context<'_>, binding: &Binding) -> bool {
     let cluster = binding.spec.target_cluster.as_str();
@@ -246,7 +245,7 @@ fn needs_decision(context: &Context<'_>, binding: &Binding) -> bool {
         || context
             .clusters
             .get(cluster)
-            .is_some_and(|it| !is_healthy(it))
+            .is_some_and(|it| unreachable_since(it).is_some())
         || routes.any(|route| route.from == cluster)
 }
 

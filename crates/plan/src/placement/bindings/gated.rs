@@ -7,7 +7,6 @@ use std::sync::Arc;
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::labels;
-use windlass_api::placement::PlacementType;
 use windlass_api::scoped::Binding;
 use windlass_rollout::RolloutBinding;
 use windlass_status::defaults::EffectiveApply;
@@ -17,6 +16,7 @@ use windlass_status::ready::Readiness;
 use super::{Digests, Inputs, Wanted, apply_strategy, leaves, target_of};
 use crate::overrides::resolved::Lists;
 use crate::placement::gates::holds::{Change, Held, REPLACES};
+use crate::placement::slots;
 use crate::snapshots::LatestSnapshot;
 
 /// Annotation on a binding: the digest of the last version that was available before its current one, or `none` if the
@@ -158,7 +158,7 @@ pub(super) fn note_replacements(inputs: &Inputs<'_>, all: &mut [Wanted]) {
         return;
     }
     let picture = inputs.picture;
-    let is_pick_n = picture.policy().and_then(|it| it.placement_type) == Some(PlacementType::PickN);
+    let is_pick_n = slots::is_pick_n(picture);
     let replaced: BTreeSet<&String> = picture
         .bindings
         .iter()

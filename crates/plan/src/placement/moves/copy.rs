@@ -6,7 +6,7 @@ use std::sync::Arc;
 use jiff::{SignedDuration, Timestamp};
 use kube_core::ResourceExt;
 use windlass_aggregator::reachable::unreachable_since;
-use windlass_api::division::{EVICTING, REPLICAS};
+use windlass_api::division::EVICTING;
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::{
     FAILED_OVER, MOVES_TO, MOVING_REPLICAS, MoveCondition, MoveReason, MoveState, Rebalance,
@@ -24,7 +24,8 @@ use crate::placement::bindings::Digests;
 use crate::placement::gates::holds::Holds;
 use crate::placement::move_edits::Record;
 use crate::placement::picture::Picture;
-use crate::placement::slots;
+use crate::placement::runs::sooner;
+use crate::placement::{replicas, slots};
 use crate::snapshots::LatestSnapshot;
 
 /// The inputs that all decisions share.
@@ -39,6 +40,12 @@ pub(super) struct Context<'a> {
 }
 
 impl Context<'_> {
+    /// Whether a cluster is in the fleet, and not unhealthy.
+    pub fn is_healthy(&self, cluster: &str) -> bool {
+        let known = self.clusters.get(cluster);
+        known.is_some_and(|it| unreachable_since(it).is_none())
+    }
+
     /// How a user removes one copy. A ResourcePlacement can't be evicted.
     pub fn how_to_remove(&self) -> &'static str {
         match self.picture.placement.metadata.namespace {
@@ -129,7 +136,7 @@ impl<'a> Copy<'a> {
     }
 
     pub fn is_divided(&self) -> bool {
-        self.binding.annotations().contains_key(REPLICAS)
+        replicas::has_record(self.binding)
     }
 
     pub fn has_version(&self) -> bool {
@@ -176,7 +183,7 @@ impl<'a> Slot<'a> {
 
 impl Moves {
     pub(super) fn wake(&mut self, at: Timestamp) {
-        self.wake_at = Some(self.wake_at.map_or(at, |known| known.min(at)));
+        self.wake_at = sooner(self.wake_at, Some(at));
     }
 
     pub(super) fn note_failover(&mut self, state: MoveState, sentence: String) {

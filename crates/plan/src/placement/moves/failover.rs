@@ -130,8 +130,9 @@ fn is_lost(context: &Context<'_>, settings: &Failover, copy: &Copy<'_>, moves: &
         }
         Loss::Queued => {
             let after = duration::show(settings.after());
-            let sentence =
-                format!("{unhealthy}; it fails over {after} after its turn in the fleet has come");
+            let sentence = format!(
+                "{unhealthy}; it waits for the fleet's rate limit, and fails over {after} later"
+            );
             (MoveState::Waiting, sentence)
         }
     };
@@ -162,13 +163,7 @@ pub(super) fn replace(
         return;
     }
     let staying = staying(schedule, slots, &needs);
-    let is_healthy = |name: &str| {
-        context
-            .clusters
-            .get(name)
-            .is_some_and(|it| super::is_healthy(it))
-    };
-    let has_others = staying.iter().any(|name| is_healthy(name));
+    let has_others = staying.iter().any(|name| context.is_healthy(name));
     let candidates =
         is_pick_n(context.picture).then(|| candidates(context, schedule, &staying, needs.len()));
     let (found, why_not) = candidates.map(|it| (it.found, it.why_not)).unzip();

@@ -32,11 +32,9 @@ pub(super) fn propose(
     let bound: BTreeSet<&str> = copies().map(|copy| copy.name).collect();
     let mut views: Vec<ClusterView<'_>> = clusters(picture).collect();
     for view in &mut views {
-        let is_healthy = context
-            .clusters
-            .get(view.name)
-            .is_some_and(|it| super::is_healthy(it));
-        if !is_healthy || !bound.contains(view.name) && obstacle(context, view.name).is_some() {
+        if !context.is_healthy(view.name)
+            || !bound.contains(view.name) && obstacle(context, view.name).is_some()
+        {
             exclude(view);
         }
     }

@@ -80,7 +80,7 @@ fn wait(
     let (picture, to) = (context.picture, keeper.name);
     // The stored mark tells the next hub that a move has unscheduled the binding.
     if !is_moving_away(copy.binding) {
-        return Some("next".to_owned());
+        return Some("in a moment".to_owned());
     } else if !copy.has_version() {
         return None;
     } else if !copy.is_healthy() || picture.is_unknown(copy.name) {
@@ -99,7 +99,9 @@ fn wait(
         }
         match recovery(context, keeper) {
             _ if reason(keeper) != MoveReason::Return => {}
-            Recovery::Braked => return Some(format!("later. {}", braked(context))),
+            Recovery::Braked => {
+                return Some(format!("when the brake is released. {}", braked(context)));
+            }
             Recovery::At(at) if keeper.reason().is_none() => {
                 moves.wake(at);
                 return Some(format!("at {at:.0}, if {to} stays healthy"));
