@@ -10,6 +10,7 @@ use windlass_cluster::{ApiError, clock};
 use windlass_plan::packing::{Places, needs_places};
 use windlass_plan::placement::picture::Picture;
 use windlass_plan::placement::plan::{self, Missing, PlacementPlan};
+use windlass_plan::placement::protection::hold_edit;
 use windlass_plan::placement::runs::wants_latest;
 use windlass_plan::placement::status::contents_shown;
 use windlass_plan::placement::status_copy::problem;
@@ -61,7 +62,7 @@ impl Actor {
                     memory.unwritten_since = None;
                 }
                 self.compare_generations(placement, &found);
-                if let Err(error) = self.add_selection(&mut state, found).await {
+                if let Err(error) = self.add_or_hold(&mut state, found).await {
                     self.abort(&mut state, error).await;
                 }
             }
@@ -204,6 +205,19 @@ impl Actor {
             state.aborted = Some(error);
         }
         self.keep_decision(state, why).await;
+    }
+
+    /// Adds the selection to the picture, unless it is empty because of an edit that is held.
+    async fn add_or_hold(&self, state: &mut State, found: Arc<Selection>) -> Result<(), ApiError> {
+        let picture = &mut state.picture;
+        let latest = picture.groups.latest().map(|(_, group)| group);
+        let held = self.resources.held_edit(&picture.placement, latest, &found);
+        let Some(message) = held.await? else {
+            return self.add_selection(state, found).await;
+        };
+        let why = hold_edit(picture, message);
+        self.keep_decision(state, why).await;
+        Ok(())
     }
 
     /// Adds the placement's selection to the picture, and whether its snapshots contain it.

@@ -344,6 +344,11 @@ pub(super) async fn select(
     groups: &Groups,
 ) -> Result<Protected, SelectError> {
     let (resources, found, _) = find(client, key, placement, filter, groups).await?;
+    let latest = groups.latest().map(|(_, group)| group);
+    let held = resources.held_edit(placement, latest, &found).await;
+    if let Some(message) = held.map_err(|error| unanswered(&error))? {
+        return Err(SelectError::User(message));
+    }
     let completed = complete(&resources, placement, found, groups).await;
     Ok(completed.map_err(|error| unanswered(&error))?.0)
 }

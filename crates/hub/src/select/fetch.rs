@@ -10,8 +10,8 @@ use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use kube::{Api, Client, ResourceExt};
 use parking_lot::Mutex;
 use windlass_api::{ObjectKey, labels};
-use windlass_cluster::ApiError;
 use windlass_cluster::writer::escape_name;
+use windlass_cluster::{ApiError, Cache};
 use windlass_member::ignored::{self, without_replicas};
 use windlass_plan::selection::chosen::{Chosen, Meta};
 use windlass_plan::selection::error::SelectError;
@@ -194,8 +194,29 @@ impl Store {
         first.is_ok_and(|list| list.items.is_empty())
     }
 
+    /// Whether one of the CRDs defines the kind, and is not being deleted.
+    pub(super) async fn any_defines(
+        &self,
+        crds: &Cache<Meta>,
+        kind: &GroupVersionKind,
+    ) -> Result<bool, SelectError> {
+        for crd in crds.list() {
+            let name = crd.name_any();
+            let of_group = name
+                .split_once('.')
+                .is_some_and(|(_, group)| group == kind.group);
+            if of_group
+                && crd.metadata.deletion_timestamp.is_none()
+                && self.defines(&name, &kind.kind).await?
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// Whether a CRD of that name defines the kind and is established.
-    pub(super) async fn defines(&self, crd: &str, kind: &str) -> Result<bool, SelectError> {
+    async fn defines(&self, crd: &str, kind: &str) -> Result<bool, SelectError> {
         let resource = ApiResource::erase::<CustomResourceDefinition>(&());
         let api: Api<DynamicObject> = Api::all_with(self.client.clone(), &resource);
         let found = api

@@ -73,6 +73,10 @@ impl Holds {
         self.with(placement, |slot| slot.vanished = uids);
     }
 
+    pub(super) fn vanished(&self, placement: &ObjectKey) -> HashSet<String> {
+        self.with(placement, |slot| slot.vanished.clone())
+    }
+
     pub(super) fn note_unserved(&self, placement: &ObjectKey, kind: Option<GroupVersionKind>) {
         self.with(placement, |slot| slot.unserved = kind);
     }
@@ -94,7 +98,7 @@ impl Holds {
         missing.map(|(placement, _)| placement.clone()).collect()
     }
 
-    fn note_missing(&self, placement: &ObjectKey, objects: &[Arc<Manifest>]) {
+    pub(super) fn note_missing(&self, placement: &ObjectKey, objects: &[Arc<Manifest>]) {
         let mut missing = self.missing.lock();
         if objects.is_empty() {
             missing.remove(placement);
@@ -111,11 +115,23 @@ impl Holds {
 }
 
 /// The watches of a placement.
-struct Watched(Vec<(GroupVersionKind, ApiResource, Cache<Meta>)>);
+pub(super) struct Watched(Vec<Watch>);
+
+type Watch = (GroupVersionKind, ApiResource, Cache<Meta>);
 
 impl Watched {
+    pub(super) const fn all(watches: Vec<Watch>) -> Self {
+        Self(watches)
+    }
+
+    /// Only the watches whose first list is complete, because the others don't show that an object is gone.
+    pub(super) fn synced(mut watches: Vec<Watch>) -> Self {
+        watches.retain(|(.., cache)| cache.is_synced());
+        Self(watches)
+    }
+
     /// The watch of a kind, in any version.
-    fn of(&self, group: &str, kind: &str) -> Option<(&ApiResource, &Cache<Meta>)> {
+    pub(super) fn of(&self, group: &str, kind: &str) -> Option<(&ApiResource, &Cache<Meta>)> {
         let mut all = self.0.iter();
         let found = all.find(|(known, ..)| known.group == group && known.kind == kind);
         found.map(|(_, resource, cache)| (resource, cache))
@@ -133,7 +149,7 @@ impl Watched {
         self.definitions()?.1.get(&key)
     }
 
-    fn look(&self, id: &ManifestId, vanished: &HashSet<String>) -> Sighting {
+    pub(super) fn look(&self, id: &ManifestId, vanished: &HashSet<String>) -> Sighting {
         let Some((_, cache)) = self.of(&id.group, &id.kind) else {
             return Sighting::Unwatched;
         };
@@ -185,7 +201,7 @@ impl Resources {
         if let Some(known) = known {
             return Ok(known);
         }
-        let watched = Watched(self.inner.watches.used_by(&key));
+        let watched = Watched::all(self.inner.watches.used_by(&key));
         holds.with(&key, |slot| slot.note_definitions(&found, &watched));
         let stored = match latest {
             Some(group) => self.stored_objects(&key, group, &found).await?,
@@ -263,7 +279,7 @@ impl Resources {
         holds.note_missing(&key, &missing);
         let verdicts: Vec<Verdict> = {
             let terms = matcher::read(&placement.spec.resource_selectors).unwrap_or_default();
-            let vanished = holds.with(&key, |slot| slot.vanished.clone());
+            let vanished = holds.vanished(&key);
             let look = |id: &ManifestId| watched.look(id, &vanished);
             let judge = Judge::new((&key, &terms), &self.inner.filter, stored, &look);
             missing.iter().map(|object| judge.verdict(object)).collect()

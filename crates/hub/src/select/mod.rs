@@ -16,6 +16,7 @@
 //! | `fetch` | the selected objects, fetched once per version |
 //! | `excluded` | objects of kinds that are not placed, for commands that list them |
 //! | `held` | objects of the latest snapshot that stay although the selectors no longer find them |
+//! | `emptied` | whether an edit that selects nothing is held |
 //! | `divided` | workloads whose replicas the clusters share; their scaling makes no new version |
 //! | `stored` | whether a snapshot contains the selection, whichever hub has made it |
 //!
@@ -24,6 +25,7 @@
 
 mod current;
 mod divided;
+mod emptied;
 mod excluded;
 mod fetch;
 mod held;
@@ -58,6 +60,7 @@ use windlass_plan::selection::{matcher, order, renders};
 use windlass_render::manifest::ManifestId;
 
 use self::divided::Divisions;
+use self::emptied::Earlier;
 pub use self::fetch::HubObject;
 use self::fetch::Store;
 use self::held::Holds;
@@ -108,6 +111,7 @@ struct Inner {
     kept: Kept,
     stored: Stored,
     holds: Holds,
+    earlier: Earlier,
     divisions: Divisions,
     settling: Mutex<Settling>,
     /// Number of selections so far.
@@ -184,6 +188,7 @@ impl Resources {
                 kept: Kept::default(),
                 stored: Stored::default(),
                 holds: Holds::default(),
+                earlier: Earlier::default(),
                 divisions: Divisions::default(),
                 settling: Mutex::default(),
                 #[cfg(test)]
@@ -276,7 +281,8 @@ impl Resources {
         let entries = inner.store.fetch(&chosen).await?;
         let vanished = fetch::vanished(&chosen, &entries);
         inner.holds.note_vanished(placement, vanished);
-        inner.watches.keep_only(placement, &pass.kinds());
+        let kinds = inner.earlier.besides(placement, pass.kinds());
+        inner.watches.keep_only(placement, &kinds);
         let (found, former) = pass.placed(&entries);
         inner.store.hold(placement, entries);
         let renders = inner.filter.renders();
@@ -315,6 +321,7 @@ impl Resources {
         self.inner.kept.forget(placement);
         self.inner.stored.forget(placement);
         self.inner.holds.forget(placement);
+        self.inner.earlier.take(placement);
         self.inner.divisions.forget(placement);
         self.inner.interests.lock().remove(placement);
         self.inner.watches.keep_only(placement, &HashSet::new());

@@ -449,22 +449,10 @@ impl<'a> Pass<'a> {
 
     /// Whether there is a CRD of a kind that is served, or will be soon.
     async fn is_defined(&self, kind: &GroupVersionKind) -> Result<bool, SelectError> {
-        let Some(crds) = self.used.get(&crd_kind()) else {
-            return Ok(false);
-        };
-        for crd in crds.list() {
-            let name = crd.name_any();
-            let of_group = name
-                .split_once('.')
-                .is_some_and(|(_, group)| group == kind.group);
-            if of_group
-                && crd.metadata.deletion_timestamp.is_none()
-                && self.inner.store.defines(&name, &kind.kind).await?
-            {
-                return Ok(true);
-            }
+        match self.used.get(&crd_kind()) {
+            Some(crds) => self.inner.store.any_defines(crds, kind).await,
+            None => Ok(false),
         }
-        Ok(false)
     }
 
     /// If discovery omits a kind while its objects exist, the server of the kind may only be down. The kind is really

@@ -23,6 +23,8 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_render::deletion::Protection;
 use windlass_render::manifest::{Manifest, ManifestId};
 
+use super::picture::Picture;
+use crate::selection::error::SelectError;
 use crate::selection::held::some_of;
 use crate::selection::order;
 use crate::selection::outcome::{Selection, hash_of};
@@ -87,6 +89,21 @@ pub fn holds(placement: &Placement, cluster: &MemberCluster) -> bool {
     is_protected(placement)
         && placement.metadata.deletion_timestamp.is_some()
         && cluster.metadata.deletion_timestamp.is_none()
+}
+
+/// Reports a held edit ([`crate::selection::emptied`]) in a picture. Returns why nothing is decided meanwhile.
+#[doc(hidden)]
+pub fn hold_edit(picture: &mut Picture, message: String) -> SelectError {
+    picture.kept = Some(message.clone());
+    SelectError::User(message)
+}
+
+/// The message from [`hold_edit`]. Only such an edit is both why objects are kept and why nothing is decided.
+pub(super) fn held_edit(picture: &Picture) -> Option<&str> {
+    match (&picture.unselected, &picture.kept) {
+        (Some(SelectError::User(why)), Some(kept)) if why == kept => Some(kept),
+        _ => None,
+    }
 }
 
 /// The resources to place.

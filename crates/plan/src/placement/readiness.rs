@@ -3,6 +3,7 @@
 //!
 //! | situation | state | reason |
 //! |---|---|---|
+//! | an edit that selects nothing is held | Stalled | NoResourceSelected |
 //! | the selection is unknown, or no cluster is selected | as the other conditions say | theirs |
 //! | the API server rejects the snapshot | Stalled | SnapshotRejected |
 //! | the rollout is over, and a change waits for its snapshot, or no object is selected | Reconciling | SnapshotPending, NoResourceSelected |
@@ -36,6 +37,7 @@ use super::bindings::behind;
 use super::gates::division_report;
 use super::gates::report::Report;
 use super::picture::{Picture, Writes};
+use super::protection::held_edit;
 use super::runs::RunsPlan;
 use super::summary;
 use super::writes::PlacementPlan;
@@ -43,6 +45,7 @@ use crate::snapshots::LatestSnapshot;
 
 /// The reason if the API server refuses to store the selected resources.
 pub const SNAPSHOT_REJECTED: &str = "SnapshotRejected";
+const NO_RESOURCE_SELECTED: &str = "NoResourceSelected";
 const ROLLOUT_PENDING: &str = "RolloutPending";
 
 /// The readiness of a status computed from this picture. It does not name update runs, unlike
@@ -80,7 +83,8 @@ fn decide(
 ) -> Readiness {
     let reported = Readiness::of(&picture.placement, status);
     if picture.unselected.is_some() {
-        return reported;
+        let held = |why| Readiness::new(State::Stalled, NO_RESOURCE_SELECTED, why);
+        return held_edit(picture).map_or(reported, held);
     }
     if let Some(why) = &picture.refused {
         return Readiness::new(State::Stalled, SNAPSHOT_REJECTED, why);
@@ -154,7 +158,7 @@ fn pending(picture: &Picture) -> Option<Readiness> {
         ("SnapshotPending", message)
     } else if picture.manifests.is_empty() {
         let message = "The resource selectors match no object on the hub";
-        ("NoResourceSelected", message)
+        (NO_RESOURCE_SELECTED, message)
     } else {
         return None;
     };

@@ -4,7 +4,7 @@
 //! | the object | result |
 //! |---|---|
 //! | is an envelope of an Addon's render | it is dropped, because the Addon's list decides (`renders`) |
-//! | no longer matches the selectors, or its Namespace does not | it is dropped |
+//! | no longer matches the selectors, or its Namespace does not | it is dropped, unless nothing is selected any more (`emptied`) |
 //! | is of a kind that the hub's flags exclude, or that the hub's API server no longer has | it stays |
 //! | exists on the hub, so a selection rule skips it | it stays |
 //! | is a CRD | it stays, because a cluster would delete all objects of its kind with it |
@@ -139,11 +139,7 @@ impl<'a> Judge<'a> {
     pub fn verdict(&self, missing: &Manifest) -> Verdict {
         let id = &missing.id;
         let sighting = (self.look)(id);
-        let labels = match &sighting {
-            Sighting::Present(meta) => meta.labels().clone(),
-            Sighting::Gone | Sighting::Unwatched => labels_of(missing),
-        };
-        if is_vouched(&missing.object) || !self.selects(id, &labels) {
+        if is_vouched(&missing.object) || !self.selects(id, &labels_now(missing, &sighting)) {
             return Verdict::Goes;
         }
         let kind = id.gvk();
@@ -161,6 +157,24 @@ impl<'a> Judge<'a> {
             Sighting::Gone if may_be_custom(id) => Verdict::AskDefinition,
             Sighting::Gone => Verdict::Goes,
         }
+    }
+
+    /// The objects of the latest snapshot that the selectors no longer match, without those that an Addon rendered.
+    pub(super) fn deselected(&self) -> impl Iterator<Item = (&ManifestId, Sighting)> {
+        let written = self.stored.iter().filter(|it| !is_vouched(&it.object));
+        written.filter_map(|manifest| {
+            let sighting = (self.look)(&manifest.id);
+            let is_selected = self.selects(&manifest.id, &labels_now(manifest, &sighting));
+            (!is_selected).then_some((&manifest.id, sighting))
+        })
+    }
+
+    /// The Namespace of an object. None for a namespaced placement, which is deleted with its Namespace.
+    pub(super) fn namespace_of(&self, id: &ManifestId) -> Option<(ManifestId, Sighting)> {
+        let name = id.namespace.as_ref();
+        let id = namespace_id(name.filter(|_| self.placement.namespace.is_empty())?);
+        let sighting = (self.look)(&id);
+        Some((id, sighting))
     }
 
     /// Whether the selectors match an object, whatever flags and rules say.
@@ -191,12 +205,7 @@ impl<'a> Judge<'a> {
 
     /// The labels of a Namespace; none if it was deleted.
     fn labels_of_namespace(&self, name: &str) -> Option<BTreeMap<String, String>> {
-        let id = ManifestId {
-            version: "v1".to_owned(),
-            kind: "Namespace".to_owned(),
-            name: name.to_owned(),
-            ..ManifestId::default()
-        };
+        let id = namespace_id(name);
         match (self.look)(&id) {
             Sighting::Present(meta) => Some(meta.labels().clone()),
             Sighting::Gone => None,
@@ -205,6 +214,23 @@ impl<'a> Judge<'a> {
                 stored.map(|namespace| labels_of(namespace))
             }
         }
+    }
+}
+
+fn namespace_id(name: &str) -> ManifestId {
+    ManifestId {
+        version: "v1".to_owned(),
+        kind: "Namespace".to_owned(),
+        name: name.to_owned(),
+        ..ManifestId::default()
+    }
+}
+
+/// The labels of an object on the hub, or else in the snapshot.
+fn labels_now(stored: &Manifest, sighting: &Sighting) -> BTreeMap<String, String> {
+    match sighting {
+        Sighting::Present(meta) => meta.labels().clone(),
+        Sighting::Gone | Sighting::Unwatched => labels_of(stored),
     }
 }
 

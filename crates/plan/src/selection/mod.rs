@@ -4,6 +4,8 @@ pub mod authored;
 #[cfg(test)]
 mod authored_test;
 pub mod chosen;
+#[doc(hidden)]
+pub mod emptied;
 pub mod enveloped;
 pub mod error;
 pub mod former;
