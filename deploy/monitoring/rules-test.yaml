@@ -409,3 +409,25 @@ tests:
       - {series: 'windlass_notifications_total{class="production", receiver="chat", result="dropped"}', values: '_x110 0x9'}
       - {series: 'windlass_notifications_total{class="production", receiver="chat", result="sent"}', values: '0+1x120'}
     alert_rule_test: [{alertname: WindlassNotificationsLost, eval_time: 2h, exp_alerts: []}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_retained_deadline_timestamp_seconds{placement="shop", cluster="east", object="Database shop/main"}', values: '_x119 90000'}
+      - {series: 'windlass_retained_deadline_timestamp_seconds{placement="shop", cluster="west", object="Database shop/main"}', values: '_x119 86400 86400'}
+    alert_rule_test:
+      - alertname: WindlassDataRetained
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: critical, placement: shop, object: Database shop/main}
+            exp_annotations:
+              summary: >-
+                Database shop/main of placement shop is no longer placed, and will be deleted with its data at
+                1970-01-02 00:00:00 +0000 UTC.
+              description: >-
+                To keep it, place it again, or annotate it on the cluster with windlass.dev/keep=true. To delete it now,
+                annotate the placement with windlass.dev/delete-retained, as its condition DataRetained says.
+              runbook_url: docs/monitoring.md#windlassdataretained
+  - interval: 1m
+    input_series:
+      - {series: 'windlass_retained_deadline_timestamp_seconds{placement="shop", cluster="east", object="Database shop/main"}', values: '86400x115 stale'}
+    alert_rule_test: [{alertname: WindlassDataRetained, eval_time: 2h, exp_alerts: []}]

@@ -102,6 +102,18 @@ spec:
           annotations:
             summary: Placement {{ $labels.placement }} has too few clusters, or invalid selectors.
             runbook_url: docs/monitoring.md#windlassplacementnotscheduled
+        # No delay: the time until the deadline may be short.
+        - alert: WindlassDataRetained
+          expr: min by (placement, object) (windlass_retained_deadline_timestamp_seconds)
+          labels: {severity: critical}
+          annotations:
+            summary: >-
+              {{ $labels.object }} of placement {{ $labels.placement }} is no longer placed, and will be deleted with
+              its data at {{ $value | humanizeTimestamp }}.
+            description: >-
+              To keep it, place it again, or annotate it on the cluster with windlass.dev/keep=true. To delete it now,
+              annotate the placement with windlass.dev/delete-retained, as its condition DataRetained says.
+            runbook_url: docs/monitoring.md#windlassdataretained
         - alert: WindlassUpdateRunFailing
           expr: max by (placement, run) (windlass_update_run_state{state=~"stuck|failed"}) == 1
           for: 5m

@@ -119,6 +119,20 @@ pub const fn placement_deleting(scope: Scope) -> &'static str {
     }
 }
 
+/// Extension: the condition type that names the objects that clusters retain because they hold data.
+#[doc(hidden)]
+#[must_use]
+pub const fn placement_data_retained(scope: Scope) -> &'static str {
+    match scope {
+        Scope::Cluster => "ClusterResourcePlacementDataRetained",
+        Scope::Namespaced => "ResourcePlacementDataRetained",
+    }
+}
+
+/// Extension: reason of [`placement_data_retained`].
+#[doc(hidden)]
+pub const DELETION_SCHEDULED: &str = "DeletionScheduled";
+
 /// Reason of the Ready condition of a workload that is ready with nothing running, because its spec asks for that. The
 /// message of Available on its cluster contains the same word.
 pub const SCALED_TO_ZERO: &str = "ScaledToZero";

@@ -51,7 +51,8 @@ pub struct Replacement {
     /// Whether the copy has ever been available. Until then, the move can be cancelled.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_available: bool,
-    /// Whether the app had persistent volumes when the move began. Their claims may outlast that version.
+    /// Whether the app had persistent volumes when the move began, or a copy has reported any since.
+    /// Their claims may outlast that version.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_volumes: bool,
 }

@@ -13,6 +13,7 @@ use windlass_api::scoped::{
 };
 use windlass_api::{Condition, ObjectKey, labels};
 use windlass_plan::owner::{placement_of, placement_of_run};
+use windlass_render::data::DataRecord;
 
 use crate::feed::Watched;
 
@@ -49,8 +50,13 @@ impl Watched for Placement {
 impl Watched for Binding {
     fn trim(&mut self) {
         (self.metadata.finalizers, self.metadata.owner_references) = (None, None);
+        // Every binding of an app with data has a record, but pages show only what is retained.
+        let data = DataRecord::of(self);
+        let retains = !data.retained.is_empty() || data.remains.is_some();
         self.metadata.annotations.take_if(|all| {
-            all.retain(|key, _| [REPLICAS, FAILED_OVER].contains(&key.as_str()));
+            all.retain(|key, _| {
+                [REPLICAS, FAILED_OVER].contains(&key.as_str()) || retains && key == labels::DATA
+            });
             all.is_empty()
         });
         self.status

@@ -3,6 +3,8 @@
 pub mod gates;
 pub mod progress;
 pub mod replicas;
+#[doc(hidden)]
+pub mod retained;
 pub mod view;
 
 use std::iter::once;
@@ -71,7 +73,11 @@ pub fn list_row(placement: &Placement, wide: bool, now: Timestamp) -> Vec<String
     }
     let shown = shown.filter(|condition| wide || condition.status != "True");
     let message = shown.map_or("", |condition| &condition.message);
-    row.push(line(&Gates::of(placement).appended_to(message)));
+    let message = Gates::of(placement).appended_to(message);
+    let retained = retained::condition(placement).map(|condition| &*condition.message);
+    let parts = retained.into_iter().chain([&*message]);
+    let parts = Vec::from_iter(parts.filter(|part| !part.is_empty()));
+    row.push(line(&parts.join("; ")));
     row
 }
 
@@ -146,6 +152,9 @@ pub fn of_clusters_with(
         reason(shown),
         age(shown, now)
     );
+    if let Some(retained) = retained::condition(placement) {
+        text += &format!("  WARNING: {}\n", line(&retained.message));
+    }
     let message = shown.map(|condition| condition.message.as_str());
     for detail in message.into_iter().chain(notes(placement, shown)) {
         text += &format!("  {}\n", line(detail));

@@ -660,6 +660,18 @@ spec:
       for: 15m
       labels:
         severity: warning
+    - alert: WindlassDataRetained
+      annotations:
+        description: To keep it, place it again, or annotate it on the cluster with
+          windlass.dev/keep=true. To delete it now, annotate the placement with windlass.dev/delete-retained,
+          as its condition DataRetained says.
+        runbook_url: docs/monitoring.md#windlassdataretained
+        summary: '{{ $labels.object }} of placement {{ $labels.placement }} is no
+          longer placed, and will be deleted with its data at {{ $value | humanizeTimestamp
+          }}.'
+      expr: min by (placement, object) (windlass_retained_deadline_timestamp_seconds)
+      labels:
+        severity: critical
     - alert: WindlassUpdateRunFailing
       annotations:
         runbook_url: docs/monitoring.md#windlassupdaterunfailing

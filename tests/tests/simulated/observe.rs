@@ -101,6 +101,7 @@ pub(crate) fn tests() -> Vec<Group> {
         measurements_of_a_check_appear_in_metrics,
         addon_repository_state_appears_in_metrics_and_events,
         held_placement_appears_in_metrics_until_it_is_deleted,
+        retained_claim_appears_in_metrics_until_it_is_deleted,
         metric_series_are_removed_with_their_objects after [apply_failure_appears_in_metrics_until_it_is_fixed],
         documented_metrics_match_the_served_metrics after [
             status_watch_follows_a_rollout_to_completion,
@@ -109,6 +110,7 @@ pub(crate) fn tests() -> Vec<Group> {
             measurements_of_a_check_appear_in_metrics,
             addon_repository_state_appears_in_metrics_and_events,
             held_placement_appears_in_metrics_until_it_is_deleted,
+            retained_claim_appears_in_metrics_until_it_is_deleted,
             metric_series_are_removed_with_their_objects,
         ],
     };
@@ -518,6 +520,35 @@ fn held_placement_appears_in_metrics_until_it_is_deleted(metrics: &Metrics) {
         .fleet
         .kubectl("hub", "delete crp held --timeout=30s");
     eventually("its series is removed", || held().is_none());
+}
+
+fn retained_claim_appears_in_metrics_until_it_is_deleted(metrics: &Metrics) {
+    let fleet = &metrics.fleet;
+    let claim = "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data, namespace: files},
+      spec: {accessModes: [ReadWriteOnce], storageClassName: a, resources: {requests: {storage: 1Gi}}}}";
+    fleet.apply(
+        "hub",
+        "{apiVersion: v1, kind: Namespace, metadata: {name: files}}",
+    );
+    fleet.apply("hub", claim);
+    let placement = PLACEMENT.replace("name: shop", "name: files");
+    fleet.apply("hub", &placement);
+    let bind = r#"patch pvc data -n files --subresource status --type merge -p {"status":{"phase":"Bound"}}"#;
+    for member in MEMBERS {
+        eventually("the claim is placed", || {
+            !fleet.get(member, "pvc data -n files", "{.kind}").is_empty()
+        });
+        fleet.kubectl(member, bind);
+    }
+    fleet.apply(
+        "hub",
+        &placement.replace("numberOfClusters: 2", "numberOfClusters: 1"),
+    );
+    let labels = ["object=\"PersistentVolumeClaim files/data\""];
+    let deadline = || metrics.value("windlass_retained_deadline_timestamp_seconds", &labels);
+    eventually("the claim has a deadline", || deadline().is_some());
+    fleet.kubectl("hub", "delete crp files --timeout=90s");
+    eventually("its series is removed", || deadline().is_none());
 }
 
 fn documented_metrics_match_the_served_metrics(metrics: &Metrics) {

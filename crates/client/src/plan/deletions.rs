@@ -38,6 +38,11 @@ pub fn summary(deletions: &[Deletion]) -> &'static str {
     let deletes = |one: &Deletion| matches!(one.effect.action, Action::Delete | Action::Recreate);
     if deletions.iter().any(|one| one.effect.loses_data()) {
         "This deletes objects that hold data. The hub can't restore that data."
+    } else if deletions
+        .iter()
+        .any(|one| one.effect.action == Action::Retain)
+    {
+        "This deletes objects that hold data when their retention ends. After that, the hub can't restore that data."
     } else if deletions.iter().any(deletes) {
         "This deletes no claim, volume, Namespace or CustomResourceDefinition."
     } else {

@@ -24,6 +24,8 @@ use crate::route::{Page, Route, Tab};
 const FAILURES: usize = 10;
 /// The maximum size of a failed object's message, in bytes. The object's own page shows more.
 const FAILURE_LENGTH: usize = 600;
+/// How many retained objects are listed.
+const RETAINED: usize = 20;
 /// How many update runs are listed.
 const RUNS: usize = 3;
 
@@ -43,6 +45,7 @@ pub fn page(overview: &Overview<'_>, runs: &[View], current: &Tab, tab: &Markup)
             @if !overview.gates.depends_on.is_empty() { "depends on " (brief(&overview.gates.depends_on.join(", "))) " · " }
             a href=(Route::to(Page::Preview(Some(key.name.clone()))).within(&key.namespace)) { "Preview a change" }
         }
+        (retained(overview))
         section.card #summary {
             div.columns {
                 div { h2 { (text::count(overview.total(), "cluster")) " by state" } (state_bar(&overview.states)) }
@@ -84,6 +87,30 @@ pub fn page(overview: &Overview<'_>, runs: &[View], current: &Tab, tab: &Markup)
         (tab)
     };
     Content::new(key.to_string(), body)
+}
+
+/// The objects that are deleted with their data unless somebody acts.
+fn retained(overview: &Overview<'_>) -> Markup {
+    let all = overview.retained;
+    let rows = html! {
+        @for one in all.iter().take(RETAINED) {
+            tr {
+                th scope="row" { (long(&id_of(&one.id).to_string())) }
+                td { (cluster_link(&one.cluster)) }
+                td { (format!("{:.0}", one.until.0)) }
+            }
+        }
+    };
+    html! {
+        @if overview.retention.is_some() || !all.is_empty() {
+            section.card #retained {
+                h2 { "Retained data" }
+                @if let Some(message) = overview.retention { p.notice.warning { (long(message)) } }
+                @if !all.is_empty() { (table("Retained objects", &["Object", "Cluster", "Deleted at"], &rows)) }
+                @if all.len() > RETAINED { p.muted { "and " (all.len() - RETAINED) " more" } }
+            }
+        }
+    }
 }
 
 pub fn clusters(route: &Route, overview: &Overview<'_>) -> Markup {

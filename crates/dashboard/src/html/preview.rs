@@ -66,7 +66,9 @@ fn plan(view: &View) -> Markup {
 }
 
 fn deleted(all: &[Deletion]) -> Markup {
-    let loses_data = all.iter().any(|one| one.effect.loses_data());
+    let loses_data = all
+        .iter()
+        .any(|one| one.effect.loses_data() || one.effect.action == Action::Retain);
     html! {
         h3 { "Deletions" }
         p.notice.warning[loses_data] { (deletions::summary(all)) }
@@ -79,7 +81,7 @@ fn deleted(all: &[Deletion]) -> Markup {
 fn deletion(deletion: &Deletion) -> Markup {
     let effect = &deletion.effect;
     let tone = match effect.action {
-        Action::Delete | Action::Recreate => Tone::Bad,
+        Action::Delete | Action::Recreate | Action::Retain => Tone::Bad,
         Action::Hold => Tone::Waiting,
         _ => Tone::Good,
     };

@@ -16,12 +16,14 @@ use windlass_api::placement::PerClusterPlacementStatus as Entry;
 use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_api::{Condition, ObjectKey, text};
 use windlass_plan::binding_status::running;
+use windlass_render::data::only_retains;
 use windlass_status::conditions::find;
 use windlass_status::freshness::{Freshness, lag};
 use windlass_status::processing::reachable_since;
 use windlass_status::ready::is_failure;
 use windlass_views::placement::gates::Gates;
 use windlass_views::placement::replicas::Replicas;
+use windlass_views::placement::retained;
 use windlass_views::placement::view::{self, ConditionView};
 use windlass_views::placement::{
     cluster_summary_condition, entries, has_failing_workload, notes, observed_index, of_placement,
@@ -125,6 +127,7 @@ pub struct Placed {
     restored: Vec<Entry>,
     leaving: Vec<Entry>,
     replicas: Replicas,
+    retained: Vec<retained::Row>,
     target: Option<u64>,
 }
 
@@ -150,6 +153,10 @@ pub struct Overview<'a> {
     pub notes: Vec<&'a str>,
     pub gates: Gates<'a>,
     pub replicas: &'a Replicas,
+    /// The hub's message about retained objects, with what to do.
+    pub retention: Option<&'a str>,
+    /// The retained objects on each cluster. Empty without the bindings.
+    pub retained: &'a [retained::Row],
     pub policy: String,
     pub strategy: String,
     /// The target version of all clusters, if it is known.
@@ -245,6 +252,7 @@ impl Placed {
             .collect();
         let leaving = leaving.into_iter().filter(|binding| {
             !binding.spec.resource_snapshot_name.is_empty()
+                && !only_retains(binding)
                 && known.insert(&binding.spec.target_cluster)
         });
         let leaving = leaving
@@ -255,6 +263,7 @@ impl Placed {
             placement,
             restored,
             leaving,
+            retained: retained::rows(bindings.iter().map(Arc::as_ref)),
             replicas: Replicas::of(bindings.iter().map(Arc::as_ref)),
         }
     }
@@ -299,6 +308,8 @@ impl Placed {
             notes: notes(placement, summary),
             gates: Gates::of(placement),
             replicas: &self.replicas,
+            retention: retained::condition(placement).map(|it| &*it.message),
+            retained: &self.retained,
             policy,
             strategy,
             target: self.target,

@@ -444,10 +444,11 @@ fn without_migrating(cluster: &MemberCluster) -> Option<MemberClusterStatus> {
 }
 
 /// Whether the hub no longer needs an agent's Works for a binding. Only the Works show which AppliedWorks of the
-/// agent own the objects, even for a binding that is being deleted.
+/// agent own the objects, even for a binding that is being deleted. A retention may last for days,
+/// so no migration waits for it.
 fn is_taken_over(binding: &Binding, has_works: bool, is_applied: bool) -> bool {
     if binding.metadata.deletion_timestamp.is_some() {
-        return !has_works;
+        return !has_works || windlass_render::data::only_retains(binding);
     }
     is_applied
 }

@@ -13,6 +13,7 @@ pub mod evictions;
 mod held;
 mod moves;
 pub(crate) mod notifications;
+mod retained;
 mod runs;
 pub mod summary;
 pub mod tally;
@@ -38,7 +39,7 @@ use windlass_api::{Condition, ObjectKey};
 use windlass_cluster::events::{Severity, reference_to};
 use windlass_cluster::{Change, Events, KindOf, NewEvent, clock};
 use windlass_plan::owner::placement_of;
-use windlass_render::deletion::{self, Permit};
+use windlass_render::deletion;
 use windlass_render::manifest::ManifestId;
 use windlass_rollout::{Outcome, Verdict};
 use windlass_status::addon_transitions::{of_addon, of_repository};
@@ -54,6 +55,7 @@ use self::evictions::{EvictionCollector, EvictionTally, State};
 use self::held::Held;
 use self::moves::MoveMetrics;
 use self::notifications::NotificationCounts;
+use self::retained::RetainedObjects;
 use self::runs::RunObserver;
 use self::summary::Summary;
 use self::tally::{PlacementFacts, Tally};
@@ -74,6 +76,7 @@ pub struct Observer {
     addons: AddonObserver,
     blocked: Blocked,
     held: Held,
+    retained: RetainedObjects,
     moves: MoveMetrics,
     /// When the last events about joining clusters were sent.
     joins: Arc<Mutex<Vec<clock::Instant>>>,
@@ -102,6 +105,7 @@ impl Observer {
         let addons = AddonObserver::new(registry, Arc::clone(&leads))?;
         let blocked = Blocked::new(registry)?;
         let held = Held::new(registry, Arc::clone(&leads))?;
+        let retained = RetainedObjects::new(registry, Arc::clone(&leads))?;
         actors::register(registry)?;
         Ok(Self {
             tally,
@@ -112,6 +116,7 @@ impl Observer {
             addons,
             blocked,
             held,
+            retained,
             moves: MoveMetrics::new(registry)?,
             joins: Arc::default(),
             traces: Traces::default(),
@@ -147,6 +152,7 @@ impl Observer {
 
     /// Updates the metrics after a binding has changed.
     pub fn binding_changed(&self, change: &Change<Binding>) {
+        self.retained.record(&change.key, change.new.as_deref());
         let new = change.new.as_deref().and_then(Summary::of);
         self.tally.lock().binding(&change.key.to_string(), new);
     }
@@ -303,19 +309,7 @@ impl Observer {
         self.record_event(binding, transition);
     }
 
-    /// Reports that the hub has deleted an object on a cluster. A PersistentVolumeClaim also gets an event, on its
-    /// placement if that still exists.
-    pub(crate) fn deleted(
-        &self,
-        placement: Option<&Placement>,
-        binding: &Binding,
-        permit: &Permit,
-    ) {
-        let uid = permit.uid().unwrap_or_default();
-        self.claim_deleted(placement, binding, (permit.id(), uid, permit.cause()));
-    }
-
-    /// As [`Self::deleted`], for an object with this UID. Other kinds than PersistentVolumeClaims get no event.
+    /// Sends the event for a deleted PersistentVolumeClaim with this UID, on its placement if that still exists.
     pub(crate) fn claim_deleted(
         &self,
         placement: Option<&Placement>,

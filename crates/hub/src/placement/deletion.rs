@@ -22,6 +22,7 @@ use windlass_api::{ObjectKey, finalizers, labels, names, text};
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::owner::owner_reference;
 use windlass_plan::placement::protection::is_protected;
+use windlass_plan::placement::retention;
 use windlass_plan::placement::waiting::waiting;
 use windlass_plan::removal;
 use windlass_status::conditions::{find, set};
@@ -237,7 +238,9 @@ impl Actor {
         let was = list.len();
         list.retain(|condition| condition.type_ != available && !is_summary(condition));
         let drops = list.len() < was;
-        if set(list, waiting(placement, bindings), clock::now()) || drops {
+        let retained = retention::message(bindings);
+        let differs = retention::report(placement, retained, list, clock::now());
+        if set(list, waiting(placement, bindings), clock::now()) || drops || differs {
             let key = ObjectKey::of(placement);
             if let Some(wait) = self.status_held(&key) {
                 return Ok(Some(wait));

@@ -14,6 +14,7 @@ use windlass_api::scoped::Binding;
 use windlass_cluster::clock;
 use windlass_plan::cluster::is_push;
 use windlass_plan::placement::picture::Picture;
+use windlass_render::data::only_retains;
 
 use super::actor::Actor;
 
@@ -48,9 +49,9 @@ impl Actor {
             let annotations = binding.annotations();
             annotations.contains_key(REPLICAS) || annotations.contains_key(REPLACES)
         };
+        let mut active = picture.bindings.iter().filter(|it| !only_retains(it));
         let waits = !held.is_empty()
-            || picture.bindings.iter().any(is_unscheduled)
-            || picture.bindings.iter().any(may_move)
+            || active.any(|binding| is_unscheduled(binding) || may_move(binding))
             || !picture.runs.is_empty()
             || !self.open_evictions(placement).is_empty();
         if !waits {

@@ -6,6 +6,7 @@
 
 mod dropped;
 mod read;
+mod retention;
 #[cfg(test)]
 mod tests;
 
@@ -17,10 +18,11 @@ use serde_json::Value;
 use windlass_api::collections::StableSort;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Placement;
-use windlass_api::{ObjectKey, labels};
+use windlass_api::{ObjectKey, Time, labels};
 use windlass_plan::identifier::identifier_of;
 use windlass_plan::placement::protection::level;
 use windlass_plan::works::retain::contains;
+use windlass_render::data::{Retention, Volumes};
 use windlass_render::deletion::{
     Case, Cause, Contents, Hold, Protection, Verdict, Want, decide, holds_data, is_container,
     is_job, is_kept,
@@ -29,6 +31,7 @@ use windlass_render::manifest::{Manifest, ManifestId};
 
 use self::dropped::{Dropped, Loss};
 pub use self::read::read;
+use self::retention::Span;
 
 /// The effect of a change on existing objects.
 #[derive(Clone, Debug, Default)]
@@ -53,6 +56,11 @@ pub struct Deletion {
     pub effect: Effect,
     /// The clusters, by name.
     pub clusters: Vec<String>,
+    /// For a retained object, the first deadline on these clusters. If the retention has not begun, the earliest that
+    /// it can be.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub retained_until: Option<Time>,
 }
 
 /// What happens to an object.
@@ -88,6 +96,12 @@ pub enum Action {
     HandOver,
     /// The object stays, and belongs to no placement.
     Keep,
+    /// The object stays until its deadline because it holds data, and is then deleted.
+    #[doc(hidden)]
+    Retain,
+    /// The object is retained now, and the placement wants it again.
+    #[doc(hidden)]
+    TakeBack,
 }
 
 impl Action {
@@ -100,6 +114,8 @@ impl Action {
             Self::Hold => "hold",
             Self::HandOver => "hand over",
             Self::Keep => "keep",
+            Self::Retain => "retain",
+            Self::TakeBack => "take back",
         }
     }
 }
@@ -128,10 +144,37 @@ fn identity(id: &ManifestId) -> Identity<'_> {
     (&id.group, &id.kind, id.namespace.as_deref(), &id.name)
 }
 
+/// The clusters on which an object has the same result.
+#[derive(Default)]
+struct Group<'a> {
+    clusters: BTreeSet<&'a String>,
+    /// Deadlines differ by seconds between clusters, so they don't separate groups.
+    span: Option<Span>,
+}
+
+impl<'a> Group<'a> {
+    fn add(&mut self, cluster: &'a String, span: Option<Span>) {
+        self.clusters.insert(cluster);
+        self.span = self.span.into_iter().chain(span).reduce(Span::with);
+    }
+
+    fn into_deletion(self, id: &ManifestId, mut effect: Effect) -> Deletion {
+        if let Some(span) = self.span {
+            effect.message = format!("{} {}", effect.message, span.explain());
+        }
+        Deletion {
+            id: identifier_of(id),
+            effect,
+            clusters: self.clusters.into_iter().cloned().collect(),
+            retained_until: self.span.map(|span| Time(span.until)),
+        }
+    }
+}
+
 /// Decides about each dropped object. Clusters with the same result share an entry.
 fn verdicts(placement: &Placement, losses: &[Loss], others: &[Other]) -> Vec<Deletion> {
     let key = ObjectKey::of(placement);
-    let mut clusters: BTreeMap<(&ManifestId, Effect), BTreeSet<&String>> = BTreeMap::new();
+    let mut clusters: BTreeMap<(&ManifestId, Effect), Group<'_>> = BTreeMap::new();
     for loss in losses {
         let theirs = others
             .iter()
@@ -143,20 +186,30 @@ fn verdicts(placement: &Placement, losses: &[Loss], others: &[Other]) -> Vec<Del
             let wants = wants.get(&identity(id)).map_or(&[][..], Vec::as_slice);
             let mut case = Case::new((id, object), &key, Some(dropped.cause), wants);
             case.protection = level(placement);
+            case.is_deleted_on_hub = dropped.is_deleted_on_hub;
+            loss.data.complete(&mut case, dropped.cause);
             if is_container(id) {
                 case.contents = contents(&dropped.manifest, loss, &all);
             }
-            let entry = clusters.entry((id, effect(dropped, &case)));
-            entry.or_default().insert(&loss.cluster);
+            let (effect, span) = effect(dropped, &case);
+            let entry = clusters.entry((id, effect));
+            entry.or_default().add(&loss.cluster, span);
+        }
+        for id in &loss.taken_back {
+            let entry = clusters.entry((id, taken_back()));
+            entry.or_default().add(&loss.cluster, None);
         }
     }
-    let entries = clusters.into_iter().map(|((id, effect), on)| Deletion {
-        id: identifier_of(id),
-        effect,
-        clusters: on.into_iter().cloned().collect(),
-    });
+    let entries = clusters.into_iter();
+    let entries = entries.map(|((id, effect), group)| group.into_deletion(id, effect));
     let mut all: Vec<Deletion> = entries.collect();
-    all.stable_sort_by_key(|deletion| (deletion.effect.action, !deletion.effect.holds_data));
+    all.stable_sort_by_key(|Deletion { effect, .. }| {
+        let deletes = matches!(
+            effect.action,
+            Action::Delete | Action::Recreate | Action::Retain
+        );
+        (!deletes, effect.action, !effect.holds_data)
+    });
     all
 }
 
@@ -215,11 +268,29 @@ fn leaves_claims(manifest: &Manifest) -> bool {
         && !holds_data(id, object)
 }
 
-fn effect(dropped: &Dropped, case: &Case<'_>) -> Effect {
+fn taken_back() -> Effect {
+    Effect {
+        action: Action::TakeBack,
+        cause: "selectedAgain",
+        holds_data: true,
+        handed_over_to: None,
+        message: "it is retained, and the placement wants it again; it keeps its data if the rollout gets there \
+                  before its deadline".to_owned(),
+    }
+}
+
+/// What happens to an object. For a retention, [`Span::explain`] completes the message.
+fn effect(dropped: &Dropped, case: &Case<'_>) -> (Effect, Option<Span>) {
     let verdict = decide(case);
     let (action, detail) = match (&verdict, &dropped.waits) {
         (Verdict::Delete(_), _) if dropped.cause == Cause::Replaced => (Action::Recreate, None),
-        (Verdict::Delete(_), Some(waits)) => (Action::Hold, Some(format!("waiting for {waits}"))),
+        (Verdict::Delete(_) | Verdict::Retain { .. }, Some(waits)) => {
+            (Action::Hold, Some(format!("waiting for {waits}")))
+        }
+        (Verdict::Retain { .. }, None) => (Action::Retain, Some("it will be retained".to_owned())),
+        (Verdict::Hold(Hold::Retained { .. }), _) => {
+            (Action::Retain, Some("it is retained".to_owned()))
+        }
         (Verdict::HandOver(heir), _) => {
             (Action::HandOver, Some(format!("placement {heir} wants it")))
         }
@@ -228,7 +299,8 @@ fn effect(dropped: &Dropped, case: &Case<'_>) -> Effect {
         _ => (Action::Delete, None),
     };
     let (cause, why) = words(dropped.cause, case.id);
-    Effect {
+    let span = Span::of(&verdict).filter(|_| action == Action::Retain);
+    let effect = Effect {
         action,
         cause,
         holds_data: case.holds_data,
@@ -240,7 +312,8 @@ fn effect(dropped: &Dropped, case: &Case<'_>) -> Effect {
             Some(detail) => format!("{why}; {detail}"),
             None => why,
         },
-    }
+    };
+    (effect, span)
 }
 
 /// The machine-readable name and the human-readable text of a cause.
@@ -272,6 +345,8 @@ pub fn why_released(case: &Case<'_>) -> &'static str {
         "it existed before, and stays"
     } else if case.is_kept {
         "an annotation keeps it"
+    } else if case.retention == Retention::Unlimited && case.volumes != Volumes::None {
+        "it holds data, which a move never deletes"
     } else if case.contents == Contents::Staying {
         "it contains a kept object or the claims of a StatefulSet, and stays"
     } else {

@@ -347,6 +347,7 @@ pub fn targets(live: &HubState) -> Result<BTreeMap<String, Target>, &SelectError
         picture.overrides.lists(&binding.spec).set(&mut latest);
         latest == binding.spec
             && lag(binding) == 0
+            && !windlass_render::data::only_retains(binding)
             && !picture.unreachable.contains(&latest.target_cluster)
     });
     let current: BTreeMap<_, _> = current

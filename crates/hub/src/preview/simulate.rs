@@ -24,6 +24,7 @@ use windlass_plan::placement::protection::holds_deselected;
 use windlass_plan::placement::runs::sooner;
 use windlass_plan::render::Refusal;
 use windlass_plan::snapshots::LatestSnapshot;
+use windlass_render::data::only_retains;
 use windlass_status::assignment::Assignment;
 use windlass_status::digest::Digest;
 use windlass_status::ready::{Facts, Readiness, classify};
@@ -293,10 +294,11 @@ impl Simulation {
         // A reachable cluster completes a removal at once. A cluster outside the fleet has nothing to remove.
         self.bindings.retain(|_, binding| {
             binding.metadata.deletion_timestamp.is_none()
-                || self
-                    .picture
-                    .unreachable
-                    .contains(&binding.spec.target_cluster)
+                || !only_retains(binding)
+                    && self
+                        .picture
+                        .unreachable
+                        .contains(&binding.spec.target_cluster)
         });
         !plan.create.is_empty() || !plan.replace.is_empty() || !plan.delete.is_empty()
     }

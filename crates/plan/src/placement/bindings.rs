@@ -18,6 +18,7 @@ use windlass_api::placement::{ApplyStrategy, RolloutStrategy, RolloutStrategyTyp
 use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
 use windlass_api::{ObjectKey, Time, finalizers, labels, names};
+use windlass_render::data::only_retains;
 use windlass_status::assignment::Assignment;
 use windlass_status::defaults::{EffectiveApply, rollout_type};
 use windlass_status::digest::Digest;
@@ -27,7 +28,7 @@ use super::gates::Gates;
 use super::gates::holds::{Held, Holds};
 use super::move_edits::Edits;
 use super::picture::Picture;
-use super::{records, slots};
+use super::{records, retention, slots};
 use crate::binding_status::report::version_digest;
 use crate::overrides::permission::Effect;
 use crate::overrides::resolved::{Lists, Resolved};
@@ -222,9 +223,9 @@ fn target_of(inputs: &Inputs<'_>, apply: &ApplyStrategy, binding: &Binding) -> B
 /// Decides which bindings to create, replace and delete.
 #[must_use]
 pub fn plan(picture: &Picture, desired: &Desired<'_>) -> BindingPlan {
-    let gates = Gates::default();
+    let (gates, active) = (Gates::default(), retention::active(picture));
     plan_gated(
-        &Holds::of(picture, &gates),
+        &Holds::of(&active, &gates).within(picture),
         (desired, &Edits::default()),
         &mut Held::default(),
     )
@@ -300,9 +301,9 @@ fn desired_bindings(inputs: &Inputs<'_>) -> Vec<Wanted> {
     drop_duplicates(&mut all);
     let mut taken: BTreeSet<&str> = BTreeSet::new();
     let mut ending: BTreeMap<&str, Vec<&Binding>> = BTreeMap::new();
-    for binding in &inputs.picture.bindings {
+    for binding in &inputs.holds.whole.bindings {
         let cluster = binding.spec.target_cluster.as_str();
-        if removal::can_be_called_off(binding, inputs.picture.strategy()) {
+        if removal::can_be_called_off(binding, inputs.picture.strategy()) || only_retains(binding) {
             // A new binding for the cluster stops this removal, and takes over the remaining objects.
             ending.entry(cluster).or_default().push(binding);
         } else {

@@ -23,8 +23,8 @@ use super::gates::Gates;
 use super::gates::holds::Holds;
 use super::open::OpenEvictions;
 use super::picture::Picture;
-use super::replicas;
 use super::writes::PlacementPlan;
+use super::{replicas, retention};
 use crate::removal::is_selected;
 use crate::snapshots::LatestSnapshot;
 
@@ -110,6 +110,7 @@ pub fn plan(picture: &Picture, latest: &LatestSnapshot) -> EvictionPlan {
     if picture.placement.metadata.deletion_timestamp.is_some() {
         return decide(EvictionTarget::Deleting, &[], open, picture.now);
     }
+    let picture = &*retention::active(picture);
     let uids: Vec<String> = picture
         .bindings
         .iter()

@@ -147,7 +147,7 @@ pub fn can_move(picture: &Picture, gates: &Gates) -> bool {
 /// As [`super::plan::rollout`], with the placement's gates.
 #[must_use]
 pub fn rollout(picture: &Picture, gates: &Gates) -> PlacementPlan {
-    gated_rollout(&Holds::of(picture, gates), &mut Held::default())
+    gated_rollout(picture, gates, &mut Held::default())
 }
 
 /// When the windows of a placement open next, if they are closed.
@@ -250,7 +250,7 @@ impl Settled {
     fn held(&self, holds: &Holds<'_>, run: Option<&Run>) -> Held {
         let (picture, mut held) = (&self.picture, Held::default());
         if !picture.is_external() {
-            gated_rollout(holds, &mut held);
+            gated_rollout(picture, &self.gates, &mut held);
             return held;
         }
         let is_behind = |binding: &&Arc<_>| !has_latest(picture, &self.plan.latest.name, binding);

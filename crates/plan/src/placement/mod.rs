@@ -20,6 +20,8 @@ pub mod readiness;
 mod records;
 mod removals;
 mod replicas;
+#[doc(hidden)]
+pub mod retention;
 mod run_facts;
 mod run_replacements;
 pub mod runs;

@@ -44,7 +44,7 @@ use super::gates::move_report::MoveReport;
 use super::move_edits::Edits;
 use super::picture::Picture;
 use super::replicas::{has_record, keeps_replicas};
-use super::slots;
+use super::{retention, slots};
 use crate::move_plan::MovePlan;
 use crate::snapshots::LatestSnapshot;
 
@@ -74,6 +74,7 @@ pub fn rebalance(
     gates: &Gates,
     allow_volumes: bool,
 ) -> Result<Vec<Route>, String> {
+    let picture = &*retention::active(picture);
     let holds = Holds::of(picture, gates);
     if !slots::is_pick_n(picture) {
         return Err(rebalance::ONLY_PICK_N.to_owned());
@@ -158,6 +159,7 @@ fn decide(
     let mut needs = Vec::new();
     sharing::finish(context, slots, moves);
     for (at, slot) in slots.iter_mut().enumerate() {
+        volumes::remember(slot);
         way_back::note_arrivals(slot, moves);
         needs.extend(failover::find_loss(context, (at, slot), moves));
     }

@@ -12,7 +12,9 @@ use windlass_aggregator::reachable::unreachable;
 use windlass_api::binding::BindingState;
 use windlass_api::class::class_of;
 use windlass_api::moves::REBALANCE;
+use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
+use windlass_render::data::only_retains;
 use windlass_rollout::run::is_initialized;
 use windlass_scheduler::Schedule;
 use windlass_status::runs::stages;
@@ -43,7 +45,7 @@ impl OtherClusters {
         ineligible: &BTreeSet<String>,
     ) -> Option<Self> {
         let schedule = &plan.schedule;
-        let is_current = picture.bindings.iter().all(|binding| {
+        let is_current = active(picture).all(|binding| {
             is_selected(binding)
                 && binding.spec.scheduling_policy_snapshot_name == plan.policy.latest
         });
@@ -51,7 +53,7 @@ impl OtherClusters {
         let is_settled = picture.unselected.is_none()
             && is_current
             && !may_need_cluster(picture)
-            && picture.bindings.len() == schedule.selected.len()
+            && active(picture).count() == schedule.selected.len()
             && bound(picture).into_iter().eq(selected);
         is_settled.then(|| Self {
             inputs: inputs(picture),
@@ -110,9 +112,16 @@ fn may_need_cluster(picture: &Picture) -> bool {
     })
 }
 
+/// A retention lasts a day, and must not make each plan in that time read the whole fleet.
+fn active(picture: &Picture) -> impl Iterator<Item = &Binding> {
+    let bindings = picture.bindings.iter().map(|binding| &**binding);
+    bindings.filter(|binding| !only_retains(binding))
+}
+
 fn bound(picture: &Picture) -> BTreeSet<&str> {
-    let bindings = picture.bindings.iter();
-    bindings.map(|one| &*one.spec.target_cluster).collect()
+    active(picture)
+        .map(|one| &*one.spec.target_cluster)
+        .collect()
 }
 
 /// Hashes everything that scheduling depends on, except the clusters and the time.
@@ -125,7 +134,7 @@ fn inputs(picture: &Picture) -> u64 {
     for policy in &picture.policies {
         (policy.name_any(), &policy.metadata.uid).hash(&mut hasher);
     }
-    for binding in &picture.bindings {
+    for binding in active(picture) {
         let spec = &binding.spec;
         (&spec.target_cluster, &spec.scheduling_policy_snapshot_name).hash(&mut hasher);
         let is_deleting = binding.metadata.deletion_timestamp.is_some();

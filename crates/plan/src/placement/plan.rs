@@ -26,7 +26,8 @@ use super::runs::{RunStep, RunsPlan};
 use super::versions::{self, SnapshotPlan};
 pub use super::writes::{Missing, PlacementPlan};
 use super::{
-    auto_run, bindings, division, evictions, policy, readiness, runs, scheduling, status, summary,
+    auto_run, bindings, division, evictions, policy, readiness, retention, runs, scheduling,
+    status, summary,
 };
 use crate::selection::error::SelectError;
 use crate::snapshots::LatestSnapshot;
@@ -50,7 +51,9 @@ pub fn plan_gated(
     others: Option<&OtherClusters>,
     gates: &Gates,
 ) -> (PlacementPlan, GatePlan) {
-    let (holds, mut held) = (&Holds::of(picture, gates), Held::default());
+    let (whole, picture) = (picture, &*retention::active(picture));
+    let holds = &Holds::of(picture, gates).within(whole);
+    let mut held = Held::default();
     let (mut plan, moves) = match &picture.unselected {
         None => rollout_with_moves(holds, &mut held),
         Some(_) => {
@@ -82,6 +85,7 @@ pub fn plan_gated(
     if picture.status_waits && picture.evictions.all.is_empty() {
         return (plan, gated);
     }
+    gated.report.retained = retention::message(&whole.bindings);
     let after = after(picture, &plan.bindings);
     plan.evictions = evictions::plan_gated(&after, gates, &plan.latest);
     if !picture.status_waits
@@ -145,17 +149,18 @@ pub fn readiness(picture: &Picture, plan: &PlacementPlan) -> Readiness {
 /// Plans only snapshots, clusters and bindings. A rollout simulation repeats this step.
 #[must_use]
 pub fn rollout(picture: &Picture) -> PlacementPlan {
-    gated_rollout(&Holds::of(picture, &Gates::default()), &mut Held::default())
+    gated_rollout(picture, &Gates::default(), &mut Held::default())
 }
 
-pub(super) fn gated_rollout(holds: &Holds<'_>, held: &mut Held) -> PlacementPlan {
-    rollout_with_moves(holds, held).0
+pub(super) fn gated_rollout(picture: &Picture, gates: &Gates, held: &mut Held) -> PlacementPlan {
+    let active = retention::active(picture);
+    rollout_with_moves(&Holds::of(&active, gates).within(picture), held).0
 }
 
 fn rollout_with_moves(holds: &Holds<'_>, held: &mut Held) -> (PlacementPlan, Moves) {
     let picture = holds.picture;
-    let (snapshots, latest) = content(picture);
-    let policy = policy::plan(picture);
+    let (snapshots, latest) = content(holds.whole);
+    let policy = policy::plan(holds.whole);
     let mut schedule = schedule_on(picture, &policy.latest);
     let mut moves = moves::plan(holds, &latest, &mut schedule, held);
     let desired = Desired {
@@ -274,5 +279,5 @@ pub fn ineligible(picture: &Picture) -> BTreeSet<String> {
 /// Selects the clusters. `policy_snapshot` names the latest policy snapshot.
 #[must_use]
 pub fn schedule_on(picture: &Picture, policy_snapshot: &str) -> Schedule {
-    scheduling::select(picture, policy_snapshot)
+    scheduling::select(&retention::active(picture), policy_snapshot)
 }

@@ -32,7 +32,7 @@ use super::picture::{Picture, Writes};
 use super::policy::{decided_generation, verdict};
 use super::protection::{held_clusters, is_protected};
 use super::writes::PlacementPlan;
-use super::{readiness, records, replicas, slots};
+use super::{readiness, records, replicas, retention, slots};
 use crate::binding_status::running;
 use crate::cluster::is_push;
 use crate::identifier::identifier;
@@ -128,6 +128,7 @@ pub(super) fn decided(picture: &Picture, plan: &PlacementPlan, gates: &Report) -
     let mut status = roll_up(picture, &outcome).status;
     set_reported_back(picture, &mut status);
     set_deletion_held(picture, &mut status);
+    set_retained(picture, gates, &mut status);
     readiness::report(picture, plan, gates, &mut status);
     Draft {
         status,
@@ -155,6 +156,7 @@ pub(super) fn undecided(
     let generation = decided_generation(&picture.policies);
     let Some(generation) = generation.filter(|_| !latest.name.is_empty()) else {
         let mut status = standing(placement, scheduling, picture.status_form, picture.now);
+        set_retained(picture, gates, &mut status);
         readiness::report(picture, plan, gates, &mut status);
         return Draft {
             status,
@@ -190,6 +192,7 @@ pub(super) fn undecided(
     if picture.kept.is_some() {
         set_deletion_held(picture, &mut status);
     }
+    set_retained(picture, gates, &mut status);
     readiness::report(picture, plan, gates, &mut status);
     Draft {
         status,
@@ -427,6 +430,14 @@ fn set_deletion_held(picture: &Picture, status: &mut PlacementStatus) {
             set(list, condition, picture.now);
         }
     }
+}
+
+fn set_retained(picture: &Picture, gates: &Report, status: &mut PlacementStatus) {
+    let (message, list) = (
+        gates.retained.clone(),
+        status.conditions.get_or_insert_default(),
+    );
+    retention::report(&picture.placement, message, list, picture.now);
 }
 
 /// The status of a placement for which only scheduling was decided.

@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use windlass_api::collections::StableSort;
-use windlass_api::scoped::{Snapshot, SnapshotMeta};
+use windlass_api::scoped::{Binding, Snapshot, SnapshotMeta};
 use windlass_api::{labels, names};
+use windlass_render::data::only_retains;
 use windlass_render::envelopes;
 use windlass_render::manifest::Manifest;
 
@@ -52,14 +53,16 @@ struct Named {
     in_use: BTreeSet<String>,
     /// Under strategy External, snapshots that have reached a cluster. Only these are rollback targets.
     rolled_out: BTreeSet<String>,
-    /// Snapshots that the statuses of bindings mention.
+    /// Snapshots that the statuses of bindings mention, and those of bindings that only retain objects.
     observed: BTreeSet<String>,
 }
 
 impl Named {
     fn of(picture: &Picture) -> Self {
-        let bindings = picture.bindings.iter();
-        let named = bindings.map(|binding| binding.spec.resource_snapshot_name.clone());
+        let (retaining, bindings): (Vec<_>, Vec<_>) =
+            picture.bindings.iter().partition(|it| only_retains(it));
+        let snapshot = |binding: &Arc<Binding>| binding.spec.resource_snapshot_name.clone();
+        let named = bindings.into_iter().map(snapshot);
         let named: BTreeSet<String> = named.collect();
         let observed = picture.bindings.iter().filter_map(|binding| {
             let status = binding.status.as_ref()?;
@@ -71,7 +74,9 @@ impl Named {
                 .cloned()
                 .chain(gates::pinned(picture))
                 .collect(),
-            observed: observed.collect(),
+            observed: observed
+                .chain(retaining.into_iter().map(snapshot))
+                .collect(),
             rolled_out: match picture.is_external() {
                 true => named.union(&picture.brought).cloned().collect(),
                 false => BTreeSet::new(),

@@ -9,6 +9,7 @@ use windlass_api::{Condition, Time};
 
 use super::gates::{Gates, is_pending};
 use super::replicas::Replicas;
+use super::retained;
 use super::{
     cluster_summary_condition, conditions, counts, entries, has_failing_workload, observed_index,
     of_placement, sorted_entries, unfinished,
@@ -43,6 +44,12 @@ pub struct View<'a> {
     /// The counts of divided workloads. Absent unless the caller has read the bindings.
     #[serde(skip_serializing_if = "Replicas::is_empty")]
     replicas: Replicas,
+    /// The condition that names the objects that clusters retain because they hold data.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    data_retained: Option<ConditionView<'a>>,
+    /// These objects, on each cluster. Absent unless the caller has read the bindings.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    retained: Vec<retained::Row>,
 }
 
 impl View<'_> {
@@ -50,6 +57,13 @@ impl View<'_> {
     #[must_use]
     pub fn with_replicas(self, replicas: Replicas) -> Self {
         Self { replicas, ..self }
+    }
+
+    /// Adds the retained objects.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_retained(self, retained: Vec<retained::Row>) -> Self {
+        Self { retained, ..self }
     }
 }
 
@@ -160,6 +174,8 @@ pub fn of<'a>(placement: &'a Placement, clocks: Option<&'a Clocks>) -> View<'a> 
         rollout: unfinished(placement).map(|(_, ready)| ConditionView::of(ready)),
         gates: Gates::of(placement),
         replicas: Replicas::default(),
+        data_retained: retained::condition(placement).map(ConditionView::of),
+        retained: Vec::new(),
         clusters: sorted.map(|entry| Cluster::of(entry, clocks)).collect(),
     }
 }

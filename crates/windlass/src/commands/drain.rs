@@ -22,6 +22,7 @@ use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Cache, CacheOptions, Writer};
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::placement::waiting::wait_reason;
+use windlass_render::data::only_retains;
 use windlass_rollout::is_over;
 use windlass_status::conditions::find;
 use windlass_status::digest::Digest;
@@ -314,7 +315,7 @@ impl Drain {
         }
     }
 
-    /// Reads the item's binding. Returns `None` if it was deleted or recreated.
+    /// Reads the item's binding. Returns `None` if it was deleted or recreated, or only retains objects.
     async fn live(&self, item: &Item) -> Result<Option<Binding>, ApiError> {
         let ObjectKey { namespace, name } = &item.binding;
         let api: Api<Binding> = api_in(self.hub.client().clone(), namespace);
@@ -322,7 +323,7 @@ impl Drain {
         let params = ListParams::default().fields(&format!("metadata.name={name}"));
         let live = api.list(&params).await.map_err(ApiError::from_kube)?;
         let live = live.items.into_iter().next();
-        Ok(live.filter(|live| live.uid().as_deref() == Some(&item.uid)))
+        Ok(live.filter(|live| live.uid().as_deref() == Some(&item.uid) && !only_retains(live)))
     }
 
     fn timeout_error(&self, left: &[&Item], reported: &BTreeMap<&str, Step>) -> Failure {

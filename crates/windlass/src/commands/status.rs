@@ -322,7 +322,14 @@ async fn of_named(client: &Client, key: &ObjectKey, args: &Args) -> Result<(), F
         );
         placement::replicas::Replicas::default()
     });
-    let mut text = of_clusters_with(&placement, now(), None, clocks.as_ref(), &replicas) + &unknown;
+    let retained = read::retained(client, &placement).await;
+    let retained = retained.unwrap_or_else(|error| {
+        unknown += &format!("can't list the retained objects: {}\n", error.message());
+        Vec::new()
+    });
+    let mut text = of_clusters_with(&placement, now(), None, clocks.as_ref(), &replicas)
+        + &placement::retained::text(&retained, args.output == Output::Wide)
+        + &unknown;
     if args.output == Output::Wide {
         text += &format!("\n{}", placement::resources(&placement));
         text += &match left_out::read(client, &placement, args.selection.filter()?).await {
@@ -337,7 +344,9 @@ async fn of_named(client: &Client, key: &ObjectKey, args: &Args) -> Result<(), F
     }
     args.output.print(
         &text,
-        &view::of(&placement, clocks.as_ref()).with_replicas(replicas),
+        &view::of(&placement, clocks.as_ref())
+            .with_replicas(replicas)
+            .with_retained(retained),
         [placement::name(&placement)],
     )
 }

@@ -8,7 +8,6 @@ use serde_json::{Value, json};
 use windlass_api::collections::CollectMap;
 use windlass_api::labels;
 use windlass_api::member::MemberCluster;
-use windlass_api::placement::LeftoverResourcePlacement;
 use windlass_api::scoped::Binding;
 use windlass_api::work::RemovalMode;
 use windlass_plan::binding_status::kept::has_other_placement;
@@ -20,12 +19,14 @@ use windlass_plan::placement::bindings::apply_strategy;
 use windlass_plan::placement::plan;
 use windlass_plan::removal::{self, Fate};
 use windlass_plan::works::agent::AgentKind;
+use windlass_render::data::only_retains;
 use windlass_render::deletion::{Cause, is_job};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::defaults::EffectiveApply;
 
 use super::super::simulate::holds;
 use super::super::{HubState, Rendered, variants};
+use super::retention::{Data, origins};
 use super::{Identity, Manifests, identity};
 
 /// The inputs for finding dropped objects that [`HubState`] lacks.
@@ -43,6 +44,9 @@ pub(super) struct Loss {
     pub dropped: Vec<Dropped>,
     /// The objects that the placement still wants on the cluster.
     pub remaining: Manifests,
+    /// The retained objects among these.
+    pub taken_back: Vec<ManifestId>,
+    pub data: Data,
 }
 
 /// An object that a placement drops or replaces on a cluster.
@@ -52,6 +56,10 @@ pub(super) struct Dropped {
     pub cause: Cause,
     /// What the object's deletion waits for, if the hub has already tried it.
     pub waits: Option<String>,
+    /// The objects on the hub whose deletion would skip its retention. Empty if no retention would begin.
+    pub origins: Vec<ManifestId>,
+    /// One of them is deleted.
+    pub is_deleted_on_hub: bool,
 }
 
 /// The objects that each cluster loses, and the clusters whose version is unknown.
@@ -77,19 +85,20 @@ pub(super) fn losses(live: &HubState, earlier: &Earlier) -> (Vec<Loss>, BTreeSet
             let latest = latest.filter(|content| content.name == *name);
             earlier.contents.get(name).or(latest)
         };
-        if stored(&binding.spec.resource_snapshot_name).is_none() {
+        if !only_retains(binding) && stored(&binding.spec.resource_snapshot_name).is_none() {
             unknown.insert(cluster.clone());
         }
         let versions = snapshots_on_cluster(binding).filter_map(stored);
         let had: Vec<_> = versions
             .map(|content| (content, delivered(live, member, binding, content)))
             .collect();
-        let mut loss = loss(binding, &had, change, earlier);
+        let data = Data::of(&live.picture.placement, binding, live.picture.now);
+        let mut loss = loss((binding, data), &had, change, earlier);
         // KubeFleet's agent never recreates a Job.
         let reruns = AgentKind::of_cluster(member) != Some(AgentKind::KubeFleet);
         let is_rerun = |one: &Dropped| one.cause == Cause::Replaced && is_job(&one.manifest.id);
         loss.dropped.retain(|one| reruns || !is_rerun(one));
-        losses.extend((!loss.dropped.is_empty()).then_some(loss));
+        losses.extend((!loss.dropped.is_empty() || !loss.taken_back.is_empty()).then_some(loss));
     }
     (losses, unknown)
 }
@@ -101,13 +110,18 @@ pub(super) fn has_delivered(binding: &Binding) -> bool {
         && !EffectiveApply::of(binding.spec.apply_strategy.as_ref()).reports_diff()
 }
 
-/// The snapshot that a binding asks for, and the earlier one that its cluster may still have.
+/// The snapshot that a binding asks for, and the earlier one that its cluster may still have. None if the cluster only
+/// retains objects.
 pub(super) fn snapshots_on_cluster(binding: &Binding) -> impl Iterator<Item = &String> {
     let wanted = &binding.spec.resource_snapshot_name;
     let status = binding.status.as_ref();
     let observed = status.and_then(|status| status.observed_resource_snapshot_name.as_ref());
     let observed = observed.filter(|name| !name.is_empty() && *name != wanted);
-    [wanted].into_iter().chain(observed)
+    let has_version = !only_retains(binding);
+    [wanted]
+        .into_iter()
+        .chain(observed)
+        .filter(move |_| has_version)
 }
 
 /// Whether the placement only reports differences.
@@ -202,7 +216,7 @@ fn delivered(
 }
 
 fn loss(
-    binding: &Binding,
+    (binding, data): (&Binding, Data),
     had: &[(&Content, Manifests)],
     change: Change<'_>,
     earlier: &Earlier,
@@ -213,12 +227,14 @@ fn loss(
     };
     let judge = Judge::of(change, earlier);
     let mut dropped: BTreeMap<ManifestId, Dropped> = BTreeMap::new();
-    let mut add = |manifest: &Arc<Manifest>, cause, waits| {
+    let mut add = |manifest: &Arc<Manifest>, cause, waits, origins| {
         let entry = dropped.entry(manifest.id.any_version());
         entry.or_insert_with(|| Dropped {
             manifest: Arc::clone(manifest),
             cause,
             waits,
+            origins,
+            is_deleted_on_hub: false,
         });
     };
     for (content, manifests) in had {
@@ -229,28 +245,44 @@ fn loss(
                 judge.replaces(stored, manifest).then_some(Cause::Replaced)
             });
             if let Some(cause) = cause {
-                add(manifest, cause, None);
+                let origins = data
+                    .depends_on_hub(&manifest.id, cause)
+                    .then(|| origins(manifest));
+                add(manifest, cause, None, origins.unwrap_or_default());
             }
         }
     }
-    let status = binding.status.iter();
+    let mut taken_back = Vec::new();
+    for retained in data.retained() {
+        match judge.cause(&retained.id) {
+            Some(cause) => add(&placeholder(&retained.id), cause, None, Vec::new()),
+            None => taken_back.push(retained.id.clone()),
+        }
+    }
+    let (status, is_over) = (binding.status.iter(), only_retains(binding));
     for leftover in status.flat_map(|status| status.leftover_placements.iter().flatten()) {
-        let manifest = manifest_of(leftover);
+        let manifest = placeholder(&id_of(&leftover.identifier));
         if let Some(cause) = judge.cause(&manifest.id) {
-            let waits = cause.is_pruning().then(|| leftover.message.clone());
-            add(&manifest, cause, waits);
+            let waits = cause.is_pruning() || is_over && cause == Cause::Deselected;
+            add(
+                &manifest,
+                cause,
+                waits.then(|| leftover.message.clone()),
+                Vec::new(),
+            );
         }
     }
     Loss {
         cluster: binding.spec.target_cluster.clone(),
         dropped: dropped.into_values().collect(),
         remaining,
+        taken_back,
+        data,
     }
 }
 
 /// Builds a placeholder manifest for a leftover object, because the status has only its identifier.
-fn manifest_of(leftover: &LeftoverResourcePlacement) -> Arc<Manifest> {
-    let id = id_of(&leftover.identifier);
+fn placeholder(id: &ManifestId) -> Arc<Manifest> {
     let object = json!({"apiVersion": id.api_version(), "kind": id.kind,
         "metadata": {"name": id.name, "namespace": id.namespace}});
     Arc::new(Manifest::of_snapshot(object))

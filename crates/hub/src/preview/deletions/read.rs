@@ -6,13 +6,14 @@ use std::sync::Arc;
 
 use futures::FutureExt;
 use futures::future::join_all;
+use kube::api::DynamicObject;
 use kube::{Api, Client};
 use windlass_api::collections::CollectMap;
 use windlass_api::placement::ResourceSelectorTerm;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP};
 use windlass_cluster::cache::once;
-use windlass_cluster::{ApiError, clock};
+use windlass_cluster::{ApiError, Discovery, clock};
 use windlass_plan::render;
 use windlass_render::manifest::ManifestId;
 
@@ -42,7 +43,7 @@ pub async fn read(
 ) -> Result<Deletions, ApiError> {
     let earlier = earlier(client, &live).await?;
     let state = Arc::clone(&live);
-    let (losses, unknown) = compute(move || losses(&state, &earlier)).await?;
+    let (mut losses, unknown) = compute(move || losses(&state, &earlier)).await?;
     let mut warnings = Vec::new();
     if !unknown.is_empty() {
         warnings.push(format!(
@@ -50,7 +51,14 @@ pub async fn read(
             named(&unknown)
         ));
     }
-    let (others, unread) = match losses.is_empty() {
+    let unread = find_deleted(client, &live, &mut losses).await?;
+    if !unread.is_empty() {
+        warnings.push(format!(
+            "can't read {} on the hub; an object that somebody has deleted there is not retained",
+            named(&unread)
+        ));
+    }
+    let (others, unread) = match losses.iter().all(|loss| loss.dropped.is_empty()) {
         true => Default::default(),
         false => others(client, &live, proposed, &losses).await?,
     };
@@ -62,6 +70,55 @@ pub async fn read(
     }
     let objects = compute(move || verdicts(&live.picture.placement, &losses, &others)).await?;
     Ok(Deletions { objects, warnings })
+}
+
+/// Marks the objects that a person has deleted on the hub, among those that would be retained otherwise. Returns the
+/// objects that the user may not read.
+async fn find_deleted(
+    client: &Client,
+    live: &HubState,
+    losses: &mut [Loss],
+) -> Result<BTreeSet<ManifestId>, ApiError> {
+    let dropped = losses.iter().flat_map(|loss| &loss.dropped);
+    let mut asked: BTreeSet<&ManifestId> = dropped.flat_map(|one| &one.origins).collect();
+    for selected in &live.picture.manifests {
+        asked.remove(&selected.id);
+    }
+    let discovery = Discovery::new(client.clone());
+    let (mut deleted, mut unread) = (BTreeSet::new(), BTreeSet::new());
+    for id in asked {
+        match permitted(is_deleted(client, &discovery, id).await)? {
+            Some(true) => drop(deleted.insert(id.clone())),
+            // A tenant may not read its Namespace, whose deletion would end its placement anyway.
+            None if id.kind == "Namespace" && id.name == live.picture.key().namespace => {}
+            None => drop(unread.insert(id.clone())),
+            Some(false) => {}
+        }
+    }
+    for one in losses.iter_mut().flat_map(|loss| &mut loss.dropped) {
+        one.is_deleted_on_hub = one.origins.iter().any(|id| deleted.contains(id));
+    }
+    Ok(unread)
+}
+
+/// Whether an object is gone from the hub, or is being deleted. A kind that is not served proves nothing.
+async fn is_deleted(
+    client: &Client,
+    discovery: &Discovery,
+    id: &ManifestId,
+) -> Result<bool, ApiError> {
+    let Some(kind) = discovery.kind(&id.gvk()).await? else {
+        return Ok(false);
+    };
+    let api: Api<DynamicObject> = match &id.namespace {
+        Some(namespace) => Api::namespaced_with(client.clone(), namespace, &kind.resource),
+        None => Api::all_with(client.clone(), &kind.resource),
+    };
+    let live = api
+        .get_metadata_opt(&id.name)
+        .await
+        .map_err(ApiError::from_kube)?;
+    Ok(live.is_none_or(|live| live.metadata.deletion_timestamp.is_some()))
 }
 
 /// Runs a computation on a blocking thread, because rendering for a large fleet takes seconds.

@@ -388,3 +388,73 @@ fn only_placements_that_may_select_an_object_are_read() {
         assert_eq!(may_concern(&placement, &id), expected, "{kind} {name:?}");
     }
 }
+
+/// Gives cluster b a record about its data.
+fn record_on_b(scene: &mut Scene, record: &Value) {
+    let annotations = scene.binding_b().annotations_mut();
+    annotations.insert(labels::DATA.to_owned(), record.to_string());
+}
+
+fn holder(volumes: &str, seconds: u64) -> Value {
+    let id = Manifest::of_snapshot(config()).id;
+    json!({"holders": [{"id": id, "volumes": volumes}], "retentionSeconds": seconds})
+}
+
+fn retaining() -> Value {
+    let (id, until) = (
+        Manifest::of_snapshot(config()).id,
+        NOW + jiff::SignedDuration::from_hours(1),
+    );
+    json!({"retained": [{"id": id, "since": NOW, "until": until}], "remains": "Retained"})
+}
+
+#[test]
+fn an_object_holds_data_where_its_cluster_says_so_and_is_retained_only_with_a_bound_claim() {
+    for (record, on_b) in [
+        (holder("Bound", 60), "retain c b removed"),
+        (holder("Bound", 0), "delete c b removed DATA"),
+        (holder("Unbound", 60), "delete c b removed DATA"),
+    ] {
+        let mut scene = Scene::of(&[namespace(), config()]);
+        record_on_b(&mut scene, &record);
+        scene.select(&[namespace()], "first");
+        let expected = BTreeSet::from([on_b, "delete c a removed"].map(str::to_owned));
+        assert_eq!(BTreeSet::from_iter(scene.lines()), expected);
+    }
+}
+
+#[test]
+fn the_cause_of_a_removal_decides_whether_data_waits() {
+    for (annotation, expected) in [
+        ("other", "retain c b deselected"),
+        (labels::EVICTED, "delete c b evicted DATA"),
+        (windlass_api::moves::MOVES_TO, "keep c b deselected"),
+    ] {
+        let mut scene = Scene::of(&[config()]);
+        record_on_b(&mut scene, &holder("Bound", 60));
+        scene.deselect_b();
+        let annotations = scene.binding_b().annotations_mut();
+        annotations.insert(annotation.to_owned(), "a".to_owned());
+        assert_eq!(scene.lines(), [expected]);
+    }
+}
+
+#[test]
+fn a_cluster_that_only_retains_loses_nothing_else_and_the_change_decides_about_the_rest() {
+    let scene = || {
+        let mut scene = Scene::of(&[config(), claim()]);
+        record_on_b(&mut scene, &retaining());
+        scene.binding_b().spec.state = BindingState::Unscheduled;
+        scene.binding_b().metadata.deletion_timestamp = Some(Time(NOW));
+        scene.live.picture.now = NOW;
+        scene
+    };
+    assert_eq!(scene().lines(), ["take back c b selectedAgain"]);
+    let mut left = scene();
+    left.deselect_b();
+    assert_eq!(left.lines(), ["retain c b deselected"]);
+    left.annotate(labels::DELETE_RETAINED, &NOW.to_string());
+    assert_eq!(left.lines(), ["delete c b deselected DATA"]);
+    left.add_other("b", &[config()]);
+    assert_eq!(left.lines(), ["hand over c b deselected"]);
+}

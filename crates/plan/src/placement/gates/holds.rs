@@ -17,6 +17,8 @@ pub const REPLACES: &str = "windlass.dev/replaces-snapshot";
 /// The gates of a placement at the time of its picture.
 pub struct Holds<'a> {
     pub picture: &'a Picture,
+    /// The picture with the bindings that only retain objects. Their names, and those that they refer to, are taken.
+    pub whole: &'a Picture,
     pub gates: &'a Gates,
     pub record: Record,
     /// The state of the windows, if they allow no update now.
@@ -57,10 +59,16 @@ impl<'a> Holds<'a> {
         let windows = gates.class().map(windlass_gates::Class::windows);
         Self {
             picture,
+            whole: picture,
             gates,
             record: Record::of(&picture.placement),
             closed: windows.and_then(|windows| windows.closed(picture.now)),
         }
+    }
+
+    /// Adds the picture from which [`crate::placement::retention::active`] has made this one.
+    pub fn within(self, whole: &'a Picture) -> Self {
+        Self { whole, ..self }
     }
 
     /// Whether the placement has neither a class nor dependencies.

@@ -70,6 +70,8 @@ pub struct Report {
     is_held: bool,
     pub division: DivisionReport,
     pub moves: MoveReport,
+    /// The message about retained objects.
+    pub retained: Option<String>,
 }
 
 impl Report {

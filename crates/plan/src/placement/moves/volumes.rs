@@ -3,10 +3,12 @@
 use std::sync::Arc;
 
 use serde_json::Value;
+use windlass_api::moves::MoveReason;
+use windlass_render::data::DataRecord;
 use windlass_render::manifest::Manifest;
 
 use super::Moves;
-use super::copy::{Context, Copy};
+use super::copy::{Context, Copy, Slot};
 
 /// Fields that claim or mount a persistent volume, in workloads of any kind.
 const FIELDS: [&str; 3] = [
@@ -19,6 +21,24 @@ const FIELDS: [&str; 3] = [
 pub(super) const UNREAD: &str =
     "the hub can't read the resource snapshot, so it doesn't know whether the app has volumes";
 
+/// Whether the cluster of a copy has last reported a claim or a volume of it, such as one that an operator has created.
+pub(super) fn is_reported(copy: &Copy<'_>) -> bool {
+    DataRecord::of(copy.binding).has_volumes
+}
+
+/// Records on the replacements of a slot that any of its copies has reported volumes. From then on the move is like one
+/// that began with volumes. An eviction is a person's decision, so its replacement needs no record.
+pub(super) fn remember(slot: &mut Slot<'_>) {
+    if !slot.copies.iter().any(is_reported) {
+        return;
+    }
+    for copy in &mut slot.copies {
+        if let Some((_, record)) = &mut copy.record.replaces {
+            record.has_volumes |= record.reason != MoveReason::Eviction;
+        }
+    }
+}
+
 /// As [`volumes`]. Until its content is known, a copy counts as one that has volumes.
 pub(super) fn has_volumes(context: &Context<'_>, copy: &Copy<'_>, moves: &mut Moves) -> bool {
     volumes(context, copy, moves).unwrap_or(true)
@@ -29,6 +49,7 @@ pub(super) fn volumes(context: &Context<'_>, copy: &Copy<'_>, moves: &mut Moves)
     let (picture, spec) = (context.picture, &copy.binding.spec);
     let overrides = picture.overrides.versions(spec);
     let mut found = copy.replacement().is_some_and(|record| record.has_volumes)
+        || is_reported(copy)
         || overrides
             .iter()
             .flatten()

@@ -8,6 +8,7 @@ mod failover;
 mod properties;
 mod rebalance;
 mod replicas;
+mod retention;
 mod runs;
 mod way_back;
 mod world;

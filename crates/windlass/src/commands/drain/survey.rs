@@ -1,5 +1,7 @@
 //! Finds the placements on a cluster, and decides which of them a drain can evict.
 
+use std::sync::Arc;
+
 use kube::{Api, Client, ResourceExt};
 use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
@@ -11,6 +13,8 @@ use windlass_api::scoped::{Binding, Scope};
 use windlass_api::{ObjectKey, labels, text};
 use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, Unreadable, Writer};
+use windlass_plan::placement::retention;
+use windlass_render::data::only_retains;
 use windlass_scheduler::tolerates;
 use windlass_status::defaults::placement_type;
 use windlass_views::table::line;
@@ -25,6 +29,18 @@ pub struct Survey {
 }
 
 impl Survey {
+    /// The app has left the cluster, so the drain only names what its binding retains.
+    fn add_retaining(&mut self, binding: Binding) {
+        let placement = placement_of(&binding);
+        let what = match binding.namespace() {
+            Some(namespace) => format!("ResourcePlacement {namespace}/{placement}"),
+            None => format!("ClusterResourcePlacement {placement}"),
+        };
+        let why = retention::message(&[Arc::new(binding)]).map(Reason::Retains);
+        self.remaining
+            .extend(why.map(|why| Remaining { what, why }));
+    }
+
     /// A ResourcePlacement can't be evicted, but the drain waits for a removal that has begun.
     fn add_namespaced(&mut self, binding: &Binding) {
         let namespace = binding.namespace().unwrap_or_default();
@@ -85,6 +101,8 @@ pub enum Reason {
     Returned,
     /// The placement is scheduled, but no update run has deployed it yet.
     NotDeployed,
+    /// The placement has left, except for the retained objects that this message names.
+    Retains(String),
     Failed(String),
     /// The placement or its binding can't be read, so it may have objects on the cluster.
     Unreadable(String),
@@ -110,7 +128,7 @@ impl Remaining {
         match self.why {
             Reason::Fixed => args.ignore_fixed,
             Reason::Namespaced => args.ignore_namespaced,
-            Reason::NotDeployed => true,
+            Reason::NotDeployed | Reason::Retains(_) => true,
             Reason::ToleratesEverywhere
             | Reason::Returned
             | Reason::Failed(_)
@@ -141,7 +159,7 @@ impl Remaining {
                 "is scheduled to {cluster}, but not deployed there: an update run would deploy it; to prevent that, \
                  exclude {cluster} in its spec.policy"
             ),
-            Reason::Failed(why) => line(why),
+            Reason::Failed(why) | Reason::Retains(why) => line(why),
             Reason::Unreadable(why) => format!(
                 "can't be read, so it may stand for objects on {cluster}: {}",
                 line(why)
@@ -228,7 +246,8 @@ fn placement_of(binding: &Binding) -> String {
     label.cloned().unwrap_or_else(|| binding.name_any())
 }
 
-/// The bindings of a cluster. Those that can't be read are added to the survey, because their cluster is unknown.
+/// The bindings of a cluster. Those that can't be read are added to the survey, because their cluster is unknown. So are
+/// those that only retain objects.
 async fn bound(
     client: &Client,
     scope: Scope,
@@ -242,6 +261,12 @@ async fn bound(
     found
         .objects
         .retain(|binding| binding.spec.target_cluster == cluster);
+    for binding in found
+        .objects
+        .extract_if(.., |binding| only_retains(binding))
+    {
+        survey.add_retaining(binding);
+    }
     Ok(found.objects)
 }
 

@@ -15,6 +15,7 @@ use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Discovery};
 use windlass_hub::caches::scoped::api_in;
 use windlass_views::placement::replicas::{Replicas, is_divided};
+use windlass_views::placement::retained;
 use windlass_views::timeouts::{self, Clocks};
 
 use super::target::KindNames;
@@ -56,6 +57,20 @@ pub async fn replicas(client: &Client, placement: &Placement) -> Result<Replicas
         return Ok(Replicas::default());
     }
     Ok(Replicas::of(&bindings(client, placement).await?.objects))
+}
+
+/// Reads the objects that a placement's clusters retain, if its status reports any.
+///
+/// # Errors
+/// The bindings can't be read.
+pub async fn retained(
+    client: &Client,
+    placement: &Placement,
+) -> Result<Vec<retained::Row>, ApiError> {
+    if retained::condition(placement).is_none() {
+        return Ok(Vec::new());
+    }
+    Ok(retained::rows(&bindings(client, placement).await?.objects))
 }
 
 async fn bindings(client: &Client, placement: &Placement) -> Result<Found<Binding>, ApiError> {

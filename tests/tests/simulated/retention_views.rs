@@ -1,0 +1,326 @@
+//! What the clusters report about data, as moves, rollouts, the status, the metrics, the commands and the dashboard use
+//! it. The suite also runs on real control planes.
+
+use std::path::Path;
+
+use jiff::Timestamp;
+use serde_json::Value;
+use windlass_tests::dashboard::Dashboard;
+use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
+
+use crate::fleets;
+use crate::moving::{
+    assert_has, class, cli, field, pick, place, prefer, try_cli, wait_for_reason, wait_for_series,
+};
+
+const MEMBERS: [&str; 2] = ["member-1", "member-2"];
+const BOTH: &str = "{placementType: PickFixed, clusterNames: [member-1, member-2]}";
+const FIRST: &str = "{placementType: PickFixed, clusterNames: [member-1]}";
+const CRD: &str = "{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition,
+  metadata: {name: databases.example.com},
+  spec: {group: example.com, scope: Namespaced, names: {kind: Database, plural: databases}, versions: [{name: v1,
+    served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]}}";
+
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! { set_up;
+        plan_knows_that_a_database_holds_its_claim,
+        plan_does_not_retain_what_a_person_has_deleted,
+        a_retained_object_is_shown_and_nothing_waits_for_it,
+        a_run_ends_while_a_deselected_cluster_retains,
+        a_rebalance_of_an_operators_claim_needs_consent,
+    }
+    .then(
+        "an_operators_claim_stops_a_failover_and_a_return",
+        &[],
+        an_operators_claim_stops_a_failover_and_a_return,
+    );
+    vec![list.build()]
+}
+
+fn set_up() -> Fleet {
+    let fleet = fleets::joined("retention-views", &MEMBERS);
+    for cluster in ["hub", "member-1", "member-2"] {
+        fleet.apply(cluster, CRD);
+        eventually("Databases are served", || {
+            let path = r#"{.status.conditions[?(@.type=="Established")].status}"#;
+            fleet.get(cluster, "crd databases.example.com", path) == "True"
+        });
+    }
+    fleet
+}
+
+fn database(app: &str) -> String {
+    format!(
+        "{{apiVersion: example.com/v1, kind: Database, metadata: {{name: main, namespace: {app}}}, spec: {{size: 1}}}}"
+    )
+}
+
+fn uid(fleet: &Fleet, member: &str, app: &str) -> String {
+    let object = format!("databases.example.com main -n {app}");
+    fleet.get(
+        member,
+        &object,
+        "{.metadata.uid}{.metadata.deletionTimestamp}",
+    )
+}
+
+/// What the clusters of a placement have reported about its data.
+fn records(fleet: &Fleet, app: &str, member: &str) -> String {
+    let list =
+        format!("get clusterresourcebindings -l kubernetes-fleet.io/parent-CRP={app} -o json");
+    let list: Value = serde_json::from_str(&fleet.kubectl("hub", &list)).unwrap();
+    let all = list["items"].as_array().unwrap().iter();
+    all.filter(|it| it["spec"]["targetCluster"] == member)
+        .filter_map(|it| it["metadata"]["annotations"]["windlass.dev/data"].as_str())
+        .collect()
+}
+
+/// Creates the claim of a database, as its operator would, and waits until the hub knows it.
+fn create_claim(fleet: &Fleet, member: &str, app: &str) {
+    eventually("the database exists", || {
+        !uid(fleet, member, app).is_empty()
+    });
+    let owner = uid(fleet, member, app);
+    let claim = format!(
+        "{{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {{name: main-1, namespace: {app},
+            ownerReferences: [{{apiVersion: example.com/v1, kind: Database, name: main, uid: '{owner}', controller: true}}]}},
+          spec: {{accessModes: [ReadWriteOnce], storageClassName: manual, resources: {{requests: {{storage: 1Gi}}}}}}}}"
+    );
+    fleet.apply(member, &claim);
+    let bound = r#"{"status":{"phase":"Bound"}}"#;
+    let patch = format!("patch pvc main-1 -n {app} --subresource status --type merge -p {bound}");
+    fleet.kubectl(member, &patch);
+    eventually("the hub knows the claim", || {
+        records(fleet, app, member).contains("\"Bound\"")
+    });
+}
+
+fn set_clusters(fleet: &Fleet, app: &str, clusters: &[&str]) {
+    let patch = serde_json::json!({"spec": {"policy": {"clusterNames": clusters}}});
+    fleet.kubectl("hub", &format!("patch crp {app} --type merge -p {patch}"));
+}
+
+fn json(fleet: &Fleet, command: &str) -> Value {
+    serde_json::from_str(&cli(fleet, &format!("{command} -o json"))).unwrap()
+}
+
+/// The entry for the database among the deletions of a plan.
+fn planned(fleet: &Fleet, command: &str) -> Value {
+    let plan = json(fleet, command);
+    let mut all = plan["deletions"].as_array().unwrap().iter();
+    let found = all.find(|it| it["kind"] == "Database");
+    found
+        .unwrap_or_else(|| panic!("no database in {plan:#}"))
+        .clone()
+}
+
+fn plan_knows_that_a_database_holds_its_claim(fleet: &Fleet) {
+    let envelope = format!(
+        "{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ResourceEnvelope,
+          metadata: {{name: db, namespace: shop}}, data: {{main.yaml: {}}}}}",
+        database("shop")
+    );
+    place(fleet, "shop", "", FIRST, &envelope);
+    let command = "plan shop --set spec.resourceSelectors[0].selectionScope=NamespaceOnly";
+    assert_has(&cli(fleet, command), &["This deletes no claim"]);
+
+    create_claim(fleet, "member-1", "shop");
+    let text = cli(fleet, command);
+    let parts = [
+        "retain Database shop/main holds data member-1",
+        "windlass.dev/keep=true",
+        "windlass.dev/delete-retained",
+    ];
+    assert_has(&text, &parts);
+    assert!(!text.contains("deletes no claim"), "{text}");
+    let entry = planned(fleet, command);
+    let until: Timestamp = entry["retainedUntil"].as_str().unwrap().parse().unwrap();
+    assert_eq!(until.duration_since(Timestamp::now()).as_hours(), 23);
+    let parts = ["delete Database shop/main holds data", "can't restore"];
+    assert_has(&cli(fleet, "plan shop --delete"), &parts);
+}
+
+/// Places a database on both members with an update run.
+fn place_by_run(fleet: &Fleet, app: &str) {
+    let all = format!(
+        "{{apiVersion: v1, kind: Namespace, metadata: {{name: {app}}}}}\n---\n{}\n---\n\
+         {{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ClusterStagedUpdateStrategy, metadata: {{name: all}},
+           spec: {{stages: [{{name: all, labelSelector: {{}}, maxConcurrency: 2}}]}}}}\n---\n\
+         {{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ClusterResourcePlacement, metadata: {{name: {app}}},
+           spec: {{resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {app}}}], policy: {BOTH},
+             strategy: {{type: External}}}}}}",
+        database(app)
+    );
+    fleet.apply("hub", &all);
+    run(fleet, app, 1);
+}
+
+fn run(fleet: &Fleet, app: &str, number: u8) {
+    let run = format!(
+        "{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ClusterStagedUpdateRun, metadata: {{name: {app}-{number}}},
+          spec: {{placementName: {app}, stagedRolloutStrategyName: all, state: Run}}}}"
+    );
+    fleet.apply("hub", &run);
+    let object = format!("clusterstagedupdateruns {app}-{number}");
+    eventually("the run succeeds", || {
+        field(fleet, &object, "Succeeded", "status") == "True"
+    });
+}
+
+fn plan_does_not_retain_what_a_person_has_deleted(fleet: &Fleet) {
+    place_by_run(fleet, "old");
+    create_claim(fleet, "member-1", "old");
+    create_claim(fleet, "member-2", "old");
+    let command = "plan old --set spec.resourceSelectors[0].selectionScope=NamespaceOnly";
+    assert_eq!(planned(fleet, command)["action"], "retain");
+    fleet.kubectl("hub", "delete databases.example.com main -n old");
+    assert_has(
+        &cli(fleet, "plan old"),
+        &["delete Database old/main holds data member-1, member-2"],
+    );
+}
+
+fn wait_for_retention(fleet: &Fleet, app: &str) {
+    eventually("member-2 only retains", || {
+        records(fleet, app, "member-2").contains(r#""remains":"Retained""#)
+            && condition(fleet, app, "DataRetained", "status") == "True"
+    });
+}
+
+fn wait_for_no_retention(fleet: &Fleet, app: &str) {
+    eventually("nothing is retained", || {
+        condition(fleet, app, "DataRetained", "status").is_empty()
+            && !fleet
+                .http("/metrics")
+                .unwrap()
+                .contains(&format!("Database {app}/main"))
+    });
+}
+
+fn a_retained_object_is_shown_and_nothing_waits_for_it(fleet: &Fleet) {
+    place(fleet, "bank", "", BOTH, &database("bank"));
+    create_claim(fleet, "member-2", "bank");
+    let before = uid(fleet, "member-2", "bank");
+    set_clusters(fleet, "bank", &["member-1"]);
+    wait_for_retention(fleet, "bank");
+    cli(fleet, "wait bank --timeout 60s");
+
+    let status = json(fleet, "status bank");
+    let mut rows = status["retained"].as_array().unwrap().iter();
+    let row = rows.find(|it| it["kind"] == "Database").unwrap();
+    let until = row["until"].as_str().unwrap();
+    let text = cli(fleet, "status bank");
+    let line = format!("Database bank/main member-2 {until}");
+    let advice = ["windlass.dev/keep=true", "windlass.dev/delete-retained="];
+    assert_has(&text, &["WARNING: ", &line, advice[0], advice[1]]);
+    assert!(!text.contains("being removed"), "{text}");
+    assert_has(&cli(fleet, "status"), &["Database bank/main on member-2"]);
+
+    let seconds = until.parse::<Timestamp>().unwrap().as_second();
+    let labels = r#"cluster="member-2",object="Database bank/main",placement="bank""#;
+    let metric = "windlass_retained_deadline_timestamp_seconds";
+    wait_for_series(fleet, &format!("{metric}{{{labels}}} {seconds}"));
+
+    let dashboard = Dashboard::start(&fleet.kubeconfig("hub"), &["--port=0"], Path::new("true"));
+    eventually(
+        "the page has the object, its cluster and its deadline",
+        || {
+            let (_, page) = dashboard.http.get("/placements/bank", &[]);
+            let parts = ["Database bank/main</th>", "member-2", until];
+            let has_row = |row: &str| parts.iter().all(|part| row.contains(part));
+            page.split("<tr").any(has_row)
+                && page.contains(advice[1])
+                && !page.contains("To be removed")
+        },
+    );
+
+    let kept = planned(fleet, "plan bank");
+    assert_eq!(
+        (kept["action"].as_str(), kept["retainedUntil"].as_str()),
+        (Some("retain"), Some(until))
+    );
+    assert_eq!(planned(fleet, "plan bank --delete")["action"], "delete");
+    let back = planned(
+        fleet,
+        "plan bank --set spec.policy.clusterNames=[member-1,member-2]",
+    );
+    assert_eq!(back["action"], "takeBack");
+
+    let drained = cli(fleet, "drain member-2 --ignore-fixed --timeout 60s");
+    assert_has(&drained, &["Database bank/main on member-2"]);
+    cli(fleet, "uncordon member-2");
+
+    set_clusters(fleet, "bank", &MEMBERS);
+    wait_for_no_retention(fleet, "bank");
+    cli(fleet, "wait bank --timeout 60s");
+    assert_eq!(uid(fleet, "member-2", "bank"), before);
+}
+
+fn a_run_ends_while_a_deselected_cluster_retains(fleet: &Fleet) {
+    place_by_run(fleet, "staged");
+    create_claim(fleet, "member-2", "staged");
+    let before = uid(fleet, "member-2", "staged");
+    set_clusters(fleet, "staged", &["member-1"]);
+    run(fleet, "staged", 2);
+    wait_for_retention(fleet, "staged");
+    cli(fleet, "wait staged --timeout 60s");
+
+    set_clusters(fleet, "staged", &MEMBERS);
+    run(fleet, "staged", 3);
+    wait_for_no_retention(fleet, "staged");
+    assert_eq!(uid(fleet, "member-2", "staged"), before);
+}
+
+fn a_rebalance_of_an_operators_claim_needs_consent(fleet: &Fleet) {
+    prefer(fleet, "orders", &[], &["member-1"]);
+    place(fleet, "orders", "", &pick("orders", 1), &database("orders"));
+    prefer(fleet, "orders", &["member-1"], &["member-2"]);
+    assert_has(&cli(fleet, "rebalance orders --dry-run"), &["would move"]);
+
+    create_claim(fleet, "member-1", "orders");
+    let before = uid(fleet, "member-1", "orders");
+    for command in ["rebalance orders --dry-run", "rebalance orders"] {
+        assert_has(&try_cli(fleet, command).unwrap_err(), &["--allow-volumes"]);
+    }
+    let text = cli(fleet, "rebalance orders --allow-volumes");
+    assert_has(&text, &["added member-2, but member-1 still has its copy"]);
+    assert_eq!(uid(fleet, "member-1", "orders"), before);
+}
+
+/// `stays` has its claim from the start. `late` gets one only on its replacement, and `plain` never.
+fn an_operators_claim_stops_a_failover_and_a_return(fleet: &mut Fleet) {
+    fleet.apply(
+        "hub",
+        &class("quick", "failover: {after: 2s, returnAfter: 2s}"),
+    );
+    for member in MEMBERS {
+        let patch = r#"{"spec":{"heartbeatPeriodSeconds":1}}"#;
+        fleet.kubectl(
+            "hub",
+            &format!("patch cluster {member} --type merge -p {patch}"),
+        );
+    }
+    for app in ["stays", "late", "plain"] {
+        prefer(fleet, app, &[], &["member-1"]);
+        place(fleet, app, "quick", &pick(app, 1), &database(app));
+    }
+    create_claim(fleet, "member-1", "stays");
+    let original = uid(fleet, "member-1", "stays");
+
+    fleet.control("stop", "member-1");
+    wait_for_reason(fleet, "crp stays", "Failover", "HasVolumes");
+    wait_for_reason(fleet, "crp late", "Failover", "FailedOver");
+    wait_for_reason(fleet, "crp plain", "Failover", "FailedOver");
+    assert_eq!(uid(fleet, "member-2", "stays"), "");
+    create_claim(fleet, "member-2", "late");
+    let replacement = uid(fleet, "member-2", "late");
+
+    fleet.control("start", "member-1");
+    eventually("the app without a claim returns", || {
+        uid(fleet, "member-2", "plain").is_empty()
+    });
+    wait_for_reason(fleet, "crp late", "Failover", "HasVolumes");
+    assert_eq!(uid(fleet, "member-2", "late"), replacement);
+    assert_ne!(uid(fleet, "member-1", "late"), "");
+    assert_eq!(uid(fleet, "member-1", "stays"), original);
+}
