@@ -70,8 +70,10 @@ fn wire(name: &str, server: &Server, lists: &Arc<AtomicU64>) -> Wire {
             .uri()
             .query()
             .is_some_and(|it| it.contains("nodeName"));
+        // It also watches all claims, to know which objects hold data.
+        let is_for_data = request.uri().path() == "/api/v1/persistentvolumeclaims";
         lists.fetch_add(
-            (is_member && is_list && !is_for_usage).into(),
+            (is_member && is_list && !is_for_usage && !is_for_data).into(),
             Ordering::Relaxed,
         );
         let server = server.clone();

@@ -13,7 +13,7 @@ use windlass_sim::{Server, text};
 
 use crate::alone;
 use crate::apps::{placement, rolling};
-use crate::fleet::HUB;
+use crate::fleet::{HUB, apply, ask};
 use crate::invariants::condition;
 use crate::scale::{PLACEMENTS, is_available, joined, start, write};
 
@@ -127,6 +127,74 @@ impl Fleet {
     }
 }
 
+/// The path of an object in the first app.
+fn in_app(root: &str, resource: &str, name: &str) -> String {
+    format!("/{root}/namespaces/app-1/{resource}/{name}")
+}
+
+/// The requests for a change of an app with two Deployments, two ConfigMaps and a bound claim: how many the hub gets,
+/// and those that each member gets.
+fn cost_of(what: &str, change: fn(&Server)) -> (usize, Vec<String>) {
+    let mut requests = on_fleet(EACH, 1, async move |fleet| {
+        for name in ["web", "extra"] {
+            let labels = json!({ "app": name });
+            let pod = json!({ "containers": [{ "name": "c", "image": "web:1" }] });
+            let deployment = json!({ "apiVersion": "apps/v1", "kind": "Deployment", "spec": {
+                "selector": { "matchLabels": labels }, "template": { "metadata": { "labels": labels }, "spec": pod } } });
+            apply(
+                &fleet.hub,
+                &in_app("apis/apps/v1", "deployments", name),
+                &deployment,
+            );
+        }
+        let config = json!({ "apiVersion": "v1", "kind": "ConfigMap" });
+        apply(
+            &fleet.hub,
+            &in_app("api/v1", "configmaps", "extra"),
+            &config,
+        );
+        let path = in_app("api/v1", "persistentvolumeclaims", "data");
+        let claim = json!({ "apiVersion": "v1", "kind": "PersistentVolumeClaim",
+            "spec": { "accessModes": ["ReadWriteOnce"], "resources": { "requests": { "storage": "1Gi" } } } });
+        apply(&fleet.hub, &path, &claim);
+        fleet.requests_within(30).await;
+        let volume = json!({ "spec": { "volumeName": "volume" } });
+        let phase = json!({ "status": { "phase": "Bound" } });
+        for member in &fleet.members {
+            for (part, patch) in [("", &volume), ("/status", &phase)] {
+                let path = format!("{path}{part}?fieldManager=controller");
+                let (is_refused, answer) = ask(
+                    member,
+                    "PATCH",
+                    &path,
+                    "application/merge-patch+json",
+                    patch,
+                );
+                assert!(!is_refused, "{answer}");
+            }
+        }
+        fleet.requests_within(90).await;
+        change(&fleet.hub);
+        fleet.requests_within(30).await
+    });
+    requests.retain(|sent| !sent.is_periodic());
+    let mut counts = count_by_server(requests.iter());
+    let to_hub = counts.remove(HUB).unwrap();
+    let to_member = requests.iter().filter(|sent| sent.server == "member-1");
+    let to_member = Vec::from_iter(to_member.map(|sent| format!("{} {}", sent.method, sent.path)));
+    assert_eq!(
+        Vec::from_iter(counts.into_values()),
+        [to_member.len(); EACH]
+    );
+    println!("{what}: {to_hub} requests to the hub, and to each of {EACH} members {to_member:#?}");
+    (to_hub, to_member)
+}
+
+fn delete(hub: &Server, path: &str) {
+    let (is_refused, answer) = ask(hub, "DELETE", path, "application/json", &json!({}));
+    assert!(!is_refused, "{answer}");
+}
+
 /// The policy of each app.
 fn first_members() -> Value {
     let names = Vec::from_iter((1..=EACH).map(|number| format!("member-{number}")));
@@ -172,6 +240,37 @@ fn requests_per_change_do_not_grow_with_fleet_size() {
     let (small, large) = (bytes(&small), bytes(&large));
     assert!(large <= small * 102 / 100, "{small} and {large} bytes");
     assert!(large / EACH < 12_000, "{large} bytes");
+}
+
+#[test]
+fn change_without_deletions_reads_nothing_on_a_member_with_data() {
+    let (to_hub, to_member) = cost_of("a changed ConfigMap", |hub| write(hub, "app-1", 1));
+    assert!(to_hub < 2 * EACH + 12, "{to_hub}");
+    assert_eq!(
+        to_member.len(),
+        2,
+        "the ConfigMap and the AppliedWork: {to_member:?}"
+    );
+}
+
+#[test]
+fn dropping_a_config_map_costs_few_requests() {
+    let (to_hub, to_member) = cost_of("a dropped ConfigMap", |hub| {
+        delete(hub, &in_app("api/v1", "configmaps", "extra"));
+    });
+    assert!(to_hub < 2 * EACH + 12, "{to_hub}");
+    // It reads the ConfigMap, the claims and the Pods, and writes the deletion and the AppliedWork.
+    assert!(to_member.len() <= 5, "{to_member:?}");
+}
+
+#[test]
+fn dropping_a_deployment_costs_few_requests() {
+    let (to_hub, to_member) = cost_of("a dropped Deployment", |hub| {
+        delete(hub, &in_app("apis/apps/v1", "deployments", "extra"));
+    });
+    assert!(to_hub < 2 * EACH + 12, "{to_hub}");
+    // It reads the Deployment and the claims, and writes the deletion and the AppliedWork.
+    assert!(to_member.len() <= 4, "{to_member:?}");
 }
 
 #[test]

@@ -75,7 +75,8 @@ fn a_change_costs_one_write_per_work_in_each_direction() {
         ("a new placement", 1, 8),
         ("a changed object", 1, 3),
         ("drift", 0, 1),
-        ("a deleted object", 2, 6),
+        // The agent lists the claims and the Pods before it deletes a ConfigMap.
+        ("a deleted object", 2, 8),
         // The agent lists each kind before it deletes a Namespace.
         ("a deleted placement", 2, 45),
     ];

@@ -6,7 +6,7 @@ use windlass_cluster::clock;
 
 use super::course::{Course, Deleted};
 use super::model::{Life, Spot};
-use super::objects::{Key, Kind, Object, PACKED_PART, PARTS};
+use super::objects::{Key, Kind, OPERATOR, Object, PACKED_PART, PARTS};
 use super::oracle::REORDERING;
 use super::placements::{ENVS, Effect, Override, Protection};
 use crate::fleet::MEMBERS;
@@ -18,11 +18,29 @@ const OPTIONAL: [&[(Kind, &str)]; 6] = [
     &[(Kind::Secret, "password")],
     &[(Kind::StatefulSet, "db")],
     &[(Kind::Widget, "left"), (Kind::Widget, "right")],
-    &[(Kind::ConfigMap, "packed"), (Kind::ConfigMap, "packed-too")],
+    &[
+        (Kind::ConfigMap, "packed"),
+        (Kind::ConfigMap, "packed-too"),
+        (Kind::ConfigMap, "packed-apart"),
+        (Kind::Claim, "packed-data"),
+    ],
     &[(Kind::Claim, "files")],
 ];
 
 impl Course {
+    /// Creates the operator of Databases. Some operators have a Database of their own.
+    pub fn create_operator(&mut self) {
+        self.edit("creates the operator", |model| {
+            model.kinds.insert(OPERATOR.to_owned(), BTreeSet::new());
+        });
+        let own = once_in(&mut self.random, 3).then(|| Key::new(OPERATOR, Kind::Database, "own"));
+        let keys = [Key::namespace(OPERATOR), Key::definition(), Key::operator()];
+        for key in keys.into_iter().chain(own) {
+            self.create_object(&key);
+        }
+        self.place(OPERATOR);
+    }
+
     pub fn create_app(&mut self) {
         let app = format!("app-{}", self.next_number());
         let mut contents = vec![(Kind::Deployment, "web"), (Kind::ConfigMap, "config")];
@@ -30,6 +48,14 @@ impl Course {
             if once_in(&mut self.random, 2) {
                 contents.extend(objects);
             }
+        }
+        if self.read(|model| model.has_app(OPERATOR)) {
+            let is_packed =
+                contents.contains(&(Kind::ConfigMap, "packed")) && once_in(&mut self.random, 2);
+            contents.push((
+                Kind::Database,
+                if is_packed { "packed-main" } else { "main" },
+            ));
         }
         if once_in(&mut self.random, 5) {
             contents.push((
@@ -41,16 +67,7 @@ impl Course {
             .iter()
             .map(|(kind, name)| Key::new(&app, *kind, name))
             .collect();
-        let kinds: BTreeSet<Kind> = keys
-            .iter()
-            .map(|key| {
-                if key.is_packed() {
-                    Kind::Envelope
-                } else {
-                    key.kind
-                }
-            })
-            .collect();
+        let kinds: BTreeSet<Kind> = keys.iter().map(Key::selected_as).collect();
         self.edit(&format!("creates {app}"), |model| {
             drop(model.kinds.insert(app.clone(), kinds));
         });
@@ -82,6 +99,7 @@ impl Course {
             &Object {
                 version,
                 part,
+                is_apart: key.name == "packed-apart",
                 ..Object::default()
             },
         );
@@ -95,37 +113,44 @@ impl Course {
                 .extend((object.variant != 0).then(|| key.clone()));
         });
         match key.is_packed() {
-            true => self.write_envelope(&key.app),
+            true => self.write_envelope(&key.app, object.is_apart),
             false => self.fleet.apply(&key.path(), &object.manifest(key)),
         }
     }
 
-    fn write_envelope(&self, app: &str) {
-        let key = Key::new(app, Kind::Envelope, "parcel");
+    fn write_envelope(&self, app: &str, is_apart: bool) {
+        let key = Key::new(
+            app,
+            Kind::Envelope,
+            if is_apart { "packet" } else { "parcel" },
+        );
         let mut envelope = Object {
             part: PACKED_PART,
             ..Object::default()
         }
         .manifest(&key);
-        for (key, object) in self.objects(|key| key.app == app && key.is_packed()) {
-            envelope["data"][format!("{}.yaml", key.name)] = object.manifest(&key);
+        let packed = self.objects(|key| key.app == app && key.is_packed());
+        for (key, object) in packed.iter().filter(|(_, it)| it.is_apart == is_apart) {
+            envelope["data"][format!("{}.yaml", key.name)] = object.manifest(key);
         }
         self.fleet.apply(&key.path(), &envelope);
     }
 
-    fn remove_object(&self, key: &Key) {
+    pub fn remove_object(&self, key: &Key) {
+        let is_apart = self.read(|model| model.objects[key].is_apart);
         self.edit(&format!("deletes {key}"), |model| {
             model.objects.remove(key);
         });
         match key.is_packed() {
-            true => self.write_envelope(&key.app),
+            true => self.write_envelope(&key.app, is_apart),
             false => self.fleet.delete(&key.path()),
         }
     }
 
-    /// The objects in the apps' namespaces on the hub.
+    /// The objects in the apps' namespaces on the hub. Users leave the operator itself alone.
     fn objects(&self, fits: impl Fn(&Key) -> bool) -> Vec<(Key, Object)> {
         let mut objects = self.read(|model| model.objects.clone());
+        objects.retain(|key, _| key.app != OPERATOR || key.kind == Kind::Database);
         objects.retain(|key, object| key.kind != Kind::Namespace && !object.is_lost && fits(key));
         objects.into_iter().collect()
     }
@@ -150,8 +175,7 @@ impl Course {
 
     /// Deletes an object, or takes it out of its envelope. Half of the time, the user puts it back at once.
     pub async fn delete_object(&mut self) -> Option<()> {
-        // An envelope can't be empty.
-        let (key, object) = self.any_object(|key| key.name != "packed")?;
+        let (key, object) = self.any_object(|key| !key.is_anchor())?;
         self.remove_object(&key);
         if once_in(&mut self.random, 2) {
             self.pause().await;
@@ -165,7 +189,7 @@ impl Course {
         let web = self.any_object(|key| key.kind == Kind::Deployment)?;
         let config =
             self.any_object(|key| key.app == web.0.app && key.name.starts_with("config"))?;
-        let is_unsigned = !once_in(&mut self.random, 3);
+        let is_unsigned = once_in(&mut self.random, 2);
         if is_unsigned {
             let accepting = once_in(&mut self.random, 2).then(|| self.any_member());
             for member in MEMBERS
@@ -196,7 +220,7 @@ impl Course {
 
     /// Gives a PVC a new UID on the hub, as a restore does. Later, an override changes its storage class.
     pub async fn recreate_claim(&mut self) -> Option<()> {
-        let (key, object) = self.any_object(|key| key.kind == Kind::Claim)?;
+        let (key, object) = self.any_object(|key| key.selected_as() == Kind::Claim)?;
         self.kill_hubs();
         self.remove_object(&key);
         self.write_object(&key, &object);
@@ -219,7 +243,7 @@ impl Course {
     /// Deletes a Deployment or a PVC, and recreates it with another value in an immutable field.
     pub fn replace_object(&mut self) -> Option<()> {
         let (key, object) =
-            self.any_object(|key| matches!(key.kind, Kind::Deployment | Kind::Claim))?;
+            self.any_object(|key| matches!(key.selected_as(), Kind::Deployment | Kind::Claim))?;
         if once_in(&mut self.random, 2) {
             self.kill_hubs();
         }
@@ -236,7 +260,7 @@ impl Course {
         Some(())
     }
 
-    fn write_override(&self, key: &Key, rule: Override) {
+    pub fn write_override(&self, key: &Key, rule: Override) {
         self.edit(&format!("overrides {key}: {rule:?}"), |model| {
             model.overrides.insert(key.clone(), rule);
             model.ever_overridden.insert(key.clone());
@@ -275,7 +299,7 @@ impl Course {
 
     /// Deletes an app's Namespace on the hub, with its overrides and ResourcePlacements. Most such apps are protected.
     pub fn delete_app(&mut self) -> Option<()> {
-        let (_, spec) = self.any_placement(|_| true)?;
+        let (_, spec) = self.any_placement(|spec| spec.app != OPERATOR)?;
         let app = &spec.app;
         if spec.protection == Protection::Off && !once_in(&mut self.random, 6) {
             return None;

@@ -11,11 +11,12 @@ use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::simulated::{self, Process, Random};
 use windlass_hub::{ApiFilter, HubOptions};
 
+use super::controllers;
 use super::finding::Finding;
 use super::model::{Flags, Model};
-use super::objects::{Key, Object, WIDGET_CRD, widget_crd};
+use super::objects::{Key, Kind, Object, WIDGET_CRD, crd};
 use super::oracle::Oracle;
-use super::placements::{ENVS, Override, Policy};
+use super::placements::{ENVS, Override, Spec};
 use crate::agents::{Agents, Crew};
 use crate::fleet::{Fleet, HUB, MEMBERS, Template, apply, ask, epoch};
 use crate::net::{Net, once_in, one_of};
@@ -40,8 +41,8 @@ pub struct Course {
     counter: u64,
     /// When the latest outage of each server ends.
     pub away_until: BTreeMap<&'static str, Instant>,
-    /// The correct policies of placements that have a typo.
-    pub mistyped: BTreeMap<String, Policy>,
+    /// The correct settings of placements that have a typo.
+    pub mistyped: BTreeMap<String, Spec>,
     pub deleted_apps: BTreeMap<String, Deleted>,
 }
 
@@ -105,8 +106,21 @@ impl Course {
             "oracle",
             async move { oracle.watch(&fleet).await },
         ));
+        let (oracle, fleet, net) = (
+            Arc::clone(&self.oracle),
+            self.fleet.clone(),
+            Arc::clone(&self.net),
+        );
+        drop(clock::spawn("controllers", async move {
+            controllers::run(&fleet, &net, &oracle).await;
+        }));
         for (_, server) in self.fleet.servers() {
-            apply(server, WIDGET_CRD, &widget_crd());
+            apply(server, WIDGET_CRD, &crd(Kind::Widget));
+        }
+        let has_operator = once_in(&mut self.random, 2);
+        if has_operator {
+            self.fleet
+                .apply(&Key::definition().path(), &crd(Kind::Database));
         }
         for (member, env) in MEMBERS.into_iter().zip([ENVS[0], ENVS[0], ENVS[1]]) {
             self.label_cluster(member, env);
@@ -115,6 +129,9 @@ impl Course {
             self.supervise(number, kubeconfig.to_owned());
         }
         self.sleep(1000, 2000).await;
+        if has_operator {
+            self.create_operator();
+        }
         for _ in 0..=self.random.below(4) / 3 {
             self.create_app();
         }
@@ -147,6 +164,7 @@ impl Course {
     }
 
     pub fn kill_hubs(&self) {
+        self.oracle.state().restarted = Some(clock::monotonic());
         std::mem::take(&mut *self.hubs.lock())
             .iter()
             .for_each(Process::kill);
@@ -154,11 +172,11 @@ impl Course {
 
     /// Takes a random step. Returns none if that step is not possible now.
     async fn step(&mut self) -> Option<()> {
-        match self.random.below(40) {
+        match self.random.below(58) {
             0 | 1 => self.change_object(),
             2 => self.add_object(),
             3 => self.delete_object().await,
-            4 | 5 => self.release().await,
+            4 | 5 | 53 | 54 => self.release().await,
             6 | 7 => self.recreate_claim().await,
             8 => self.replace_object(),
             9 | 10 => self.toggle_override(),
@@ -170,7 +188,7 @@ impl Course {
             20 => self.move_object(),
             21 => self.share_namespace(),
             22 => self.change_policy(),
-            23..=25 => self.mistype().await,
+            23..=25 => self.mistype_policy().await,
             26 => self.delete_any_placement(),
             27 => self.orphan(),
             28 => self.unprotect_any(),
@@ -180,6 +198,13 @@ impl Course {
             34 | 35 => self.change_flags(),
             36 | 37 => self.add_foreign_object().await,
             38 => self.any_outage().await,
+            39 | 40 => self.mistype_selectors().await,
+            41 | 42 => self.narrow().await,
+            43..=45 => self.repack().await,
+            46..=48 => self.mislabel().await,
+            49 | 50 => self.override_data().await,
+            51 | 52 => self.delete_operator().await,
+            55 | 56 => self.relapse().await,
             _ => {
                 self.net.kill_in(self.random.below(20));
                 Some(())

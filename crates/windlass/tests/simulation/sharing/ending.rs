@@ -1,4 +1,5 @@
-//! Checks the end state after the faults stop. Users first correct the mistakes that the hub can't resolve.
+//! Checks the end state after the faults stop. Users first correct the mistakes that the hub can't resolve. They
+//! leave some others, so that retentions end.
 
 use std::time::Duration;
 
@@ -6,6 +7,7 @@ use windlass_cluster::clock;
 use windlass_sim::text;
 
 use super::course::Course;
+use super::expiry::{stays_for_data, waits_for_retention};
 use super::finding::{Class, Finding};
 use super::model::{Flags, Life, Model, Placement, Reason, Selected, Spot};
 use super::objects::{Key, Kind, OVERRIDDEN_REPLICAS, immutable_field_of, owners_of, version_of};
@@ -38,7 +40,18 @@ impl Course {
         if self.resolve_conflicts() {
             self.settle().await?;
         }
-        if once_in(&mut self.random, 2) {
+        let ends_all = once_in(&mut self.random, 2);
+        let retains = |state: &State| state.seen.keys().any(|spot| state.may_be_retained(spot));
+        // Some users delete placements that still retain data. Without such data, nothing has a deadline.
+        let waits = match retains(&self.oracle.state()) {
+            true => !ends_all || once_in(&mut self.random, 2),
+            false => once_in(&mut self.random, 6),
+        };
+        if waits {
+            self.end_retention();
+            self.settle().await?;
+        }
+        if ends_all {
             for name in self.names(Placement::is_live) {
                 self.unprotect(&name);
                 self.delete_placement(&name);
@@ -52,7 +65,7 @@ impl Course {
         self.crew.repair_without_hub().await.map_err(Finding::other)
     }
 
-    fn names(&self, fits: impl Fn(&Placement) -> bool) -> Vec<String> {
+    pub fn names(&self, fits: impl Fn(&Placement) -> bool) -> Vec<String> {
         let placements = self.read(|model| model.placements.clone()).into_iter();
         placements
             .filter(|(_, placement)| fits(placement))
@@ -65,7 +78,9 @@ impl Course {
     }
 
     async fn correct_mistakes(&mut self) {
-        self.correct_typos();
+        if once_in(&mut self.random, 3) {
+            self.correct_typos();
+        }
         for member in MEMBERS {
             self.accept_all_images(member);
         }
@@ -90,14 +105,28 @@ impl Course {
             let mut replaced = model.ever_replaced.iter();
             replaced.any(|key| model.flags.excludes_object(key))
         };
-        if self.read(has_invalid) || self.read(excludes_replaced) {
+        // An excluded object in an envelope fails its version, and a new placement of the operator would be invalid.
+        let excludes_needed = |model: &Model| {
+            let is_needed = |key: &&Key| key.is_packed() || key.kind == Kind::Definition;
+            let mut needed = model.objects.keys().filter(is_needed);
+            needed.any(|key| model.flags.excludes(key.kind))
+        };
+        if self.read(has_invalid) || self.read(excludes_needed) || self.read(excludes_replaced) {
             self.restart_with(Flags::Default);
         }
     }
 
-    /// Resolves conflicts between placements, and returns whether there were any.
+    /// Deletes the placements that select nothing, and resolves conflicts between the others. Returns whether there was
+    /// anything to do.
     fn resolve_conflicts(&self) -> bool {
         let mut found = false;
+        for name in self.names(Placement::is_live) {
+            if self.read(|model| model.may_be_held(&model.placements[&name])) {
+                found = true;
+                self.unprotect(&name);
+                self.delete_placement(&name);
+            }
+        }
         for app in self.apps() {
             while let Some((one, other)) = self.read(|model| model.conflict(&app)) {
                 found = true;
@@ -131,13 +160,11 @@ impl Course {
                 .collect()
         });
         if !clusters.is_empty() {
-            self.create_placement(Spec {
-                app: app.to_owned(),
-                scope: Scope::NamespaceOnly,
-                policy: Policy::Fixed(clusters),
-                protection: Protection::Off,
-                max_unavailable: 1,
-            });
+            self.create_placement(Spec::new(
+                app,
+                Scope::NamespaceOnly,
+                Policy::Fixed(clusters),
+            ));
         }
     }
 
@@ -146,6 +173,7 @@ impl Course {
         for app in self.apps() {
             self.provide_namespace(&app);
         }
+        self.provide_operator();
         let begun = clock::monotonic();
         let mut quiet = (self.net.writes(), begun);
         loop {
@@ -153,11 +181,14 @@ impl Course {
             self.finding().map_or(Ok(()), Err)?;
             if begun.elapsed() > HESITATION {
                 self.remove_obstacles();
+                self.finalize_stranded();
             }
             if self.net.writes() != quiet.0 {
                 quiet = (self.net.writes(), clock::monotonic());
             }
-            let lacks = self.apps().iter().find_map(|app| self.lacks(app));
+            let lacks = self
+                .hanging()
+                .or_else(|| self.apps().iter().find_map(|app| self.lacks(app)));
             if lacks.is_none() && quiet.1.elapsed() >= REST {
                 return Ok(());
             }
@@ -188,14 +219,16 @@ impl Course {
             let was_orphaned = model.placements.values().any(|placement| {
                 placement.life == Life::Orphaned && placement.targets[member].ever.contains(key)
             });
-            let holds_namespace = (key.is_foreign() || is_unowned && was_orphaned)
-                && stays.get(&(*member, Key::namespace(&key.app))) != Some(&Reason::Wanted);
+            let is_unwanted = |key: Key| stays.get(&(*member, key)) != Some(&Reason::Wanted);
+            let holds_container = (key.is_foreign() || is_unowned && was_orphaned)
+                && (is_unwanted(Key::namespace(&key.app))
+                    || key.kind == Kind::Database && is_unwanted(Key::definition()));
             let wanted = model
                 .objects
                 .get(key)
                 .filter(|_| model.anybody_may_want(spot));
             let fields = wanted.zip(immutable_field_of(&seen.object));
-            holds_namespace
+            holds_container
                 || fields.is_some_and(|(object, field)| object.immutable_field() != field)
         });
         for ((member, key), _) in obstacles {
@@ -238,12 +271,13 @@ impl Course {
                 format!("{name} {what}: {messages:?}"),
             )
         };
+        let may_wait = waits_for_retention(state, name);
         if !placement.is_live() {
-            return found.is_some().then(|| finding("is still being deleted"));
+            return (found.is_some() && !may_wait).then(|| finding("is still being deleted"));
         }
         let mut targets = placement.targets.iter();
         if let Some((member, _)) = targets.find(|(member, target)| {
-            target.evicted == Some(Selected::No) && self.has_binding(name, member)
+            target.evicted == Some(Selected::No) && !may_wait && self.has_binding(name, member)
         }) {
             return Some(finding(&format!("is still being drained from {member}")));
         }
@@ -285,6 +319,8 @@ fn may_hold_conflict(model: &Model, placement: &Placement) -> bool {
 fn must_be_available(model: &Model, placement: &Placement) -> bool {
     let mut targets = placement.targets.values();
     targets.any(|target| target.selected == Selected::Yes)
+        && !placement.spec.has_typo
+        && !model.may_be_held(placement)
         && match placement.is_protected() {
             true => !may_hold_conflict(model, placement),
             false => model.has_app(&placement.spec.app),
@@ -355,9 +391,10 @@ fn left_over(state: &State, app: &str) -> Option<Finding> {
             .keys()
             .filter(|(_, key)| key.app == app && !key.is_foreign())
     };
+    let has_reason = |spot: &Spot| state.model.may_stay(spot) || stays_for_data(state, spot);
     let may_stay = |spot: &Spot| match spot.1.kind {
-        Kind::Namespace => spots().any(|other| other.0 == spot.0 && state.model.may_stay(other)),
-        _ => state.model.may_stay(spot),
+        Kind::Namespace => spots().any(|other| other.0 == spot.0 && has_reason(other)),
+        _ => has_reason(spot),
     };
     let (member, key) = spots().find(|spot| !may_stay(spot))?;
     Some(Finding::new(

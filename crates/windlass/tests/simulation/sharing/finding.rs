@@ -16,6 +16,10 @@ pub enum Class {
     NamespaceTakesOwnedObjects,
     ProtectedLosesOverrides,
     TwoAddonsOneNamespace,
+    ClaimLost,
+    EmptySelectionDeletes,
+    WorkloadDeletedFirst,
+    OperatorDeletedFirst,
     Other,
 }
 
@@ -33,6 +37,10 @@ impl Class {
             Self::NamespaceTakesOwnedObjects => "namespace-takes-owned-objects",
             Self::ProtectedLosesOverrides => "protected-loses-overrides",
             Self::TwoAddonsOneNamespace => "two-addons-one-namespace",
+            Self::ClaimLost => "claim-lost",
+            Self::EmptySelectionDeletes => "empty-selection-deletes",
+            Self::WorkloadDeletedFirst => "workload-deleted-first",
+            Self::OperatorDeletedFirst => "operator-deleted-first",
             Self::Other => "other",
         }
     }

@@ -6,13 +6,17 @@
 //! | `objects`, `placements` | what users write, and its manifests |
 //! | `model` | what users want on each cluster, and what must stay there |
 //! | `finding`, `oracle` | judge deletions while the course runs |
-//! | `course`, `apps`, `rearrange`, `operate` | what users do, and what fails |
-//! | `ending` | what must be true once the faults stop |
+//! | `controllers` | bind claims, and operate Databases |
+//! | `course`, `apps`, `rearrange`, `mistakes`, `operate` | what users do, and what fails |
+//! | `ending`, `expiry` | what must be true once the faults stop |
 
 mod apps;
+mod controllers;
 mod course;
 mod ending;
+mod expiry;
 mod finding;
+mod mistakes;
 mod model;
 mod objects;
 mod operate;

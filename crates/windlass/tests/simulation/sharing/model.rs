@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_cluster::clock::{self, Instant};
 
-use super::objects::{Key, Kind, Object, PACKED_PART};
+use super::objects::{Key, Kind, OPERATOR, Object, PACKED_PART};
 use super::placements::{Effect, Override, Policy, Protection, Scope, Spec};
 use crate::fleet::MEMBERS;
 
@@ -37,7 +37,7 @@ impl Flags {
     }
 
     pub fn excludes_object(self, key: &Key) -> bool {
-        self.excludes(key.kind) || key.is_packed() && self.excludes(Kind::Envelope)
+        self.excludes(key.kind) || self.excludes(key.selected_as())
     }
 }
 
@@ -63,6 +63,8 @@ pub enum Life {
 pub enum Reason {
     Wanted,
     Protected,
+    /// A typo lets its placement select nothing.
+    Held,
     Orphaned,
     KindDeleted,
     Excluded,
@@ -95,6 +97,8 @@ pub struct Placement {
     pub life: Life,
     /// All objects that the placement's selectors have ever matched.
     ever_matched: BTreeSet<Key>,
+    /// The objects that the selectors matched before a typo, while all of them exist on the hub.
+    held: BTreeSet<Key>,
     pub targets: BTreeMap<&'static str, Target>,
 }
 
@@ -105,6 +109,7 @@ impl Placement {
             spec,
             life: Life::Live,
             ever_matched: BTreeSet::new(),
+            held: BTreeSet::new(),
             targets,
         }
     }
@@ -132,6 +137,7 @@ impl Placement {
     fn selects(&self, key: &Key, part: &str) -> bool {
         let is_namespace = key.kind == Kind::Namespace;
         key.app == self.spec.app
+            && !self.spec.has_typo
             && match &self.spec.scope {
                 Scope::Whole => true,
                 Scope::NamespaceOnly => is_namespace,
@@ -155,6 +161,9 @@ pub struct Demands {
     /// The objects that each placement wants, with their versions.
     pub wants: BTreeMap<(String, Spot), u64>,
     pub stays: BTreeMap<Spot, Reason>,
+    /// The data that each placement may delete at once. A person has deleted that very object, its Namespace or the
+    /// placement, or has evicted the placement.
+    pub given_up: BTreeSet<(String, Spot)>,
 }
 
 #[derive(Debug, Default)]
@@ -207,7 +216,27 @@ impl Model {
         let is_missing = |kind: &Kind| {
             self.flags.excludes(*kind) || *kind == Kind::Widget && self.is_crd_missing
         };
-        placement.spec.is_namespaced() && self.kinds[&placement.spec.app].iter().any(is_missing)
+        let spec = &placement.spec;
+        match spec.scope {
+            Scope::Parts(_) => self.kinds[&spec.app].iter().any(is_missing),
+            Scope::Whole => spec.app == OPERATOR && is_missing(&Kind::Definition),
+            Scope::NamespaceOnly => false,
+        }
+    }
+
+    /// Makes or corrects a typo in the selectors of a placement.
+    pub fn set_typo(&mut self, name: &str, has_typo: bool) {
+        let held = self.matched(&self.placements[name]).cloned().collect();
+        let placement = self.placement(name);
+        (placement.held, placement.spec.has_typo) = (held, has_typo);
+    }
+
+    /// Whether a placement selects nothing, while something that it has selected exists on the hub.
+    pub fn may_be_held(&self, placement: &Placement) -> bool {
+        let exists = |key: &Key| self.objects.contains_key(key);
+        placement.is_live()
+            && self.matched(placement).next().is_none()
+            && placement.ever_matched.iter().any(exists)
     }
 
     /// The objects that the selectors match, regardless of flags and overrides.
@@ -255,8 +284,12 @@ impl Model {
         if self.anybody_may_want(spot) {
             return false;
         }
+        let is_held = placement.held.contains(key)
+            && target.selected == Selected::Yes
+            && self.effect(member, key) != Some(Effect::Delete);
         match (placement.life, placement.spec.protection) {
             (Life::Orphaned, _) => true,
+            (Life::Live, _) if is_held => true,
             (_, Protection::Off) => false,
             (Life::Deleted, _) => true,
             (_, Protection::All) => target.evicted.is_none(),
@@ -286,6 +319,10 @@ impl Model {
         for name in &names {
             let matched: Vec<Key> = self.matched(&self.placements[name]).cloned().collect();
             self.placement(name).ever_matched.extend(matched);
+            let is_gone = |key| self.objects.get(key).is_none_or(|it: &Object| it.is_lost);
+            if self.placements[name].held.iter().any(is_gone) {
+                self.placement(name).held.clear();
+            }
         }
         for (name, member) in pairs() {
             let selected = self.selected(&self.placements[name], member);
@@ -326,7 +363,10 @@ impl Model {
         if placement.life == Life::Orphaned {
             Reason::Orphaned
         } else if !self.asks_for(placement, spot) {
-            Reason::Protected
+            match placement.is_protected() {
+                true => Reason::Protected,
+                false => Reason::Held,
+            }
         } else if self.objects[key].is_lost {
             Reason::KindDeleted
         } else if self.flags.excludes_object(key) || self.is_invalid(placement) {
@@ -336,10 +376,20 @@ impl Model {
         }
     }
 
+    /// Whether a person has deleted an object on the hub. To take it out of an envelope is only an edit.
+    fn is_deleted(&self, key: &Key) -> bool {
+        !self.has_app(&key.app) || !key.is_packed() && !self.objects.contains_key(key)
+    }
+
     pub fn demands(&self) -> Demands {
         let mut demands = Demands::default();
         for (name, placement) in &self.placements {
             for (member, target) in &placement.targets {
+                let is_ended = placement.life == Life::Deleted || target.evicted.is_some();
+                let data = target.ever.iter().filter(|key| key.may_hold_data());
+                let given_up = data.filter(|key| is_ended || self.is_deleted(key));
+                let given_up = given_up.map(|key| (name.clone(), (*member, key.clone())));
+                demands.given_up.extend(given_up);
                 for (key, entry) in &target.entries {
                     let spot = (*member, key.clone());
                     let reason = self.reason(placement, &spot);
@@ -372,7 +422,9 @@ impl Model {
                     (Life::Deleted, _) => false,
                     (_, Protection::All) => target.evicted != Some(Selected::No),
                     (_, Protection::True) => is_selected,
-                    (_, Protection::Off) => is_selected && is_unplaceable,
+                    (_, Protection::Off) => {
+                        is_selected && (is_unplaceable || self.may_be_held(placement))
+                    }
                 }
         };
         key.is_kept()
@@ -393,7 +445,8 @@ impl Model {
             let keys = self.matched(one).filter(|key| key.kind != Kind::Namespace);
             let mut spots = keys.flat_map(|key| MEMBERS.map(|member| (member, key.clone())));
             spots.any(|spot| {
-                let may_hold = other.is_protected() && other.targets[spot.0].ever.contains(&spot.1);
+                let may_hold = (other.is_protected() || self.may_be_held(other))
+                    && other.targets[spot.0].ever.contains(&spot.1);
                 self.may_want(one, &spot) && (may_hold || self.may_want(other, &spot))
             })
         });

@@ -8,9 +8,14 @@ use windlass_sim::text;
 pub const PLACEMENT_API: &str = "placement.kubernetes-fleet.io/v1beta1";
 pub const WIDGET_CRD: &str =
     "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/widgets.example.com";
+/// The app that has the operator of Databases, and their CRD.
+pub const OPERATOR: &str = "app-operator";
+/// The operator's finalizer.
+pub const FINALIZER: &str = "example.com/database";
+const DATABASES: &str = "databases.example.com";
 /// The values of the label `part`, by which ResourcePlacements select objects.
 pub const PARTS: [&str; 2] = ["front", "back"];
-/// The part that an app's envelope belongs to.
+/// The part that an app's envelopes belong to.
 pub const PACKED_PART: &str = "back";
 /// The number of replicas that an override sets.
 pub const OVERRIDDEN_REPLICAS: u64 = 3;
@@ -25,12 +30,16 @@ pub enum Kind {
     Deployment,
     StatefulSet,
     Widget,
+    /// A custom resource with an operator.
+    Database,
+    /// The CustomResourceDefinition of Databases.
+    Definition,
     Envelope,
 }
 
 impl Kind {
     /// The kinds that are delivered to member clusters.
-    pub const PLACED: [Self; 7] = [
+    pub const PLACED: [Self; 9] = [
         Self::Namespace,
         Self::Claim,
         Self::Secret,
@@ -38,6 +47,8 @@ impl Kind {
         Self::Deployment,
         Self::StatefulSet,
         Self::Widget,
+        Self::Database,
+        Self::Definition,
     ];
 
     /// Group, version and kind.
@@ -50,6 +61,8 @@ impl Kind {
             Self::Deployment => ("apps", "v1", "Deployment"),
             Self::StatefulSet => ("apps", "v1", "StatefulSet"),
             Self::Widget => ("example.com", "v1", "Widget"),
+            Self::Database => ("example.com", "v1", "Database"),
+            Self::Definition => ("apiextensions.k8s.io", "v1", "CustomResourceDefinition"),
             Self::Envelope => (
                 "placement.kubernetes-fleet.io",
                 "v1beta1",
@@ -102,11 +115,25 @@ impl Key {
         Self::new(app, Kind::Namespace, app)
     }
 
+    pub fn operator() -> Self {
+        Self::new(OPERATOR, Kind::Deployment, "operator")
+    }
+
+    pub fn definition() -> Self {
+        Self::new(OPERATOR, Kind::Definition, DATABASES)
+    }
+
+    /// The claim that the operator creates for a Database.
+    pub fn owned_claim(&self) -> Self {
+        Self::new(&self.app, Kind::Claim, &format!("owned-by-{}", self.name))
+    }
+
     /// The key of an object on a cluster, if it is in an app and the cluster did not create it for every namespace.
     pub fn of(kind: Kind, object: &Value) -> Option<Self> {
         let name = text(object, "/metadata/name");
         let app = match kind {
             Kind::Namespace => name,
+            Kind::Definition if name == DATABASES => OPERATOR,
             _ => text(object, "/metadata/namespace"),
         };
         (app.starts_with("app-") && name != "kube-root-ca.crt").then(|| Self::new(app, kind, name))
@@ -125,13 +152,44 @@ impl Key {
         );
         match self.kind {
             Kind::Namespace => namespace,
+            Kind::Definition => format!(
+                "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/{}",
+                self.name
+            ),
             kind => format!("{namespace}/{}/{}", kind.plural(), self.name),
         }
     }
 
-    /// Whether the object is in its app's envelope.
+    /// Whether the object is in one of its app's envelopes.
     pub fn is_packed(&self) -> bool {
         self.name.starts_with("packed")
+    }
+
+    /// The kind by which placements select the object.
+    pub fn selected_as(&self) -> Kind {
+        match self.is_packed() {
+            true => Kind::Envelope,
+            false => self.kind,
+        }
+    }
+
+    /// Whether the object never leaves its envelope, which can't be empty.
+    pub fn is_anchor(&self) -> bool {
+        ["packed", "packed-apart"].contains(&&*self.name)
+    }
+
+    pub fn may_hold_data(&self) -> bool {
+        matches!(self.kind, Kind::Claim | Kind::Database)
+    }
+
+    /// Whether the claim never gets a volume.
+    pub fn is_never_bound(&self) -> bool {
+        self.name.starts_with("files")
+    }
+
+    /// Whether the operator created the object on a cluster.
+    pub fn is_owned_claim(&self) -> bool {
+        self.name.starts_with("owned-by-")
     }
 
     /// Whether the object has an annotation that keeps it on the clusters.
@@ -154,6 +212,7 @@ impl fmt::Display for Key {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.kind {
             Kind::Namespace => write!(f, "Namespace {}", self.app),
+            Kind::Definition => write!(f, "CustomResourceDefinition {}", self.name),
             kind => write!(f, "{} {}/{}", kind.names().2, self.app, self.name),
         }
     }
@@ -170,6 +229,8 @@ pub struct Object {
     pub is_unsigned: bool,
     /// Whether the object was deleted together with its CustomResourceDefinition.
     pub is_lost: bool,
+    /// Whether a packed object is in the second of its app's envelopes.
+    pub is_apart: bool,
 }
 
 impl Object {
@@ -184,13 +245,14 @@ impl Object {
             Kind::Secret => json!({ "data": { "password": "c2VjcmV0" } }),
             Kind::ConfigMap => json!({ "data": { "version": self.version.to_string() } }),
             Kind::Deployment | Kind::StatefulSet => json!({ "spec": self.workload_spec(key) }),
-            Kind::Widget => json!({ "spec": { "version": self.version } }),
+            Kind::Widget | Kind::Database => json!({ "spec": { "version": self.version } }),
+            Kind::Definition => crd(Kind::Database),
         };
         manifest["apiVersion"] = json!(key.kind.api_version());
         manifest["kind"] = json!(key.kind.names().2);
         manifest["metadata"] = json!({ "name": key.name, "labels": { "part": self.part },
             "annotations": { VERSION: self.version.to_string() } });
-        if key.kind != Kind::Namespace {
+        if !matches!(key.kind, Kind::Namespace | Kind::Definition) {
             manifest["metadata"]["namespace"] = json!(key.app);
         }
         let annotations = &mut manifest["metadata"]["annotations"];
@@ -226,11 +288,12 @@ pub fn claim_spec(class: &str) -> Value {
         "resources": { "requests": { "storage": "1Gi" } } })
 }
 
-pub fn widget_crd() -> Value {
+pub fn crd(kind: Kind) -> Value {
+    let (group, _, name) = kind.names();
     let schema = json!({ "type": "object", "x-kubernetes-preserve-unknown-fields": true });
     json!({ "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
-        "metadata": { "name": "widgets.example.com" },
-        "spec": { "group": "example.com", "scope": "Namespaced", "names": { "kind": "Widget", "plural": "widgets" },
+        "metadata": { "name": kind.resource() },
+        "spec": { "group": group, "scope": "Namespaced", "names": { "kind": name, "plural": kind.plural() },
             "versions": [{ "name": "v1", "served": true, "storage": true, "schema": { "openAPIV3Schema": schema } }] } })
 }
 
@@ -255,6 +318,20 @@ pub fn is_available(workload: &Value) -> bool {
     status["observedGeneration"] == workload["metadata"]["generation"]
         && status["availableReplicas"] == *replicas
         && status["unavailableReplicas"].is_null()
+}
+
+pub fn is_bound(claim: &Value) -> bool {
+    claim["status"]["phase"] == "Bound"
+}
+
+pub fn is_terminating(object: &Value) -> bool {
+    !object["metadata"]["deletionTimestamp"].is_null()
+}
+
+/// Whether an object has the operator's finalizer.
+pub fn is_guarded(object: &Value) -> bool {
+    let finalizers = object["metadata"]["finalizers"].as_array();
+    finalizers.is_some_and(|all| all.iter().any(|it| it == FINALIZER))
 }
 
 /// The placements that an object on a cluster names as its owners.

@@ -8,7 +8,7 @@ use windlass_cluster::clock;
 
 use super::course::Course;
 use super::model::{Flags, Selected};
-use super::objects::{Key, Kind, Object, PLACEMENT_API, WIDGET_CRD, claim_spec, widget_crd};
+use super::objects::{Key, Kind, Object, PLACEMENT_API, WIDGET_CRD, claim_spec, crd};
 use super::placements::{ENVS, Policy};
 use crate::fleet::{HUB, MEMBERS, apply, ask};
 use crate::net::{Observer, once_in, one_of};
@@ -128,7 +128,7 @@ impl Course {
         while self.get(WIDGET_CRD).is_some() {
             self.sleep(10, 100).await;
         }
-        self.fleet.apply(WIDGET_CRD, &widget_crd());
+        self.fleet.apply(WIDGET_CRD, &crd(Kind::Widget));
         self.sleep(10, 3000).await;
         self.edit("has installed the CRD of Widgets", |model| {
             model.is_crd_missing = false;

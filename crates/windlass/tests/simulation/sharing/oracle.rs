@@ -2,7 +2,9 @@
 //!
 //! The oracle reads the model and the objects on the clusters. It reads no bindings and no snapshots.
 
-use std::collections::BTreeMap;
+mod data;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,10 +13,13 @@ use serde_json::Value;
 use tokio::sync::Notify;
 use windlass_cluster::clock::{self, Instant};
 
+use self::data::Placed;
+pub use self::data::RETENTION;
 use super::finding::{Class, Finding};
 use super::model::{Demands, Model, Reason, Spot};
 use super::objects::{
-    Key, Kind, OVERRIDDEN_REPLICAS, Object, immutable_field_of, is_available, owners_of, version_of,
+    Key, Kind, OVERRIDDEN_REPLICAS, Object, immutable_field_of, is_available, is_bound,
+    is_terminating, owners_of, version_of,
 };
 use crate::fleet::{Fleet, HUB};
 use crate::net::{Observer, Write};
@@ -31,6 +36,9 @@ const NOTICED: Duration = Duration::from_secs(30);
 pub struct Seen {
     pub object: Arc<Value>,
     created: Instant,
+    /// Since when the object is a bound claim, or owns one.
+    bound: Option<Instant>,
+    placed: Placed,
 }
 
 /// A write to a cluster that the oracle has not judged yet.
@@ -47,6 +55,14 @@ pub struct State {
     /// The faults between the hub and each member's agent.
     links: Outages,
     pub seen: BTreeMap<Spot, Seen>,
+    /// The Databases with the operator's finalizer, including those that are being deleted, and since when they have it.
+    guarded: BTreeMap<Spot, Instant>,
+    /// The Databases that got their finalizer while the operator's deletion was under way.
+    pub stranded: BTreeSet<Spot>,
+    /// When the hubs were last killed.
+    pub restarted: Option<Instant>,
+    /// Whether a whole retention has passed since the last mistake.
+    pub is_retention_over: bool,
     /// The first violation.
     pub finding: Option<Finding>,
     /// The model's requirements over time, each with its start time.
@@ -90,6 +106,12 @@ impl Oracle {
         self.state.lock()
     }
 
+    /// Called when a cluster's own controller has changed it.
+    pub fn changed(&self, member: &'static str) {
+        self.state().pending.entry(member).or_default();
+        self.has_writes.notify_one();
+    }
+
     /// Checks a cluster after every write to it.
     pub async fn watch(&self, fleet: &Fleet) {
         loop {
@@ -108,6 +130,7 @@ impl State {
     /// Applies a user's change to the model.
     pub fn edit(&mut self, change: impl FnOnce(&mut Model)) {
         self.note_deliveries();
+        self.note_placed_data();
         change(&mut self.model);
         self.model.refresh();
         self.history
@@ -158,7 +181,8 @@ impl State {
                 .filter(|seen| seen.object["metadata"]["uid"] == *uid)
             {
                 Some(seen) => {
-                    seen.created = before.created;
+                    (seen.created, seen.placed) = (before.created, before.placed);
+                    seen.bound = seen.bound.map(|now| before.bound.unwrap_or(now));
                     let lost = self.lost_override(&spot, &before, seen);
                     self.finding = self.finding.take().or(lost);
                 }
@@ -166,9 +190,14 @@ impl State {
             }
         }
         self.seen.append(&mut found);
+        self.note_finalizers(fleet, member);
         for (spot, before) in gone {
             let sent = cause(&writes, &spot.1).map_or_else(clock::monotonic, |write| write.sent);
             let finding = self.judge(&spot, &before, sent);
+            if spot.1 == Key::operator() {
+                let guarded = self.guarded.keys().filter(|(of, _)| *of == member);
+                self.stranded.extend(guarded.cloned());
+            }
             self.finding = self.finding.take().or(finding);
         }
     }
@@ -219,12 +248,17 @@ impl State {
         let (member, key) = spot;
         let (class, why) = if key.is_kept() || key.is_foreign() || key.is_stateful_claim() {
             self.judge_untouchable(spot, before, sent)?
-        } else if self.is_replaced(key, before) {
+        } else if key.is_owned_claim() {
+            let (_, database) = self.database_of(member, before)?;
+            (Class::ClaimLost, format!("{database} owns it"))
+        } else if self.is_replaced(key, before) || self.has_raced_its_crd(spot, before, sent) {
             return None;
         } else if let Some(reason) = self.must_stay(spot, before, sent) {
             self.explain(reason, spot, before, sent)
         } else {
-            self.judge_order(spot, before, sent)?
+            self.judge_data(spot, before, sent)
+                .or_else(|| self.judge_operator(spot, sent))
+                .or_else(|| self.judge_order(spot, before, sent))?
         };
         let ago = sent.elapsed().as_secs_f64();
         let text = format!(
@@ -275,6 +309,10 @@ impl State {
         let (class, why) = match reason {
             Reason::Wanted => return self.explain_wanted(spot, before, sent),
             Reason::Protected => (Class::Other, "its placement protects it"),
+            Reason::Held => (
+                Class::EmptySelectionDeletes,
+                "a typo lets its placement select nothing",
+            ),
             Reason::Orphaned => (
                 Class::CascadeOrphan,
                 "its placement was deleted with --cascade=orphan",
@@ -378,7 +416,8 @@ impl State {
         if self.outages.last_clear(member, now) < now {
             return None;
         }
-        let waits_for_workloads = matches!(key.kind, Kind::ConfigMap | Kind::Secret | Kind::Claim);
+        let waits_for_workloads = key.kind != Kind::Namespace;
+        let serves = !matches!(key.kind, Kind::ConfigMap | Kind::Secret | Kind::Claim);
         self.rest_of_version(owner, spot, before, sent)?
             .into_iter()
             .find_map(|(other, version)| {
@@ -405,6 +444,8 @@ impl State {
                     seen.is_none() && is_unsigned && self.model.clusters[member].refuses;
                 let class = if is_refused {
                     Class::PruneAfterRefusal
+                } else if serves && seen.is_some() {
+                    Class::WorkloadDeletedFirst
                 } else {
                     Class::Other
                 };
@@ -419,34 +460,45 @@ impl State {
     }
 }
 
-/// The write that made an object disappear: its own deletion, that of its Namespace or its owner, or any other write.
+/// The write that made an object disappear: its own deletion, that of its Namespace, CRD or owner, or any other write.
 fn cause<'a>(writes: &'a [Pending], key: &Key) -> Option<&'a Pending> {
     let (own, namespace) = (key.path(), Key::namespace(&key.app).path());
     writes.iter().min_by_key(|write| match &write.deletes {
         Some(path) if *path == own => 0,
         Some(path) if *path == namespace => 1,
+        Some(path) if key.kind == Kind::Database && *path == Key::definition().path() => 1,
         Some(path) if path.contains("/appliedworks/") => 2,
         _ => 3,
     })
 }
 
-/// The objects of apps on a cluster. An object that is being deleted counts as gone.
+/// The objects of apps on a cluster. An object that is being deleted counts as gone, and so do the resources of such a
+/// CRD.
 fn objects_on(fleet: &Fleet, member: &'static str) -> BTreeMap<Spot, Seen> {
+    let (now, server) = (clock::monotonic(), fleet.server(member));
+    let mut claims = server.objects(&Kind::Claim.resource());
+    claims.retain(|claim| is_bound(claim));
     let mut found = BTreeMap::new();
     for kind in Kind::PLACED {
-        for object in fleet.server(member).objects(&kind.resource()) {
-            if let Some(key) =
-                Key::of(kind, &object).filter(|_| object["metadata"]["deletionTimestamp"].is_null())
-            {
-                found.insert(
-                    (member, key),
-                    Seen {
-                        object,
-                        created: clock::monotonic(),
-                    },
-                );
+        for object in server.objects(&kind.resource()) {
+            if let Some(key) = Key::of(kind, &object).filter(|_| !is_terminating(&object)) {
+                let uid = &object["metadata"]["uid"];
+                let mut claims = claims.iter().map(|claim| &claim["metadata"]);
+                let has_data = key.may_hold_data()
+                    && claims
+                        .any(|it| it["uid"] == *uid || it["ownerReferences"][0]["uid"] == *uid);
+                let seen = Seen {
+                    object,
+                    created: now,
+                    bound: has_data.then_some(now),
+                    placed: Placed::at_creation(),
+                };
+                found.insert((member, key), seen);
             }
         }
+    }
+    if !found.contains_key(&(member, Key::definition())) {
+        found.retain(|(_, key), _| key.kind != Kind::Database);
     }
     found
 }

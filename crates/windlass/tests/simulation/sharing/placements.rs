@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::objects::{Key, Kind, OVERRIDDEN_REPLICAS, PLACEMENT_API};
+use super::objects::{Key, Kind, OPERATOR, OVERRIDDEN_REPLICAS, PARTS, PLACEMENT_API};
 
 pub const PROTECTION: &str = "windlass.dev/deletion-protection";
 /// The values of the clusters' label `env`.
@@ -13,7 +13,7 @@ pub const ENVS: [&str; 2] = ["prod", "test"];
 /// The part of its app that a placement selects.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Scope {
-    /// A ClusterResourcePlacement of the Namespace with its contents.
+    /// A ClusterResourcePlacement of the Namespace with its contents. The operator's also selects its CRD.
     Whole,
     /// A ClusterResourcePlacement of the Namespace alone.
     NamespaceOnly,
@@ -69,9 +69,27 @@ pub struct Spec {
     pub policy: Policy,
     pub protection: Protection,
     pub max_unavailable: u64,
+    /// Whether a typo keeps all selectors from matching.
+    pub has_typo: bool,
 }
 
 impl Spec {
+    pub fn new(app: &str, scope: Scope, policy: Policy) -> Self {
+        Self {
+            app: app.to_owned(),
+            scope,
+            policy,
+            protection: Protection::Off,
+            max_unavailable: 1,
+            has_typo: false,
+        }
+    }
+
+    /// Whether the placement selects all parts of an app, and could do without some.
+    pub fn is_divisible(&self) -> bool {
+        self.app != OPERATOR && [Scope::Whole, Scope::Parts(PARTS.into())].contains(&self.scope)
+    }
+
     pub fn is_namespaced(&self) -> bool {
         matches!(self.scope, Scope::Parts(_))
     }
@@ -96,8 +114,14 @@ impl Spec {
     /// Builds the placement's manifest. A ResourcePlacement has one selector for each of `kinds`.
     pub fn manifest(&self, name: &str, kinds: &BTreeSet<Kind>) -> Value {
         let mut namespace = Kind::Namespace.selector();
-        namespace["name"] = json!(self.app);
+        let typed = |word: &str| format!("{word}{}", if self.has_typo { "x" } else { "" });
+        namespace["name"] = json!(typed(&self.app));
         let selectors = match &self.scope {
+            Scope::Whole if self.app == OPERATOR => {
+                let mut definition = Kind::Definition.selector();
+                definition["name"] = json!(typed(&Key::definition().name));
+                vec![namespace, definition]
+            }
             Scope::Whole => vec![namespace],
             Scope::NamespaceOnly => {
                 namespace["selectionScope"] = json!("NamespaceOnly");
@@ -106,7 +130,7 @@ impl Spec {
             Scope::Parts(parts) => kinds.iter().map(|kind| {
                 let mut selector = kind.selector();
                 selector["labelSelector"] =
-                    json!({ "matchExpressions": [{ "key": "part", "operator": "In", "values": parts }] });
+                    json!({ "matchExpressions": [{ "key": typed("part"), "operator": "In", "values": parts }] });
                 selector
             }).collect(),
         };

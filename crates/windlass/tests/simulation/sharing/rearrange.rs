@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::course::Course;
 use super::model::{Life, Placement};
-use super::objects::{Object, PARTS};
+use super::objects::{OPERATOR, Object, PARTS};
 use super::placements::{ENVS, PROTECTION, Policy, Protection, Scope, Spec};
 use crate::fleet::{HUB, MEMBERS, ask};
 use crate::net::{once_in, one_of};
@@ -23,15 +23,20 @@ impl Course {
         let spec = Spec {
             app: app.to_owned(),
             scope: Scope::Whole,
-            policy: self.any_policy(),
+            policy: match app == OPERATOR && !once_in(&mut self.random, 4) {
+                true => Policy::All(None),
+                false => self.any_policy(),
+            },
             protection: if is_protected {
                 one_of(&mut self.random, &protections)
             } else {
                 Protection::Off
             },
             max_unavailable: one_of(&mut self.random, &[1, 3]),
+            has_typo: false,
         };
         let scopes = match self.random.below(5) {
+            _ if app == OPERATOR => vec![Scope::Whole],
             0 => vec![Scope::NamespaceOnly, parts(&PARTS)],
             1 => vec![Scope::NamespaceOnly, parts(&PARTS[..1]), parts(&PARTS[1..])],
             _ => vec![Scope::Whole],
@@ -79,14 +84,22 @@ impl Course {
         self.fleet.apply(&path, &manifest);
     }
 
-    fn set_scope(&self, name: &str, scope: Scope) {
+    pub fn set_typo(&self, name: &str, has_typo: bool) {
+        let verb = if has_typo { "mistypes" } else { "corrects" };
+        self.edit(&format!("{verb} the selectors of {name}"), |model| {
+            model.set_typo(name, has_typo);
+        });
+        self.write_placement(name);
+    }
+
+    pub fn set_scope(&self, name: &str, scope: Scope) {
         self.edit(&format!("lets {name} select {scope:?}"), |model| {
             model.placement(name).spec.scope = scope;
         });
         self.write_placement(name);
     }
 
-    fn set_policy(&self, name: &str, policy: Policy) {
+    pub fn set_policy(&self, name: &str, policy: Policy) {
         self.edit(&format!("gives {name} the policy {policy:?}"), |model| {
             model.placement(name).set_policy(policy);
         });
@@ -144,7 +157,9 @@ impl Course {
     }
 
     pub fn orphan(&mut self) -> Option<()> {
-        let (name, spec) = self.any_placement(|spec| spec.protection == Protection::Off)?;
+        // A later placement would adopt the operator's CRD, and so not answer for its resources.
+        let (name, spec) =
+            self.any_placement(|spec| spec.protection == Protection::Off && spec.app != OPERATOR)?;
         self.edit(&format!("deletes {name} with --cascade=orphan"), |model| {
             model.placement(&name).life = Life::Orphaned;
         });
@@ -175,20 +190,26 @@ impl Course {
         Some(())
     }
 
-    /// Moves some of a placement's objects to a new ResourcePlacement.
+    /// Moves some of a placement's objects to a new ResourcePlacement. Half of the users narrow the old one first.
     pub async fn split(&mut self) -> Option<()> {
-        let (name, spec) =
-            self.any_placement(|spec| [Scope::Whole, parts(&PARTS)].contains(&spec.scope))?;
+        let (name, spec) = self.any_placement(Spec::is_divisible)?;
         let (stays, moves) = match spec.scope {
             Scope::Whole => (Scope::NamespaceOnly, parts(&PARTS)),
             _ => (parts(&PARTS[..1]), parts(&PARTS[1..])),
         };
-        self.create_placement(Spec {
+        let successor = Spec {
             scope: moves,
             ..spec
-        });
-        self.pause().await;
-        self.set_scope(&name, stays);
+        };
+        if once_in(&mut self.random, 2) {
+            self.create_placement(successor);
+            self.pause().await;
+            self.set_scope(&name, stays);
+        } else {
+            self.set_scope(&name, stays);
+            self.long_pause().await;
+            self.create_placement(successor);
+        }
         Some(())
     }
 
@@ -244,32 +265,5 @@ impl Course {
         let (name, _) = self.any_placement(|spec| fits(&spec.policy))?;
         self.set_policy(&name, policy);
         Some(())
-    }
-
-    /// Makes a typo in a policy, often during a cluster's outage. Most users correct it before their next step.
-    pub async fn mistype(&mut self) -> Option<()> {
-        let (name, spec) = self.any_placement(|_| true)?;
-        if !once_in(&mut self.random, 3) {
-            let member = self.any_member();
-            self.outage(member).await;
-        }
-        self.set_policy(&name, spec.policy.mistyped());
-        self.mistyped.insert(name, spec.policy);
-        if !once_in(&mut self.random, 4) {
-            match once_in(&mut self.random, 8) {
-                true => self.sleep(300_000, 340_000).await,
-                false => self.pause().await,
-            }
-            self.correct_typos();
-        }
-        Some(())
-    }
-
-    pub fn correct_typos(&mut self) {
-        for (name, policy) in std::mem::take(&mut self.mistyped) {
-            if self.read(|model| model.placements[&name].is_live()) {
-                self.set_policy(&name, policy);
-            }
-        }
     }
 }
