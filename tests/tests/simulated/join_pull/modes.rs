@@ -1,7 +1,7 @@
 //! `migrate` installs and removes our agent.
 
 use windlass_api::labels::DELIVERY;
-use windlass_tests::eventually;
+use windlass_tests::{condition, eventually};
 
 use super::leaving::agent_objects;
 use super::{
@@ -103,4 +103,51 @@ pub(super) fn placement_deleted_during_a_migration_leaves_no_work() {
     fleet.kubectl("hub", "delete crp app --timeout=60s");
     assert_eq!(works(), "");
     assert!(exists(&fleet, "hub", ACCOUNT), "the migration has ended");
+}
+
+pub(super) fn migrations_neither_wait_for_a_retention_nor_end_it() {
+    let fleet = set_up("pull-modes-retained", 1);
+    install(&fleet, "join member-1 --pull");
+    let claim = "pvc data -n app";
+    fleet.apply(
+        "hub",
+        "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data, namespace: app},
+          spec: {accessModes: [ReadWriteOnce], storageClassName: a, resources: {requests: {storage: 1Gi}}}}",
+    );
+    eventually("the claim is placed", || exists(&fleet, MEMBER, claim));
+    let bound = r#"--subresource status --type merge -p {"status":{"phase":"Bound"}}"#;
+    fleet.kubectl(MEMBER, &format!("patch {claim} {bound}"));
+    let nowhere = r#"{"spec":{"policy":{"affinity":{"clusterAffinity":{"requiredDuringSchedulingIgnoredDuringExecution":
+        {"clusterSelectorTerms":[{"labelSelector":{"matchLabels":{"no":"cluster"}}}]}}}}}}"#;
+    let nowhere: String = nowhere.split_whitespace().collect();
+    fleet.kubectl("hub", &format!("patch crp app --type merge -p {nowhere}"));
+    let record = || {
+        fleet.get(
+            "hub",
+            "clusterresourcebindings",
+            "{.items[*].metadata.annotations}",
+        )
+    };
+    eventually("the cluster only retains", || record().contains("remains"));
+    let state = || {
+        fleet.get(
+            MEMBER,
+            claim,
+            "{.metadata.uid} {.metadata.deletionTimestamp}",
+        )
+    };
+    let before = state();
+
+    run(&fleet, "migrate member-1 --to push --timeout 50", MEMBER).unwrap();
+    fleet.kill_agent(MEMBER);
+    assert_eq!(state(), before);
+    install(&fleet, "migrate member-1 --to pull");
+    assert_eq!(state(), before);
+
+    let message = condition(&fleet, "app", "DataRetained", "message");
+    let mut words = message.split(' ');
+    let confirmed = words.find(|word| word.starts_with("windlass.dev/delete-retained="));
+    let confirmed = confirmed.unwrap_or_else(|| panic!("no advice in {message:?}"));
+    fleet.kubectl("hub", &format!("annotate crp app {confirmed}"));
+    eventually("the claim is deleted", || !exists(&fleet, MEMBER, claim));
 }
