@@ -109,12 +109,14 @@ impl WaveApplier<'_> {
         };
         let live = item.live.as_deref().filter(|_| !basis.absent);
         let manifest = live.map_or_else(
-            || left_to_cluster(item.manifest, None, Extent::InManifest),
+            || left_to_cluster(item.wanted(), None, Extent::InManifest),
             |live| item.manifest_for(live),
         );
         let mut object = prepared(&manifest, &self.facts.work)
             .ok_or_else(|| ApiError::Rejected("the manifest's metadata is malformed".to_owned()))?;
-        if item.is_conditional || matches!(manifest, Cow::Owned(_)) {
+        let depends_on_live =
+            matches!(manifest, Cow::Owned(_)) || item.opening.manifest().is_some();
+        if item.is_conditional || depends_on_live {
             // Make the apply conditional: the object or its ignored fields may have changed since it was read.
             object.metadata.resource_version =
                 live.and_then(|live| live.metadata.resource_version.clone());

@@ -179,7 +179,7 @@ impl Comparer<'_> {
     /// The manifest with the cluster's values in all fields that must not count as differences.
     async fn without_ignored<'m>(
         &self,
-        item: &Item<'m>,
+        item: &'m Item<'_>,
         live: &DynamicObject,
         against: Against,
     ) -> Result<Cow<'m, Manifest>, ApiError> {
@@ -196,7 +196,7 @@ impl Comparer<'_> {
             Against::Manifest => Extent::All,
             Against::DryRun { .. } => Extent::InManifest,
         };
-        Ok(ignored.with_live_values(item.manifest, live, extent))
+        Ok(ignored.with_live_values(item.wanted(), live, extent))
     }
 
     pub fn comparison_failed(&self, item: &mut Item<'_>, reason: ManifestReason, error: &ApiError) {

@@ -9,6 +9,7 @@ use windlass_render::cause::Workload;
 use crate::pass::facts::Facts;
 use crate::pass::item::{COMPARE_INTERVAL, Item, WAIT};
 use crate::pass::outcome::Desired;
+use crate::pass::webhooks::follow_webhooks;
 use crate::watch::causes::Seen;
 use crate::watch::placed::Watches;
 use crate::watch::unmarked::{Coverage, Read};
@@ -97,7 +98,8 @@ pub(crate) async fn follow(
         let reports_drift = !item.is_unmarked && (item.is_conditional || item.listed_as.is_some());
         reports_drift && is_unwatched(watchers, item)
     };
-    match watchers
+    let soon = follow_webhooks(&watchers.unmarked.endpoints, facts.work_name(), items);
+    let again = match watchers
         .unmarked
         .follow(facts.work_name(), facts.digest, &reads)
         .await
@@ -105,5 +107,6 @@ pub(crate) async fn follow(
         Coverage::Complete => items.iter().any(needs_polling).then_some(COMPARE_INTERVAL),
         Coverage::Unwatched => Some(COMPARE_INTERVAL),
         Coverage::Raced => Some(WAIT),
-    }
+    };
+    again.into_iter().chain(soon).min()
 }

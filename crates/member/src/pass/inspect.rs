@@ -15,6 +15,7 @@ use crate::pass::facts::Facts;
 use crate::pass::item::{Item, Todo};
 use crate::pass::planner::Planner;
 use crate::pass::resolve::resolve;
+use crate::pass::webhooks::close_served;
 use crate::watch::unmarked::Cached;
 use crate::watch::watchers::Watchers;
 
@@ -64,6 +65,9 @@ impl Inspector<'_> {
                 planner.decide(item, Ok(None));
             }
         }
+        self.inspect_live(items, |_| true).await?;
+        let endpoints = &self.watchers.unmarked.endpoints;
+        close_served(endpoints, self.facts.work_name(), items).await;
         self.inspect_live(items, |_| true).await?;
         self.inspect_differences(items).await?;
         leave_to_autoscalers(self.connection.writer.client(), &planner, items).await;

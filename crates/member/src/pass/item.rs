@@ -28,6 +28,7 @@ use crate::rules::ignored::{self, Ignored};
 use crate::rules::inventory::digest_of;
 use crate::rules::jobs::JobState;
 use crate::rules::marks::{annotation, as_json, has_hash_of, state_of};
+use crate::rules::webhooks::{self, Opening};
 use crate::watch::memory::{Comparison, Memory};
 
 /// How long to wait for another object before the next pass, if no change is reported.
@@ -70,6 +71,8 @@ pub(crate) struct Item<'a> {
     pub ordinal: usize,
     pub manifest: &'a Manifest,
     pub ignored: Ignored,
+    /// The manifest's webhooks that fail open for now.
+    pub opening: Opening,
     /// How the object differs from the manifest, if they were compared.
     pub comparison: Option<Comparison>,
     /// The list in which the status shows the differences.
@@ -110,6 +113,7 @@ pub(crate) fn items(desired: &Desired) -> Vec<Item<'_>> {
             ordinal,
             manifest,
             ignored: Ignored::of(manifest, &desired.ignored, &scaled),
+            opening: Opening::of(manifest, &desired.manifests),
             comparison: None,
             listed_as: None,
             is_conditional: false,
@@ -243,10 +247,34 @@ impl Item<'_> {
         decide(&case)
     }
 
+    /// The manifest to apply now. It differs from the placement's while a new webhook fails open.
+    pub fn wanted(&self) -> &Manifest {
+        self.opening.manifest().unwrap_or(self.manifest)
+    }
+
+    /// Lets the webhooks that fail open on an existing object continue to do so.
+    pub fn follow_opening(&mut self, live: &DynamicObject, facts: &Facts) {
+        if self.opening.is_empty() {
+            return;
+        }
+        // The inventory shows if the real manifest was applied, so no edit of the object brings the open form back.
+        let real = self.manifest.digest;
+        let is_closed = facts.inventory.get(self.id()).is_some_and(|entry| {
+            let is_real = |digest| real.is(digest) || self.ignored.digest(real).is(digest);
+            entry.uid == live.metadata.uid && digest_of(entry).is_some_and(is_real)
+        });
+        match is_closed {
+            true => self.opening.clear(),
+            false => self.opening.follow(self.manifest, Some(live)),
+        }
+    }
+
     /// The manifest with the live object's values in the ignored fields.
     pub fn manifest_for(&self, live: &DynamicObject) -> Cow<'_, Manifest> {
-        self.ignored
-            .with_live_values(self.manifest, live, Extent::InManifest)
+        let (wanted, extent) = (self.wanted(), Extent::InManifest);
+        let mut sent = self.ignored.with_live_values(wanted, live, extent);
+        webhooks::enforce(&mut sent, wanted, live);
+        sent
     }
 
     /// Whether [`Self::manifest_for`] needs the managed fields of the live object.
@@ -256,20 +284,20 @@ impl Item<'_> {
 
     /// Digest of the desired content: the manifest without the fields that the placement leaves to the cluster.
     pub fn digest(&self) -> Digest {
-        self.ignored.digest(self.manifest.digest)
+        self.ignored.digest(self.wanted().digest)
     }
 
     /// Whether an entry of the inventory records that this manifest was applied.
     pub fn is_recorded_in(&self, entry: &AppliedResourceMeta) -> bool {
         digest_of(entry)
-            .is_some_and(|digest| self.manifest.digest.is(digest) || self.digest().is(digest))
+            .is_some_and(|digest| self.wanted().digest.is(digest) || self.digest().is(digest))
     }
 
     /// The digest for the item's inventory entry. If drift is kept, the manifest's own digest comes first, so that a
     /// change of the ignore rules doesn't look like a new manifest.
     pub fn record(&self, apply: EffectiveApply) -> String {
         match apply.keeps_drift() && self.ignored.has_rules() {
-            true => format!("{}/{}", self.manifest.digest, self.digest()),
+            true => format!("{}/{}", self.wanted().digest, self.digest()),
             false => self.digest().to_string(),
         }
     }
@@ -278,7 +306,7 @@ impl Item<'_> {
     /// not enough: `kubectl replace` removes it, and `kubectl rollout undo` restores an older one.
     pub fn was_applied_to(&self, live: &DynamicObject, facts: &Facts) -> bool {
         let entry = facts.inventory.get(self.id());
-        has_hash_of(live, self.manifest)
+        has_hash_of(live, self.wanted())
             || entry
                 .is_some_and(|entry| entry.uid == live.metadata.uid && self.is_recorded_in(entry))
             || annotation(live, labels::SPEC_HASH)
@@ -339,9 +367,10 @@ impl Item<'_> {
     pub fn outcome(&self) -> ManifestOutcome {
         let live = self.live.as_deref();
         let problem = self.problem.clone().or_else(|| self.drift_problem());
-        let available = match (&problem, &self.verdict) {
+        let verdict = self.opening.wait().map(Availability::NotYet);
+        let available = match (&problem, verdict.or_else(|| self.verdict.clone())) {
             (Some(_), _) => None,
-            (None, Some(verdict)) => Some(verdict.clone()),
+            (None, Some(verdict)) => Some(verdict),
             (None, None) => live.map(|live| assess(self.id(), live)),
         };
         ManifestOutcome {

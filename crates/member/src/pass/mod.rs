@@ -19,3 +19,4 @@ pub mod report;
 mod report_only;
 mod resolve;
 mod share;
+mod webhooks;

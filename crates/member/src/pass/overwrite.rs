@@ -44,7 +44,7 @@ pub(crate) async fn overwrite(
         return connection.applier.apply(what).await;
     };
     let additions = |live: &DynamicObject| {
-        Additions::of(item.manifest, what.object, live, &item.ignored.managers)
+        Additions::of(item.wanted(), what.object, live, &item.ignored.managers)
     };
     // The cache has no managed fields, which are also the only source of the keys of a custom resource's lists.
     let needs_managers = live.metadata.managed_fields.is_none()

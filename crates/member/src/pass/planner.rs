@@ -48,6 +48,9 @@ impl Planner<'_> {
             return;
         };
         item.live = self.watches.get(kind, &item.manifest.id);
+        if let Some(live) = item.live.clone() {
+            item.follow_opening(&live, self.facts);
+        }
         item.ignored.is_scaled = self.memory.is_scaled(item.id()) && item.divided_field().is_none();
         let now = clock::monotonic();
         let held = self
@@ -99,7 +102,7 @@ impl Planner<'_> {
         let is_ours = existing.is_ours();
         let has_ended =
             JobState::of(item.id(), live).is_some_and(|state| state != JobState::Unfinished);
-        if is_ours && has_ended && is_going(live) && has_hash_of(live, item.manifest) {
+        if is_ours && has_ended && is_going(live) && has_hash_of(live, item.wanted()) {
             item.todo = Todo::Nothing;
             return;
         }
@@ -113,7 +116,7 @@ impl Planner<'_> {
         // Only the server knows whether an apply would remove what others have added to a list.
         let is_doubtful = || {
             if_changed == Action::Restore
-                && has_hash_of(live, item.manifest)
+                && has_hash_of(live, item.wanted())
                 && first_difference(&item.manifest_for(live), live).is_none()
         };
         let is_clean = is_ours && self.is_clean(item, live);
@@ -143,7 +146,7 @@ impl Planner<'_> {
                     .map_or(Content::Equal, |_| Content::Changed)
             } else if is_clean && basis.note.is_none() && basis.migration.is_none() {
                 Content::Equal
-            } else if has_hash_of(live, item.manifest) {
+            } else if has_hash_of(live, item.wanted()) {
                 Content::Changed
             } else {
                 Content::Outdated
@@ -264,6 +267,7 @@ impl Planner<'_> {
             Ok(Some(live)) => Arc::new(live),
         };
         item.live = Some(Arc::clone(&live));
+        item.follow_opening(&live, self.facts);
         if !self.shares(item) {
             self.decide_existing(item, &live);
         }
@@ -345,9 +349,12 @@ impl Planner<'_> {
         }
         let entry = self.facts.inventory.get(item.id());
         // The object existed before with its applied content, so somebody has deleted it.
-        let was_there =
-            entry.is_some_and(|entry| entry.uid.is_some() && item.is_recorded_in(entry));
-        let found = if was_there {
+        let was_there = |item: &Item<'_>| {
+            entry.is_some_and(|entry| entry.uid.is_some() && item.is_recorded_in(entry))
+        };
+        let had_real_manifest = was_there(item);
+        item.opening.follow(item.manifest, None);
+        let found = if had_real_manifest || was_there(item) {
             Found::Deleted
         } else {
             Found::Nothing

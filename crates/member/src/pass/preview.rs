@@ -105,7 +105,15 @@ impl Previewer<'_> {
         };
         let mut items = items(self.desired);
         match self.question {
-            Question::Differences => read_all(&inspector, &mut items).await?,
+            Question::Differences => {
+                read_all(&inspector, &mut items).await?;
+                // With ReportDiff, nothing would ever give such a webhook its real policy.
+                for item in items.iter_mut().filter(|_| !facts.apply.reports_diff()) {
+                    if let Some(live) = item.live.clone() {
+                        item.follow_opening(&live, facts);
+                    }
+                }
+            }
             Question::Delivery => {
                 inspector.resolve(&mut items).await?;
                 inspector.inspect(&mut items).await?;

@@ -7,6 +7,7 @@
 //! | a list or a map that has only one owner | the complete value |
 //! | an empty map that others have filled | an empty map |
 //! | fields that the server sets, owners, and the hub's marks | nothing |
+//! | the policy of a new webhook that fails open for now | `Fail` |
 
 use kube::core::DynamicObject;
 use serde_json::{Map, Value, json};
@@ -15,6 +16,7 @@ use windlass_api::labels;
 use windlass_status::managed_fields::{lookup, unite};
 
 use crate::rules::marks::{FIELD_MANAGER, UNSENT_ANNOTATIONS, as_json};
+use crate::rules::webhooks::without_opening;
 
 /// The manifest from which an object was applied; none if this manager owns nothing in it. `live` has its
 /// managedFields.
@@ -37,7 +39,8 @@ pub fn manifest_of(live: &DynamicObject) -> Option<Value> {
     if ours.is_empty() {
         return None;
     }
-    let whole = as_json(live);
+    let mut whole = as_json(live);
+    without_opening(&mut whole);
     let mut manifest = owned(&ours, &theirs, &whole);
     let map = manifest.as_object_mut()?;
     map.remove("status");

@@ -62,7 +62,7 @@ pub(crate) fn needs_managers(manifest: &Manifest) -> bool {
     has_webhooks(&manifest.id) || empty_certificates(manifest).next().is_some()
 }
 
-fn has_webhooks(id: &ManifestId) -> bool {
+pub(crate) fn has_webhooks(id: &ManifestId) -> bool {
     id.group == ADMISSION && id.kind.ends_with("WebhookConfiguration")
 }
 

@@ -20,3 +20,4 @@ pub(crate) mod stamps;
 pub mod subset;
 pub mod takeover;
 pub mod waves;
+pub(crate) mod webhooks;

@@ -4,6 +4,8 @@
 //! metadata only, while a Work needs it. A change of an object wakes the Works that read it, and they read it again.
 //! Until then, what they read stays valid.
 
+pub(crate) mod endpoints;
+
 use std::collections::HashMap;
 use std::sync::Arc;
 
@@ -19,12 +21,15 @@ use windlass_cluster::{Cache, CacheOptions, Change};
 use windlass_render::manifest::ManifestId;
 use windlass_status::digest::Digest;
 
+use self::endpoints::Endpoints;
 use crate::rules::schema::counts_generations;
 use crate::watch::placed::{AT_ONCE, SYNC_TIMEOUT, Wake, gvk, key_of};
 
 type Meta = PartialObjectMeta<DynamicObject>;
 
 pub(crate) struct Unmarked {
+    /// The endpoints that new webhooks wait for. A selector matches just these.
+    pub endpoints: Endpoints,
     client: Client,
     wake: Wake,
     kinds: Mutex<HashMap<GroupVersionKind, Kind>>,
@@ -81,6 +86,7 @@ pub(crate) enum Coverage {
 impl Unmarked {
     pub fn new(client: Client, wake: Wake) -> Self {
         Self {
+            endpoints: Endpoints::new(client.clone(), Arc::clone(&wake)),
             client,
             wake,
             kinds: Mutex::default(),
@@ -124,11 +130,13 @@ impl Unmarked {
 
     /// Forgets a deleted Work.
     pub fn end(&self, work: &str) {
+        self.endpoints.keep_only(work, &[]);
         self.kinds.lock().retain(|_, kind| kind.set(work, None));
     }
 
     /// Ends all watches.
     pub fn stop(&self) {
+        self.endpoints.stop();
         self.kinds
             .lock()
             .values()

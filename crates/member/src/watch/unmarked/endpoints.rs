@@ -1,0 +1,177 @@
+//! Watches on the endpoints of the Services that new webhooks wait for ([`crate::rules::webhooks`]). Each covers one
+//! Service, and exists only during the wait.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::api::discovery::v1::EndpointSlice;
+use kube::core::{ApiResource, DynamicObject};
+use kube::runtime::watcher;
+use kube::{Api, Client};
+use parking_lot::Mutex;
+use windlass_cluster::{ApiError, Cache, CacheOptions, Change};
+
+use crate::rules::webhooks::{Backend, has_ready_endpoint, is_ready_pod};
+use crate::watch::placed::{AT_ONCE, SYNC_TIMEOUT, Wake};
+
+/// The objects that can show whether a Service has a ready endpoint.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Source {
+    Slices,
+    Pods,
+}
+
+impl Source {
+    fn is_ready(self, object: &DynamicObject) -> bool {
+        match self {
+            Self::Slices => has_ready_endpoint(object),
+            Self::Pods => is_ready_pod(object),
+        }
+    }
+}
+
+/// What a source shows of a Service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Shown {
+    Ready,
+    NotReady,
+    /// There is no such object, or the cluster refuses to list them.
+    Nothing,
+    /// The watch does not work at the moment.
+    Unknown,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct Query {
+    source: Source,
+    namespace: String,
+    labels: String,
+}
+
+impl Query {
+    fn of(source: Source, backend: &Backend) -> Self {
+        let pairs = backend.selector.iter();
+        let pairs: Vec<_> = pairs.map(|(key, value)| format!("{key}={value}")).collect();
+        Self {
+            source,
+            namespace: backend.service.namespace.clone().unwrap_or_default(),
+            labels: match source {
+                Source::Slices => format!("kubernetes.io/service-name={}", backend.service.name),
+                Source::Pods => pairs.join(","),
+            },
+        }
+    }
+}
+
+enum Watch {
+    Running(Cache<DynamicObject>),
+    /// The cluster has refused the list. The watch has ended, so that it does not retry.
+    Refused,
+}
+
+impl Drop for Watch {
+    fn drop(&mut self) {
+        if let Self::Running(cache) = self {
+            cache.stop();
+        }
+    }
+}
+
+pub(crate) struct Endpoints {
+    client: Client,
+    wake: Wake,
+    by_work: Mutex<HashMap<String, HashMap<Query, Watch>>>,
+}
+
+impl Endpoints {
+    pub fn new(client: Client, wake: Wake) -> Self {
+        Self {
+            client,
+            wake,
+            by_work: Mutex::default(),
+        }
+    }
+
+    /// What a source shows now. Until [`Self::keep_only`] ends the watch, a ready endpoint wakes the Work.
+    pub async fn look(&self, work: &str, source: Source, backend: &Backend) -> Shown {
+        let query = Query::of(source, backend);
+        let Some(cache) = self.join(work, &query) else {
+            return Shown::Nothing;
+        };
+        let first_list = async {
+            tokio::select! {
+                biased;
+                () = cache.wait_synced() => {}
+                () = cache.wait_failing(true) => {}
+            }
+        };
+        drop(tokio::time::timeout(SYNC_TIMEOUT, first_list).await);
+        let (failure, objects) = (cache.failure(), cache.list());
+        match failure {
+            _ if objects.iter().any(|object| source.is_ready(object)) => Shown::Ready,
+            // The hub always needs the right to read Pods, so that refusal is expected to end.
+            Some(ApiError::Rejected(_) | ApiError::NotFound(_)) if source == Source::Slices => {
+                if let Some(watches) = self.by_work.lock().get_mut(work) {
+                    watches.insert(query, Watch::Refused);
+                }
+                Shown::Nothing
+            }
+            Some(_) => Shown::Unknown,
+            None if !cache.is_synced() => Shown::Unknown,
+            None if objects.is_empty() => Shown::Nothing,
+            None => Shown::NotReady,
+        }
+    }
+
+    /// Ends the watches of a Work, except those for some Services.
+    pub fn keep_only(&self, work: &str, awaited: &[&Backend]) {
+        let mut by_work = self.by_work.lock();
+        let Some(watches) = by_work.get_mut(work) else {
+            return;
+        };
+        watches.retain(|query, _| {
+            let mut queries = awaited.iter().map(|it| Query::of(query.source, it));
+            queries.any(|needed| needed == *query)
+        });
+        if watches.is_empty() {
+            by_work.remove(work);
+        }
+    }
+
+    /// Ends all watches.
+    pub fn stop(&self) {
+        self.by_work.lock().clear();
+    }
+
+    fn join(&self, work: &str, query: &Query) -> Option<Cache<DynamicObject>> {
+        let mut by_work = self.by_work.lock();
+        let watches = by_work.entry(work.to_owned()).or_default();
+        let start = || Watch::Running(self.start(work, query));
+        match watches.entry(query.clone()).or_insert_with(start) {
+            Watch::Running(cache) => Some(cache.clone()),
+            Watch::Refused => None,
+        }
+    }
+
+    fn start(&self, work: &str, query: &Query) -> Cache<DynamicObject> {
+        let (source, work, wake) = (query.source, work.to_owned(), Arc::clone(&self.wake));
+        let on_change = move |change: &Change<DynamicObject>| {
+            // Without the last slice, another source decides.
+            if change.new.as_ref().is_none_or(|new| source.is_ready(new)) {
+                wake(&work, AT_ONCE);
+            }
+        };
+        let options = CacheOptions {
+            on_change: Arc::new(on_change),
+            ..Default::default()
+        };
+        let resource = match source {
+            Source::Slices => ApiResource::erase::<EndpointSlice>(&()),
+            Source::Pods => ApiResource::erase::<Pod>(&()),
+        };
+        let api = Api::namespaced_with(self.client.clone(), &query.namespace, &resource);
+        let labelled = watcher::Config::default().labels(&query.labels);
+        Cache::start("endpoints", api, labelled, options)
+    }
+}
