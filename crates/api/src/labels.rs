@@ -177,6 +177,15 @@ pub const ADDON_REPOSITORY: &str = "addons.windlass.dev/repository";
 pub const DELETION_PROTECTION: &str = "windlass.dev/deletion-protection";
 /// Annotation of a placed object: it stays on the clusters, whatever happens to it on the hub.
 pub const KEEP: &str = "windlass.dev/keep";
+/// On an object on a member: when it could first have been deleted, while it is retained because it holds data.
+#[doc(hidden)]
+pub const RETAINED_SINCE: &str = "windlass.dev/retained-since";
+/// On a placement: a time. The objects that were retained by then are deleted without further delay.
+#[doc(hidden)]
+pub const DELETE_RETAINED: &str = "windlass.dev/delete-retained";
+/// On a binding: what its cluster last reported about the placement's data, as JSON. Only delivery writes it.
+#[doc(hidden)]
+pub const DATA: &str = "windlass.dev/data";
 /// Helm's annotation. The value `keep` has the effect of [`KEEP`].
 pub const HELM_RESOURCE_POLICY: &str = "helm.sh/resource-policy";
 /// On a binding: an eviction deletes it. The value says whether its cluster had a taint then.

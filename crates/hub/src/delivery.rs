@@ -8,7 +8,9 @@
 
 mod agent;
 pub(crate) mod clock;
+mod data;
 mod demand;
+mod dependents;
 mod health_rules;
 pub mod kept;
 mod migrate;
@@ -27,7 +29,7 @@ use windlass_api::placement::ReportBackStrategy;
 use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, finalizers, labels, names};
 use windlass_cluster::clock::precise_now;
-use windlass_cluster::{ApiError, Writer};
+use windlass_cluster::{ApiError, Discovery, Writer};
 use windlass_member::{Desired, Outcome};
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::refused::UNCHANGED;
@@ -47,12 +49,14 @@ use windlass_plan::works::meta::parent_of as owner_of;
 use windlass_plan::works::names as works;
 use windlass_render::Confinement;
 use windlass_render::cause::Diagnoses;
+use windlass_render::data::DEFAULT_RETENTION;
 use windlass_render::manifest::Manifest;
 use windlass_render::parent::{Parent, Rival};
 use windlass_status::digest::Digest;
 
 use self::agent::Sending;
 use self::demand::{Occasion, Watched};
+use self::dependents::Waiting;
 use self::health_rules::Chosen;
 use crate::caches::BY_CLUSTER;
 use crate::contents::Contents;
@@ -77,6 +81,10 @@ pub struct Delivery {
     confinement: Confinement,
     pull: Pull,
     watched: Watched,
+    waiting: Waiting,
+    discovery: Discovery,
+    /// How long data stays that nobody has deleted on purpose.
+    retention: Duration,
 }
 
 impl Delivery {
@@ -93,6 +101,7 @@ impl Delivery {
         let queue = world.queues.bindings.clone();
         Self {
             pull: Pull::new(world.pull.clone(), writer.clone()),
+            discovery: Discovery::new(writer.client().clone()),
             world,
             contents,
             members,
@@ -101,6 +110,17 @@ impl Delivery {
             lanes: Lanes::new(move |key| queue.add(key)),
             confinement,
             watched: Watched::default(),
+            waiting: Waiting::default(),
+            retention: DEFAULT_RETENTION,
+        }
+    }
+
+    /// Sets how long data stays, and shares the hub's knowledge of its own kinds.
+    pub(crate) fn retaining(self, retention: Duration, discovery: Discovery) -> Self {
+        Self {
+            discovery,
+            retention,
+            ..self
         }
     }
 
@@ -142,6 +162,7 @@ impl Delivery {
         self.world.awaited.forget(key);
         self.pull.forget(key);
         self.lanes.skip(key);
+        self.wake_dependencies(key);
         Next::Event
     }
 
@@ -292,7 +313,7 @@ impl Delivery {
         }
         let mut outcome = match named {
             Ok(work_name) => match member
-                .deliver_among(&desire(work_name), &known, &demand)
+                .deliver_among(&desire(work_name), &known, &(Arc::clone(&demand) as _))
                 .await
             {
                 Ok(outcome) => outcome,
@@ -304,6 +325,9 @@ impl Delivery {
             },
         };
         let diagnoses = work.map(|work| member.diagnoses(&work)).unwrap_or_default();
+        let binding = self
+            .record_data(&binding, demand.take_data().as_ref())
+            .await?;
         rules.hold(&binding, digest, &mut outcome.manifests);
         self.report(&binding, &content, (digest, &rules), &outcome, &diagnoses)
             .await

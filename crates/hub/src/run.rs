@@ -17,6 +17,7 @@ use windlass_cluster::lease::unused;
 use windlass_cluster::process::{Controllers, Identity, Process, ProcessError, Setup, Tasks};
 use windlass_cluster::{ConnectError, ConnectOptions, Discovery, Rate, Writer, testing};
 use windlass_plan::selection::rules::{ApiFilter, FilterError};
+use windlass_render::data::DEFAULT_RETENTION;
 
 use crate::addons::addon::AddonActor;
 use crate::addons::repository::RepositoryActor;
@@ -144,8 +145,43 @@ pub async fn run_in_context(
     context: Option<&str>,
     shutdown: impl Future<Output = ()> + Send,
 ) -> Result<(), HubError> {
-    let files = Files::of_process(options.kubeconfig.as_deref(), context);
-    run_until(options, files, Box::pin(shutdown)).await
+    let settings = Settings {
+        context: context.map(str::to_owned),
+        ..Settings::default()
+    };
+    run_with(options, settings, shutdown).await
+}
+
+/// The options that [`HubOptions`] can't get without breaking its users.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub struct Settings {
+    /// A context of the kubeconfig other than the current one.
+    pub context: Option<String>,
+    /// How long data stays on a cluster that nobody has deleted on purpose. Zero turns that off.
+    pub data_retention: Duration,
+}
+
+impl Default for Settings {
+    fn default() -> Self {
+        Self {
+            context: None,
+            data_retention: DEFAULT_RETENTION,
+        }
+    }
+}
+
+/// As [`run`], with more options.
+///
+/// # Errors
+/// As [`run`].
+#[doc(hidden)]
+pub async fn run_with(
+    options: HubOptions,
+    settings: Settings,
+    shutdown: impl Future<Output = ()> + Send,
+) -> Result<(), HubError> {
+    run_until(options, settings, Box::pin(shutdown)).await
 }
 
 /// The body of [`run`]. It has no type parameters and is not inlined, so that a crate that starts a hub does not
@@ -153,17 +189,18 @@ pub async fn run_in_context(
 #[inline(never)]
 fn run_until(
     options: HubOptions,
-    files: Files,
+    settings: Settings,
     shutdown: BoxFuture<'_, ()>,
 ) -> BoxFuture<'_, Result<(), HubError>> {
-    Box::pin(work_until(options, files, shutdown))
+    Box::pin(work_until(options, settings, shutdown))
 }
 
 async fn work_until(
     options: HubOptions,
-    files: Files,
+    settings: Settings,
     shutdown: BoxFuture<'_, ()>,
 ) -> Result<(), HubError> {
+    let files = Files::of_process(options.kubeconfig.as_deref(), settings.context.as_deref());
     let identity = Identity {
         field_manager: FIELD_MANAGER,
         reporter: REPORTER,
@@ -193,7 +230,7 @@ async fn work_until(
     // The commands and the dashboard look for the lease only in the hub's namespace.
     let renews_lease = options.leader_election.is_some() && namespace == HUB_NAMESPACE;
     let client = process.setup.client.clone();
-    let hub = Hub::new(options, &process, world)?;
+    let hub = Hub::new(options, &settings, &process, world)?;
     let work = process.run(&hub, shutdown);
     let result = match renews_lease {
         true => work.await,
@@ -218,7 +255,12 @@ struct Hub {
 
 impl Hub {
     /// Creates the actors and wires them together, without starting them.
-    fn new(options: HubOptions, process: &Process, world: World) -> Result<Self, HubError> {
+    fn new(
+        options: HubOptions,
+        settings: &Settings,
+        process: &Process,
+        world: World,
+    ) -> Result<Self, HubError> {
         let (setup, writer) = (&process.setup, process.writer.clone());
         let client = setup.client.clone();
         let policy = MemberPolicy {
@@ -253,7 +295,7 @@ impl Hub {
             writer.clone(),
             resources.clone(),
             contents.clone(),
-            discovery,
+            discovery.clone(),
             Arc::clone(&filter),
             Arc::new(renderer),
         );
@@ -271,14 +313,17 @@ impl Hub {
             repositories: RepositoryActor::new(world.clone(), writer.clone()),
             addons,
             checks: CheckActor::new(world.clone(), writer.clone(), &setup.registry)?,
-            delivery: Arc::new(Delivery::new(
-                world.clone(),
-                contents,
-                members.clone(),
-                writer.with_concurrency(PARALLEL_WRITES),
-                report_back,
-                confinement,
-            )),
+            delivery: Arc::new(
+                Delivery::new(
+                    world.clone(),
+                    contents,
+                    members.clone(),
+                    writer.with_concurrency(PARALLEL_WRITES),
+                    report_back,
+                    confinement,
+                )
+                .retaining(settings.data_retention, discovery),
+            ),
             world,
             members,
             actor,

@@ -28,6 +28,7 @@ mod changes;
 mod classes;
 mod moves;
 mod pull;
+mod retainers;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -65,6 +66,7 @@ use windlass_rollout::is_over;
 use windlass_status::processing::reachable_since;
 
 use self::changes::{bindings_concerned, delivery_differs, may_have_clock, status_alone};
+use self::retainers::Retainers;
 use crate::caches::addons::AddonCaches;
 use crate::caches::overrides::Overrides;
 use crate::caches::overrides::cached::Cached;
@@ -182,7 +184,7 @@ impl Triggers {
 
     /// Handles changes of bindings.
     pub fn binding(&self) -> OnChange<Binding> {
-        let this = self.clone();
+        let (this, retainers) = (self.clone(), Retainers::default());
         Arc::new(move |change| {
             let queues = &this.queues;
             this.observer.binding_changed(change);
@@ -193,6 +195,9 @@ impl Triggers {
             this.dependency_progressed(change);
             if this.is_delivery_due(change) {
                 enqueue(&queues.bindings, change.key.clone(), change.initial);
+            }
+            for retainer in retainers.concerned(change) {
+                queues.bindings.add(retainer);
             }
             for parent in caches::overrides::dropped(change) {
                 queues.overrides.add(parent);

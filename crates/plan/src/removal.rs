@@ -5,14 +5,17 @@
 //! counts after somebody has removed the placement's finalizer.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::member::MemberCluster;
+use windlass_api::moves::is_moving_away;
 use windlass_api::placement::{DeletePropagationPolicy, RolloutStrategy, RolloutStrategyType};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
 use windlass_api::{finalizers, labels};
+use windlass_render::data::{DataRecord, Retention};
 use windlass_render::deletion::Cause;
 use windlass_status::defaults::rollout_type;
 
@@ -71,6 +74,58 @@ pub fn cause(mode: RemovalMode, placement: Option<&Placement>, binding: &Binding
     } else {
         Cause::Deselected
     }
+}
+
+/// How long an object stays if its removal would delete a bound claim or a volume. `length` is the hub's
+/// `--data-retention`.
+#[doc(hidden)]
+#[must_use]
+pub fn retention(
+    cause: Cause,
+    placement: Option<&Placement>,
+    binding: &Binding,
+    length: Duration,
+) -> Retention {
+    let is_deselected = binding.spec.state == BindingState::Unscheduled
+        && !binding.annotations().contains_key(labels::EVICTED);
+    let cause = match cause {
+        // A placement that is missing is no proof that somebody has deleted it.
+        Cause::PlacementDeleted if placement.is_none() && is_deselected => Cause::Deselected,
+        cause => cause,
+    };
+    match cause {
+        Cause::Deselected if is_moving_away(binding) => Retention::Unlimited,
+        Cause::Removed | Cause::Override | Cause::Deselected if !length.is_zero() => {
+            let confirmed = placement.and_then(|it| it.annotations().get(labels::DELETE_RETAINED));
+            Retention::Limited {
+                seconds: length.as_secs().max(1),
+                confirmed: confirmed.and_then(|text| text.trim().parse().ok()),
+            }
+        }
+        _ => Retention::Off,
+    }
+}
+
+/// Whether the placements that this one depends on must stay on a binding's cluster, because its own objects are about
+/// to be deleted there. They don't wait for a removal that is held, or that waits for them.
+#[doc(hidden)]
+#[must_use]
+pub fn goes_first(placement: &Placement, binding: &Binding, cluster: &MemberCluster) -> bool {
+    let is_deleted = placement.metadata.deletion_timestamp.is_some();
+    let protection = placement.annotations().get(labels::DELETION_PROTECTION);
+    let is_rolling =
+        rollout_type(placement.spec.strategy.as_ref()) != RolloutStrategyType::External;
+    let is_unscheduled = binding.spec.state == BindingState::Unscheduled;
+    let leaves = if cluster.metadata.deletion_timestamp.is_some() {
+        true
+    } else if is_deleted {
+        protection.is_none_or(|value| value == "false")
+    } else if binding.metadata.deletion_timestamp.is_some() {
+        is_unscheduled
+    } else {
+        is_unscheduled && is_rolling && protection.is_none_or(|value| value != "all")
+    };
+    leaves && DataRecord::of(binding).remains.is_none()
 }
 
 /// Records a placement's strategy on one of its bindings.
@@ -242,6 +297,42 @@ mod tests {
                 propagation_policy: Some(policy),
             }),
             ..Default::default()
+        }
+    }
+
+    #[test]
+    fn only_removals_that_nobody_has_asked_for_retain_data() {
+        let (placement, minute) = (Placement::default(), Duration::from_secs(60));
+        let mut deselected = Binding::default();
+        give_up(&mut deselected);
+        let mut moved = deselected.clone();
+        let mark = (windlass_api::moves::MOVES_TO.to_owned(), "east".to_owned());
+        moved.annotations_mut().extend([mark]);
+        let (seconds, confirmed) = (60, None);
+        let limited = Retention::Limited { seconds, confirmed };
+        let (exists, off) = (Some(&placement), Retention::Off);
+        for (cause, placement, binding, length, expected) in [
+            (Cause::Removed, exists, &deselected, minute, limited),
+            (Cause::Override, exists, &deselected, minute, limited),
+            (Cause::Deselected, exists, &deselected, minute, limited),
+            (Cause::Deselected, exists, &deselected, Duration::ZERO, off),
+            (
+                Cause::Deselected,
+                exists,
+                &moved,
+                Duration::ZERO,
+                Retention::Unlimited,
+            ),
+            (Cause::PlacementDeleted, exists, &moved, minute, off),
+            (Cause::PlacementDeleted, None, &deselected, minute, limited),
+            (Cause::Evicted, exists, &deselected, minute, off),
+            (Cause::Purged, exists, &deselected, minute, off),
+        ] {
+            assert_eq!(
+                retention(cause, placement, binding, length),
+                expected,
+                "{cause:?}"
+            );
         }
     }
 

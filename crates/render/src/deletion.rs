@@ -18,20 +18,39 @@
 //! | may be wanted by a placement that has not decided yet | hold |
 //! | is protected from this cause | hold |
 //! | is dropped by a version that is not applied yet | hold |
-//! | holds data, or is a ConfigMap or Secret, and is dropped by a version whose workloads are not available yet | hold |
+//! | holds data, and is dropped by a version whose workloads are not available yet | hold |
+//! | serves, or is needed by what serves, and is dropped by such a version, unless it may go first | hold |
+//! | is configuration that an unfinished Pod refers to | hold |
 //! | must outlive objects that are not deleted yet | hold |
+//! | would take a claim or volume with it, and the hub has chosen the removal | hold; release if its placement leaves |
+//! | is needed by a retained object, and would take no bound claim or volume with it | hold |
 //! | is a Namespace or CRD whose contents are unknown | inspect, and decide again |
 //! | is a Namespace or CRD with objects that must stay | release |
 //! | is a Namespace or CRD that contains somebody else's objects | hold |
+//! | would take a bound claim or a volume with it, and its retention has not ended | retain; from then on, hold |
+//! | is needed by a retained object, or contains one | hold |
 //! | any other | delete |
+
+mod hold;
+mod kinds;
 
 use std::fmt;
 
+use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use windlass_api::{ObjectKey, labels};
 
+pub use self::hold::Hold;
+use self::kinds::serves;
+#[doc(hidden)]
+pub use self::kinds::{contains, is_configuration, is_definition, restricts};
+pub use self::kinds::{holds_data, is_container, is_job, is_workload};
+use crate::data::{Retention, Volumes};
 use crate::manifest::{ManifestId, is_own};
+
+/// How far the clocks of two clusters may differ.
+const MAX_CLOCK_SKEW: SignedDuration = SignedDuration::from_mins(10);
 
 /// Why an object is deleted. These are the only causes. A hub flag, a hub upgrade, a deleted CustomResourceDefinition,
 /// a new UID or an outdated decision never deletes an object.
@@ -141,6 +160,9 @@ pub enum Contents {
     Foreign(String),
     /// The contents include an object that belongs to another placement.
     Placed(String),
+    /// The contents include an object that another placement retains.
+    #[doc(hidden)]
+    Retained(String),
 }
 
 /// The input of [`decide`] for one object.
@@ -176,6 +198,33 @@ pub struct Case<'a> {
     pub protection: Protection,
     /// The rollout progress of the placement's other objects.
     pub rollout: Rollout,
+    /// The object need not wait until the new version is available, for example because it is in that version's way.
+    #[doc(hidden)]
+    pub may_go_first: bool,
+    /// The name of an unfinished Pod that refers to the object.
+    #[doc(hidden)]
+    pub used_by: Option<String>,
+    /// What the cluster would delete with the object.
+    #[doc(hidden)]
+    pub volumes: Volumes,
+    /// The other claims that would be deleted with the object, with their UIDs.
+    #[doc(hidden)]
+    pub claims: Vec<(ManifestId, String)>,
+    /// How long the object stays if it would take a bound claim or a volume with it.
+    #[doc(hidden)]
+    pub retention: Retention,
+    /// When the object's retention began, if it has.
+    #[doc(hidden)]
+    pub retained_since: Option<Timestamp>,
+    /// A person has deleted this very object, or its Namespace, on the hub. Then no retention begins.
+    #[doc(hidden)]
+    pub is_deleted_on_hub: bool,
+    /// A retained object of this placement is inside the object, or needs it in order to be deleted later.
+    #[doc(hidden)]
+    pub serves_retained: bool,
+    /// The current time, for the retention.
+    #[doc(hidden)]
+    pub now: Timestamp,
 }
 
 impl<'a> Case<'a> {
@@ -203,7 +252,22 @@ impl<'a> Case<'a> {
             contents: Contents::Unknown,
             protection: Protection::Off,
             rollout: Rollout::Available,
+            may_go_first: false,
+            used_by: None,
+            volumes: Volumes::None,
+            claims: Vec::new(),
+            retention: Retention::Off,
+            retained_since: metadata["annotations"][labels::RETAINED_SINCE]
+                .as_str()
+                .and_then(|text| text.parse().ok()),
+            is_deleted_on_hub: false,
+            serves_retained: false,
+            now: Timestamp::UNIX_EPOCH,
         }
+    }
+
+    fn has_data(&self) -> bool {
+        self.holds_data || self.volumes != Volumes::None
     }
 }
 
@@ -215,6 +279,7 @@ pub struct Permit {
     uid: Option<String>,
     cause: Cause,
     holds_data: bool,
+    claims: Vec<(ManifestId, String)>,
 }
 
 impl Permit {
@@ -241,6 +306,15 @@ impl Permit {
     pub const fn holds_data(&self) -> bool {
         self.holds_data
     }
+
+    /// Returns the claims that are deleted, with their UIDs: the object itself, and those that go with it.
+    #[doc(hidden)]
+    pub fn claims(&self) -> impl Iterator<Item = (&ManifestId, &str)> {
+        let own = (&self.id, self.uid().unwrap_or_default());
+        let others = self.claims.iter().map(|(id, uid)| (id, uid.as_str()));
+        let all = std::iter::once(own).chain(others);
+        all.filter(|(id, _)| id.kind == "PersistentVolumeClaim")
+    }
 }
 
 /// The result of [`decide`].
@@ -257,71 +331,14 @@ pub enum Verdict {
     Hold(Hold),
     /// Fill in [`Case::contents`], and decide again.
     Inspect,
-}
-
-/// Why an object stays with its placement for now.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Hold {
-    /// The object must not be deleted to change an immutable field.
-    Immutable,
-    /// A later version of the same placement contains the object.
-    Wanted,
-    /// The given placement may want the object.
-    Undecided(ObjectKey),
-    /// The object also has the given owner.
-    CoOwned(String),
-    /// The object is already being deleted.
-    Terminating,
-    /// The placement has deletion protection.
-    Protected,
-    /// The new version is not applied yet.
-    NotApplied,
-    /// The workloads of the new version are not available yet.
-    NotAvailable,
-    /// Objects that depend on this one still exist.
-    Dependents,
-    /// The Namespace or CRD contains the given object, which no placement created.
-    Contents(String),
-    /// The Namespace or CRD contains the given object, which belongs to another placement.
-    Placed(String),
-}
-
-impl Hold {
-    /// Returns a message that names the object, why it stays, and the next step if there is one.
-    #[must_use]
-    pub fn explain(&self, id: &ManifestId) -> String {
-        match self {
-            Self::Immutable => format!("{id}, which is never deleted to change an immutable field"),
-            Self::Wanted => format!("{id}, which stays because the placement selects it again"),
-            Self::Undecided(placement) => format!(
-                "{id}, which stays until the hub knows whether placement {placement} wants it on this cluster"
-            ),
-            Self::CoOwned(owner) => format!("{id} can't be deleted: it is also owned by {owner}"),
-            Self::Terminating => format!("{id} to be gone"),
-            Self::Protected => format!(
-                "{id}, which is protected; to delete it, with any data in it, remove the annotation {} from the \
-                 placement",
-                labels::DELETION_PROTECTION
-            ),
-            Self::NotApplied => format!("{id}, which stays until the new version is applied"),
-            Self::NotAvailable => {
-                format!(
-                    "{id}, which stays until the workloads of the new version are available and updated"
-                )
-            }
-            Self::Dependents => format!("{id}, which is deleted after the objects that need it"),
-            Self::Placed(what) => format!(
-                "{id}, which holds {what} that this placement did not create but another one places; to finish, let \
-                 another placement select {id}, or delete the other placement, with its data"
-            ),
-            Self::Contents(what) => format!(
-                "{id}, which holds {what} that this placement did not create; move it, or delete it if its data is \
-                 not needed; to delete {id} with all data in it, annotate it with {}=true",
-                labels::ALLOW_CASCADE
-            ),
-        }
-    }
+    /// Record on the object that its retention begins, and leave it with the placement.
+    #[doc(hidden)]
+    Retain {
+        /// When the retention begins.
+        since: Timestamp,
+        /// When it ends.
+        until: Timestamp,
+    },
 }
 
 /// Decides what happens to an object that its placement no longer places on a cluster, or can't update there.
@@ -334,14 +351,18 @@ pub fn decide(case: &Case<'_>) -> Verdict {
         Cause::Replaced => against_recreation(case),
         _ => for_others(case, cause)
             .or_else(|| too_early(case, cause).map(Verdict::Hold))
-            .or_else(|| for_contents(case)),
+            .or_else(|| chosen_by_hub(case, cause))
+            .or_else(|| for_contents(case))
+            .or_else(|| retention(case))
+            .or_else(|| for_retained(case).map(Verdict::Hold)),
     };
     objection.unwrap_or_else(|| {
         Verdict::Delete(Permit {
             id: case.id.clone(),
             uid: case.uid.map(str::to_owned),
             cause,
-            holds_data: case.holds_data,
+            holds_data: case.has_data(),
+            claims: case.claims.clone(),
         })
     })
 }
@@ -352,7 +373,7 @@ fn against_recreation(case: &Case<'_>) -> Option<Verdict> {
         true => case.protection == Protection::All,
         false => case.protection != Protection::Off,
     };
-    if case.holds_data || case.is_kept || case.is_adopted || is_protected {
+    if case.has_data() || case.is_kept || case.is_adopted || is_protected {
         return Some(Verdict::Hold(Hold::Immutable));
     }
     (is_job(case.id) && case.has_dependents).then_some(Verdict::Hold(Hold::Dependents))
@@ -406,22 +427,72 @@ fn too_early(case: &Case<'_>, cause: Cause) -> Option<Hold> {
         Some(Hold::NotApplied)
     } else if cause.is_pruning()
         && case.rollout == Rollout::Applied
-        && (case.holds_data || is_mounted(case.id))
+        && (case.has_data() || serves(case.id) && !case.may_go_first)
     {
         Some(Hold::NotAvailable)
+    } else if let Some(pod) = case.used_by.clone().filter(|_| cause.is_pruning()) {
+        Some(Hold::InUse(pod))
     } else {
         case.has_dependents.then_some(Hold::Dependents)
+    }
+}
+
+/// A removal that nobody has asked for never deletes data.
+fn chosen_by_hub(case: &Case<'_>, cause: Cause) -> Option<Verdict> {
+    let has_data = case.volumes != Volumes::None || case.holds_data && !is_container(case.id);
+    let stays = case.retention == Retention::Unlimited && has_data;
+    stays.then_some(match cause.is_pruning() {
+        true => Verdict::Hold(Hold::RolledBack),
+        false => Verdict::Release,
+    })
+}
+
+/// This comes after every other reason to stay, so that only objects that would be deleted now get a deadline.
+fn retention(case: &Case<'_>) -> Option<Verdict> {
+    let (Retention::Limited { seconds, confirmed }, Volumes::Bound) =
+        (case.retention, case.volumes)
+    else {
+        return None;
+    };
+    // Messages show whole seconds, and a person confirms with the time from a message.
+    let now = Timestamp::from_second(case.now.as_second()).unwrap_or(case.now);
+    let since = case.retained_since.unwrap_or(now);
+    let length = SignedDuration::from_secs(i64::try_from(seconds).unwrap_or(i64::MAX));
+    let until = since.checked_add(length).unwrap_or(Timestamp::MAX);
+    // A time in the future, such as the deadline, would also confirm the next mistake.
+    let confirmed = confirmed.filter(|it| it.duration_since(now) <= MAX_CLOCK_SKEW);
+    if now >= until || confirmed.is_some_and(|confirmed| since <= confirmed) {
+        return None;
+    }
+    match case.retained_since {
+        Some(_) => Some(Verdict::Hold(Hold::Retained { since, until })),
+        None => (!case.is_deleted_on_hub).then_some(Verdict::Retain { since, until }),
+    }
+}
+
+fn for_retained(case: &Case<'_>) -> Option<Hold> {
+    match &case.contents {
+        _ if case.serves_retained => Some(Hold::ForRetained),
+        Contents::Retained(what) => Some(Hold::RetainedInside(what.clone())),
+        _ => None,
     }
 }
 
 fn for_contents(case: &Case<'_>) -> Option<Verdict> {
     match &case.contents {
         _ if !is_container(case.id) => None,
+        // It stays whatever it contains, and needs no new deadline.
+        Contents::Unknown
+            if case.serves_retained
+                && (case.volumes != Volumes::Bound || case.retained_since.is_some()) =>
+        {
+            None
+        }
         Contents::Unknown => Some(Verdict::Inspect),
         Contents::Staying => Some(Verdict::Release),
         Contents::Foreign(what) => Some(Verdict::Hold(Hold::Contents(what.clone()))),
         Contents::Placed(what) => Some(Verdict::Hold(Hold::Placed(what.clone()))),
-        Contents::Nothing => None,
+        Contents::Nothing | Contents::Retained(_) => None,
     }
 }
 
@@ -438,51 +509,6 @@ pub fn keeps<'a>(annotation: impl Fn(&str) -> Option<&'a str>) -> bool {
     annotation(labels::KEEP).is_some_and(|value| value != "false")
         || annotation(labels::HELM_RESOURCE_POLICY)
             .is_some_and(|value| value.trim().eq_ignore_ascii_case("keep"))
-}
-
-/// Whether deleting an object may delete data that the hub can't restore.
-#[must_use]
-pub fn holds_data(id: &ManifestId, object: &Value) -> bool {
-    match (id.group.as_str(), id.kind.as_str()) {
-        ("", "PersistentVolumeClaim" | "PersistentVolume")
-        | ("snapshot.storage.k8s.io", "VolumeSnapshot" | "VolumeSnapshotContent") => true,
-        ("apps", "StatefulSet") => {
-            object["spec"]["persistentVolumeClaimRetentionPolicy"]["whenDeleted"] == "Delete"
-        }
-        _ => is_container(id),
-    }
-}
-
-/// Whether an object contains others that are deleted with it.
-#[must_use]
-pub fn is_container(id: &ManifestId) -> bool {
-    matches!(
-        (id.group.as_str(), id.kind.as_str()),
-        ("", "Namespace") | ("apiextensions.k8s.io", "CustomResourceDefinition")
-    )
-}
-
-/// Whether the object is a Job of the `batch` group.
-#[must_use]
-pub fn is_job(id: &ManifestId) -> bool {
-    id.group == "batch" && id.kind == "Job"
-}
-
-/// Whether the Pods of an earlier version may still need an object.
-fn is_mounted(id: &ManifestId) -> bool {
-    id.group.is_empty() && matches!(id.kind.as_str(), "ConfigMap" | "Secret")
-}
-
-/// Whether the availability of an object shows that the Pods of the earlier version are gone. Custom resources count,
-/// because many of them run Pods.
-#[must_use]
-pub fn is_workload(id: &ManifestId) -> bool {
-    match id.group.as_str() {
-        "" => matches!(id.kind.as_str(), "Pod" | "ReplicationController"),
-        "apps" | "batch" => true,
-        "autoscaling" | "policy" => false,
-        group => !group.ends_with(".k8s.io"),
-    }
 }
 
 #[cfg(test)]

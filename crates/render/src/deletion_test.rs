@@ -36,6 +36,8 @@ fn verdict(
         Verdict::Delete(_) => "Delete".to_owned(),
         Verdict::HandOver(successor) => format!("HandOver {successor}"),
         Verdict::Hold(Hold::Undecided(placement)) => format!("Undecided {placement}"),
+        Verdict::Retain { until, .. } => format!("Retain {}", until.as_second()),
+        Verdict::Hold(Hold::Retained { until, .. }) => format!("Retained {}", until.as_second()),
         Verdict::Hold(hold) => format!("{hold:?}"),
         other => format!("{other:?}"),
     }
@@ -91,21 +93,28 @@ fn handover_is_not_blocked_by_rollout_or_protection() {
 
 #[test]
 fn pruning_waits_for_the_new_version_to_roll_out() {
+    let first = ["NotApplied", "Delete", "Delete"];
+    let last = ["NotApplied", "NotAvailable", "Delete"];
+    let admission = "admissionregistration.k8s.io/v1";
     let rows = [
-        ("apps/v1", "Deployment", ["NotApplied", "Delete", "Delete"]),
-        ("v1", "Service", ["NotApplied", "Delete", "Delete"]),
-        ("v1", "ConfigMap", ["NotApplied", "NotAvailable", "Delete"]),
-        ("v1", "Secret", ["NotApplied", "NotAvailable", "Delete"]),
-        (
-            "v1",
-            "PersistentVolumeClaim",
-            ["NotApplied", "NotAvailable", "Delete"],
-        ),
-        (
-            "example.com/v1",
-            "Secret",
-            ["NotApplied", "Delete", "Delete"],
-        ),
+        ("apps/v1", "Deployment", last),
+        ("batch/v1", "CronJob", last),
+        ("example.com/v1", "Database", last),
+        ("v1", "Service", last),
+        ("v1", "ServiceAccount", last),
+        ("rbac.authorization.k8s.io/v1", "ClusterRoleBinding", last),
+        ("networking.k8s.io/v1", "NetworkPolicy", first),
+        ("v1", "ResourceQuota", first),
+        ("v1", "LimitRange", first),
+        ("policy/v1", "PodDisruptionBudget", first),
+        (admission, "ValidatingWebhookConfiguration", first),
+        (admission, "ValidatingAdmissionPolicyBinding", first),
+        ("cilium.io/v2", "CiliumNetworkPolicy", first),
+        ("constraints.gatekeeper.sh/v1", "K8sRequiredLabels", first),
+        ("security.istio.io/v1", "PeerAuthentication", first),
+        ("v1", "ConfigMap", last),
+        ("v1", "Secret", last),
+        ("v1", "PersistentVolumeClaim", last),
     ];
     for (api_version, kind, expected) in rows {
         for cause in [Cause::Removed, Cause::Override] {
@@ -243,4 +252,116 @@ fn running_protected_kept_or_adopted_jobs_are_not_replaced() {
             "{at}"
         );
     }
+}
+
+fn at(second: i64) -> Timestamp {
+    Timestamp::from_second(second).unwrap()
+}
+
+/// Makes a case one with a bound claim and a retention of 100 s, at second 1,000.
+fn with_data(case: &mut Case<'_>) {
+    (case.volumes, case.now) = (Volumes::Bound, at(1000));
+    case.retention = Retention::Limited {
+        seconds: 100,
+        confirmed: None,
+    };
+}
+
+#[test]
+fn an_object_with_a_bound_claim_stays_until_its_retention_ends() {
+    type Change = fn(&mut Case<'_>);
+    fn confirm(case: &mut Case<'_>, second: i64) {
+        case.retained_since = Some(at(950));
+        case.retention = Retention::Limited {
+            seconds: 100,
+            confirmed: Some(at(second)),
+        };
+    }
+    #[rustfmt::skip]
+    let rows: [(Change, &str); 15] = [
+        (|_| (), "Retain 1100"),
+        (|case| case.retained_since = Some(at(901)), "Retained 1001"),
+        (|case| case.retained_since = Some(at(900)), "Delete"),
+        (|case| case.volumes = Volumes::Unbound, "Delete"),
+        (|case| case.retention = Retention::Off, "Delete"),
+        (|case| confirm(case, 950), "Delete"),
+        (|case| confirm(case, 9000), "Retained 1050"),
+        (|case| confirm(case, 949), "Retained 1050"),
+        (|case| case.is_deleted_on_hub = true, "Delete"),
+        (|case| (case.is_deleted_on_hub, case.retained_since) = (true, Some(at(950))), "Retained 1050"),
+        // The time starts when the object could first be deleted.
+        (|case| case.rollout = Rollout::Applied, "NotAvailable"),
+        (|case| (case.rollout, case.may_go_first) = (Rollout::Applied, true), "NotAvailable"),
+        (|case| case.has_dependents = true, "Dependents"),
+        // What stays anyway gets no deadline.
+        (|case| case.is_kept = true, "Release"),
+        (|case| case.protection = Protection::All, "Protected"),
+    ];
+    let database = manifest("example.com/v1", "Database");
+    for (row, (change, expected)) in rows.into_iter().enumerate() {
+        let found = verdict(&database, Cause::Removed, &[], |case| {
+            with_data(case);
+            change(case);
+        });
+        assert_eq!(found, expected, "{row}");
+    }
+}
+
+#[test]
+fn a_namespace_gets_a_deadline_only_if_it_would_be_deleted() {
+    let inside = || Contents::Retained("x".into());
+    for (contents, has_data, serves_retained, expected) in [
+        (Contents::Unknown, true, true, "Inspect"),
+        (Contents::Nothing, true, true, "Retain 1100"),
+        (Contents::Staying, true, true, "Release"),
+        (
+            Contents::Foreign("x".into()),
+            true,
+            false,
+            "Contents(\"x\")",
+        ),
+        (inside(), true, false, "Retain 1100"),
+        (inside(), false, false, "RetainedInside(\"x\")"),
+        (Contents::Unknown, false, true, "ForRetained"),
+        (Contents::Nothing, false, true, "ForRetained"),
+    ] {
+        let row = format!("{contents:?} {has_data} {serves_retained}");
+        let found = verdict(
+            &manifest("v1", "Namespace"),
+            Cause::Deselected,
+            &[],
+            |case| {
+                if has_data {
+                    with_data(case);
+                }
+                (case.contents, case.serves_retained) = (contents, serves_retained);
+            },
+        );
+        assert_eq!(found, expected, "{row}");
+    }
+}
+
+#[test]
+fn the_hub_never_deletes_a_claim_by_its_own_choice() {
+    let database = manifest("example.com/v1", "Database");
+    for (cause, volumes, expected) in [
+        (Cause::Deselected, Volumes::Bound, "Release"),
+        (Cause::Deselected, Volumes::Unbound, "Release"),
+        (Cause::Deselected, Volumes::None, "Delete"),
+        (Cause::Removed, Volumes::Bound, "RolledBack"),
+        (Cause::Replaced, Volumes::Bound, "Immutable"),
+    ] {
+        let found = verdict(&database, cause, &[], |case| {
+            (case.volumes, case.retention) = (volumes, Retention::Unlimited);
+        });
+        assert_eq!(found, expected, "{cause:?} {volumes:?}");
+    }
+}
+
+#[test]
+fn a_pod_holds_its_configuration_unless_the_placement_leaves() {
+    let config = manifest("v1", "ConfigMap");
+    let of = |cause| verdict(&config, cause, &[], |it| it.used_by = Some("p".into()));
+    assert_eq!(of(Cause::Removed), "InUse(\"p\")");
+    assert_eq!(of(Cause::PlacementDeleted), "Delete");
 }

@@ -10,9 +10,13 @@
 //!  cluster: name, labels ─────┘            or an error: cluster, object, override, rule, path
 //! ```
 
+#[doc(hidden)]
+pub mod added;
 pub mod availability;
 pub mod cause;
 pub mod confine;
+#[doc(hidden)]
+pub mod data;
 pub mod deletion;
 pub mod differences;
 mod envelope;
@@ -25,14 +29,20 @@ mod object;
 mod overrides;
 pub mod parent;
 mod patch;
+#[doc(hidden)]
+pub mod pods;
 pub mod replicas;
 pub mod report;
 pub mod revision;
 mod scope;
 mod subject;
+#[doc(hidden)]
+pub mod succession;
 #[cfg(test)]
 mod testing;
 mod variables;
+#[doc(hidden)]
+pub mod volumes;
 
 use serde_json::Value;
 use windlass_api::placement::EnvelopeIdentifier;

@@ -1,7 +1,7 @@
 //! When objects on a cluster are deleted, and when they stay (docs/end-a-placement.md). Each scenario has its own
 //! Namespace.
 
-mod agent;
+pub(crate) mod agent;
 pub(crate) mod app;
 mod hand_over;
 mod staying;

@@ -19,6 +19,7 @@ mod commands;
 mod deletions;
 mod discover;
 mod division;
+mod empty_selection;
 mod evictions;
 mod failover;
 mod fleet;
@@ -43,12 +44,16 @@ mod pulled;
 mod rebalance;
 mod recover;
 mod replicas;
+mod removal_order;
 mod restore;
+mod retention;
+mod retention_views;
 mod rollout;
 mod runs;
 mod stuck;
 mod tenants;
 mod versions;
+mod webhooks;
 
 fn main() -> std::process::ExitCode {
     windlass_tests::run_suites([
@@ -65,6 +70,7 @@ fn main() -> std::process::ExitCode {
         deletions::tests(),
         discover::tests(),
         division::tests(),
+        empty_selection::tests(),
         evictions::tests(),
         failover::tests(),
         fleet::tests(),
@@ -87,11 +93,15 @@ fn main() -> std::process::ExitCode {
         rebalance::tests(),
         recover::tests(),
         replicas::tests(),
+        removal_order::tests(),
         restore::tests(),
+        retention::tests(),
+        retention_views::tests(),
         rollout::tests(),
         runs::tests(),
         stuck::tests(),
         tenants::tests(),
         versions::tests(),
+        webhooks::tests(),
     ])
 }

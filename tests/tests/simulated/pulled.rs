@@ -11,6 +11,7 @@ pub(crate) fn tests() -> Vec<Group> {
         pulled(crate::classes::tests(), &[]),
         // `agent` is about KubeFleet's agent.
         pulled(crate::deletions::tests(), &["agent"]),
+        pulled(crate::empty_selection::tests(), &[]),
         pulled(crate::evictions::tests(), &[]),
         pulled(crate::failover::tests(), &[]),
         pulled(crate::fleet::tests(), &[]),
@@ -30,12 +31,16 @@ pub(crate) fn tests() -> Vec<Group> {
                 "mixed",
             ],
         ),
+        pulled(crate::removal_order::tests(), &[]),
         pulled(crate::restore::tests(), &["rebuilt"]),
+        pulled(crate::retention::tests(), &["kubefleet"]),
+        pulled(crate::retention_views::tests(), &[]),
         pulled(crate::rollout::tests(), &[]),
         pulled(crate::runs::tests(), &[]),
         pulled(crate::stuck::tests(), &[]),
         pulled(crate::tenants::tests(), &[]),
         pulled(crate::versions::tests(), &[]),
+        pulled(crate::webhooks::tests(), &[]),
     ];
     suites.into_iter().flatten().collect()
 }

@@ -19,6 +19,7 @@ use windlass_member::demand::{Assessment, Demand, Freshness};
 use windlass_plan::works::agent::order::Order;
 use windlass_plan::works::agent::question::{Answer, Facts, Question};
 use windlass_plan::works::agent::report::Deleted;
+use windlass_render::data::DataReport;
 use windlass_render::deletion::{Cause, Permit, Protection};
 use windlass_render::manifest::ManifestId;
 
@@ -67,6 +68,7 @@ pub(super) struct Needs {
     /// The answer was too old to act on.
     is_outdated: bool,
     pub deleted_claims: Vec<Deleted>,
+    pub data: Option<DataReport>,
 }
 
 impl Inquiry {
@@ -159,6 +161,8 @@ impl Knowledge {
         assessment.wants.clone_from(&facts.wants);
         assessment.is_kept = facts.is_kept;
         assessment.keeps_inherited = facts.keeps_inherited;
+        assessment.retention = facts.retention;
+        assessment.is_deleted_on_hub = facts.is_deleted_on_hub;
         if self.current.is_none_or(|(_, until)| now >= until) {
             assessment.freshness = Freshness::Earlier;
         }
@@ -232,8 +236,12 @@ impl Demand for HubDemand {
     }
 
     fn deleted(&self, permit: &Permit) {
-        let claim = Deleted::claim(permit);
-        self.needs.lock().deleted_claims.extend(claim);
+        let claims = Deleted::claims(permit);
+        self.needs.lock().deleted_claims.extend(claims);
+    }
+
+    fn report_data(&self, report: DataReport) {
+        self.needs.lock().data = Some(report);
     }
 
     fn ask_again(&self) {

@@ -50,17 +50,21 @@ impl Writer {
             .boxed()
     }
 
+    pub(super) async fn read_text(&self, url: &str) -> Result<String, ApiError> {
+        let request = Request::get(url)
+            .body(Vec::new())
+            .map_err(|error| ApiError::Rejected(error.to_string()))?;
+        let answer = exchange(&self.client, request, self.timeout).await;
+        answer.map_err(Failure::into_error)
+    }
+
     /// Reads an object; none if it does not exist.
     pub(super) fn read<'a>(
         &'a self,
         url: &'a str,
     ) -> BoxFuture<'a, Result<Option<String>, ApiError>> {
         Box::pin(async move {
-            let request = Request::get(url)
-                .body(Vec::new())
-                .map_err(|error| ApiError::Rejected(error.to_string()))?;
-            let answer = exchange(&self.client, request, self.timeout).await;
-            match answer.map_err(Failure::into_error) {
+            match self.read_text(url).await {
                 Ok(text) => Ok(Some(text)),
                 Err(ApiError::NotFound(_)) => Ok(None),
                 Err(error) => Err(error),

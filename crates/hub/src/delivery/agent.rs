@@ -113,7 +113,7 @@ impl Delivery {
                     surplus.retain(|work| plan.items.iter().all(|it| it.name != work.name_any()));
                     self.orders().delete(&surplus).await?;
                 }
-                let next = self.report_state(&sending, report.state).await?;
+                let next = self.report_state(&sending, *report).await?;
                 Ok(earlier(next, again))
             }
         }
@@ -163,11 +163,18 @@ impl Delivery {
     }
 
     /// Writes what the agent has reported about a version into the binding's status.
-    async fn report_state(&self, sending: &Sending<'_>, state: State) -> Result<Next, ApiError> {
-        let (binding, content, digest) = (sending.binding, sending.content, sending.digest);
+    async fn report_state(
+        &self,
+        sending: &Sending<'_>,
+        report: AgentReport,
+    ) -> Result<Next, ApiError> {
+        let (content, digest) = (sending.content, sending.digest);
+        let binding = &*self
+            .record_data(sending.binding, report.data.as_ref())
+            .await?;
         let unfit = || Some(unreadable(&binding.spec.target_cluster));
         let (mut outcome, mut diagnoses) = (Outcome::default(), Default::default());
-        match state {
+        match report.state {
             State::Kept(kept) => return self.keep_version(binding, content, digest, &kept).await,
             State::Rejected(why) => {
                 let cluster = &binding.spec.target_cluster;
@@ -257,6 +264,7 @@ impl Delivery {
         if is_done(&report) {
             self.withdraw_order(cluster, &parent(binding)).await?;
         }
+        let binding = &*self.record_data(binding, report.data.as_ref()).await?;
         // The agent retries, and its next report triggers the next reconcile.
         self.after_step(binding, step_of(cluster, report.state))
             .await?;
@@ -421,6 +429,7 @@ async fn answer(question: &Question, demand: &dyn Demand) -> Answer {
     let facts = |it: Assessment| {
         let mut facts = Facts::new(it.cause, it.wants);
         (facts.is_kept, facts.keeps_inherited) = (it.is_kept, it.keeps_inherited);
+        (facts.retention, facts.is_deleted_on_hub) = (it.retention, it.is_deleted_on_hub);
         facts
     };
     Answer::new(

@@ -8,6 +8,7 @@
 //!
 //! Whatever fails on the way counts as "undecided", and the object stays for now.
 
+mod retention;
 mod stakes;
 mod watched;
 
@@ -15,12 +16,14 @@ use std::sync::Arc;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use parking_lot::Mutex;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
 use windlass_member::demand::{Assessment, Demand};
 use windlass_plan::content::Content;
 use windlass_plan::placement::protection::level;
+use windlass_render::data::DataReport;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::parent::Parent;
@@ -42,6 +45,7 @@ pub(super) struct FleetDemand {
     binding: Arc<Binding>,
     placement: ObjectKey,
     occasion: Occasion,
+    data: Mutex<Option<DataReport>>,
 }
 
 impl Delivery {
@@ -50,17 +54,23 @@ impl Delivery {
         self: &Arc<Self>,
         binding: Arc<Binding>,
         occasion: Occasion,
-    ) -> Arc<dyn Demand> {
+    ) -> Arc<FleetDemand> {
         Arc::new(FleetDemand {
             delivery: Arc::clone(self),
             placement: parent(&binding),
             binding,
             occasion,
+            data: Mutex::default(),
         })
     }
 }
 
 impl FleetDemand {
+    /// What the apply engine has reported about the placement's data, if it got that far.
+    pub(super) fn take_data(&self) -> Option<DataReport> {
+        self.data.lock().take()
+    }
+
     fn cluster(&self) -> &str {
         &self.binding.spec.target_cluster
     }
@@ -86,6 +96,7 @@ impl FleetDemand {
     async fn fill(&self, ids: &[ManifestId], all: &mut [Assessment]) -> Result<(), ApiError> {
         for (id, assessment) in ids.iter().zip(&mut *all) {
             assessment.is_kept = self.is_kept(id).await?;
+            self.add_deletion_on_hub(id, assessment).await?;
         }
         // Every placement leaves a cluster that is purged.
         if matches!(self.occasion, Occasion::Removal(Cause::Purged)) {
@@ -167,7 +178,11 @@ impl Demand for FleetDemand {
         async move {
             let mut all: Vec<Assessment> = ids
                 .iter()
-                .map(|id| Assessment::new(self.cause(id)))
+                .map(|id| {
+                    let mut assessment = Assessment::new(self.cause(id));
+                    assessment.retention = self.retention(assessment.cause);
+                    assessment
+                })
                 .collect();
             if let Err(error) = self.fill(ids, &mut all).await {
                 tracing::debug!(%error, "can't check what the placements want");
@@ -196,8 +211,14 @@ impl Demand for FleetDemand {
     fn deleted(&self, permit: &Permit) {
         let world = &self.delivery.world;
         let placement = world.placements.get(&self.placement);
-        world
-            .observer
-            .deleted(placement.as_deref(), &self.binding, permit);
+        for (id, uid) in permit.claims() {
+            let claim = (id, uid, permit.cause());
+            let observer = &world.observer;
+            observer.claim_deleted(placement.as_deref(), &self.binding, claim);
+        }
+    }
+
+    fn report_data(&self, report: DataReport) {
+        *self.data.lock() = Some(report);
     }
 }

@@ -13,9 +13,13 @@ use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::report::{RemovalWait, Report};
 use windlass_plan::content::Content;
 use windlass_plan::shares;
+use windlass_plan::works::meta::WorkMeta;
 use windlass_plan::works::plan::{DesiredWorks, Group};
+use windlass_plan::works::retain::is_reported;
 use windlass_plan::works::withheld::is_refused;
 use windlass_plan::{removal, report_back};
+use windlass_render::data::Remains;
+use windlass_render::deletion::Hold;
 use windlass_render::manifest::Manifest;
 use windlass_render::report::ManifestOutcome;
 use windlass_render::revision::{Kept, Unknown};
@@ -23,7 +27,7 @@ use windlass_status::digest::Digest;
 
 use super::demand::Occasion;
 use super::health_rules::Chosen;
-use super::retain::report_deletions;
+use super::retain::{Verdicts, is_retention, report_deletions};
 use super::{Delivery, parent};
 use crate::mirror;
 use crate::pull::deliver::{Delivered, Removing};
@@ -64,6 +68,9 @@ impl Delivery {
             }
             Ok(Delivered::Waits(moment)) => Ok(Next::After(moment)),
             Ok(Delivered::Reported(reading)) => {
+                let binding = &*self
+                    .record_data(binding, Some(&verdicts.report(None)))
+                    .await?;
                 let copied = if self.is_mirrored(&content.placement) {
                     let works = self.pull.current(cluster, &vetted.desired);
                     let statuses = report_back::of_works(&works, manifests);
@@ -156,12 +163,8 @@ impl Delivery {
                     &*demand,
                 )
                 .await?;
-            if let Some((id, hold)) = verdicts.holds.first() {
-                let message = format!("removing; waiting for {}", hold.explain(id));
-                let next = self
-                    .removing(binding, RemovalWait::Blocked(message))
-                    .await?;
-                return Ok(verdicts.retry.map_or(next, |_| Next::Backoff(None)));
+            if !verdicts.holds.is_empty() {
+                return self.report_holds(binding, &works, &verdicts).await;
             }
             if !verdicts.staying.is_empty() {
                 self.wake_sharers(cluster, &placement);
@@ -178,6 +181,41 @@ impl Delivery {
 }
 
 impl Delivery {
+    /// Reports the objects that a removal must leave in `works` for now.
+    async fn report_holds(
+        &self,
+        binding: &Binding,
+        works: &[Arc<WorkMeta>],
+        verdicts: &Verdicts,
+    ) -> Result<Next, ApiError> {
+        let holds = || verdicts.holds.iter();
+        let blocking = holds().find(|(_, hold)| !is_retention(hold));
+        // Until the agent has seen the smaller Works, the app may still run.
+        let is_shrunk = verdicts.permits.is_empty() && works.iter().all(|work| is_reported(work));
+        let remains = match blocking {
+            None => is_shrunk.then_some(Remains::Retained),
+            Some(_) => holds()
+                .any(|(_, hold)| matches!(hold, Hold::Placed(_)))
+                .then_some(Remains::Shared),
+        };
+        let binding = &*self
+            .record_data(binding, Some(&verdicts.report(remains)))
+            .await?;
+        let first = blocking.or_else(|| holds().next());
+        let what = first.map(|(id, hold)| hold.explain(id)).unwrap_or_default();
+        let message = format!("removing; waiting for {what}");
+        if blocking.is_none() {
+            let next = self
+                .removing(binding, RemovalWait::Routine(message))
+                .await?;
+            return Ok(next.sooner(verdicts.retry));
+        }
+        let next = self
+            .removing(binding, RemovalWait::Blocked(message))
+            .await?;
+        Ok(verdicts.retry.map_or(next, |_| Next::Backoff(None)))
+    }
+
     pub(super) fn waits_for_agent(&self, cluster: &str, works: &[String]) -> RemovalWait {
         match self.members.is_silent(cluster) {
             true => RemovalWait::Blocked(format!(

@@ -7,6 +7,7 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
+use windlass_member::demand::Demand;
 use windlass_member::remove::{Progress, RemovalStep};
 use windlass_member::{Member, Removal};
 use windlass_plan::binding_status::clock::About;
@@ -83,6 +84,17 @@ impl Delivery {
             let why = Unproven::OtherPlacement;
             return self.keep_objects(binding, &placement, why).await;
         }
+        if matches!(mode, RemovalMode::Placement | RemovalMode::Purge)
+            && let Some(dependent) = self.leaving_dependent(binding)
+        {
+            let message = format!(
+                "removing; waiting for placement {dependent} to leave the cluster first, because it depends on this one"
+            );
+            self.removing(binding, RemovalWait::Routine(message))
+                .await?;
+            // No event reports that the dependent stays after all.
+            return Ok(Next::Backoff(None));
+        }
         match self.remover(binding, is_push(&known)) {
             Some(Mode::Pull) if takes_orders => {
                 Box::pin(self.remove_by_agent(binding, live.as_deref(), mode)).await
@@ -115,7 +127,13 @@ impl Delivery {
             let message = until_reachable(cluster, mode);
             return self.removing(binding, RemovalWait::Blocked(message)).await;
         };
-        let step = self.remove_from(&member, binding, live, mode).await?;
+        let occasion = Occasion::Removal(removal::cause(mode, live, binding));
+        let demand = self.demand(Arc::new(binding.clone()), occasion);
+        let step = self
+            .remove_from(&member, (binding, &*demand), live, mode)
+            .await?;
+        let data = demand.take_data();
+        let binding = &*self.record_data(binding, data.as_ref()).await?;
         // If a migration is reversed, an order that is left would bring the objects back.
         if matches!(step.removal, Removal::Done) {
             self.withdraw_order(cluster, &parent(binding)).await?;
@@ -160,7 +178,7 @@ impl Delivery {
     async fn remove_from(
         self: &Arc<Self>,
         member: &Arc<Member>,
-        binding: &Binding,
+        (binding, demand): (&Binding, &dyn Demand),
         live: Option<&Placement>,
         mode: RemovalMode,
     ) -> Result<RemovalStep, ApiError> {
@@ -171,10 +189,8 @@ impl Delivery {
             Err(error) => return Ok(Removal::Failed(error).into()),
         };
         let uid = live.and_then(ResourceExt::uid);
-        let occasion = Occasion::Removal(removal::cause(mode, live, binding));
-        let demand = self.demand(Arc::new(binding.clone()), occasion);
         Ok(member
-            .remove_among(&work, uid.as_deref(), mode, &*demand)
+            .remove_among(&work, uid.as_deref(), mode, demand)
             .await)
     }
 

@@ -8,12 +8,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::ResourceExt;
+use windlass_api::labels::RETAINED_SINCE;
 use windlass_api::{ObjectKey, names};
-use windlass_cluster::ApiError;
+use windlass_cluster::{ApiError, clock};
 use windlass_member::demand::Demand;
 use windlass_plan::placement::status::selected_before;
 use windlass_plan::works::plan::DesiredWorks;
 use windlass_plan::works::retain::{self, Carried};
+use windlass_render::data::{DataReport, Dropped, Remains, Retained};
 use windlass_render::deletion::{
     Case, Cause, Contents, Hold, Permit, Rollout, Verdict, decide, is_container,
 };
@@ -38,6 +40,8 @@ pub(super) struct Verdicts {
     pub staying: Vec<Arc<Manifest>>,
     /// The objects in `staying` that stay permanently, without a placement.
     pub kept: Vec<ManifestId>,
+    /// The objects in `staying` that hold data, and stay until a deadline.
+    pub retained: Vec<Retained>,
     /// The objects whose deletion is only postponed, with the reason.
     pub holds: Vec<(ManifestId, Hold)>,
     /// The manifests that stay permanently or for a long time, with the reason.
@@ -68,10 +72,22 @@ impl Delivery {
             let mut case = Case::new(object, demand.placement(), cause, &assessment.wants);
             case.is_kept |= assessment.is_kept;
             (case.protection, case.rollout) = (demand.protection(), rollout);
+            (case.retention, case.is_deleted_on_hub) =
+                (assessment.retention, assessment.is_deleted_on_hub);
+            (case.volumes, case.now) = (retain::volumes(manifest, &verdicts.staying), clock::now());
+            case.may_go_first =
+                rollout == Rollout::Applied && retain::may_be_in_the_way(manifest, desired);
             if is_container(&manifest.id) {
-                case.has_dependents = !verdicts.holds.is_empty();
+                let lingers =
+                    |it: &&Arc<Manifest>| verdicts.retained.iter().any(|kept| kept.id == it.id);
+                let (lingering, staying): (Vec<_>, Vec<_>) =
+                    verdicts.staying.iter().partition(lingers);
+                case.has_dependents = verdicts.holds.iter().any(|(_, hold)| !is_retention(hold));
+                case.serves_retained = lingering
+                    .iter()
+                    .any(|it| retain::contains(manifest, &it.id));
                 case.contents =
-                    retain::contents(manifest, verdicts.staying.iter().chain(desired), dropped);
+                    retain::contents(manifest, staying.into_iter().chain(desired), dropped);
             }
             if manifest.id.kind == "Namespace" && case.contents == Contents::Nothing {
                 case.contents = self.others_in(&manifest.id.name, cluster, demand.placement());
@@ -104,11 +120,33 @@ impl Delivery {
     }
 }
 
+/// Whether an object waits only for the end of a retention.
+pub(super) const fn is_retention(hold: &Hold) -> bool {
+    matches!(hold, Hold::Retained { .. } | Hold::ForRetained)
+}
+
 impl Verdicts {
-    fn add(&mut self, manifest: Arc<Manifest>, verdict: Verdict) {
+    /// What is retained. `remains` is what is left of a removal.
+    pub fn report(&self, remains: Option<Remains>) -> DataReport {
+        DataReport {
+            holdings: None,
+            dropped: Some(Dropped::new(self.retained.clone(), remains)),
+        }
+    }
+
+    fn add(&mut self, mut manifest: Arc<Manifest>, verdict: Verdict) {
         let id = manifest.id.clone();
+        let is_wanted = matches!(verdict, Verdict::HandOver(_) | Verdict::Hold(Hold::Wanted));
+        if is_wanted && manifest.object["metadata"]["annotations"][RETAINED_SINCE].is_string() {
+            manifest = retain::annotated(&manifest, RETAINED_SINCE, None);
+        }
         let (why, retry) = match verdict {
             Verdict::Delete(permit) => return self.permits.push(permit),
+            // The Work is the record of the time.
+            Verdict::Retain { since, until } => {
+                let marked = retain::annotated(&manifest, RETAINED_SINCE, Some(&since.to_string()));
+                return self.add(marked, Verdict::Hold(Hold::Retained { since, until }));
+            }
             Verdict::HandOver(heir) => {
                 let why = format!(
                     "{id}, which placement {heir} wants; the agent hands it over only when this placement is deleted or \
@@ -124,6 +162,12 @@ impl Verdicts {
                 let retry = match hold {
                     Hold::Undecided(_) => Some(SOON),
                     Hold::Wanted | Hold::Placed(_) => Some(AGAIN),
+                    Hold::Retained { since, until } => {
+                        let id = id.clone();
+                        self.retained.push(Retained { id, since, until });
+                        let left = Duration::try_from(until.duration_since(clock::now()));
+                        Some(left.unwrap_or_default() + Duration::from_secs(1))
+                    }
                     _ => None,
                 };
                 let why = (!is_routine).then(|| hold.explain(&id));
@@ -222,7 +266,8 @@ impl Delivery {
             .verdicts((cluster, demand), &all, &[], Rollout::Available)
             .await;
         // Delete the objects even while their Namespace must wait. Otherwise two placements could deadlock.
-        let waits_for_others = |hold: &Hold| matches!(hold, Hold::Placed(_) | Hold::Dependents);
+        let waits_for_others =
+            |hold: &Hold| is_retention(hold) || matches!(hold, Hold::Placed(_) | Hold::Dependents);
         if verdicts
             .holds
             .iter()

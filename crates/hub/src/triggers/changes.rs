@@ -4,6 +4,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::class::class_of;
+use windlass_api::labels::DELETE_RETAINED;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_cluster::Change;
@@ -35,7 +36,8 @@ pub(super) fn bindings_concerned(
             false => Vec::new(),
         };
     };
-    // Delivery depends on these parts of a placement: reports of statuses, protection, the class, and the timeout.
+    // Delivery depends on these parts of a placement: reports of statuses, protection, confirmed deletions, the
+    // class, and the timeout.
     let is_deleted = |placement: &Placement| placement.metadata.deletion_timestamp.is_some();
     let is_freed = is_deleted(new) && is_confirmed(old) != is_confirmed(new);
     // An agent must stop repairing while protection holds the deletion.
@@ -43,6 +45,7 @@ pub(super) fn bindings_concerned(
     if is_freed
         || is_held
         || level(old) != level(new)
+        || old.annotations().get(DELETE_RETAINED) != new.annotations().get(DELETE_RETAINED)
         || report_back::mode_of(old) != report_back::mode_of(new)
         || ignored(old) != ignored(new)
         || class_of(&**old) != class_of(&**new)

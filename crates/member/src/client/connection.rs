@@ -1,15 +1,20 @@
 //! The connection to one cluster.
 
+use std::collections::HashMap;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
 use futures::{StreamExt, stream};
 use kube::Client;
-use kube::core::ApiResource;
+use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use parking_lot::Mutex;
+use serde_json::Value;
 use windlass_api::work::AppliedResourceMeta;
 use windlass_cluster::clock::{self, Instant};
+use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Discovery, Gate, Writer};
+use windlass_render::manifest::ManifestId;
+use windlass_render::volumes::Owner;
 
 use crate::client::applier::Applier;
 use crate::client::writer::MemberWriter;
@@ -18,6 +23,13 @@ use crate::rules::marks::FIELD_MANAGER;
 
 /// How long the server may take to show that it is reachable.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(4);
+/// Owners are remembered beyond their deletion, up to this number.
+const MAX_KNOWN_OWNERS: usize = 10_000;
+
+/// An object, and its kind in the version in which it was read.
+pub(crate) type Served = (ApiResource, DynamicObject);
+/// The direct owners of owners, by UID; none if the hub may not read the object.
+pub(crate) type KnownOwners = Mutex<HashMap<String, Option<Vec<Owner>>>>;
 
 /// Sends requests to one cluster.
 pub(crate) struct Connection {
@@ -28,6 +40,7 @@ pub(crate) struct Connection {
     pub discovery: Discovery,
     concurrency: usize,
     contact: Mutex<Option<Instant>>,
+    owners: KnownOwners,
 }
 
 impl Connection {
@@ -40,6 +53,7 @@ impl Connection {
             discovery: Discovery::new(client),
             concurrency: concurrency.max(1),
             contact: Mutex::default(),
+            owners: KnownOwners::default(),
         }
     }
 
@@ -72,16 +86,108 @@ impl Connection {
         }
     }
 
-    /// The API resource of an entry's kind. An earlier answer of the server is enough, and safer than a new request:
-    /// if the server of a kind is down for a while, the kind still exists.
-    pub async fn kind_of(
-        &self,
-        entry: &AppliedResourceMeta,
-    ) -> Result<Option<ApiResource>, ApiError> {
-        let (gvk, plural) = (id_of(entry).gvk(), entry.resource.as_deref());
-        match plural.filter(|plural| !plural.is_empty()) {
-            Some(plural) => Ok(Some(ApiResource::from_gvk_with_plural(&gvk, plural))),
-            None => Ok(self.discovery.kind(&gvk).await?.map(|known| known.resource)),
+    /// The object of an entry, with its kind in a version that the cluster serves; none if it is gone.
+    pub async fn locate(&self, entry: &AppliedResourceMeta) -> Result<Option<Served>, ApiError> {
+        let (id, plural) = (id_of(entry), entry.resource.as_deref());
+        // An earlier answer of the server is enough, and safer than a new request: if the server of a kind is down for
+        // a while, the kind still exists.
+        let kind = match plural.filter(|plural| !plural.is_empty()) {
+            Some(plural) => Some(ApiResource::from_gvk_with_plural(&id.gvk(), plural)),
+            None => self.any_version_of(&id).await?.map(|known| known.resource),
+        };
+        match kind {
+            Some(kind) => self.read_served(kind, &id).await,
+            None => Ok(None),
         }
     }
+
+    /// Reads an object. It counts as gone only if a served version of its kind says so, or if the kind is gone.
+    pub async fn read_served(
+        &self,
+        kind: ApiResource,
+        id: &ManifestId,
+    ) -> Result<Option<Served>, ApiError> {
+        match self.writer.get_served_dyn(&kind, id).await {
+            Err(ApiError::NotFound(_)) => {}
+            answer => return Ok(answer?.map(|live| (kind, live))),
+        }
+        let Some(kind) = self.served_now(&kind, id).await? else {
+            return Ok(None);
+        };
+        match self.writer.get_served_dyn(&kind, id).await {
+            Err(ApiError::NotFound(_)) => Err(ApiError::Conflict(format!(
+                "the cluster does not serve {} in {} yet",
+                kind.kind, kind.api_version
+            ))),
+            answer => Ok(answer?.map(|live| (kind, live))),
+        }
+    }
+
+    /// Asks the cluster in which version it serves a kind; none if it no longer has the kind.
+    async fn served_now(
+        &self,
+        former: &ApiResource,
+        id: &ManifestId,
+    ) -> Result<Option<ApiResource>, ApiError> {
+        let definition = ManifestId {
+            group: "apiextensions.k8s.io".to_owned(),
+            version: "v1".to_owned(),
+            kind: "CustomResourceDefinition".to_owned(),
+            namespace: None,
+            name: format!("{}.{}", former.plural, former.group),
+        };
+        let definitions = ApiResource::from_gvk(&definition.gvk());
+        // Discovery lags behind a definition, and omits one without a served version.
+        if let Some(live) = self.writer.get_dyn(&definitions, &definition).await? {
+            return served_kind(&live).map(Some).ok_or_else(|| {
+                ApiError::Rejected(format!(
+                    "{definition} serves no version, so the object can't be read; serve one, or delete the \
+                     definition with all its objects"
+                ))
+            });
+        }
+        self.discovery.invalidate();
+        Ok(self.preferred(id).await?.map(|known| known.resource))
+    }
+
+    /// The kind of an object in its own version, or else in the one that the cluster prefers.
+    pub async fn any_version_of(&self, id: &ManifestId) -> Result<Option<KnownKind>, ApiError> {
+        match self.discovery.kind(&id.gvk()).await? {
+            None => self.preferred(id).await,
+            known => Ok(known),
+        }
+    }
+
+    async fn preferred(&self, id: &ManifestId) -> Result<Option<KnownKind>, ApiError> {
+        let all = self.discovery.all().await?;
+        let is_it = |it: &KnownKind| it.resource.group == id.group && it.resource.kind == id.kind;
+        let found = all.preferred.into_iter().find(is_it);
+        match all.silent.iter().find(|version| version.group == id.group) {
+            Some(version) if found.is_none() => Err(ApiError::Rejected(format!(
+                "the server of API {} does not answer; check its APIService",
+                version.api_version()
+            ))),
+            _ => Ok(found),
+        }
+    }
+
+    /// The remembered owners of the owners of claims. If there are too many, they are read again.
+    pub fn known_owners(&self) -> &KnownOwners {
+        let mut known = self.owners.lock();
+        if known.len() > MAX_KNOWN_OWNERS {
+            known.clear();
+        }
+        &self.owners
+    }
+}
+
+/// The kind that a CRD defines, in a served version.
+pub(crate) fn served_kind(crd: &DynamicObject) -> Option<ApiResource> {
+    let text = |pointer: &str| crd.data.pointer(pointer).and_then(Value::as_str);
+    let versions = crd.data["spec"]["versions"].as_array()?;
+    let version = versions.iter().find(|version| version["served"] == true)?["name"].as_str()?;
+    let (group, kind) = (text("/spec/group")?, text("/spec/names/kind")?);
+    let gvk = GroupVersionKind::gvk(group, version, kind);
+    let plural = text("/spec/names/plural")?;
+    Some(ApiResource::from_gvk_with_plural(&gvk, plural))
 }

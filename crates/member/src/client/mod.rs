@@ -2,5 +2,6 @@
 
 pub mod applier;
 pub(crate) mod connection;
+pub(crate) mod survey;
 pub(crate) mod works;
 pub(crate) mod writer;

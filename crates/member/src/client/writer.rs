@@ -122,6 +122,16 @@ impl MemberWriter {
             .await
     }
 
+    pub async fn get_served_dyn(
+        &self,
+        kind: &ApiResource,
+        id: &ManifestId,
+    ) -> Answer<Option<DynamicObject>> {
+        self.0
+            .get_served_dyn(kind, id.namespace.as_deref(), &id.name)
+            .await
+    }
+
     pub async fn replace_dyn(
         &self,
         kind: &ApiResource,

@@ -25,7 +25,8 @@ pub fn all_rights() -> Value {
 }
 
 /// The minimum rights that the hub always needs: for its own inventory and token, for the properties of the cluster,
-/// to check whether a namespace or a CRD exists, and to find out why a workload is not available.
+/// to check whether a namespace or a CRD exists and which objects hold data, and to find out why a workload is not
+/// available.
 #[must_use]
 pub fn own_rights() -> Value {
     let read = json!(["get", "list", "watch"]);
@@ -37,7 +38,8 @@ pub fn own_rights() -> Value {
         { "apiGroups": [""], "resources": ["nodes", "pods", "namespaces"], "verbs": read },
         { "apiGroups": [""], "resources": ["configmaps"], "resourceNames": [PROPERTIES], "verbs": read },
         { "apiGroups": ["apiextensions.k8s.io"], "resources": ["customresourcedefinitions"], "verbs": read },
-        { "apiGroups": [""], "resources": ["events", "persistentvolumeclaims"], "verbs": ["list"] },
+        { "apiGroups": [""], "resources": ["events"], "verbs": ["list"] },
+        { "apiGroups": [""], "resources": ["persistentvolumeclaims", "persistentvolumes"], "verbs": ["list", "watch"] },
         { "apiGroups": ["apps"], "resources": ["replicasets", "controllerrevisions"], "verbs": ["list"] },
         { "apiGroups": ["autoscaling"], "resources": ["horizontalpodautoscalers"], "verbs": ["list"] },
         { "apiGroups": ["rbac.authorization.k8s.io"], "resources": ["clusterroles"],

@@ -6,12 +6,14 @@ use std::sync::Arc;
 use futures::FutureExt;
 use kube::core::DynamicObject;
 use windlass_cluster::{ApiError, clock};
+use windlass_render::data::Volumes;
 use windlass_render::deletion::{Cause, Permit, Verdict, is_job};
 use windlass_render::immutable::{is_immutable, with_advice};
 use windlass_render::manifest::ManifestId;
 
 use crate::client::applier::{Application, Refusal, quotes_a_secret};
 use crate::client::connection::Connection;
+use crate::client::survey::Survey;
 use crate::pass::facts::Facts;
 use crate::pass::item::{Item, Todo};
 use crate::pass::overwrite::overwrite;
@@ -137,9 +139,15 @@ impl WaveApplier<'_> {
             (Err(Refusal::Answer(error @ ApiError::Rejected(_))), Some(live))
                 if is_immutable(error.message()) =>
             {
-                Err(match recreation(item, live, self.facts).await {
-                    Some(permit) => self.delete_former(&application, &permit, error).await,
-                    None => Refusal::Answer(error),
+                let taken = Survey::new(self.connection).taken(item.id(), live).await?;
+                let permit = recreation(item, (live, taken.volumes), self.facts).await;
+                Err(match (permit, taken.claims.first()) {
+                    (Some(permit), _) => self.delete_former(&application, &permit, error).await,
+                    (None, Some((claim, _))) => Refusal::Answer(ApiError::Rejected(format!(
+                        "{}; deleting it also deletes {claim}, with its data",
+                        error.message()
+                    ))),
+                    (None, None) => Refusal::Answer(error),
                 })
             }
             (answer, _) => answer,
@@ -177,7 +185,11 @@ impl WaveApplier<'_> {
 
 /// The permit to delete an object whose immutable field differs. Somebody must have replaced the hub's object since
 /// this one was applied. Jobs have their own rules ([`crate::pass::replace_jobs`]).
-async fn recreation(item: &Item<'_>, live: &DynamicObject, facts: &Facts) -> Option<Permit> {
+async fn recreation(
+    item: &Item<'_>,
+    (live, volumes): (&DynamicObject, Volumes),
+    facts: &Facts,
+) -> Option<Permit> {
     let (entry, demand) = (facts.inventory.get(item.id())?, &facts.demand);
     let (applied, source) = (entry.source_uid.as_ref()?, item.manifest.source.as_ref()?);
     let is_replaced = !is_job(item.id())
@@ -185,7 +197,7 @@ async fn recreation(item: &Item<'_>, live: &DynamicObject, facts: &Facts) -> Opt
         && *applied != source.uid
         && demand.is_replaced(item.id(), applied).await;
     let cause = is_replaced.then_some(Cause::Replaced);
-    match item.replacement_verdict(live, facts, cause, false) {
+    match item.replacement_verdict(live, facts, (cause, volumes), false) {
         Verdict::Delete(permit) => Some(permit),
         _ => None,
     }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use kube::ResourceExt;
 use windlass_api::work::AppliedWork;
 use windlass_cluster::ApiError;
+use windlass_render::data::{DataReport, Dropped};
 use windlass_render::parent::whose;
 pub use windlass_render::revision::Kept;
 use windlass_render::revision::{Known, Standing, Unknown, judge, text_of};
@@ -16,12 +17,13 @@ use crate::client::connection::Connection;
 use crate::client::works::{Works, belongs_to_another};
 use crate::join::claimant::{Claimant, Intent};
 use crate::pass::apply::WaveApplier;
+use crate::pass::data::{holdings, take_back};
 use crate::pass::facts::Facts;
 use crate::pass::follow::{assess_by_rules, follow, follow_availability, watch_kinds};
 use crate::pass::inspect::{Inspector, rule_out_outage};
 use crate::pass::item::{Item, WAIT, items, outcome};
 use crate::pass::outcome::{Desired, Outcome};
-use crate::pass::prune::prune;
+use crate::pass::prune::{dropped_kinds, prune};
 use crate::pass::record::{record_result, rule_out_deletion, write_ahead, writes};
 use crate::pass::replace_jobs::JobReplacer;
 use crate::pass::report_only::report_diff;
@@ -100,6 +102,11 @@ impl Pass<'_> {
     async fn attempt(&self) -> Result<Passed, ApiError> {
         if EffectiveApply::of(Some(&self.desired.strategy)).reports_diff() {
             self.watchers.causes.end(&self.desired.work_name);
+            self.watchers.claims.end(&self.desired.work_name);
+            // Nothing is deleted in this mode, so no deadline applies.
+            let (holdings, dropped) = (None, Some(Dropped::default()));
+            self.demand
+                .inspect(|it| it.report_data(DataReport { holdings, dropped }));
             return self.report_only().await;
         }
         // Two copies of a hub with the same desired state don't conflict, because a process signs the claim only if
@@ -142,7 +149,8 @@ impl Pass<'_> {
         let (connection, works, watchers) = (self.connection, self.works, self.watchers);
         let name = &self.desired.work_name;
         self.inspector(&facts).resolve(&mut items).await?;
-        watch_kinds(&watchers.placed, self.desired, &items).await;
+        let dropped = dropped_kinds(&connection.discovery, &items, &facts).await;
+        watch_kinds(&watchers.placed, self.desired, &items, &dropped).await;
         self.inspector(&facts).inspect(&mut items).await?;
         rule_out_outage(connection, &mut items).await?;
         rule_out_deletion(works, &items, &facts).await?;
@@ -155,8 +163,12 @@ impl Pass<'_> {
         self.write(&mut items, &facts).await?;
         rule_out_outage(connection, &mut items).await?;
         assess_by_rules(&watchers.placed, name, &mut items);
-        let pruned = prune(&self.remover, &watchers.placed, &mut items, &mut facts).await?;
+        let pruned = prune(&self.remover, watchers, &mut items, &mut facts).await?;
         record_result(works, &items, &mut facts).await?;
+        facts.demand.report_data(DataReport {
+            holdings: holdings(connection, &watchers.claims, &items, &facts).await,
+            dropped: pruned.dropped(false),
+        });
         let inspector = self.inspector(&facts);
         inspector.comparer().find_additions(&mut items).await?;
         rule_out_outage(connection, &mut items).await?;
@@ -180,7 +192,7 @@ impl Pass<'_> {
         let (connection, watchers) = (self.connection, self.watchers);
         let (writer, memory) = (&connection.writer, &*watchers.memory);
         let jobs = JobReplacer {
-            writer,
+            connection,
             memory,
             facts,
         };
@@ -198,7 +210,8 @@ impl Pass<'_> {
             memory,
             facts,
         };
-        namespaces.run(items).await
+        namespaces.run(items).await?;
+        take_back(writer, memory, items, facts).await
     }
 
     fn inspector<'f>(&'f self, facts: &'f Facts) -> Inspector<'f> {

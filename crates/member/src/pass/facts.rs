@@ -24,6 +24,8 @@ pub(crate) struct Facts {
     pub revision: Option<Revision>,
     /// The existing objects were not placed by this placement.
     pub is_taken: bool,
+    /// How many of those objects are retained, and so stay in the inventory although they are not desired.
+    pub inherited: usize,
     /// What all placements want on the cluster.
     pub demand: Arc<dyn Demand>,
 }
@@ -38,6 +40,7 @@ impl Facts {
             digest: desired.digest,
             revision,
             is_taken: false,
+            inherited: 0,
             demand: Alone::demand(
                 &desired.parent.placement,
                 Cause::Removed,

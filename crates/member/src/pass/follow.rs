@@ -18,10 +18,16 @@ use crate::watch::watchers::Watchers;
 /// How often to check for a kind that is not available and can't be watched.
 const POLL: Duration = Duration::from_secs(5);
 
-/// Watches the kinds of the items from now on.
-pub(crate) async fn watch_kinds(watches: &Watches, desired: &Desired, items: &[Item<'_>]) {
+/// Watches the kinds of the items, and those of dropped objects, from now on.
+pub(crate) async fn watch_kinds(
+    watches: &Watches,
+    desired: &Desired,
+    items: &[Item<'_>],
+    dropped: &[KnownKind],
+) {
     watches.mirror(&desired.work_name, desired.mirror);
-    let kinds: Vec<&KnownKind> = items.iter().filter_map(|item| item.kind.as_ref()).collect();
+    let kinds = items.iter().filter_map(|item| item.kind.as_ref());
+    let kinds: Vec<&KnownKind> = kinds.chain(dropped).collect();
     watches.claim(&desired.work_name, &kinds).await;
 }
 

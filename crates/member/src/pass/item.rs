@@ -12,6 +12,7 @@ use windlass_api::work::{AppliedResourceMeta, Origin};
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, clock};
 use windlass_render::availability::{Availability, HealthRules, assess};
+use windlass_render::data::Volumes;
 use windlass_render::deletion::{Case, Cause, Verdict, decide, is_kept};
 use windlass_render::differences::{DiffKind, FieldDiffs, ObjectDiff};
 use windlass_render::manifest::{Manifest, ManifestId, Problem, is_own};
@@ -234,7 +235,7 @@ impl Item<'_> {
         &self,
         live: &DynamicObject,
         facts: &Facts,
-        cause: Option<Cause>,
+        (cause, volumes): (Option<Cause>, Volumes),
         has_dependents: bool,
     ) -> Verdict {
         let (object, demand) = (as_json(live), &facts.demand);
@@ -243,7 +244,7 @@ impl Item<'_> {
         case.is_adopted = entry.and_then(|entry| entry.origin) != Some(Origin::Created);
         case.is_kept |= is_kept(&self.manifest.object);
         case.protection = demand.protection();
-        case.has_dependents = has_dependents;
+        (case.has_dependents, case.volumes) = (has_dependents, volumes);
         decide(&case)
     }
 

@@ -2,6 +2,7 @@
 
 mod apply;
 mod autoscalers;
+mod data;
 pub mod deliver;
 mod dry_run;
 mod facts;

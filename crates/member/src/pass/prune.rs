@@ -1,24 +1,53 @@
 //! Removes the objects that a new version drops. This is the last step of a pass, so that the old version keeps
 //! running if the cluster refuses the new one.
 
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use kube::ResourceExt;
 use kube::core::DynamicObject;
 use windlass_api::conditions::ManifestReason;
+use windlass_api::labels::RETAINED_SINCE;
 use windlass_api::work::AppliedResourceMeta;
-use windlass_cluster::ApiError;
-use windlass_render::availability::has_earlier_pods;
+use windlass_cluster::discovery::KnownKind;
+use windlass_cluster::{ApiError, Discovery, clock};
+use windlass_render::availability::{Availability, has_earlier_pods};
+use windlass_render::cause::Diagnosis;
 use windlass_render::deletion::{Rollout, holds_data, is_workload};
 use windlass_render::manifest::ManifestId;
+use windlass_render::succession::Succession;
 
 use crate::pass::facts::Facts;
 use crate::pass::item::{Item, WAIT};
-use crate::removal::remover::{Fate, Removed, Remover, Task};
+use crate::removal::remover::{Fate, Removed, Remover, Successor, Task};
 use crate::rules::inventory::id_of;
-use crate::watch::placed::Watches;
+use crate::rules::waves::{LAST, wave};
+use crate::watch::memory::LINGERING;
+use crate::watch::placed::{Watches, gvk};
+use crate::watch::watchers::Watchers;
+
+/// The kinds of the objects that are no longer desired. They stay watched, because a person may keep or delete one.
+pub(crate) async fn dropped_kinds(
+    discovery: &Discovery,
+    items: &[Item<'_>],
+    facts: &Facts,
+) -> Vec<KnownKind> {
+    let mut kinds = Vec::new();
+    for entry in facts.inventory.surplus(items.iter().map(Item::id)) {
+        let kind = id_of(&entry).gvk();
+        if kinds.iter().all(|known| gvk(known) != kind) {
+            // An API that is down must not keep the version from being applied.
+            kinds.extend(discovery.kind(&kind).await.ok().flatten());
+        }
+    }
+    kinds
+}
 
 /// Removes objects that are no longer desired. Returns those that can't be removed yet, and when to try again.
 pub(crate) async fn prune(
     remover: &Remover<'_>,
-    watches: &Watches,
+    watchers: &Watchers,
     items: &mut [Item<'_>],
     facts: &mut Facts,
 ) -> Result<Removed, ApiError> {
@@ -28,37 +57,118 @@ pub(crate) async fn prune(
         let problem = item.manifest.problem.as_ref();
         problem.is_some_and(|problem| problem.reason == ManifestReason::DecodingErred)
     };
-    let surplus = facts.inventory.surplus(items.iter().map(Item::id));
-    if surplus.is_empty() || items.iter().any(is_unreadable) {
+    let mut surplus = facts.inventory.surplus(items.iter().map(Item::id));
+    if surplus.is_empty() {
         return Ok(Removed::default());
+    } else if items.iter().any(is_unreadable) {
+        return Ok(Removed::undecided());
     }
+    // After a restore, a retention goes on. The next pass decides about such objects, once they are this placement's.
+    let is_retained = |entry: &mut AppliedResourceMeta| {
+        let live = cached(remover, watchers, &id_of(entry));
+        live.is_some_and(|live| live.annotations().contains_key(RETAINED_SINCE))
+    };
+    if facts.is_taken {
+        facts.inherited = surplus.extract_if(.., is_retained).count();
+    }
+    let (successor, again) = successor(remover, watchers, (items, &surplus), facts);
+    let again = again.or((facts.inherited > 0).then_some(WAIT));
     let task = Task {
         work: &facts.work,
         // Release objects that another placement placed: their absence from this one is no reason to delete them.
         fate: match facts.is_taken {
             true => Fate::Released,
-            false => Fate::Pruned(&*facts.demand, rollout(items)),
+            false => Fate::Pruned(&*facts.demand, &successor),
         },
         about: facts.digest,
     };
-    let removed = match remover.remove_entries(&surplus, task).await {
+    let mut removed = match remover.remove_entries(&surplus, task).await {
         Err(error @ ApiError::Unauthorized(_)) => return Err(error),
         Err(error) => {
             remover.connection.answers().await?;
-            return Ok(Removed {
-                waits: vec![error.message().to_owned()],
-                retry: Some(error.retry_after().unwrap_or(WAIT)),
-                ..Removed::default()
-            });
+            return Ok(Removed::failed(&error, WAIT));
         }
         Ok(removed) => removed,
     };
     facts.inventory = std::mem::take(&mut facts.inventory).without(&removed.gone);
     let left = facts.inventory.surplus(items.iter().map(Item::id));
     for item in items {
-        name_obstacle(watches, item, &left);
+        name_obstacle(&watchers.placed, item, &left);
     }
+    removed.retry = removed.retry.into_iter().chain(again).min();
     Ok(removed)
+}
+
+/// A dropped object, if its kind is watched.
+fn cached(
+    remover: &Remover<'_>,
+    watchers: &Watchers,
+    id: &ManifestId,
+) -> Option<Arc<DynamicObject>> {
+    let kind = remover.connection.discovery.known(&id.gvk())?;
+    watchers.placed.get(&kind, id)
+}
+
+/// The state of the desired version, and when to look at it again. This sends no request.
+fn successor(
+    remover: &Remover<'_>,
+    watchers: &Watchers,
+    (items, surplus): (&[Item<'_>], &[AppliedResourceMeta]),
+    facts: &Facts,
+) -> (Successor, Option<Duration>) {
+    let workloads = || items.iter().filter(|item| is_workload(item.id()));
+    let mut successor = Successor {
+        rollout: rollout(items),
+        first: HashSet::new(),
+        has_workloads: workloads().any(|item| wave(item.id()) != LAST),
+    };
+    if successor.rollout != Rollout::Applied {
+        return (successor, None);
+    }
+    // A workload that keeps its drift may not have the version yet.
+    let is_behind = |item: &&Item<'_>| item.is_unavailable() || item.outcome().problem.is_some();
+    let behind: Vec<&Item<'_>> = workloads().filter(is_behind).collect();
+    let version: Vec<_> = items
+        .iter()
+        .map(|it| (it.id(), &it.manifest.object))
+        .collect();
+    let (diagnoses, mut again) = (watchers.causes.diagnoses(facts.work_name()), None);
+    for old in surplus.iter().map(id_of).filter(is_workload) {
+        let live = cached(remover, watchers, &old);
+        let mut is_in_the_way = |new: &&Item<'_>| {
+            let pair = live.as_deref().and_then(|live| {
+                Succession::of(
+                    (&old, &live.data),
+                    (new.id(), &new.manifest.object),
+                    &version,
+                )
+            });
+            match (pair, diagnoses.get(new.id()).and_then(Diagnosis::finding)) {
+                (Some(pair), Some(finding)) => pair.explains(finding),
+                // The search for a cause gets some time first.
+                (Some(pair), None) if pair.may_conflict() => {
+                    again = Some(LINGERING);
+                    remover.memory.is_stuck(&old, false, clock::monotonic())
+                }
+                _ => blames(new, &old),
+            }
+        };
+        // Old Pods that remain because of OnDelete or a partition need their configuration, but no other workload.
+        if behind.is_empty() || behind.iter().any(&mut is_in_the_way) {
+            successor.first.insert(old);
+        }
+    }
+    (successor, again)
+}
+
+/// Whether the status of a custom resource says that a dropped one of its kind already has its place.
+fn blames(new: &Item<'_>, old: &ManifestId) -> bool {
+    let Some(Availability::NotYet(why) | Availability::Failed(why)) = new.outcome().available
+    else {
+        return false;
+    };
+    let mut names = why.split(|it: char| !it.is_alphanumeric() && it != '-');
+    new.id().kind == old.kind && why.contains("already") && names.any(|name| name == old.name)
 }
 
 /// Extends a rejected object's message with the dropped object that may conflict with it.

@@ -97,7 +97,7 @@ pub(crate) async fn record_result(
     // Release another placement's leftover objects first. Once the record names this placement, they would be deleted.
     let is_released = || {
         let surplus = facts.inventory.surplus(items.iter().map(Item::id));
-        !facts.is_taken || surplus.is_empty()
+        !facts.is_taken || surplus.len() == facts.inherited
     };
     let complete = items.iter().all(|item| item.problem.is_none()) && is_released();
     let is_same =

@@ -22,7 +22,8 @@ use windlass_render::immutable::is_immutable;
 use windlass_render::manifest::Manifest;
 
 use crate::client::applier::repeats_a_key;
-use crate::client::writer::MemberWriter;
+use crate::client::connection::Connection;
+use crate::client::survey::Survey;
 use crate::pass::facts::Facts;
 use crate::pass::item::{Item, Todo};
 use crate::rules::marks::{has_hash_of, is_owned_by, prepared, probe_name};
@@ -51,7 +52,7 @@ enum Step {
 
 /// Replaces the Jobs of one pass.
 pub(crate) struct JobReplacer<'a> {
-    pub writer: &'a MemberWriter,
+    pub connection: &'a Connection,
     pub memory: &'a Memory,
     pub facts: &'a Facts,
 }
@@ -99,17 +100,26 @@ impl JobReplacer<'_> {
         let Some(object) = prepared(&manifest, &self.facts.work) else {
             return Ok(Step::Apply);
         };
-        let is_refused = match self.writer.check_apply_dyn(kind, &object, true).await {
+        let is_refused = match self
+            .connection
+            .writer
+            .check_apply_dyn(kind, &object, true)
+            .await
+        {
             Err(error) if repeats_a_key(&error) => template_differs(&manifest, live),
             Err(error @ ApiError::Rejected(_)) => is_immutable(error.message()),
             Err(error @ ApiError::Unauthorized(_)) => return Err(error),
             _ => false,
         };
         let is_running = !holds(live, "Complete") && !holds(live, "Failed");
-        let cause = Some(Cause::Replaced);
+        if !is_refused {
+            return Ok(Step::Apply);
+        }
+        let taken = Survey::new(self.connection).taken(item.id(), live).await?;
+        let cause = (Some(Cause::Replaced), taken.volumes);
         let permit = match item.replacement_verdict(live, self.facts, cause, is_running) {
-            Verdict::Delete(permit) if is_refused => Some(permit),
-            Verdict::Hold(Hold::Dependents) if is_refused => None,
+            Verdict::Delete(permit) => Some(permit),
+            Verdict::Hold(Hold::Dependents) => None,
             _ => return Ok(Step::Apply),
         };
         match self.template_of_successor(kind, item, object).await {
@@ -121,7 +131,7 @@ impl JobReplacer<'_> {
         let Some(permit) = permit else {
             return Ok(Step::Wait);
         };
-        self.writer.delete(kind, &permit).await?;
+        self.connection.writer.delete(kind, &permit).await?;
         self.facts.demand.deleted(&permit);
         Ok(Step::Deleted)
     }
@@ -138,9 +148,17 @@ impl JobReplacer<'_> {
         if probe.data["spec"]["manualSelector"] != true {
             remove_generated(probe.data.pointer_mut("/spec/template"));
         }
-        match self.writer.check_apply_dyn(kind, &probe, true).await {
+        match self
+            .connection
+            .writer
+            .check_apply_dyn(kind, &probe, true)
+            .await
+        {
             Err(error) if repeats_a_key(&error) => {
-                self.writer.check_create_dyn(kind, &probe).await?;
+                self.connection
+                    .writer
+                    .check_create_dyn(kind, &probe)
+                    .await?;
                 Ok(template(&probe.data))
             }
             created => Ok(template(&created?.data)),

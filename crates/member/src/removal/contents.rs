@@ -7,24 +7,44 @@ use kube::api::ListParams;
 use kube::core::{ApiResource, DynamicObject, PartialObjectMeta};
 use kube::{Api, Client, ResourceExt};
 use parking_lot::Mutex;
-use serde_json::Value;
 use windlass_api::labels;
 use windlass_cluster::discovery::AllKinds;
 use windlass_cluster::{ApiError, Discovery};
+use windlass_render::added::{self, is_maintained};
 use windlass_render::deletion::{Contents, keeps};
 use windlass_render::manifest::ManifestId;
+use windlass_render::volumes::Owner;
 
-use crate::client::connection::Connection;
+use crate::client::connection::{Connection, served_kind};
 use crate::rules::marks::{OWNER_KIND, annotation};
+use crate::rules::waves::{LAST, wave};
 
 /// Objects per page of a list.
 const PAGE: u32 = 500;
 
 /// The AppliedWork that is about to delete a Namespace or CRD.
-struct Asker<'a> {
-    work_uid: &'a str,
+#[derive(Clone, Copy)]
+pub(super) struct Asking<'a> {
+    pub work_uid: &'a str,
     /// The placement stays on the cluster, so it still wants the objects that it owns.
-    goes_on: bool,
+    pub goes_on: bool,
+    /// The objects that it owns only until the end of a retention.
+    pub lingering: &'a [ManifestId],
+}
+
+/// What is in a Namespace or CRD.
+#[derive(Default)]
+pub(super) struct Inside {
+    pub contents: Contents,
+    /// A resource that blocks the deletion of its CRD may need the CRD's controller.
+    pub needs_controller: bool,
+    /// There is no object inside, not even one that may be deleted.
+    pub is_empty: bool,
+}
+
+/// Weighs the objects in one Namespace or CRD.
+struct Asker<'a> {
+    asking: Asking<'a>,
     /// The container may be deleted with the objects of others, except those of other placements.
     may_cascade: bool,
     /// Groups and kinds of owners that are deleted with the container, and are checked themselves.
@@ -32,16 +52,16 @@ struct Asker<'a> {
 }
 
 /// Whether an object blocks the deletion of its Namespace or CRD.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Weight {
     Nothing,
+    Retained,
     Foreign,
     Placed,
     Staying,
 }
 
-/// The contents of a Namespace or CRD, for the AppliedWork with that UID. `goes_on`: its placement stays on the
-/// cluster.
+/// The contents of a Namespace or CRD.
 ///
 /// # Errors
 /// The contents are unknown. Then nothing may be deleted (docs/design.md#no-deletion-in-doubt).
@@ -49,14 +69,13 @@ pub(super) async fn contents_of(
     connection: &Connection,
     id: &ManifestId,
     live: &DynamicObject,
-    (work_uid, goes_on): (&str, bool),
-) -> Result<Contents, ApiError> {
+    asking: Asking<'_>,
+) -> Result<Inside, ApiError> {
     let may_cascade = annotation(live, labels::ALLOW_CASCADE) == Some("true");
     let client = connection.writer.client();
     let namespace = (id.kind == "Namespace").then_some(id.name.as_str());
     let mut asker = Asker {
-        work_uid,
-        goes_on,
+        asking,
         may_cascade,
         inside: BTreeSet::new(),
     };
@@ -67,14 +86,14 @@ pub(super) async fn contents_of(
         all.silent.retain(|_| !may_cascade);
         namespaced_kinds(all)?
     } else {
-        kind_of_crd(live).into_iter().collect()
+        served_kind(live).into_iter().collect()
     };
     asker.inside.extend(
         kinds
             .iter()
             .map(|kind| (kind.group.clone(), kind.kind.clone())),
     );
-    let found = Mutex::new(Contents::Nothing);
+    let found = Mutex::new((None, String::new(), false));
     for kind in &kinds {
         let api = match namespace {
             Some(namespace) => Api::namespaced_with(client.clone(), namespace, kind),
@@ -82,32 +101,52 @@ pub(super) async fn contents_of(
         };
         let stays = |object: &Metadata| {
             let weight = asker.weigh(&kind.kind, object);
-            let name = || format!("{} {}", kind.kind, place_of(object, namespace));
-            let mut found = found.lock();
-            match (weight, &*found) {
-                (Weight::Foreign, Contents::Nothing) => *found = Contents::Foreign(name()),
-                (Weight::Placed, Contents::Nothing | Contents::Foreign(_)) => {
-                    *found = Contents::Placed(name());
-                }
-                _ => {}
+            let (heaviest, name, needs_controller) = &mut *found.lock();
+            *needs_controller |= weight > Weight::Retained && waits_for_controller(object);
+            if Some(weight) > *heaviest {
+                *heaviest = Some(weight);
+                *name = format!("{} {}", kind.kind, place_of(object, namespace));
             }
             weight == Weight::Staying
         };
         match first_where(&api, kind, stays).await {
-            Ok(Some(_)) => return Ok(Contents::Staying),
+            Ok(Some(_)) => break,
             Err(error) if error.is_outage() || !may_cascade => return Err(error),
             Ok(None) | Err(_) => {}
         }
     }
-    Ok(found.into_inner())
+    let (heaviest, name, needs_controller) = found.into_inner();
+    Ok(Inside {
+        contents: heaviest.unwrap_or(Weight::Nothing).of(name),
+        is_empty: heaviest.is_none(),
+        needs_controller: needs_controller && namespace.is_none(),
+    })
+}
+
+impl Weight {
+    /// The contents if the object with this name weighs most.
+    fn of(self, name: String) -> Contents {
+        match self {
+            Self::Nothing => Contents::Nothing,
+            Self::Retained => Contents::Retained(name),
+            Self::Foreign => Contents::Foreign(name),
+            Self::Placed => Contents::Placed(name),
+            Self::Staying => Contents::Staying,
+        }
+    }
 }
 
 impl Asker<'_> {
     fn weigh(&self, kind: &str, object: &Metadata) -> Weight {
         let owners = object.owner_references();
         let is_alive = object.metadata.deletion_timestamp.is_none();
-        if owners.iter().any(|owner| owner.uid == self.work_uid) {
-            return if self.goes_on && is_alive {
+        if owners.iter().any(|owner| owner.uid == self.asking.work_uid) {
+            let lingers = self.asking.lingering.iter().any(|id| {
+                id.kind == kind
+                    && id.namespace == object.metadata.namespace
+                    && Some(&id.name) == object.metadata.name.as_ref()
+            });
+            return if self.asking.goes_on && is_alive && !lingers {
                 Weight::Staying
             } else {
                 Weight::Nothing
@@ -115,18 +154,20 @@ impl Asker<'_> {
         }
         let is_inside = |api_version: &str, kind: &str| {
             let group = api_version.split_once('/').map_or("", |(group, _)| group);
-            self.inside.contains(&(group.to_owned(), kind.to_owned()))
-                || is_made_by_the_cluster(group, kind)
+            self.inside.contains(&(group.to_owned(), kind.to_owned())) || is_maintained(group, kind)
         };
-        let is_owned_outside = owners
-            .iter()
-            .any(|owner| owner.kind == OWNER_KIND || !is_inside(&owner.api_version, &owner.kind));
+        let is_placed = owners.iter().any(|owner| owner.kind == OWNER_KIND);
+        let is_owned_outside = added::by_cluster(kind, &object.metadata).is_none()
+            && !owners.iter().all(|it| is_inside(&it.api_version, &it.kind));
         let is_kept = keeps(|key| object.annotations().get(key).map(String::as_str));
-        if !is_owned_outside && !is_somebodys_own(kind, object) {
-            Weight::Nothing
-        } else if is_alive && is_kept {
+        if is_alive && is_kept && (is_placed || is_owned_outside || owners.is_empty()) {
             Weight::Staying
-        } else if owners.iter().any(|owner| owner.kind == OWNER_KIND) {
+        } else if !is_placed && !is_owned_outside && !is_somebodys_own(kind, object) {
+            Weight::Nothing
+        } else if is_placed && is_alive && object.annotations().contains_key(labels::RETAINED_SINCE)
+        {
+            Weight::Retained
+        } else if is_placed {
             Weight::Placed
         } else if self.may_cascade {
             Weight::Nothing
@@ -196,9 +237,9 @@ pub async fn all_kinds(discovery: &Discovery) -> Result<AllKinds, ApiError> {
     discovery.invalidate();
     let mut all = discovery.all().await?;
     all.preferred
-        .retain(|kind| !is_made_by_the_cluster(&kind.resource.group, &kind.resource.kind));
+        .retain(|kind| !is_maintained(&kind.resource.group, &kind.resource.kind));
     all.silent
-        .retain(|version| !is_made_by_the_cluster(&version.group, ""));
+        .retain(|version| !is_maintained(&version.group, ""));
     Ok(all)
 }
 
@@ -248,56 +289,26 @@ fn place_of(object: &Metadata, within: Option<&str>) -> String {
     }
 }
 
-/// The kind that a CRD defines, in a served version.
-fn kind_of_crd(crd: &DynamicObject) -> Option<ApiResource> {
-    let text = |pointer: &str| crd.data.pointer(pointer).and_then(Value::as_str);
-    let versions = crd
-        .data
-        .pointer("/spec/versions")
-        .and_then(Value::as_array)?;
-    let version = versions.iter().find(|version| version["served"] == true)?["name"].as_str()?;
-    let (group, kind) = (text("/spec/group")?, text("/spec/names/kind")?);
-    let gvk = kube::core::GroupVersionKind::gvk(group, version, kind);
-    Some(ApiResource::from_gvk_with_plural(
-        &gvk,
-        text("/spec/names/plural")?,
-    ))
-}
-
-/// Kinds that controllers of the cluster maintain, whatever users do.
-fn is_made_by_the_cluster(group: &str, kind: &str) -> bool {
-    matches!(
-        (group, kind),
-        ("", "Event" | "Endpoints")
-            | (
-                "events.k8s.io" | "coordination.k8s.io" | "metrics.k8s.io",
-                _
-            )
-            | ("discovery.k8s.io", "EndpointSlice")
-    )
-}
-
 /// Whether a user created an object directly, rather than the cluster or another object's controller.
 #[must_use]
 pub fn is_somebodys_own(kind: &str, object: &Metadata) -> bool {
-    let metadata = &object.metadata;
-    let name = metadata.name.as_deref().unwrap_or_default();
-    let annotations = metadata.annotations.as_ref();
-    let made_by_the_cluster = match kind {
-        "ConfigMap" => name == "kube-root-ca.crt",
-        "ServiceAccount" => name == "default",
-        "Secret" => {
-            annotations.is_some_and(|a| a.contains_key("kubernetes.io/service-account.uid"))
-        }
-        _ => false,
-    };
-    metadata.owner_references.as_ref().is_none_or(Vec::is_empty) && !made_by_the_cluster
+    object.owner_references().is_empty() && added::by_cluster(kind, &object.metadata).is_none()
+}
+
+/// Whether a resource of a CRD may need the CRD's controller before it is gone. One that goes with an owner does not
+/// if it has no finalizer. If that owner is built in, it may be the controller's own workload, so waiting could be
+/// endless.
+fn waits_for_controller(object: &Metadata) -> bool {
+    let mut owners = Owner::all_of(&object.metadata);
+    owners.retain(|owner| owner.id.kind != OWNER_KIND);
+    let is_custom = |owner: &Owner| wave(&owner.id) == LAST;
+    owners.is_empty() || !object.finalizers().is_empty() && owners.iter().all(is_custom)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     #[test]
     fn foreign_and_kept_objects_block_namespace_deletion() {
@@ -310,6 +321,11 @@ mod tests {
         let rows = [
             ("ConfigMap", "mine", plain.clone(), [Foreign, Nothing, Foreign]),
             ("ConfigMap", "kube-root-ca.crt", plain.clone(), [Nothing; 3]),
+            ("ConfigMap", "istio-ca-root-cert", plain.clone(), [Nothing; 3]),
+            ("ConfigMap", "openshift-service-ca.crt", plain.clone(), [Nothing; 3]),
+            ("RoleBinding", "system:image-pullers", plain.clone(), [Nothing; 3]),
+            ("Secret", "tls", json!({"annotations": {added::CERTIFICATE: "web"}}), [Nothing; 3]),
+            ("ServiceAccount", "builder", owned("g/v1", OWNER_KIND, "them"), [Placed; 3]),
             ("ServiceAccount", "default", plain.clone(), [Nothing; 3]),
             ("Secret", "default", plain.clone(), [Foreign, Nothing, Foreign]),
             (claim, "data", plain.clone(), [Foreign, Nothing, Foreign]),
@@ -329,8 +345,11 @@ mod tests {
                     let inside = ["StatefulSet", "ReplicaSet"]
                         .map(|kind| ("apps".to_owned(), kind.to_owned()));
                     Asker {
-                        work_uid: "us",
-                        goes_on,
+                        asking: Asking {
+                            work_uid: "us",
+                            goes_on,
+                            lingering: &[],
+                        },
                         may_cascade,
                         inside: inside.into(),
                     }
@@ -347,7 +366,7 @@ mod tests {
                 "group": "example.com", "names": {"kind": "Thing", "plural": "things"}, "versions": versions}}))
             .unwrap()
         };
-        let kind = kind_of_crd(&crd(
+        let kind = served_kind(&crd(
             json!([{"name": "v1", "served": false}, {"name": "v2", "served": true}]),
         ))
         .unwrap();
@@ -355,6 +374,6 @@ mod tests {
             (kind.version.as_str(), kind.plural.as_str()),
             ("v2", "things")
         );
-        assert!(kind_of_crd(&crd(json!([]))).is_none());
+        assert!(served_kind(&crd(json!([]))).is_none());
     }
 }

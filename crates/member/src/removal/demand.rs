@@ -6,6 +6,7 @@ use std::sync::Arc;
 use futures::FutureExt;
 use futures::future::{BoxFuture, ready};
 use windlass_api::ObjectKey;
+use windlass_render::data::{DataReport, Retention};
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
 use windlass_render::manifest::ManifestId;
 use windlass_render::parent::Parent;
@@ -25,6 +26,12 @@ pub struct Assessment {
     pub keeps_inherited: bool,
     /// Whether the engine may act on the assessment.
     pub freshness: Freshness,
+    /// How long the object stays if it would take a bound claim or a volume with it.
+    #[doc(hidden)]
+    pub retention: Retention,
+    /// A person has deleted this very object, or its Namespace, on the hub.
+    #[doc(hidden)]
+    pub is_deleted_on_hub: bool,
 }
 
 /// How recent an [`Assessment`] is. An agent has to ask the hub for it, and does not wait for the answer.
@@ -49,6 +56,8 @@ impl Assessment {
             is_kept: false,
             keeps_inherited: false,
             freshness: Freshness::Current,
+            retention: Retention::Off,
+            is_deleted_on_hub: false,
         }
     }
 
@@ -89,6 +98,10 @@ pub trait Demand: Send + Sync {
     /// Reports that the engine would have acted if an assessment had been [`Freshness::Current`]. The engine does not
     /// try again by itself.
     fn ask_again(&self) {}
+
+    /// Reports what a pass or a step of a removal has learned about the placement's data.
+    #[doc(hidden)]
+    fn report_data(&self, _report: DataReport) {}
 }
 
 /// The demand for a caller that knows only one placement.

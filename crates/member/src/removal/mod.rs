@@ -3,7 +3,10 @@
 pub mod contents;
 pub mod demand;
 mod hand_over;
+mod order;
 pub mod regroup;
 pub mod release;
 pub(crate) mod remove_work;
 pub mod remover;
+mod settle;
+mod task;

@@ -143,11 +143,8 @@ impl Regrouper<'_> {
         target: &AppliedWork,
     ) -> Result<(), ApiError> {
         let id = id_of(entry);
-        let Some(kind) = self.connection.kind_of(entry).await? else {
-            return Ok(());
-        };
         let writer = &self.connection.writer;
-        let Some(live) = writer.get_dyn(&kind, &id).await? else {
+        let Some((kind, live)) = self.connection.locate(entry).await? else {
             return Ok(());
         };
         match moved(&live, source, target) {

@@ -73,10 +73,7 @@ async fn problem_with(
     entry: &AppliedResourceMeta,
 ) -> Result<Option<String>, ApiError> {
     let id = id_of(entry);
-    let Some(kind) = connection.kind_of(entry).await? else {
-        return Ok(Some(format!("{id} was deleted with its kind")));
-    };
-    let Some(live) = connection.writer.get_dyn(&kind, &id).await? else {
+    let Some((_, live)) = connection.locate(entry).await? else {
         return Ok(Some(format!("{id} was deleted")));
     };
     let owner = works_of(&live).next();

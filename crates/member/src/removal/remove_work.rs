@@ -5,6 +5,7 @@ use windlass_api::names::member_namespace;
 use windlass_api::work::{AppliedWork, RemovalMode};
 use windlass_cluster::ApiError;
 use windlass_cluster::discovery::KnownKind;
+use windlass_render::data::DataReport;
 use windlass_render::parent::whose;
 use windlass_render::revision::{Record, text_of};
 
@@ -119,6 +120,10 @@ impl WorkRemover<'_> {
             .await?;
         let left = inventory.without(&removed.gone);
         if !removed.waits.is_empty() {
+            demand.report_data(DataReport {
+                holdings: None,
+                dropped: removed.dropped(true),
+            });
             if !removed.gone.is_empty() {
                 // The inventory then lists only what is left, so the next step needs fewer requests.
                 let digest = text_of(&work).map(str::to_owned);

@@ -24,9 +24,7 @@ use windlass_render::manifest::Manifest;
 use windlass_status::managed_fields::{Fields, lookup, unite};
 
 use crate::rules::field_path::position;
-use crate::rules::marks::{
-    FIELD_MANAGER, UNSENT_ANNOTATIONS, as_json, is_outdated, is_subresource,
-};
+use crate::rules::marks::{FIELD_MANAGER, as_json, is_outdated, is_subresource, is_unsent};
 use crate::rules::ownership::owned_fields;
 use crate::rules::schema::{Schema, identities};
 
@@ -244,7 +242,7 @@ fn content(object: &DynamicObject) -> Value {
     if let Some(metadata) = content["metadata"].as_object_mut() {
         metadata.retain(|name, _| name == "labels" || name == "annotations");
         for map in metadata.values_mut().filter_map(Value::as_object_mut) {
-            map.retain(|key, _| !UNSENT_ANNOTATIONS.contains(&key.as_str()));
+            map.retain(|key, _| !is_unsent(key));
         }
     }
     content

@@ -22,7 +22,7 @@ use windlass_render::differences::{FieldDiffs, redact};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::kubefleet::is_reserved;
 
-use crate::rules::marks::{UNSENT_ANNOTATIONS, as_json, as_stored};
+use crate::rules::marks::{as_json, as_stored, is_unsent};
 use crate::rules::merge::three_way;
 use crate::rules::schema::Schema;
 use crate::rules::subset::{LIMIT, first_difference, same_scalar};
@@ -47,10 +47,7 @@ pub fn comparable(manifest: &Manifest, object: &Value) -> Value {
         map.retain(|key, _| {
             let is_set = manifest.object["metadata"][field].get(key).is_some();
             let is_system = is_reserved(key) || key.starts_with("windlass.dev/");
-            let is_mark = MARKS
-                .iter()
-                .chain(&UNSENT_ANNOTATIONS)
-                .any(|mark| mark == key);
+            let is_mark = MARKS.contains(&key.as_str()) || is_unsent(key);
             !is_mark && (is_set || !is_system)
         });
         map

@@ -15,7 +15,7 @@ use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::labels;
 use windlass_status::managed_fields::{lookup, unite};
 
-use crate::rules::marks::{FIELD_MANAGER, UNSENT_ANNOTATIONS, as_json};
+use crate::rules::marks::{FIELD_MANAGER, as_json, is_unsent};
 use crate::rules::webhooks::without_opening;
 
 /// The manifest from which an object was applied; none if this manager owns nothing in it. `live` has its
@@ -60,7 +60,7 @@ fn metadata(owned: &Value, live: &Value) -> Value {
             kept.insert(field.to_owned(), value.clone());
         }
     }
-    let is_mark = |key: &str| key == labels::PLACED || UNSENT_ANNOTATIONS.contains(&key);
+    let is_mark = |key: &str| key == labels::PLACED || is_unsent(key);
     for field in ["labels", "annotations"] {
         let mut map = owned.get(field).and_then(Value::as_object).cloned();
         if let Some(map) = &mut map {

@@ -1,5 +1,6 @@
 //! Prepares a manifest for sending, and reads the hub's marks from a live object.
 
+use jiff::Timestamp;
 use k8s_openapi::ByteString;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{
     ManagedFieldsEntry, ObjectMeta, OwnerReference,
@@ -43,6 +44,12 @@ pub const UNSENT_ANNOTATIONS: [&str; 4] = [
     "deployment.kubernetes.io/revision",
 ];
 
+/// Whether an annotation of a manifest is not sent. A manifest that was copied from a retained object must not bring
+/// its old deadline along.
+pub(crate) fn is_unsent(key: &str) -> bool {
+    UNSENT_ANNOTATIONS.contains(&key) || key == labels::RETAINED_SINCE
+}
+
 /// An owner reference to the AppliedWork. It blocks the owner's deletion, but is not a controller reference.
 #[must_use]
 pub fn owner_reference(work: &AppliedWork) -> Value {
@@ -83,6 +90,25 @@ pub(crate) fn with_owner(
         {"op": op, "path": "/metadata/ownerReferences", "value": next},
     ]))
     .ok()
+}
+
+/// The patch that records when the retention of an object began, or that ends it.
+pub(crate) fn with_retention(live: &DynamicObject, since: Option<Timestamp>) -> json_patch::Patch {
+    let (all, key) = ("/metadata/annotations", labels::RETAINED_SINCE);
+    let path = format!("{all}/{}", key.replace('/', "~1"));
+    let same = json!({"op": "test", "path": "/metadata/uid", "value": live.metadata.uid});
+    let steps = match since.map(|since| since.to_string()) {
+        // A cached object may still have the annotation, and removing a missing one would fail.
+        None if !live.annotations().is_empty() => {
+            json!([same, {"op": "add", "path": path, "value": ""}, {"op": "remove", "path": path}])
+        }
+        None => json!([]),
+        Some(since) if live.annotations().is_empty() => {
+            json!([test_unchanged(live), {"op": "add", "path": all, "value": { key: since }}])
+        }
+        Some(since) => json!([same, {"op": "add", "path": path, "value": since}]),
+    };
+    serde_json::from_value(steps).unwrap_or_default()
 }
 
 /// The object in the form in which it is applied: the manifest with marks and owner; none if its metadata is
@@ -134,9 +160,7 @@ pub fn marked(object: &Value, marks: &Marks<'_>) -> Option<DynamicObject> {
         metadata.remove(field);
     }
     let annotations = map_of(metadata, "annotations")?;
-    for key in UNSENT_ANNOTATIONS {
-        annotations.remove(key);
-    }
+    annotations.retain(|key, _| !is_unsent(key));
     for (key, value) in marks.annotations {
         annotations.insert((*key).to_owned(), json!(value));
     }
@@ -274,6 +298,7 @@ pub fn release(live: &mut DynamicObject, work_uid: &str) {
     if let Some(annotations) = &mut metadata.annotations {
         annotations.remove(labels::SPEC_HASH);
         annotations.remove(labels::LAST_APPLIED);
+        annotations.remove(labels::RETAINED_SINCE);
     }
     if let Some(managers) = &mut metadata.managed_fields {
         managers.retain(|entry| {

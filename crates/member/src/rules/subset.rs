@@ -261,7 +261,7 @@ impl<'a> Walk<'a> {
 
 /// Annotations of manifests that are not sent.
 fn is_dropped(key: &str) -> bool {
-    crate::rules::marks::UNSENT_ANNOTATIONS.contains(&key)
+    crate::rules::marks::is_unsent(key)
 }
 
 pub(crate) fn same_scalar(wanted: &Value, found: &Value, amount: bool) -> bool {

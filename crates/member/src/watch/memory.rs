@@ -12,13 +12,14 @@ use windlass_render::manifest::{ManifestId, Problem};
 use windlass_status::digest::Digest;
 
 use crate::rules::jobs::JobState;
+use crate::rules::waves::{Delay, Need};
 
 /// First pause after a failure, or between two reverts of the same change.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
 /// Longest pause between two retries or reverts.
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 /// How long finalizers and Pods may take before an object counts as stuck.
-const LINGERING: Duration = Duration::from_secs(30);
+pub(crate) const LINGERING: Duration = Duration::from_secs(30);
 /// The revert backoff of an object resets after this time without another change.
 const BACKOFF_RESET: Duration = Duration::from_secs(120);
 
@@ -64,6 +65,8 @@ struct Failure {
     count: u32,
     until: Instant,
     problem: Problem,
+    /// Set if a removal has failed.
+    delay: Option<Delay>,
 }
 
 struct RevertBackoff {
@@ -232,6 +235,7 @@ impl Memory {
             count,
             until: now + wait,
             problem: problem.clone(),
+            delay: None,
         };
         failures.insert(work.to_owned(), failure);
         wait
@@ -249,6 +253,23 @@ impl Memory {
         let failure = memory.failures.get(&id.any_version())?.get(work)?;
         (failure.about == about && failure.until > now)
             .then(|| (failure.problem.clone(), failure.until - now))
+    }
+
+    /// Records what the last failure of a Work to remove an object means for its other objects.
+    pub(crate) fn note_delay(&self, work: &str, id: &ManifestId, delay: Delay) {
+        let mut memory = self.lock();
+        let failures = memory.failures.get_mut(&id.any_version());
+        if let Some(failure) = failures.and_then(|all| all.get_mut(work)) {
+            failure.delay = Some(delay);
+        }
+    }
+
+    /// Returns what [`Self::note_delay`] has recorded.
+    pub(crate) fn delay(&self, work: &str, id: &ManifestId) -> Delay {
+        let memory = self.lock();
+        let failures = memory.failures.get(&id.any_version());
+        let delay = failures.and_then(|all| all.get(work)?.delay);
+        delay.unwrap_or(Delay::of(Need::Everything))
     }
 
     /// The Works that failed for an object and are waiting to retry.

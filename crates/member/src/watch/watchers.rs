@@ -5,6 +5,7 @@ use std::sync::Arc;
 use kube::Client;
 
 use crate::watch::causes::Causes;
+use crate::watch::claims::Claims;
 use crate::watch::memory::Memory;
 use crate::watch::placed::{Scope, Wake, Watches};
 use crate::watch::unmarked::Unmarked;
@@ -15,6 +16,7 @@ pub(crate) struct Watchers {
     pub placed: Watches,
     pub unmarked: Unmarked,
     pub causes: Arc<Causes>,
+    pub claims: Claims,
     pub wake: Wake,
 }
 
@@ -25,6 +27,7 @@ impl Watchers {
         Self {
             unmarked: Unmarked::new(client.clone(), wake.clone()),
             causes: Causes::new(client.clone(), wake.clone()),
+            claims: Claims::new(client.clone(), wake.clone()),
             placed: Watches::new(client, Scope::placed(), wake.clone(), memory.clone()),
             memory,
             wake,
@@ -44,11 +47,13 @@ impl Watchers {
         self.unmarked.end(work);
         self.memory.end(work);
         self.causes.end(work);
+        self.claims.end(work);
     }
 
     pub fn stop(&self) {
         self.placed.stop();
         self.unmarked.stop();
         self.causes.stop();
+        self.claims.stop();
     }
 }

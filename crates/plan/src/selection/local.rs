@@ -6,12 +6,13 @@
 //! | the user IDs and SELinux labels that OpenShift gives a namespace | managed fields |
 //! | the project of a namespace in Rancher | the names of its labels and annotations |
 //! | the Secret of a certificate | cert-manager's annotation names a Certificate that is selected, too |
-//! | ConfigMaps with CA certificates that Istio and OpenShift put into each namespace | their names |
+//! | ConfigMaps with CA certificates that Istio and OpenShift put into each namespace | [`windlass_render::added`] |
 
 use std::collections::HashSet;
 
 use kube_core::{GroupVersionKind, ResourceExt};
 use serde_json::Value;
+use windlass_render::added::{self, Added};
 use windlass_status::kubefleet::is_namespace;
 
 use super::chosen::{Chosen, Meta};
@@ -33,9 +34,7 @@ const RANCHER: [&str; 3] = [
     "cattle.io/status",
 ];
 /// Annotation on the Secret of a Certificate: the Certificate's name.
-pub const CERTIFICATE: &str = "cert-manager.io/certificate-name";
-/// ConfigMaps that exist in each namespace.
-const PUBLISHED: [&str; 2] = ["istio-ca-root-cert", "openshift-service-ca.crt"];
+pub const CERTIFICATE: &str = added::CERTIFICATE;
 
 /// Whether an object may contain cluster-specific data from cert-manager, OpenShift or Rancher.
 pub fn has_any(object: &Value, written: &Written) -> bool {
@@ -128,9 +127,9 @@ impl Certificates {
         if !kind.group.is_empty() {
             return false;
         }
-        match kind.kind.as_str() {
-            "ConfigMap" => PUBLISHED.contains(&meta.name_any().as_str()),
-            "Secret" => meta
+        match added::by_cluster(&kind.kind, &meta.metadata) {
+            Some(Added::WithLocalTrust) => true,
+            Some(Added::FromSource) => meta
                 .annotations()
                 .get(CERTIFICATE)
                 .is_some_and(|name| self.0.contains(&(meta.namespace(), name.clone()))),

@@ -4,6 +4,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube_core::GroupVersionKind;
 use windlass_api::names::SERVICE_ACCOUNT;
 use windlass_api::{CLUSTER_GROUP, PLACEMENT_GROUP, labels};
+use windlass_render::added::{self, Added};
 
 use super::left_out::Reason;
 use super::rules::ApiFilter;
@@ -33,7 +34,9 @@ impl ApiFilter {
                 let owners = meta.owner_references.as_deref().unwrap_or_default();
                 (!owners.is_empty(), Reason::ByController)
             }
-            ("", "ConfigMap") => (name == "kube-root-ca.crt", Reason::Everywhere),
+            ("", kind) if added::by_cluster(kind, meta) == Some(Added::Always) => {
+                (true, Reason::Everywhere)
+            }
             // The hub's own rights and kinds on a member, so that a placement can't remove them.
             ("rbac.authorization.k8s.io", "ClusterRole" | "ClusterRoleBinding") => {
                 (name == SERVICE_ACCOUNT, Reason::HubsOwn)
@@ -68,8 +71,8 @@ impl ApiFilter {
 pub fn needs_author(kind: &GroupVersionKind, meta: &ObjectMeta) -> Option<Reason> {
     let managed = |key| label(meta, key).map(|_| Reason::ByController);
     match (kind.group.as_str(), kind.kind.as_str()) {
-        ("", "ServiceAccount") => {
-            (meta.name.as_deref() == Some("default")).then_some(Reason::Everywhere)
+        ("", kind) if added::by_cluster(kind, meta) == Some(Added::AsDefault) => {
+            Some(Reason::Everywhere)
         }
         ("", "Endpoints") => managed("endpoints.kubernetes.io/managed-by"),
         ("discovery.k8s.io", "EndpointSlice") => managed(SLICE_MANAGER),

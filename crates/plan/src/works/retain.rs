@@ -17,9 +17,12 @@ use windlass_api::collections::StableSort;
 use windlass_api::conditions::{ManifestReason, Stage};
 use windlass_api::pull::{ManifestCondition, Work};
 use windlass_api::{ObjectKey, labels, names};
-use windlass_render::deletion::{Contents, Rollout, holds_data, is_workload};
+use windlass_render::data::Volumes;
+use windlass_render::deletion::{self, Contents, Rollout, holds_data, is_container, is_workload};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::parent::unique;
+use windlass_render::succession::Succession;
+use windlass_render::volumes::is_volume;
 use windlass_status::conditions::find;
 
 use super::meta::{WorkMeta, named, parent_of};
@@ -270,21 +273,53 @@ pub fn contents<'a>(
 /// Whether an object is in this Namespace, or is an instance of this CustomResourceDefinition.
 #[must_use]
 pub fn contains(container: &Manifest, id: &ManifestId) -> bool {
-    let spec = &container.object["spec"];
-    match container.id.kind.as_str() {
-        "Namespace" => id.namespace.as_ref() == Some(&container.id.name),
-        _ => spec["group"] == id.group && spec["names"]["kind"] == id.kind,
+    deletion::contains((&container.id, &container.object), id)
+}
+
+/// What an agent would delete with an object, as far as manifests show it. A declared claim counts as bound. `others`
+/// are the objects that go at the same time.
+#[doc(hidden)]
+#[must_use]
+pub fn volumes(manifest: &Manifest, others: &[Arc<Manifest>]) -> Volumes {
+    let has_claims = |it: &Manifest| {
+        is_volume(&it.id) || it.id.kind == "StatefulSet" && holds_data(&it.id, &it.object)
+    };
+    let is_inside = |it: &&Arc<Manifest>| is_container(&manifest.id) && contains(manifest, &it.id);
+    match has_claims(manifest) || others.iter().filter(is_inside).any(|it| has_claims(it)) {
+        true => Volumes::Bound,
+        false => Volumes::None,
     }
+}
+
+/// Whether a dropped workload may hold what a desired one needs. An agent does not report why a workload fails.
+#[doc(hidden)]
+#[must_use]
+pub fn may_be_in_the_way(old: &Manifest, desired: &[Arc<Manifest>]) -> bool {
+    let version: Vec<_> = desired.iter().map(|it| (&it.id, &it.object)).collect();
+    let workloads = version.iter().filter(|(id, _)| is_workload(id));
+    let mut pairs =
+        workloads.filter_map(|new| Succession::of((&old.id, &old.object), *new, &version));
+    pairs.any(|pair| pair.may_conflict() || pair.share_quota())
 }
 
 /// Adds the annotation that keeps a manifest, because the reason why it stays may be gone by the next reconcile.
 #[must_use]
 pub fn marked(manifest: &Manifest) -> Arc<Manifest> {
+    annotated(manifest, labels::KEEP, Some("true"))
+}
+
+/// Sets or removes an annotation of a manifest.
+#[doc(hidden)]
+#[must_use]
+pub fn annotated(manifest: &Manifest, key: &str, value: Option<&str>) -> Arc<Manifest> {
     let mut object = manifest.object.clone();
     if let Some(metadata) = object["metadata"].as_object_mut() {
         let annotations = metadata.entry("annotations").or_insert(json!(null));
         let mut all = annotations.as_object().cloned().unwrap_or_default();
-        all.insert(labels::KEEP.to_owned(), json!("true"));
+        match value {
+            Some(value) => all.insert(key.to_owned(), json!(value)),
+            None => all.remove(key),
+        };
         *annotations = all.into();
     }
     Arc::new(Manifest::of_snapshot(object))

@@ -3,6 +3,7 @@
 use windlass_client::Failure;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::signals::shutdown_signal;
+use windlass_hub::run::{Settings, run_with};
 
 pub use crate::serve::hub::Args;
 use crate::serve::hub::options;
@@ -17,10 +18,14 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let collector = collector.filter(|_| !otlp::is_turned_off(|name| std::env::var(name).ok()));
     let _exporter = collector.map(otlp::export).transpose()?;
     let (context, dashboard) = (args.context.clone(), args.dashboard.clone());
+    let settings = Settings {
+        context: context.clone(),
+        data_retention: args.data_retention,
+    };
     let options = options(args)?;
     let files = Files::of_process(options.kubeconfig.as_deref(), context.as_deref());
     let dashboard = dashboard.listen(&files, options.filter.clone()).await?;
-    let hub = windlass_hub::run_in_context(options, context.as_deref(), shutdown_signal()?);
+    let hub = run_with(options, settings, shutdown_signal()?);
     tokio::select! {
         biased;
         ended = hub => Ok(ended?),

@@ -52,6 +52,10 @@ pub struct Args {
     /// How long the hub waits for a leaving cluster that it can't reach.
     #[arg(long, env = "WINDLASS_FORCE_DELETE_WAIT_TIME", default_value = "15m", value_parser = values::seconds)]
     force_delete_wait_time: Duration,
+    /// How long an object stays on a cluster if its deletion would delete a bound claim or a volume, and nobody has
+    /// deleted that very object or its placement. 0 deletes it at once.
+    #[arg(long, env = "WINDLASS_DATA_RETENTION", default_value = "24h", value_parser = retention)]
+    pub data_retention: Duration,
     /// Create a ClusterProfile (multicluster.x-k8s.io) for each member cluster, if that kind is installed.
     #[arg(long, env = "WINDLASS_ENABLE_CLUSTER_INVENTORY_APIS", default_value = "true", action = clap::ArgAction::Set,
         num_args = 0..=1, require_equals = true, default_missing_value = "true", value_parser = values::yes)]
@@ -102,6 +106,14 @@ enum Form {
 enum Unset {
     Unknown,
     Omit,
+}
+
+fn retention(text: &str) -> Result<Duration, String> {
+    match text {
+        "0" | "0s" | "0m" | "0h" => Ok(Duration::ZERO),
+        _ => values::seconds(text)
+            .map_err(|_| "use a duration such as 30m, 24h or 168h, or 0".to_owned()),
+    }
 }
 
 /// Fails if a hub would not start with these flags.
@@ -159,6 +171,9 @@ mod tests {
         for (flag, problem) in [
             ("--cluster-unhealthy-threshold=3m", None),
             ("-add_dir_header", None),
+            ("--data-retention=0", None),
+            ("--data-retention=168h", None),
+            ("--data-retention=-1h", Some("use a duration")),
             ("--cluster-unhealty-threshold=3m", Some("unhealty")),
             ("--cluster-unhealthy-threshold=soon", Some("use a duration")),
             ("--leader-renew-deadline=1h", Some("renew")),

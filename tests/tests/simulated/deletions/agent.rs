@@ -8,13 +8,13 @@ use crate::fleets;
 
 const CLUSTER: &str = "policy: {placementType: PickFixed, clusterNames: [agent-1]}";
 
-struct Fixture {
-    agents: Agents,
-    fleet: Fleet,
+pub struct Fixture {
+    pub agents: Agents,
+    pub fleet: Fleet,
 }
 
 pub fn tests() -> Group {
-    let list = scenarios! { set_up;
+    let list = scenarios! { || set_up_as("deletions-agent");
         renamed_placement_hands_its_objects_to_the_new_work,
         removed_object_stays_until_the_new_version_is_applied,
         only_objects_annotated_keep_outlive_their_placement,
@@ -25,8 +25,9 @@ pub fn tests() -> Group {
     list.build()
 }
 
-fn set_up() -> Fixture {
-    let fleet = fleets::joined("deletions-agent", &[]);
+/// A hub with the cluster `agent-1`.
+pub fn set_up_as(suite: &str) -> Fixture {
+    let fleet = fleets::joined(suite, &[]);
     let agents = Agents::start(&fleet);
     fleet.apply("hub", "{apiVersion: cluster.kubernetes-fleet.io/v1beta1, kind: MemberCluster, metadata: {name: agent-1},
         spec: {identity: {kind: User, name: agent-1, apiGroup: rbac.authorization.k8s.io}}}");
@@ -45,7 +46,7 @@ fn whole(name: &str, namespace: &str) -> String {
 }
 
 /// The names of the objects in all Works of a placement.
-fn objects(fleet: &Fleet, placement: &str) -> String {
+pub fn objects(fleet: &Fleet, placement: &str) -> String {
     let works =
         format!("works -n fleet-member-agent-1 -l kubernetes-fleet.io/parent-CRP={placement}");
     let names = fleet.get(

@@ -129,14 +129,14 @@ pub fn a_config_map_stays_until_the_new_workload_is_available(fleet: &Fleet) {
     for what in ["cm c", "deploy web"] {
         fleet.kubectl("hub", &format!("delete {what} -n slow"));
     }
-    is_deleted(fleet, "deploy web", "slow");
     reports(
         fleet,
         "slow",
-        "ConfigMap slow/c, which stays until the workloads",
+        "ConfigMap slow/c, which stays until the workloads of the new version are available and updated and 1 more",
     );
-    assert_eq!(uid(fleet, "cm c", "slow"), before[1]);
+    assert_eq!(uids(fleet, "slow"), before);
     fleet.apply("hub", &deployment("slow", "new"));
+    is_deleted(fleet, "deploy web", "slow");
     is_deleted(fleet, "cm c", "slow");
 }
 

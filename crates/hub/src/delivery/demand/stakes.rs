@@ -15,6 +15,7 @@ use windlass_plan::catalog::Catalog;
 use windlass_plan::demand::{Bound, Picked, Reach, Selected, Stake, reach};
 use windlass_plan::owner::named_by;
 use windlass_plan::placement::status::selected_before;
+use windlass_render::data::Retention;
 use windlass_render::deletion::{Cause, Want};
 use windlass_render::manifest::ManifestId;
 use windlass_status::defaults::{EffectiveApply, rollout_type};
@@ -129,6 +130,9 @@ impl FleetDemand {
             if is_own && stake.is_in_latest && bound == Bound::Without {
                 assessment.keeps_inherited = self.is_rolled_back(placement, id, &latest).await?;
                 stake.is_in_latest = !assessment.keeps_inherited;
+                if assessment.keeps_inherited {
+                    assessment.retention = Retention::Unlimited;
+                }
             }
             // If only a hub flag excludes the object, the placement still wants it, so a rename must not delete it.
             if stake.reach == Reach::Direct

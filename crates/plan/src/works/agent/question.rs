@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use windlass_render::data::Retention;
 use windlass_render::deletion::{Cause, Want};
 use windlass_render::manifest::ManifestId;
 use windlass_render::parent::Parent;
@@ -75,6 +76,18 @@ pub struct Facts {
     pub is_kept: bool,
     /// The placement must keep the object if it got it in a handover.
     pub keeps_inherited: bool,
+    /// How long the object stays if it would take a bound claim or a volume with it.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "is_off")]
+    pub retention: Retention,
+    /// A person has deleted this very object, or its Namespace, on the hub.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_deleted_on_hub: bool,
+}
+
+fn is_off(retention: &Retention) -> bool {
+    *retention == Retention::Off
 }
 
 impl Facts {
@@ -86,6 +99,8 @@ impl Facts {
             wants,
             is_kept: false,
             keeps_inherited: false,
+            retention: Retention::Off,
+            is_deleted_on_hub: false,
         }
     }
 }

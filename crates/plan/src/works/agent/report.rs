@@ -11,6 +11,7 @@ use windlass_api::collections::StableSort;
 use windlass_api::placement::EnvelopeIdentifier;
 use windlass_render::availability::Availability;
 use windlass_render::cause::{Diagnoses, Diagnosis};
+use windlass_render::data::DataReport;
 use windlass_render::deletion::{Cause, Permit};
 use windlass_render::differences::{DiffKind, FieldDiffs, ObjectDiff};
 use windlass_render::manifest::{Manifest, ManifestId, Problem};
@@ -40,6 +41,10 @@ pub struct AgentReport {
     /// The version that is applied completely.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub running: Option<Revision>,
+    /// What the attempt has learned about the placement's data.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data: Option<DataReport>,
 }
 
 impl AgentReport {
@@ -52,6 +57,7 @@ impl AgentReport {
             question: None,
             deleted_claims: Vec::new(),
             running: None,
+            data: None,
         }
     }
 
@@ -106,6 +112,16 @@ impl Deleted {
         (permit.id().kind == "PersistentVolumeClaim").then(|| Self {
             id: permit.id().clone(),
             uid: permit.uid().unwrap_or_default().to_owned(),
+            cause: permit.cause(),
+        })
+    }
+
+    /// The records of all claims that a deletion takes with it.
+    #[doc(hidden)]
+    pub fn claims(permit: &Permit) -> impl Iterator<Item = Self> {
+        permit.claims().map(|(id, uid)| Self {
+            id: id.clone(),
+            uid: uid.to_owned(),
             cause: permit.cause(),
         })
     }

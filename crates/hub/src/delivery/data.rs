@@ -1,0 +1,68 @@
+//! Stores what a cluster reports about a placement's data on its binding ([`windlass_render::data`]).
+
+use std::borrow::Cow;
+
+use kube::ResourceExt;
+
+use windlass_api::scoped::Binding;
+use windlass_api::{ObjectKey, labels};
+use windlass_cluster::ApiError;
+use windlass_render::data::{DataRecord, DataReport, Retained};
+use windlass_status::transitions::Transition;
+
+use super::{Delivery, parent};
+
+impl Delivery {
+    /// Writes the record if the report changes it, and returns the binding as it is then. Call it before the status is
+    /// written: a cluster must not count as available while its volumes are unknown.
+    pub(super) async fn record_data<'a>(
+        &self,
+        binding: &'a Binding,
+        report: Option<&DataReport>,
+    ) -> Result<Cow<'a, Binding>, ApiError> {
+        let Some(report) = report else {
+            return Ok(Cow::Borrowed(binding));
+        };
+        let previous = DataRecord::of(binding);
+        let record = report.update(&previous, self.retention);
+        if record == previous {
+            return Ok(Cow::Borrowed(binding));
+        }
+        let mut changed = binding.clone();
+        match record.text() {
+            Some(text) => changed
+                .annotations_mut()
+                .insert(labels::DATA.to_owned(), text),
+            None => changed.annotations_mut().remove(labels::DATA),
+        };
+        let live = self.writer.replace(&changed).await?;
+        self.world.bindings.observe(live.clone());
+        let is_known = |new: &&Retained| {
+            let mut known = previous.retained.iter();
+            known.any(|old| old.id == new.id && old.since == new.since)
+        };
+        for retained in record.retained.iter().filter(|it| !is_known(it)) {
+            self.announce(&live, retained);
+        }
+        self.wake_dependencies(&ObjectKey::of(binding));
+        Ok(Cow::Owned(live))
+    }
+
+    fn announce(&self, binding: &Binding, retained: &Retained) {
+        let cluster = &binding.spec.target_cluster;
+        let note = format!(
+            "No longer placed on cluster {cluster}: {}",
+            retained.explain()
+        );
+        let transition = Transition {
+            cluster: Some(cluster.clone()),
+            index: format!("{}/{}", retained.id, retained.since),
+            ..Transition::warning("DataRetained", "Retain", note)
+        };
+        let observer = &self.world.observer;
+        match self.world.placements.get(&parent(binding)) {
+            Some(placement) => observer.record_event(&*placement, transition),
+            None => observer.record_event(binding, transition),
+        }
+    }
+}

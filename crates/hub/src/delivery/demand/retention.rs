@@ -1,0 +1,101 @@
+//! Collects the facts that decide how long an object with data stays ([`windlass_plan::removal::retention`]).
+
+use kube::Api;
+use kube::ResourceExt;
+use kube::api::ListParams;
+use kube::core::DynamicObject;
+use windlass_cluster::ApiError;
+use windlass_member::demand::Assessment;
+use windlass_plan::removal;
+use windlass_render::data::Retention;
+use windlass_render::deletion::Cause;
+use windlass_render::manifest::ManifestId;
+
+use super::FleetDemand;
+use crate::history::Names;
+
+impl FleetDemand {
+    pub(super) fn retention(&self, cause: Cause) -> Retention {
+        let placement = self.delivery.world.placements.get(&self.placement);
+        let length = self.delivery.retention;
+        removal::retention(cause, placement.as_deref(), &self.binding, length)
+    }
+
+    /// Records whether a person has deleted the very object that a version drops, or its Namespace.
+    pub(super) async fn add_deletion_on_hub(
+        &self,
+        id: &ManifestId,
+        assessment: &mut Assessment,
+    ) -> Result<(), ApiError> {
+        let is_limited = matches!(assessment.retention, Retention::Limited { .. });
+        if assessment.cause != Cause::Removed || !is_limited {
+            return Ok(());
+        }
+        let namespace = id.namespace.clone().map(|name| ManifestId {
+            version: "v1".to_owned(),
+            kind: "Namespace".to_owned(),
+            name,
+            ..ManifestId::default()
+        });
+        for id in std::iter::once(id).chain(&namespace) {
+            if self.is_deleted_on_hub(id).await? {
+                assessment.is_deleted_on_hub = true;
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether the placement has selected an object itself, not in an envelope, and that no longer exists on the hub.
+    async fn is_deleted_on_hub(&self, id: &ManifestId) -> Result<bool, ApiError> {
+        let (contents, world) = (&self.delivery.contents, &self.delivery.world);
+        let newest = world
+            .groups_of(&self.placement)
+            .newest()
+            .unwrap_or_default();
+        let last = contents
+            .last_version(&self.placement, id, |_, _| true)
+            .await?;
+        if last.is_none_or(|last| last.listed.is_enveloped || last.snapshot.name == newest.name) {
+            return Ok(false);
+        }
+        let mut remembered = world.history.lock(&self.placement).await;
+        // All clusters share one list, until the next version makes it outdated.
+        if remembered.existing.0 != newest.name {
+            remembered.existing = (newest.name, Default::default());
+        }
+        let collection = ManifestId {
+            name: String::new(),
+            ..id.any_version()
+        };
+        let lists = &mut remembered.existing.1;
+        if !lists.contains_key(&collection) {
+            lists.insert(collection.clone(), self.names_on_hub(id).await?);
+        }
+        let names = lists.get(&collection).and_then(Option::as_ref);
+        Ok(names.is_some_and(|names| !names.contains(&id.name)))
+    }
+
+    /// The names of the hub's objects of the same kind and namespace; none if they can't be listed.
+    async fn names_on_hub(&self, id: &ManifestId) -> Result<Option<Names>, ApiError> {
+        let Some(known) = self.delivery.discovery.kind(&id.gvk()).await? else {
+            return Ok(None);
+        };
+        let client = self.delivery.writer.client().clone();
+        let api: Api<DynamicObject> = match &id.namespace {
+            Some(namespace) => Api::namespaced_with(client, namespace, &known.resource),
+            None => Api::all_with(client, &known.resource),
+        };
+        let listed = api.list_metadata(&ListParams::default()).await;
+        match listed.map_err(ApiError::from_kube) {
+            Ok(list) => {
+                let alive = list
+                    .iter()
+                    .filter(|it| it.metadata.deletion_timestamp.is_none());
+                Ok(Some(alive.map(ResourceExt::name_any).collect()))
+            }
+            Err(ApiError::Rejected(_) | ApiError::NotFound(_)) => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+}

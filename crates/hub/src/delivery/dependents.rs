@@ -1,0 +1,71 @@
+//! A placement leaves a cluster after the placements that depend on it and are leaving, too.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use dashmap::DashMap;
+use windlass_api::ObjectKey;
+use windlass_api::class::dependencies_of;
+use windlass_api::scoped::{Binding, Placement};
+use windlass_gates::dependencies::{Placements, resolve};
+use windlass_plan::removal::goes_first;
+
+use super::{Delivery, parent};
+use crate::caches::addons::name_of;
+use crate::caches::{BY_CLUSTER, BY_PLACEMENT};
+use crate::world::World;
+
+/// The bindings that wait for the removal of each binding. Clones share them.
+pub(super) type Waiting = Arc<DashMap<ObjectKey, BTreeSet<ObjectKey>>>;
+
+struct Cached<'a>(&'a World);
+
+impl Placements for Cached<'_> {
+    fn placement(&self, key: &ObjectKey) -> Option<Arc<Placement>> {
+        self.0.placements.get(key)
+    }
+
+    fn placement_of_addon(&self, addon: &str) -> Option<String> {
+        let addon = self.0.addons.addons.get(&ObjectKey::cluster(addon))?;
+        Some(name_of(&addon))
+    }
+}
+
+impl Delivery {
+    /// A placement that must leave the cluster before this binding's objects are removed. Its progress wakes the
+    /// binding.
+    pub(super) fn leaving_dependent(&self, binding: &Binding) -> Option<ObjectKey> {
+        let (own, cluster) = (parent(binding), &binding.spec.target_cluster);
+        let known = self.world.cluster(cluster)?;
+        let depends = |placement: &Arc<Placement>| {
+            // Placements in a cycle have no dependencies, so they don't wait for each other.
+            let direct = || resolve(placement, &Cached(&self.world)).unwrap_or_default();
+            dependencies_of(&**placement).next().is_some()
+                && direct().iter().any(|it| ObjectKey::of(&**it) == own)
+        };
+        let neighbours = self
+            .world
+            .bindings
+            .related(BY_CLUSTER, cluster, BY_PLACEMENT);
+        neighbours.into_iter().find(|key| {
+            let Some(placement) = self.world.placements.get(key).filter(depends) else {
+                return false;
+            };
+            let theirs = self.world.bindings_to(key, cluster);
+            let leaving = theirs.iter().find(|it| goes_first(&placement, it, &known));
+            if let Some(leaving) = leaving {
+                let mut waiting = self.waiting.entry(ObjectKey::of(&**leaving)).or_default();
+                waiting.insert(ObjectKey::of(binding));
+            }
+            leaving.is_some()
+        })
+    }
+
+    /// Wakes the bindings that wait for the removal of this one.
+    pub(super) fn wake_dependencies(&self, binding: &ObjectKey) {
+        let waiting = self.waiting.remove(binding);
+        for key in waiting.into_iter().flat_map(|(_, keys)| keys) {
+            self.world.queues.bindings.add(key);
+        }
+    }
+}

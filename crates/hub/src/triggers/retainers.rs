@@ -1,0 +1,47 @@
+//! Knows which bindings still have objects that they no longer place, so that they hand one over as soon as another
+//! placement wants it. Otherwise they would wait for a deadline, or keep giving an agent the same answer.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use parking_lot::Mutex;
+use windlass_api::ObjectKey;
+use windlass_api::scoped::Binding;
+use windlass_cluster::Change;
+
+/// The bindings that have such objects, by cluster.
+#[derive(Default)]
+pub(super) struct Retainers(Mutex<BTreeMap<String, BTreeSet<ObjectKey>>>);
+
+impl Retainers {
+    /// Records a change of a binding. If it asks for something new, returns the others with such objects there.
+    pub fn concerned(&self, change: &Change<Binding>) -> Vec<ObjectKey> {
+        let Some(binding) = change.new.as_ref().or(change.old.as_ref()) else {
+            return Vec::new();
+        };
+        let retains = change.new.is_some() && has_leftovers(binding);
+        let (mut all, cluster) = (self.0.lock(), &binding.spec.target_cluster);
+        if retains {
+            let keys = all.entry(cluster.clone()).or_default();
+            keys.insert(change.key.clone());
+        } else if let Some(keys) = all.get_mut(cluster) {
+            keys.remove(&change.key);
+            if keys.is_empty() {
+                all.remove(cluster);
+            }
+        }
+        let is_new = change.new.is_some()
+            && !change.initial
+            && change
+                .old
+                .as_ref()
+                .is_none_or(|old| old.spec != binding.spec);
+        let others = all.get(cluster).filter(|_| is_new).into_iter().flatten();
+        others.filter(|key| **key != change.key).cloned().collect()
+    }
+}
+
+fn has_leftovers(binding: &Binding) -> bool {
+    let status = binding.status.as_ref();
+    binding.metadata.deletion_timestamp.is_some()
+        || status.is_some_and(|status| status.leftover_placements.is_some())
+}

@@ -1,0 +1,215 @@
+//! Asks a cluster what a deletion would take with it, and who still needs an object. All objects of one removal step
+//! share the answers.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use kube::Api;
+use kube::api::ListParams;
+use kube::core::{ApiResource, DynamicObject};
+use windlass_cluster::ApiError;
+use windlass_render::data::Volumes;
+use windlass_render::deletion::{holds_data, is_container, is_definition, is_workload};
+use windlass_render::manifest::ManifestId;
+use windlass_render::pods;
+use windlass_render::volumes::{CLAIM, Candidate, Owner, VOLUME, Volume, is_volume};
+
+use crate::client::connection::{Connection, KnownOwners};
+use crate::rules::marks::OWNER_KIND;
+use crate::rules::waves::{LAST, wave};
+use crate::watch::claims::core_kind;
+
+/// Objects per page of a list.
+const PAGE: u32 = 500;
+/// The most owners that are traced for one claim.
+const MAX_OWNERS: usize = 32;
+
+/// What would be deleted with an object.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Taken {
+    pub volumes: Volumes,
+    /// The other claims and volumes, with their UIDs.
+    pub claims: Vec<(ManifestId, String)>,
+}
+
+/// The objects of a kind in a namespace, or in all.
+type Listing = (&'static str, Option<String>);
+type Listed = Result<Arc<[DynamicObject]>, ApiError>;
+
+pub(crate) struct Survey<'a> {
+    connection: &'a Connection,
+    lists: tokio::sync::Mutex<HashMap<Listing, Listed>>,
+    owners: KnownOwners,
+    /// Owners are traced by one object at a time, so that each is read once.
+    turn: tokio::sync::Mutex<()>,
+}
+
+impl<'a> Survey<'a> {
+    pub fn new(connection: &'a Connection) -> Self {
+        Self {
+            connection,
+            lists: tokio::sync::Mutex::default(),
+            owners: KnownOwners::default(),
+            turn: tokio::sync::Mutex::default(),
+        }
+    }
+
+    /// What the cluster would delete with an object.
+    ///
+    /// # Errors
+    /// That is unknown. Then the object must stay (docs/design.md#no-deletion-in-doubt).
+    pub async fn taken(&self, id: &ManifestId, live: &DynamicObject) -> Result<Taken, ApiError> {
+        let uid = live.metadata.uid.as_deref().unwrap_or_default();
+        let object = &live.data;
+        let candidate = Candidate { id, uid, object };
+        let mut all = match self.volumes_near(id, live).await {
+            // The hub's rights on the cluster are limited, so only the kind can tell.
+            Err(ApiError::Rejected(_)) => return Ok(by_kind(id, live)),
+            all => all?,
+        };
+        // Tracing for a ClusterRole would read the owners of every claim on the cluster.
+        if is_definition(id) || is_workload(id) || id.namespace.is_some() {
+            let _turn = self.turn.lock().await;
+            for volume in all.iter_mut().filter(|it| !candidate.takes(it)) {
+                let traced = trace(self.connection, volume, &self.owners, |_| false).await;
+                // An API that is down for somebody else's claim must not block every other deletion.
+                traced.or_else(|error| match is_definition(id) || wave(id) == LAST {
+                    true => Err(error),
+                    false => Ok(()),
+                })?;
+            }
+        }
+        let others = all.iter().filter(|it| it.uid != uid && candidate.takes(it));
+        Ok(Taken {
+            volumes: candidate.volumes(&all),
+            claims: others.map(|it| (it.id.clone(), it.uid.clone())).collect(),
+        })
+    }
+
+    /// The claims and volumes that an object could own or contain.
+    async fn volumes_near(
+        &self,
+        id: &ManifestId,
+        live: &DynamicObject,
+    ) -> Result<Vec<Volume>, ApiError> {
+        if is_volume(id) {
+            return Ok(Volume::of(&id.kind, live).into_iter().collect());
+        }
+        let is_namespace = is_container(id) && !is_definition(id);
+        let namespace = id.namespace.clone();
+        let namespace = namespace.or_else(|| is_namespace.then(|| id.name.clone()));
+        let volumes = match namespace {
+            Some(_) => Arc::default(),
+            None => match self.list(VOLUME, None).await {
+                Err(ApiError::Rejected(_)) => Arc::default(),
+                listed => listed?,
+            },
+        };
+        let claims = self.list(CLAIM, namespace).await?;
+        let claims = claims.iter().filter_map(|it| Volume::of(CLAIM, it));
+        let volumes = volumes.iter().filter_map(|it| Volume::of(VOLUME, it));
+        Ok(claims.chain(volumes).collect())
+    }
+
+    /// The name of an unfinished Pod that refers to a ConfigMap, Secret or ServiceAccount.
+    ///
+    /// # Errors
+    /// The Pods can't be listed.
+    pub async fn user_of(&self, id: &ManifestId) -> Result<Option<String>, ApiError> {
+        let all = self.list("Pod", id.namespace.clone()).await?;
+        // A Pod that is being deleted starts no container any more.
+        let user = all
+            .iter()
+            .find(|pod| pod.metadata.deletion_timestamp.is_none() && pods::needs(&pod.data, id));
+        Ok(user.and_then(|pod| pod.metadata.name.clone()))
+    }
+
+    async fn list(&self, kind: &'static str, namespace: Option<String>) -> Listed {
+        let (mut lists, key) = (self.lists.lock().await, (kind, namespace));
+        if let Some(known) = lists.get(&key) {
+            return known.clone();
+        }
+        let listed = self.read_all(&core_kind(kind), key.1.as_deref()).await;
+        lists.insert(key, listed.clone());
+        listed
+    }
+
+    async fn read_all(&self, kind: &ApiResource, namespace: Option<&str>) -> Listed {
+        let client = self.connection.writer.client().clone();
+        let api: Api<DynamicObject> = match namespace {
+            Some(namespace) => Api::namespaced_with(client, namespace, kind),
+            None => Api::all_with(client, kind),
+        };
+        let (mut params, mut all) = (ListParams::default().limit(PAGE), Vec::new());
+        loop {
+            let page = api.list(&params).await.map_err(ApiError::from_kube)?;
+            all.extend(page.items);
+            match page.metadata.continue_.filter(|token| !token.is_empty()) {
+                Some(token) => params = params.continue_token(&token),
+                None => return Ok(all.into()),
+            }
+        }
+    }
+}
+
+/// What an object may take with it if the claims can't be listed.
+fn by_kind(id: &ManifestId, live: &DynamicObject) -> Taken {
+    let is_custom = is_workload(id) && wave(id) == LAST;
+    let volumes = match is_custom || holds_data(id, &live.data) {
+        true => Volumes::Bound,
+        false => Volumes::None,
+    };
+    let claims = Vec::new();
+    Taken { volumes, claims }
+}
+
+/// Adds the owners of a claim's owners. It stops at AppliedWorks, and at the owners whose UIDs `is_last` accepts.
+///
+/// # Errors
+/// The cluster did not answer.
+pub(crate) async fn trace(
+    connection: &Connection,
+    volume: &mut Volume,
+    known: &KnownOwners,
+    is_last: impl Fn(&str) -> bool,
+) -> Result<(), ApiError> {
+    for at in 0..MAX_OWNERS {
+        let Some(owner) = volume.owners.get(at).cloned() else {
+            return Ok(());
+        };
+        if owner.id.kind == OWNER_KIND || is_last(&owner.uid) {
+            continue;
+        }
+        let remembered = known.lock().get(&owner.uid).cloned();
+        let above = match remembered {
+            Some(above) => above,
+            None => match owners_of(connection, &owner).await {
+                Ok(above) => Some(above),
+                Err(ApiError::Rejected(_)) => None,
+                Err(error) => return Err(error),
+            },
+        };
+        known.lock().insert(owner.uid, above.clone());
+        volume.has_unknown_owners |= above.is_none();
+        for next in above.unwrap_or_default() {
+            if volume.owners.iter().all(|it| it.uid != next.uid) {
+                volume.owners.push(next);
+            }
+        }
+    }
+    volume.has_unknown_owners = true;
+    Ok(())
+}
+
+async fn owners_of(connection: &Connection, owner: &Owner) -> Result<Vec<Owner>, ApiError> {
+    let Some(kind) = connection.any_version_of(&owner.id).await? else {
+        return Ok(Vec::new());
+    };
+    let id = ManifestId {
+        namespace: owner.id.namespace.clone().filter(|_| kind.namespaced),
+        ..owner.id.clone()
+    };
+    let found = connection.read_served(kind.resource, &id).await?;
+    let found = found.filter(|(_, live)| live.metadata.uid.as_ref() == Some(&owner.uid));
+    Ok(found.map_or_else(Vec::new, |(_, live)| Owner::all_of(&live.metadata)))
+}

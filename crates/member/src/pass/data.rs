@@ -1,0 +1,120 @@
+//! The steps of a pass that concern data: taking retained objects back, and finding out which objects hold any.
+
+use std::collections::HashSet;
+
+use kube::ResourceExt;
+use serde_json::Value;
+use windlass_api::collections::StableSort;
+use windlass_api::labels;
+use windlass_cluster::ApiError;
+use windlass_render::data::{Holder, Holdings, MAX_LISTED, Volumes};
+use windlass_render::deletion::{is_container, is_definition, is_workload};
+use windlass_render::manifest::ManifestId;
+use windlass_render::volumes::{Candidate, Volume, is_volume};
+
+use crate::client::connection::Connection;
+use crate::client::survey::trace;
+use crate::client::writer::MemberWriter;
+use crate::pass::facts::Facts;
+use crate::pass::item::Item;
+use crate::rules::inventory::id_of;
+use crate::rules::marks::{OWNER_KIND, is_owned_by, with_retention};
+use crate::watch::claims::{Claims, Interest};
+use crate::watch::memory::Memory;
+
+/// Ends the retention of objects that are desired again. Otherwise the next mistake would find it used up.
+///
+/// # Errors
+/// The cluster no longer accepts the credentials.
+pub(crate) async fn take_back(
+    writer: &MemberWriter,
+    memory: &Memory,
+    items: &mut [Item<'_>],
+    facts: &Facts,
+) -> Result<(), ApiError> {
+    for item in items {
+        let (Some(kind), Some(live)) = (&item.kind, item.live.as_deref()) else {
+            continue;
+        };
+        let is_retained = live.annotations().contains_key(labels::RETAINED_SINCE);
+        if !is_retained || !is_owned_by(live, &facts.work_uid) {
+            continue;
+        }
+        let patch = with_retention(live, None);
+        match writer
+            .json_patch_dyn(&kind.resource, item.id(), &patch)
+            .await
+        {
+            Ok(_) => tracing::info!(object = %item.id(), "took {} back", item.id()),
+            Err(error) => {
+                let message = format!("ending its retention failed: {}", error.message());
+                item.fail_write(memory, facts, error, message)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The claims and volumes that the placement's objects hold; none if they are unknown now. This sends a request only
+/// for an owner that is new, and is not one of the placement's objects.
+pub(crate) async fn holdings(
+    connection: &Connection,
+    claims: &Claims,
+    items: &[Item<'_>],
+    facts: &Facts,
+) -> Option<Holdings> {
+    let entries = facts.inventory.entries().iter();
+    let placed: Vec<(ManifestId, &str)> = entries
+        .filter_map(|entry| Some((id_of(entry), entry.uid.as_deref()?)))
+        .collect();
+    let mut volumes = claims.follow(facts.work_name(), interest(&placed)).await?;
+    let mut holdings = Holdings::default();
+    if volumes.is_empty() {
+        return Some(holdings);
+    }
+    let uids: HashSet<&str> = placed.iter().map(|(_, uid)| *uid).collect();
+    let known = connection.known_owners();
+    for volume in &mut volumes {
+        // The decision about a deletion asks again, so an owner that can't be read now is only missing in the status.
+        drop(trace(connection, volume, known, |uid| uids.contains(uid)).await);
+        volume.has_unknown_owners = false;
+    }
+    let is_of_another = |volume: &Volume| {
+        let mut owners = volume.owners.iter();
+        owners.any(|it| it.id.kind == OWNER_KIND && it.uid != facts.work_uid)
+    };
+    for (id, uid) in &placed {
+        let definition = || items.iter().find(|item| item.id() == id);
+        let definition = is_definition(id).then(definition).flatten();
+        let object = definition.map_or(&Value::Null, |item| &item.manifest.object);
+        let candidate = Candidate { id, uid, object };
+        let own = volumes.iter().filter(|volume| !is_of_another(volume));
+        holdings.has_volumes |= !is_definition(id) && candidate.volumes(own) != Volumes::None;
+        let (id, volumes) = (id.clone(), candidate.volumes(&volumes));
+        holdings
+            .holders
+            .extend((volumes != Volumes::None).then_some(Holder { id, volumes }));
+    }
+    // Of too many, those stay whose kinds don't show that they hold data.
+    let rank = |it: &Holder| (is_volume(&it.id), it.id.clone());
+    holdings.holders.stable_sort_by_key(rank);
+    holdings.holders.truncate(MAX_LISTED);
+    Some(holdings)
+}
+
+/// Where the claims of some objects can be. Configuration alone is not worth a watch.
+fn interest(placed: &[(ManifestId, &str)]) -> Interest {
+    let ids = || placed.iter().map(|(id, _)| id);
+    let may_own = |id: &&ManifestId| is_workload(id) || is_volume(id) || is_definition(id);
+    if !ids().any(|id| may_own(&id)) {
+        return Interest::default();
+    }
+    let namespace = |id: &ManifestId| match is_container(id) && !is_definition(id) {
+        true => Some(id.name.clone()),
+        false => id.namespace.clone(),
+    };
+    Interest {
+        namespaces: ids().filter_map(namespace).collect(),
+        is_everywhere: ids().filter(may_own).any(|id| id.namespace.is_none()),
+    }
+}

@@ -1,0 +1,381 @@
+//! Decides about objects that were just read, and carries the verdicts out. [`decide`] says what happens to each: this
+//! module collects the facts.
+
+use std::collections::BTreeMap;
+
+use futures::FutureExt;
+use jiff::Timestamp;
+use kube::ResourceExt;
+use kube::core::{ApiResource, DynamicObject};
+use windlass_api::work::Origin;
+use windlass_api::{ObjectKey, labels};
+use windlass_cluster::{ApiError, clock};
+use windlass_render::data::{Retained, Retention};
+use windlass_render::deletion::{
+    Case, CoOwner, Hold, Permit, Verdict, decide, is_configuration, is_container, is_definition,
+    is_kept,
+};
+use windlass_render::manifest::{ManifestId, is_own};
+use windlass_render::revision::Record;
+
+use crate::client::survey::{Survey, Taken};
+use crate::removal::contents::{Asking, Inside, contents_of};
+use crate::removal::demand::{Assessment, Freshness};
+use crate::removal::hand_over::{Bequest, HandOver};
+use crate::removal::order::needs_controller;
+use crate::removal::task::{Fate, ObjectState, Task};
+use crate::rules::inventory::{HANDED_OVER, id_of};
+use crate::rules::marks::{OWNER_KIND, as_json, finalizers, release, with_retention};
+use crate::rules::waves::{Delay, Need, Wait};
+
+/// An object on the cluster that belongs to the AppliedWork.
+pub(super) struct Found<'a> {
+    pub object: Bequest<'a>,
+    pub id: ManifestId,
+    pub has_dependents: bool,
+    pub serves_retained: bool,
+}
+
+/// The facts about an object that cost requests.
+#[derive(Default)]
+struct Evidence {
+    taken: Taken,
+    used_by: Option<String>,
+    inside: Inside,
+}
+
+/// Settles the objects of one stage.
+pub(super) struct Settler<'a> {
+    pub hand_over: HandOver<'a>,
+    pub survey: &'a Survey<'a>,
+    pub task: Task<'a>,
+    /// The objects of earlier stages that wait only for the end of a retention.
+    pub lingering: &'a [ManifestId],
+}
+
+impl Settler<'_> {
+    /// The placements are asked after the cluster, because a cluster that hangs may have delayed the reads for a long
+    /// time.
+    pub async fn settle_all(
+        &self,
+        found: Vec<Found<'_>>,
+    ) -> Vec<(ManifestId, Result<ObjectState, ApiError>)> {
+        let connection = self.hand_over.connection;
+        let ids: Vec<ManifestId> = found.iter().map(|found| found.id.clone()).collect();
+        let mut assessments = self.assess(&ids).await;
+        let surveys = found.iter().enumerate();
+        let surveys = surveys.map(|(at, it)| self.examine(it, assessments.get(at)).boxed());
+        let evidence = connection.all(surveys.collect()).await;
+        if evidence.iter().any(|it| matches!(it, Ok(Some(_)))) {
+            assessments = self.assess(&ids).await;
+        }
+        let steps = found.iter().zip(evidence).enumerate();
+        let steps = steps.map(|(at, (found, evidence))| {
+            let assessment = assessments.get(at);
+            async move { self.settle_one(found, assessment, evidence?).await }.boxed()
+        });
+        let steps = connection.all(steps.collect()).await;
+        let mut states = Vec::new();
+        let mut bequests: BTreeMap<ObjectKey, Vec<Bequest<'_>>> = BTreeMap::new();
+        for (found, step) in found.into_iter().zip(steps) {
+            match step {
+                Ok(Err(heir)) => bequests.entry(heir).or_default().push(found.object),
+                Ok(Ok(state)) => states.push((found.id, Ok(state))),
+                Err(error) => states.push((found.id, Err(error))),
+            }
+        }
+        let demand = self.task.fate.demand();
+        for ((heir, objects), demand) in bequests.iter().zip(demand.iter().cycle()) {
+            let handed = self.hand_over.run(self.task.work, (heir, *demand), objects);
+            let results = Box::pin(handed).await;
+            let results = results.unwrap_or_else(|error| vec![Err(error); objects.len()]);
+            for (object, result) in objects.iter().zip(results) {
+                let id = id_of(object.entry);
+                let what = format!("{id} to be handed over to placement {heir}");
+                let state = result.map(|is_done| match is_done {
+                    true => ObjectState::Gone,
+                    false => ObjectState::Busy(what),
+                });
+                states.push((id, state));
+            }
+        }
+        states
+    }
+
+    async fn assess(&self, ids: &[ManifestId]) -> Vec<Assessment> {
+        match self.task.fate.demand() {
+            Some(demand) if !ids.is_empty() => demand.assess(ids).await,
+            _ => Vec::new(),
+        }
+    }
+
+    /// Asks the cluster about an object, unless the object stays whatever the answer is.
+    async fn examine(
+        &self,
+        found: &Found<'_>,
+        assessment: Option<&Assessment>,
+    ) -> Result<Option<Evidence>, ApiError> {
+        let is_assessed = assessment.is_some_and(|it| it.freshness != Freshness::Missing);
+        if !is_assessed || !needs_evidence(&self.verdict(found, assessment, &Evidence::default())) {
+            return Ok(None);
+        }
+        let is_pruned = matches!(self.task.fate, Fate::Pruned(..));
+        Ok(Some(Evidence {
+            taken: self.survey.taken(&found.id, &found.object.live).await?,
+            used_by: match is_pruned && is_configuration(&found.id) {
+                true => self.survey.user_of(&found.id).await?,
+                false => None,
+            },
+            inside: Inside::default(),
+        }))
+    }
+
+    /// The state of an object after its verdict, or the placement that must get it.
+    async fn settle_one(
+        &self,
+        found: &Found<'_>,
+        assessment: Option<&Assessment>,
+        evidence: Option<Evidence>,
+    ) -> Result<Result<ObjectState, ObjectKey>, ApiError> {
+        let (id, live, demand) = (&found.id, &found.object.live, self.task.fate.demand());
+        let freshness = assessment.map_or(Freshness::Current, |it| it.freshness);
+        if freshness == Freshness::Missing {
+            return Ok(Ok(ObjectState::Unassessed));
+        }
+        let (is_examined, mut evidence) = (evidence.is_some(), evidence.unwrap_or_default());
+        let mut verdict = self.verdict(found, assessment, &evidence);
+        if !is_examined && needs_evidence(&verdict) {
+            return Ok(Ok(ObjectState::Busy(format!("a decision about {id}"))));
+        }
+        let mut is_current = freshness == Freshness::Current;
+        if verdict == Verdict::Inspect {
+            let asking = Asking {
+                work_uid: self.task.work_uid(),
+                goes_on: matches!(self.task.fate, Fate::Pruned(..)),
+                lingering: self.lingering,
+            };
+            evidence.inside = contents_of(self.hand_over.connection, id, live, asking).await?;
+            let is_unused = is_definition(id) && evidence.inside.is_empty;
+            // The garbage collector can't tell that an owner is gone once its kind is.
+            if let Some((claim, _)) = evidence.taken.claims.first().filter(|_| is_unused) {
+                let what = format!(
+                    "{id}, which stays until the cluster has deleted {claim}, whose owner is gone"
+                );
+                return Ok(Ok(ObjectState::Blocked(what, Delay::of(Need::Nothing))));
+            }
+            let again = self.assess(std::slice::from_ref(id)).await;
+            is_current = again.iter().all(|it| it.freshness == Freshness::Current);
+            verdict = self.verdict(found, again.first(), &evidence);
+        }
+        if !is_current && !matches!(verdict, Verdict::Hold(_)) {
+            demand.inspect(|demand| demand.ask_again());
+            return Ok(Ok(ObjectState::Unassessed));
+        }
+        Ok(Ok(match verdict {
+            Verdict::HandOver(heir) => return Ok(Err(heir)),
+            Verdict::Delete(permit) => self.delete(&found.object, &permit).await?,
+            Verdict::Release => {
+                let marks = self.marks_of(found, assessment);
+                self.release(&found.object.kind, live.clone(), marks)
+                    .await?
+            }
+            Verdict::Retain { since, until } => {
+                self.set_retention(found, Some(since)).await?;
+                tracing::info!(object = %id, "retained {id} until {until}, because it holds data");
+                retained(found, since, until)
+            }
+            Verdict::Hold(hold) => self.hold(found, hold, &evidence.inside).await?,
+            _ => ObjectState::Busy(format!("a decision about {id}")),
+        }))
+    }
+
+    async fn hold(
+        &self,
+        found: &Found<'_>,
+        hold: Hold,
+        inside: &Inside,
+    ) -> Result<ObjectState, ApiError> {
+        let (id, live) = (&found.id, &found.object.live);
+        let blocked = |need, waits_for| {
+            let mut delay = Delay::of(need);
+            (delay.waits_for, delay.is_finalized) = (waits_for, needs_controller(live));
+            ObjectState::Blocked(hold.explain(id), delay)
+        };
+        let of_contents = match inside.needs_controller {
+            true => Need::Everything,
+            false => Need::Nothing,
+        };
+        Ok(match hold {
+            Hold::Terminating => deleting(live),
+            Hold::CoOwned(owner) => {
+                return Err(ApiError::Rejected(format!("it is also owned by {owner}")));
+            }
+            Hold::Retained { since, until } => retained(found, since, until),
+            Hold::Contents(_) => blocked(of_contents, Wait::Other),
+            Hold::Placed(_) => blocked(of_contents, Wait::Placement),
+            Hold::RetainedInside(_) => blocked(Need::Later, Wait::Retention),
+            Hold::Undecided(_) => blocked(Need::Everything, Wait::Other),
+            Hold::InUse(_) => blocked(Need::Nothing, Wait::Other),
+            Hold::Wanted | Hold::RolledBack => {
+                if live.annotations().contains_key(labels::RETAINED_SINCE) {
+                    self.set_retention(found, None).await?;
+                }
+                ObjectState::Held(hold)
+            }
+            _ => ObjectState::Held(hold),
+        })
+    }
+
+    async fn set_retention(
+        &self,
+        found: &Found<'_>,
+        since: Option<Timestamp>,
+    ) -> Result<(), ApiError> {
+        let Bequest { kind, live, .. } = &found.object;
+        let (writer, patch) = (
+            &self.hand_over.connection.writer,
+            with_retention(live, since),
+        );
+        writer
+            .json_patch_dyn(kind, &found.id, &patch)
+            .await
+            .map(drop)
+    }
+
+    async fn delete(&self, object: &Bequest<'_>, permit: &Permit) -> Result<ObjectState, ApiError> {
+        let (id, kind, live) = (permit.id(), &object.kind, &object.live);
+        let writer = &self.hand_over.connection.writer;
+        writer.delete(kind, permit).await?;
+        self.task.fate.demand().inspect(|it| it.deleted(permit));
+        // An object without finalizers or content is deleted when the server answers.
+        let lingers = !live.finalizers().is_empty() || is_container(id) || id.kind == "Pod";
+        if lingers && writer.get_dyn(kind, id).await?.is_some() {
+            return Ok(deleting(live));
+        }
+        Ok(ObjectState::Gone)
+    }
+
+    async fn release(
+        &self,
+        kind: &ApiResource,
+        mut live: DynamicObject,
+        marks: Vec<(String, String)>,
+    ) -> Result<ObjectState, ApiError> {
+        let before = live.clone();
+        release(&mut live, self.task.work_uid());
+        if !marks.is_empty() {
+            live.annotations_mut().extend(marks);
+        }
+        let uid = live.uid().unwrap_or_default();
+        if live == before {
+            // The object was released before, but the release was not recorded.
+            let changed = false;
+            return Ok(ObjectState::Kept { uid, changed });
+        }
+        match self
+            .hand_over
+            .connection
+            .writer
+            .replace_dyn(kind, &live)
+            .await
+        {
+            Ok(_) => Ok(ObjectState::Kept { uid, changed: true }),
+            Err(ApiError::NotFound(_)) => Ok(ObjectState::Gone),
+            // Somebody else has changed the object. The next step reads it again.
+            Err(ApiError::Conflict(_)) => {
+                let what = format!("{} {} to be released", kind.kind, live.name_any());
+                Ok(ObjectState::Busy(what))
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Decides whether to delete, release, keep or hand over an object.
+    fn verdict(
+        &self,
+        found: &Found<'_>,
+        assessment: Option<&Assessment>,
+        evidence: &Evidence,
+    ) -> Verdict {
+        let (Some(demand), Some(assessment)) = (self.task.fate.demand(), assessment) else {
+            return Verdict::Release;
+        };
+        let Bequest { entry, live, .. } = &found.object;
+        let (object, own) = (as_json(live), demand.placement());
+        let wants = assessment.wants_of(own, entry.ordinal == HANDED_OVER);
+        let mut case = Case::new((&found.id, &object), own, Some(assessment.cause), &wants);
+        case.is_adopted = entry.origin == Some(Origin::Adopted);
+        case.is_kept |= assessment.is_kept;
+        (case.has_dependents, case.serves_retained) = (found.has_dependents, found.serves_retained);
+        case.contents = evidence.inside.contents.clone();
+        case.used_by.clone_from(&evidence.used_by);
+        case.claims.clone_from(&evidence.taken.claims);
+        (case.volumes, case.now) = (evidence.taken.volumes, clock::now());
+        (case.retention, case.is_deleted_on_hub) =
+            (assessment.retention, assessment.is_deleted_on_hub);
+        case.protection = demand.protection();
+        if let Fate::Pruned(_, successor) = self.task.fate {
+            case.rollout = successor.rollout;
+            case.may_go_first = successor.first.contains(&found.id);
+        }
+        let mut owners = live.owner_references().iter();
+        case.co_owner = match owners.find(|owner| owner.uid != self.task.work_uid()) {
+            None => CoOwner::Nobody,
+            Some(owner) if owner.kind == OWNER_KIND => CoOwner::Work,
+            Some(owner) => CoOwner::Other(format!("{} {}", owner.kind, owner.name)),
+        };
+        decide(&case)
+    }
+
+    /// The annotations of a released object: that it is kept, which also keeps its Namespace, and the placement that
+    /// created it. That placement may take it over later.
+    fn marks_of(
+        &self,
+        found: &Found<'_>,
+        assessment: Option<&Assessment>,
+    ) -> Vec<(String, String)> {
+        let is_marked = is_kept(&as_json(&found.object.live));
+        let must_be_marked = !is_marked && assessment.is_some_and(|assessment| assessment.is_kept);
+        let is_moved = assessment.is_some_and(|it| it.retention == Retention::Unlimited);
+        let may_return = match self.task.fate {
+            Fate::Left => true,
+            Fate::Released => false,
+            Fate::Removed(_) | Fate::Pruned(..) => {
+                is_marked || must_be_marked || is_moved || is_container(&found.id)
+            }
+        };
+        let record = Record::of(self.task.work);
+        let is_created = found.object.entry.origin != Some(Origin::Adopted) && !record.is_taking;
+        let creator = record
+            .revision
+            .filter(|_| may_return && is_created && !is_own(&found.id));
+        let creator = creator.map(|it| (labels::CREATED_BY.to_owned(), it.placement_uid));
+        let kept = must_be_marked.then(|| (labels::KEEP.to_owned(), "true".to_owned()));
+        creator.into_iter().chain(kept).collect()
+    }
+}
+
+/// Whether the cluster's claims and Pods can change a verdict that was made without them.
+const fn needs_evidence(verdict: &Verdict) -> bool {
+    matches!(
+        verdict,
+        Verdict::Delete(_) | Verdict::Inspect | Verdict::Hold(Hold::ForRetained)
+    )
+}
+
+fn deleting(live: &DynamicObject) -> ObjectState {
+    let need = match needs_controller(live) {
+        true => Need::Everything,
+        false => Need::Nothing,
+    };
+    ObjectState::Deleting(finalizers(live), need)
+}
+
+fn retained(found: &Found<'_>, since: Timestamp, until: Timestamp) -> ObjectState {
+    let need = match is_definition(&found.id) || needs_controller(&found.object.live) {
+        true => Need::Later,
+        false => Need::Nothing,
+    };
+    let id = found.id.clone();
+    ObjectState::Retained(Retained { id, since, until }, need)
+}

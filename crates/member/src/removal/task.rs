@@ -1,0 +1,109 @@
+//! What one step of a removal is asked to do, and the state in which it leaves each object.
+
+use std::collections::HashSet;
+use std::time::Duration;
+
+use windlass_api::work::AppliedWork;
+use windlass_render::data::Retained;
+use windlass_render::deletion::{Hold, Rollout};
+use windlass_render::manifest::ManifestId;
+use windlass_status::digest::Digest;
+
+use crate::removal::demand::Demand;
+use crate::rules::waves::{Delay, Need};
+
+/// How long to wait before the next step if no change is reported.
+pub(super) const WAIT: Duration = Duration::from_secs(2);
+/// Retry delay after a conflict with another writer.
+pub(super) const SOON: Duration = Duration::from_millis(200);
+
+/// The state of the version that drops objects.
+pub(crate) struct Successor {
+    pub rollout: Rollout,
+    /// The dropped workloads that need not wait until the version is available.
+    pub first: HashSet<ManifestId>,
+    /// Whether the version has workloads, which may be the controllers from now on.
+    pub has_workloads: bool,
+}
+
+/// What happens to objects that are no longer desired.
+#[derive(Clone, Copy)]
+pub(crate) enum Fate<'a> {
+    /// The objects' placement is removed from the cluster.
+    Removed(&'a dyn Demand),
+    /// A new version of the placement drops the objects.
+    Pruned(&'a dyn Demand, &'a Successor),
+    /// The objects stay, without an owner.
+    Released,
+    /// The objects stay without an owner, and those that the placement created are annotated with its UID.
+    Left,
+}
+
+impl<'a> Fate<'a> {
+    /// The placements' demand; none if the objects are only released.
+    pub(super) const fn demand(self) -> Option<&'a dyn Demand> {
+        match self {
+            Self::Removed(demand) | Self::Pruned(demand, _) => Some(demand),
+            Self::Released | Self::Left => None,
+        }
+    }
+
+    /// The most that objects other than custom resources can hold back. A renamed controller must not stay for the
+    /// resources of its successor, and a revert must be able to remove what restricts.
+    pub(super) const fn limit(self) -> Need {
+        match self {
+            Self::Removed(_) => Need::Everything,
+            Self::Pruned(_, successor) if !successor.has_workloads => Need::Workloads,
+            Self::Pruned(..) | Self::Released | Self::Left => Need::Nothing,
+        }
+    }
+}
+
+/// One step of a removal.
+#[derive(Clone, Copy)]
+pub(crate) struct Task<'a> {
+    pub work: &'a AppliedWork,
+    pub fate: Fate<'a>,
+    /// The digest under which failures are stored.
+    pub about: Digest,
+}
+
+impl<'a> Task<'a> {
+    /// The task for all objects of an AppliedWork.
+    pub fn for_all(work: &'a AppliedWork, fate: Fate<'a>) -> Self {
+        let about = Digest::of_bytes(b"removal");
+        Self { work, fate, about }
+    }
+
+    pub(super) fn work_name(&self) -> &'a str {
+        self.work.metadata.name.as_deref().unwrap_or_default()
+    }
+
+    pub(super) fn work_uid(&self) -> &'a str {
+        self.work.metadata.uid.as_deref().unwrap_or_default()
+    }
+}
+
+/// The state of one object.
+pub(super) enum ObjectState {
+    Gone,
+    /// The object stays without an owner. `changed` is true if this step released it.
+    Kept {
+        uid: String,
+        changed: bool,
+    },
+    /// The object is being deleted. The text lists the finalizers that block it.
+    Deleting(String, Need),
+    /// The next attempt follows in a moment.
+    Busy(String),
+    /// The object stays for a reason whose end no watch reports, so it is checked again with backoff.
+    Blocked(String, Delay),
+    /// The object was blocked in an earlier step, and is checked again after this time.
+    BackingOff(String, Delay, Duration),
+    /// The object stays until a change triggers another pass.
+    Held(Hold),
+    /// The object holds data, and stays until its deadline.
+    Retained(Retained, Need),
+    /// The object stays until the hub has assessed it.
+    Unassessed,
+}

@@ -1,0 +1,115 @@
+//! What the kind of an object says about its deletion.
+
+use serde_json::Value;
+
+use crate::manifest::ManifestId;
+
+/// Whether deleting an object may delete data that the hub can't restore. The cluster may know of more such objects
+/// ([`crate::volumes`]).
+#[must_use]
+pub fn holds_data(id: &ManifestId, object: &Value) -> bool {
+    match (id.group.as_str(), id.kind.as_str()) {
+        ("", "PersistentVolumeClaim" | "PersistentVolume")
+        | ("snapshot.storage.k8s.io", "VolumeSnapshot" | "VolumeSnapshotContent") => true,
+        ("apps", "StatefulSet") => {
+            object["spec"]["persistentVolumeClaimRetentionPolicy"]["whenDeleted"] == "Delete"
+        }
+        _ => is_container(id),
+    }
+}
+
+/// Whether an object contains others that are deleted with it.
+#[must_use]
+pub fn is_container(id: &ManifestId) -> bool {
+    is_definition(id) || id.group.is_empty() && id.kind == "Namespace"
+}
+
+/// Whether an object is in this Namespace, or is an instance of this CustomResourceDefinition.
+#[doc(hidden)]
+#[must_use]
+pub fn contains((container, object): (&ManifestId, &Value), id: &ManifestId) -> bool {
+    let spec = &object["spec"];
+    match container.kind.as_str() {
+        "Namespace" => id.namespace.as_ref() == Some(&container.name),
+        _ => spec["group"] == id.group && spec["names"]["kind"] == id.kind,
+    }
+}
+
+/// Whether the object is a CustomResourceDefinition.
+#[doc(hidden)]
+#[must_use]
+pub fn is_definition(id: &ManifestId) -> bool {
+    id.group == "apiextensions.k8s.io" && id.kind == "CustomResourceDefinition"
+}
+
+/// Whether the object is a Job of the `batch` group.
+#[must_use]
+pub fn is_job(id: &ManifestId) -> bool {
+    id.group == "batch" && id.kind == "Job"
+}
+
+/// Whether the availability of an object shows that the Pods of the earlier version are gone. Custom resources count,
+/// because many of them run Pods.
+#[must_use]
+pub fn is_workload(id: &ManifestId) -> bool {
+    match id.group.as_str() {
+        "" => matches!(id.kind.as_str(), "Pod" | "ReplicationController"),
+        "apps" | "batch" => true,
+        "autoscaling" | "policy" => false,
+        group => !group.ends_with(".k8s.io"),
+    }
+}
+
+/// Whether a Pod that refers to the object can't start without it.
+#[doc(hidden)]
+#[must_use]
+pub fn is_configuration(id: &ManifestId) -> bool {
+    id.group.is_empty() && matches!(id.kind.as_str(), "ConfigMap" | "Secret" | "ServiceAccount")
+}
+
+/// Whether an object serves users, or is needed by a workload that does.
+pub(super) fn serves(id: &ManifestId) -> bool {
+    let is_needed = matches!(
+        (id.group.as_str(), id.kind.as_str()),
+        ("", "Service" | "Endpoints")
+            | ("discovery.k8s.io", "EndpointSlice")
+            | ("rbac.authorization.k8s.io" | "gateway.networking.k8s.io", _)
+            | ("networking.k8s.io", "Ingress" | "IngressClass")
+            | ("autoscaling", "HorizontalPodAutoscaler")
+            | ("scheduling.k8s.io", "PriorityClass")
+            | ("node.k8s.io", "RuntimeClass")
+    );
+    (is_workload(id) || is_configuration(id) || is_needed) && !restricts(id)
+}
+
+/// Whether an object can keep others from working, so that a revert must be able to remove it. Of a custom resource,
+/// only the name of its kind or group tells that.
+#[doc(hidden)]
+#[must_use]
+pub fn restricts(id: &ManifestId) -> bool {
+    const ENDINGS: [&str; 8] = [
+        "Policy",
+        "PolicyBinding",
+        "Quota",
+        "LimitRange",
+        "DisruptionBudget",
+        "WebhookConfiguration",
+        "Constraints",
+        "Authentication",
+    ];
+    const GROUPS: [&str; 6] = [
+        "admissionregistration.k8s.io",
+        "apiregistration.k8s.io",
+        "gatekeeper.sh",
+        "kyverno.io",
+        "policies.kubewarden.io",
+        "security.istio.io",
+    ];
+    let is_in = |group: &&str| {
+        let rest = id.group.strip_suffix(*group);
+        rest.is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
+    };
+    // KEDA's scalers need these to log in.
+    let is_credential = id.group == "keda.sh";
+    ENDINGS.iter().any(|it| id.kind.ends_with(it)) && !is_credential || GROUPS.iter().any(is_in)
+}

@@ -1,0 +1,66 @@
+//! With KubeFleet's agent, a declared claim is retained in its Work.
+
+use windlass_tests::agents::Agents;
+use windlass_tests::{Fleet, Group, eventually, scenarios};
+
+use super::app::{claim, is_ready, running, select, write};
+use crate::deletions::agent::{Fixture, objects, set_up_as};
+use crate::deletions::app::{messages, reports};
+
+pub fn tests() -> Group {
+    let list = scenarios! { || set_up_as("retention-agent");
+        a_dropped_claim_stays_in_its_work_until_it_is_confirmed,
+        a_deselected_cluster_keeps_the_claim_and_its_namespace,
+    };
+    list.build()
+}
+
+fn place(fleet: &Fleet, app: &str) {
+    write(fleet, app, &[claim(app, "data"), running(app, "web")]);
+    select(fleet, app, "agent-1");
+    is_ready(fleet, app);
+}
+
+fn has(fleet: &Fleet, app: &str, names: &str) {
+    eventually(&format!("the Works have {names}"), || {
+        objects(fleet, app) == names
+    });
+}
+
+fn has_removed_nothing(agents: &Agents, app: &str) -> bool {
+    let work = format!("fleet-member-agent-1/{app}-work");
+    !agents.removed().contains(&work)
+}
+
+fn a_dropped_claim_stays_in_its_work_until_it_is_confirmed(Fixture { fleet, .. }: &Fixture) {
+    place(fleet, "drop");
+    write(fleet, "drop", &[]);
+    has(fleet, "drop", "data drop");
+    reports(
+        fleet,
+        "drop",
+        "PersistentVolumeClaim drop/data, which holds data and is retained until",
+    );
+    is_ready(fleet, "drop");
+    let said = messages(fleet, "drop");
+    let mut words = said.split_whitespace();
+    let advice = words.find(|word| word.starts_with("windlass.dev/delete-retained="));
+    fleet.kubectl("hub", &format!("annotate crp drop {}", advice.unwrap()));
+    has(fleet, "drop", "drop");
+}
+
+fn a_deselected_cluster_keeps_the_claim_and_its_namespace(Fixture { agents, fleet }: &Fixture) {
+    place(fleet, "typo");
+    select(fleet, "typo", "agnt-1");
+    has(fleet, "typo", "data typo");
+    reports(fleet, "typo", "which holds data and is retained until");
+    select(fleet, "typo", "agent-1");
+    has(fleet, "typo", "data typo web");
+    is_ready(fleet, "typo");
+    let works = fleet.kubectl(
+        "hub",
+        "get works -n fleet-member-agent-1 -l kubernetes-fleet.io/parent-CRP=typo -o json",
+    );
+    assert!(!works.contains("retained-since"), "{works}");
+    assert!(has_removed_nothing(agents, "typo"));
+}
