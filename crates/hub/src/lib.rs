@@ -34,6 +34,7 @@ pub mod preview;
 pub mod pull;
 pub mod queues;
 mod rate_limit;
+mod retainers;
 pub mod run;
 pub mod select;
 pub mod triggers;

@@ -11,6 +11,7 @@ use crate::failovers::Failovers;
 use crate::fleet_changes::FleetChanges;
 use crate::own_statuses::OwnStatuses;
 use crate::rate_limit::RateLimit;
+use crate::retainers::Retainers;
 
 /// The objects to reconcile.
 #[derive(Clone, Default)]
@@ -35,6 +36,8 @@ pub struct Queues {
     pub(crate) fleet_changes: FleetChanges,
     /// Placements that have read their dependencies.
     pub(crate) dependents: Dependents,
+    /// Bindings that another binding may have to wake.
+    pub(crate) retainers: Retainers,
     /// The brake on failovers, and what waits for it.
     pub(crate) failovers: Failovers,
     /// Statuses that this process is writing.

@@ -28,7 +28,6 @@ mod changes;
 mod classes;
 mod moves;
 mod pull;
-mod retainers;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -66,7 +65,6 @@ use windlass_rollout::is_over;
 use windlass_status::processing::reachable_since;
 
 use self::changes::{bindings_concerned, delivery_differs, may_have_clock, status_alone};
-use self::retainers::Retainers;
 use crate::caches::addons::AddonCaches;
 use crate::caches::overrides::Overrides;
 use crate::caches::overrides::cached::Cached;
@@ -184,7 +182,7 @@ impl Triggers {
 
     /// Handles changes of bindings.
     pub fn binding(&self) -> OnChange<Binding> {
-        let (this, retainers) = (self.clone(), Retainers::default());
+        let this = self.clone();
         Arc::new(move |change| {
             let queues = &this.queues;
             this.observer.binding_changed(change);
@@ -196,7 +194,7 @@ impl Triggers {
             if this.is_delivery_due(change) {
                 enqueue(&queues.bindings, change.key.clone(), change.initial);
             }
-            for retainer in retainers.concerned(change) {
+            for retainer in queues.retainers.concerned(change) {
                 queues.bindings.add(retainer);
             }
             for parent in caches::overrides::dropped(change) {

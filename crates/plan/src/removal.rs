@@ -88,6 +88,7 @@ pub fn retention(
 ) -> Retention {
     let is_deselected = binding.spec.state == BindingState::Unscheduled
         && !binding.annotations().contains_key(labels::EVICTED);
+    let has_no_version = binding.spec.resource_snapshot_name.is_empty();
     let cause = match cause {
         // A placement that is missing is no proof that somebody has deleted it.
         Cause::PlacementDeleted if placement.is_none() && is_deselected => Cause::Deselected,
@@ -100,6 +101,10 @@ pub fn retention(
             Retention::Limited {
                 seconds: length.as_secs().max(1),
                 confirmed: confirmed.and_then(|text| text.trim().parse().ok()),
+                wanted: binding
+                    .creation_timestamp()
+                    .map(|it| it.0)
+                    .filter(|_| has_no_version),
             }
         }
         _ => Retention::Off,
@@ -308,8 +313,11 @@ mod tests {
         let mut moved = deselected.clone();
         let mark = (windlass_api::moves::MOVES_TO.to_owned(), "east".to_owned());
         moved.annotations_mut().extend([mark]);
-        let (seconds, confirmed) = (60, None);
-        let limited = Retention::Limited { seconds, confirmed };
+        let limited = Retention::Limited {
+            seconds: 60,
+            confirmed: None,
+            wanted: None,
+        };
         let (exists, off) = (Some(&placement), Retention::Off);
         for (cause, placement, binding, length, expected) in [
             (Cause::Removed, exists, &deselected, minute, limited),

@@ -37,6 +37,10 @@ pub enum Retention {
         /// A person has confirmed the deletion of the objects that were retained at this time.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         confirmed: Option<Timestamp>,
+        /// The placement wanted the object again at this time, but no version has reached the cluster since. A
+        /// retention that began earlier starts again.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        wanted: Option<Timestamp>,
     },
     /// The hub has chosen the removal by itself, so it never deletes the data.
     Unlimited,

@@ -350,7 +350,7 @@ pub fn decide(case: &Case<'_>) -> Verdict {
     let objection = match cause {
         Cause::Replaced => against_recreation(case),
         _ => for_others(case, cause)
-            .or_else(|| too_early(case, cause).map(Verdict::Hold))
+            .or_else(|| too_early(case, cause).map(|hold| unless_retained(case, hold)))
             .or_else(|| chosen_by_hub(case, cause))
             .or_else(|| for_contents(case))
             .or_else(|| retention(case))
@@ -449,14 +449,36 @@ fn chosen_by_hub(case: &Case<'_>, cause: Cause) -> Option<Verdict> {
 
 /// This comes after every other reason to stay, so that only objects that would be deleted now get a deadline.
 fn retention(case: &Case<'_>) -> Option<Verdict> {
-    let (Retention::Limited { seconds, confirmed }, Volumes::Bound) =
-        (case.retention, case.volumes)
+    term(case).filter(|_| case.volumes == Volumes::Bound)
+}
+
+/// An object whose retention runs is reported as retained, also while a rollout holds it.
+fn unless_retained(case: &Case<'_>, hold: Hold) -> Verdict {
+    match (&hold, term(case)) {
+        (
+            Hold::NotApplied | Hold::NotAvailable | Hold::Dependents,
+            Some(retained @ Verdict::Hold(_)),
+        ) => retained,
+        _ => Verdict::Hold(hold),
+    }
+}
+
+/// The retention of an object if it holds data; none if that has ended, or doesn't apply.
+fn term(case: &Case<'_>) -> Option<Verdict> {
+    let Retention::Limited {
+        seconds,
+        confirmed,
+        wanted,
+    } = case.retention
     else {
         return None;
     };
     // Messages show whole seconds, and a person confirms with the time from a message.
     let now = Timestamp::from_second(case.now.as_second()).unwrap_or(case.now);
-    let since = case.retained_since.unwrap_or(now);
+    // A clock that is behind the hub's must not start the retention again and again.
+    let is_current = |since: &Timestamp| wanted.is_none_or(|it| *since >= it || now < it);
+    let began = case.retained_since.filter(is_current);
+    let since = began.unwrap_or(now);
     let length = SignedDuration::from_secs(i64::try_from(seconds).unwrap_or(i64::MAX));
     let until = since.checked_add(length).unwrap_or(Timestamp::MAX);
     // A time in the future, such as the deadline, would also confirm the next mistake.
@@ -464,7 +486,7 @@ fn retention(case: &Case<'_>) -> Option<Verdict> {
     if now >= until || confirmed.is_some_and(|confirmed| since <= confirmed) {
         return None;
     }
-    match case.retained_since {
+    match began {
         Some(_) => Some(Verdict::Hold(Hold::Retained { since, until })),
         None => (!case.is_deleted_on_hub).then_some(Verdict::Retain { since, until }),
     }

@@ -264,6 +264,7 @@ fn with_data(case: &mut Case<'_>) {
     case.retention = Retention::Limited {
         seconds: 100,
         confirmed: None,
+        wanted: None,
     };
 }
 
@@ -275,10 +276,19 @@ fn an_object_with_a_bound_claim_stays_until_its_retention_ends() {
         case.retention = Retention::Limited {
             seconds: 100,
             confirmed: Some(at(second)),
+            wanted: None,
+        };
+    }
+    fn want(case: &mut Case<'_>, second: i64) {
+        case.retained_since = Some(at(500));
+        case.retention = Retention::Limited {
+            seconds: 100,
+            confirmed: None,
+            wanted: Some(at(second)),
         };
     }
     #[rustfmt::skip]
-    let rows: [(Change, &str); 15] = [
+    let rows: [(Change, &str); 18] = [
         (|_| (), "Retain 1100"),
         (|case| case.retained_since = Some(at(901)), "Retained 1001"),
         (|case| case.retained_since = Some(at(900)), "Delete"),
@@ -289,6 +299,9 @@ fn an_object_with_a_bound_claim_stays_until_its_retention_ends() {
         (|case| confirm(case, 949), "Retained 1050"),
         (|case| case.is_deleted_on_hub = true, "Delete"),
         (|case| (case.is_deleted_on_hub, case.retained_since) = (true, Some(at(950))), "Retained 1050"),
+        (|case| want(case, 501), "Retain 1100"),
+        (|case| want(case, 500), "Delete"),
+        (|case| (case.rollout, case.retained_since) = (Rollout::Applied, Some(at(950))), "Retained 1050"),
         // The time starts when the object could first be deleted.
         (|case| case.rollout = Rollout::Applied, "NotAvailable"),
         (|case| (case.rollout, case.may_go_first) = (Rollout::Applied, true), "NotAvailable"),

@@ -4,13 +4,15 @@
 //! | why the new workload is not available | the old one is in its way if |
 //! |---|---|
 //! | no node has free ports | both have the same host port |
-//! | no node has enough of a resource, or room for a Pod | its Pods request at least as much as one new Pod |
+//! | no node has enough of a resource, or room for a Pod | its Pods request at least half as much as one new Pod |
 //! | anti-affinity | the new Pods avoid the old ones, or the other way round |
 //! | a quota is exceeded | it is in the same namespace, and a new Pod alone would fit into the quota |
 //! | a claim is in use, or a volume can't be attached | both mount a claim that only one may use |
 //! | its containers crash, or fail their probes | they share such a claim, a writable host path, or the host's network |
 //! | unknown | both have the same host port, or mount such a claim |
 //! | any other cause | never |
+//!
+//! Without a Pod template, only the message of the new workload can tell ([`blames`]).
 
 use serde_json::Value;
 use windlass_api::cause::Cause;
@@ -131,9 +133,30 @@ impl<'a> Succession<'a> {
             let word = rest.split([',', ' ']).next().unwrap_or_default();
             let resource = word.trim_end_matches('.');
             let freed = self.old.request(resource).saturating_mul(replicas.into());
-            freed > 0 && freed >= self.new.request(resource)
+            // Nodes have some room, and several old workloads may go. A LimitRange may set the requests of both.
+            freed.saturating_mul(2) >= self.new.request(resource)
         })
     }
+}
+
+/// Whether the message of an unavailable workload or custom resource shows that a dropped one is in its way.
+#[must_use]
+pub fn blames(new: &ManifestId, message: &str, old: &ManifestId) -> bool {
+    const HELD: [&str; 5] = [
+        "free ports",
+        "multi-attach",
+        "already in use",
+        "owned by another",
+        "managed by another",
+    ];
+    const TAKEN: [&str; 5] = ["already", "conflict", "duplicate", "owned by", "in use"];
+    let text = message.to_lowercase();
+    let says = |words: &[&str]| words.iter().any(|it| text.contains(it));
+    let mut names = text.split(|it: char| !it.is_alphanumeric() && it != '-');
+    let (is_beside, is_alike) = (new.namespace == old.namespace, new.kind == old.kind);
+    is_beside && says(&["exceeded quota"]) && fits_quota(message)
+        || is_beside && is_alike && says(&HELD)
+        || is_alike && says(&TAKEN) && names.any(|name| name == old.name)
 }
 
 impl<'a> Pods<'a> {
@@ -233,6 +256,31 @@ mod tests {
     }
 
     #[test]
+    fn a_custom_resource_goes_first_if_its_successor_names_the_conflict() {
+        let id = |name: &str| ManifestId {
+            kind: "Database".to_owned(),
+            name: name.to_owned(),
+            ..ManifestId::default()
+        };
+        for (message, expected) in [
+            ("the host is already used by shop/main", true),
+            ("target is owned by another Database", true),
+            (
+                "pods is forbidden: exceeded quota: q, requested: pods=1, limited: pods=1",
+                true,
+            ),
+            ("the host is already used by shop/main-2", false),
+            ("main is starting", false),
+        ] {
+            assert_eq!(
+                blames(&id("new"), message, &id("main")),
+                expected,
+                "{message}"
+            );
+        }
+    }
+
+    #[test]
     fn an_old_workload_goes_first_only_if_it_explains_the_failure() {
         use Cause::{ClaimNotBound, CrashLoop, ImagePull, PodRejected, StartFailed, Unschedulable};
         let port = |port: u16| json!({"containers": [{"ports": [{"containerPort": 80, "hostPort": port}]}]});
@@ -265,6 +313,8 @@ mod tests {
             (host(), host(), CrashLoop, "", true),
             (none(), none(), CrashLoop, "", false),
             (gpus(1), gpus(2), Unschedulable, lacks, true),
+            (gpus(1), gpus(3), Unschedulable, lacks, true),
+            (none(), none(), Unschedulable, lacks, true),
             (gpus(1), gpus(100), Unschedulable, lacks, false),
             (none(), gpus(1), Unschedulable, lacks, false),
             (none(), avoid("web"), Unschedulable, "didn't match pod anti-affinity rules", true),

@@ -4,7 +4,7 @@
 use serde_json::{Value, json};
 use windlass_tests::{Fleet, Group, eventually, scenarios};
 
-use crate::deletions::app::{delete, is_deleted, reports, uid};
+use crate::deletions::app::{GROUP, delete, is_deleted, reports, uid};
 use crate::fleets;
 use crate::retention::app::{
     MEMBER, appears, broken, create_for, database, database_in, definition, deployment, finalizer,
@@ -156,6 +156,14 @@ fn a_dependent_placement_leaves_before_the_operator(fleet: &Fleet) {
 
 fn an_operator_stays_while_others_have_resources_of_its_kind(fleet: &Fleet) {
     let before = place_operator(fleet, "backup");
+    let unused = "crd databases.unused.example.com";
+    let kinds = ["backup", "unused"]
+        .map(|group| (format!("{group}.yaml"), definition(group, &[("v1", true)])));
+    let envelope = json!({"apiVersion": GROUP, "kind": "ClusterResourceEnvelope", "metadata": {"name": "backup"},
+        "data": serde_json::Map::from_iter(kinds)});
+    fleet.apply("hub", &envelope.to_string());
+    let kind = appears(fleet, unused, "backup");
+    is_ready(fleet, "backup");
     fleet.apply(
         MEMBER,
         &database("backup", "default", "foreign").to_string(),
@@ -166,6 +174,11 @@ fn an_operator_stays_while_others_have_resources_of_its_kind(fleet: &Fleet) {
     reports(fleet, "backup", "which holds Database default/foreign");
     fleet.kubectl(MEMBER, &format!("delete {foreign} -n default --wait=false"));
     assert_eq!(uids(fleet, &OPERATOR, "backup"), before);
+    assert_eq!(
+        uid(fleet, unused, "backup"),
+        kind,
+        "the operator may need it to start"
+    );
     finalizer(fleet, &foreign, "default", false);
     ends(fleet, "backup");
 }

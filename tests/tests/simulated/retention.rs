@@ -22,6 +22,7 @@ pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
         a_database_outlives_a_broken_version_and_then_waits,
         a_claim_is_found_through_several_owners,
+        the_owner_of_a_namespace_holds_its_data,
         a_mistyped_policy_removes_the_app_and_keeps_its_data,
         another_placement_takes_retained_data_over,
         an_override_of_type_delete_retains_a_claim,
@@ -34,7 +35,10 @@ pub(crate) fn tests() -> Vec<Group> {
         the_operator_stays_until_the_retention_ends_across_a_restart,
         a_retention_of_zero_deletes_at_once,
     };
-    vec![list.build(), kubefleet::tests()]
+    let several = scenarios! { || -> Fleet { fleets::joined("retention-pick", &[MEMBER, "member-2"]) };
+        pick_n_returns_to_the_cluster_with_the_data,
+    };
+    vec![list.build(), several.build(), kubefleet::tests()]
 }
 
 fn set_up() -> Fleet {
@@ -91,6 +95,45 @@ fn a_claim_is_found_through_several_owners(fleet: &Fleet) {
     is_deleted(fleet, &database_in("shop", "other"), "deep");
     retained(fleet, MAIN, "deep");
     assert_eq!(uid(fleet, "pvc main-1", "deep"), data);
+}
+
+fn the_owner_of_a_namespace_holds_its_data(fleet: &Fleet) {
+    let mut kind = definition("tenant", &[("v1", true)]);
+    kind["spec"]["scope"] = json!("Cluster");
+    let tenant = json!({"apiVersion": "tenant.example.com/v1", "kind": "Database", "metadata": {"name": "team"}});
+    let named = database_in("tenant", "team");
+    place(fleet, "tenants", &[kind.clone(), tenant.clone()]);
+    let home = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "team"}});
+    create_for(fleet, home, (&tenant, &named));
+    fleet.apply(MEMBER, &claim("team", "data").to_string());
+    let data = bind(fleet, "team", "data");
+    write(fleet, "tenants", &[kind]);
+    retained(fleet, &named, "team");
+    assert_eq!(uid(fleet, "pvc data", "team"), data);
+}
+
+fn pick_n_returns_to_the_cluster_with_the_data(fleet: &Fleet) {
+    let pick = |cluster: Option<&str>| {
+        let mut one = placement("one", "one", cluster.unwrap_or_default());
+        let policy = &mut one["spec"]["policy"];
+        (policy["placementType"], policy["numberOfClusters"]) = (json!("PickN"), json!(1));
+        if cluster.is_none() {
+            policy["affinity"] = json!({});
+        }
+        fleet.apply("hub", &one.to_string());
+    };
+    write(fleet, "one", &[claim("one", "data"), running("one", "web")]);
+    pick(Some(MEMBER));
+    let data = bind(fleet, "one", "data");
+    is_ready(fleet, "one");
+    // Without its data, member-1 would lose the tie against member-2.
+    pick(Some("membr-1"));
+    retained(fleet, "ns one", "one");
+    pick(None);
+    appears(fleet, "deploy web", "one");
+    is_ready(fleet, "one");
+    assert_eq!(uid(fleet, "pvc data", "one"), data);
+    assert_eq!(since(fleet, "pvc data", "one"), "");
 }
 
 fn a_mistyped_policy_removes_the_app_and_keeps_its_data(fleet: &Fleet) {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use dashmap::DashMap;
 use windlass_api::ObjectKey;
+use windlass_api::binding::BindingState;
 use windlass_api::class::dependencies_of;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_gates::dependencies::{Placements, resolve};
@@ -52,13 +53,24 @@ impl Delivery {
                 return false;
             };
             let theirs = self.world.bindings_to(key, cluster);
-            let leaving = theirs.iter().find(|it| goes_first(&placement, it, &known));
+            let leaving = theirs.iter().find(|it| {
+                goes_first(&placement, it, &known)
+                    && (it.metadata.deletion_timestamp.is_some() || !self.awaits_room(&own))
+            });
             if let Some(leaving) = leaving {
                 let mut waiting = self.waiting.entry(ObjectKey::of(&**leaving)).or_default();
                 waiting.insert(ObjectKey::of(binding));
             }
             leaving.is_some()
         })
+    }
+
+    /// Whether a cluster waits for the placement's first version. That may need the end of this removal, while a
+    /// dependent starts to leave only once it runs there.
+    fn awaits_room(&self, placement: &ObjectKey) -> bool {
+        let all = self.world.bindings_of(placement);
+        all.iter()
+            .any(|it| it.spec.state == BindingState::Scheduled)
     }
 
     /// Wakes the bindings that wait for the removal of this one.

@@ -151,7 +151,7 @@ impl Resources {
                 None => drop(undefined.insert(kind)),
             }
         }
-        let lists = join_all(started.iter().map(|cache| cache.wait_synced()));
+        let lists = join_all(started.iter().map(windlass_cluster::Cache::wait_synced));
         drop(tokio::time::timeout(FIRST_LIST, lists).await);
         objects.retain(|id| undefined.contains(&id.gvk()));
         Ok(objects)

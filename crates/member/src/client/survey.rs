@@ -68,15 +68,14 @@ impl<'a> Survey<'a> {
             all => all?,
         };
         // Tracing for a ClusterRole would read the owners of every claim on the cluster.
-        if is_definition(id) || is_workload(id) || id.namespace.is_some() {
+        let reach = match id.namespace {
+            Some(_) => Some(Reach::Owners),
+            None => (is_definition(id) || is_workload(id)).then_some(Reach::Containers),
+        };
+        if let Some(reach) = reach {
             let _turn = self.turn.lock().await;
             for volume in all.iter_mut().filter(|it| !candidate.takes(it)) {
-                let traced = trace(self.connection, volume, &self.owners, |_| false).await;
-                // An API that is down for somebody else's claim must not block every other deletion.
-                traced.or_else(|error| match is_definition(id) || wave(id) == LAST {
-                    true => Err(error),
-                    false => Ok(()),
-                })?;
+                trace(self.connection, (volume, reach), &self.owners, |_| false).await?;
             }
         }
         let others = all.iter().filter(|it| it.uid != uid && candidate.takes(it));
@@ -163,17 +162,35 @@ fn by_kind(id: &ManifestId, live: &DynamicObject) -> Taken {
     Taken { volumes, claims }
 }
 
-/// Adds the owners of a claim's owners. It stops at AppliedWorks, and at the owners whose UIDs `is_last` accepts.
+/// How far [`trace`] goes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Reach {
+    /// To the owners of owners.
+    Owners,
+    /// Also to the owners of the claim's Namespace and of its owners' CRDs. Only cluster-scoped objects can own those.
+    Containers,
+}
+
+/// Adds what a claim would be deleted with to its owners. It stops at AppliedWorks, and at the owners whose UIDs
+/// `is_last` accepts.
 ///
 /// # Errors
 /// The cluster did not answer.
 pub(crate) async fn trace(
     connection: &Connection,
-    volume: &mut Volume,
+    (volume, reach): (&mut Volume, Reach),
     known: &KnownOwners,
     is_last: impl Fn(&str) -> bool,
 ) -> Result<(), ApiError> {
+    let namespace = volume.id.namespace.clone();
+    let mut above = Vec::from_iter(namespace.map(|name| container("", "Namespace", name)));
     for at in 0..MAX_OWNERS {
+        for next in above.drain(..) {
+            let is_new = volume.owners.iter().all(|it| it.uid != next.uid);
+            if is_new && (reach == Reach::Containers || !is_container(&next.id)) {
+                volume.owners.push(next);
+            }
+        }
         let Some(owner) = volume.owners.get(at).cloned() else {
             return Ok(());
         };
@@ -181,26 +198,36 @@ pub(crate) async fn trace(
             continue;
         }
         let remembered = known.lock().get(&owner.uid).cloned();
-        let above = match remembered {
-            Some(above) => above,
+        let found = match remembered {
+            Some(found) => found,
             None => match owners_of(connection, &owner).await {
-                Ok(above) => Some(above),
+                Ok(found) => Some(found),
                 Err(ApiError::Rejected(_)) => None,
                 Err(error) => return Err(error),
             },
         };
-        known.lock().insert(owner.uid, above.clone());
-        volume.has_unknown_owners |= above.is_none();
-        for next in above.unwrap_or_default() {
-            if volume.owners.iter().all(|it| it.uid != next.uid) {
-                volume.owners.push(next);
-            }
-        }
+        known.lock().insert(owner.uid, found.clone());
+        volume.has_unknown_owners |= found.is_none();
+        above = found.unwrap_or_default();
     }
     volume.has_unknown_owners = true;
     Ok(())
 }
 
+/// A Namespace or CRD in the role of an owner. Its UID is not known, so its name stands in.
+fn container(group: &str, kind: &str, name: String) -> Owner {
+    let id = ManifestId {
+        group: group.to_owned(),
+        version: "v1".to_owned(),
+        kind: kind.to_owned(),
+        namespace: None,
+        name,
+    };
+    let uid = id.to_string();
+    Owner { id, uid }
+}
+
+/// The direct owners of an owner, and the CRD of its kind.
 async fn owners_of(connection: &Connection, owner: &Owner) -> Result<Vec<Owner>, ApiError> {
     let Some(kind) = connection.any_version_of(&owner.id).await? else {
         return Ok(Vec::new());
@@ -209,7 +236,23 @@ async fn owners_of(connection: &Connection, owner: &Owner) -> Result<Vec<Owner>,
         namespace: owner.id.namespace.clone().filter(|_| kind.namespaced),
         ..owner.id.clone()
     };
+    let is_it =
+        |live: &DynamicObject| is_container(&id) || live.metadata.uid.as_ref() == Some(&owner.uid);
     let found = connection.read_served(kind.resource, &id).await?;
-    let found = found.filter(|(_, live)| live.metadata.uid.as_ref() == Some(&owner.uid));
-    Ok(found.map_or_else(Vec::new, |(_, live)| Owner::all_of(&live.metadata)))
+    let Some((kind, live)) = found.filter(|(_, live)| is_it(live)) else {
+        return Ok(Vec::new());
+    };
+    let mut owners = Owner::all_of(&live.metadata);
+    if is_container(&id) {
+        // The placement of a Namespace or CRD is not thereby the placement of what is in it.
+        owners.retain(|it| it.id.kind != OWNER_KIND);
+    } else if wave(&id) == LAST && id.group.contains('.') {
+        let name = format!("{}.{}", kind.plural, kind.group);
+        owners.push(container(
+            "apiextensions.k8s.io",
+            "CustomResourceDefinition",
+            name,
+        ));
+    }
+    Ok(owners)
 }

@@ -13,7 +13,7 @@ use windlass_render::manifest::ManifestId;
 use windlass_render::volumes::{Candidate, Volume, is_volume};
 
 use crate::client::connection::Connection;
-use crate::client::survey::trace;
+use crate::client::survey::{Reach, trace};
 use crate::client::writer::MemberWriter;
 use crate::pass::facts::Facts;
 use crate::pass::item::Item;
@@ -67,7 +67,12 @@ pub(crate) async fn holdings(
     let placed: Vec<(ManifestId, &str)> = entries
         .filter_map(|entry| Some((id_of(entry), entry.uid.as_deref()?)))
         .collect();
-    let mut volumes = claims.follow(facts.work_name(), interest(&placed)).await?;
+    let interest = interest(&placed);
+    let reach = match interest.is_everywhere {
+        true => Reach::Containers,
+        false => Reach::Owners,
+    };
+    let mut volumes = claims.follow(facts.work_name(), interest).await?;
     let mut holdings = Holdings::default();
     if volumes.is_empty() {
         return Some(holdings);
@@ -76,7 +81,7 @@ pub(crate) async fn holdings(
     let known = connection.known_owners();
     for volume in &mut volumes {
         // The decision about a deletion asks again, so an owner that can't be read now is only missing in the status.
-        drop(trace(connection, volume, known, |uid| uids.contains(uid)).await);
+        drop(trace(connection, (volume, reach), known, |uid| uids.contains(uid)).await);
         volume.has_unknown_owners = false;
     }
     let is_of_another = |volume: &Volume| {
@@ -88,7 +93,9 @@ pub(crate) async fn holdings(
         let definition = is_definition(id).then(definition).flatten();
         let object = definition.map_or(&Value::Null, |item| &item.manifest.object);
         let candidate = Candidate { id, uid, object };
-        let own = volumes.iter().filter(|volume| !is_of_another(volume));
+        let own = volumes
+            .iter()
+            .filter(|volume| !is_container(id) || !is_of_another(volume));
         holdings.has_volumes |= !is_definition(id) && candidate.volumes(own) != Volumes::None;
         let (id, volumes) = (id.clone(), candidate.volumes(&volumes));
         holdings

@@ -16,7 +16,7 @@ use windlass_render::availability::{Availability, has_earlier_pods};
 use windlass_render::cause::Diagnosis;
 use windlass_render::deletion::{Rollout, holds_data, is_workload};
 use windlass_render::manifest::ManifestId;
-use windlass_render::succession::Succession;
+use windlass_render::succession::{Succession, blames};
 
 use crate::pass::facts::Facts;
 use crate::pass::item::{Item, WAIT};
@@ -150,7 +150,12 @@ fn successor(
                     again = Some(LINGERING);
                     remover.memory.is_stuck(&old, false, clock::monotonic())
                 }
-                _ => blames(new, &old),
+                (None, Some(finding)) => blames(new.id(), &finding.text, &old),
+                (_, None) => matches!(
+                    new.outcome().available,
+                    Some(Availability::NotYet(why) | Availability::Failed(why))
+                        if wave(new.id()) == LAST && blames(new.id(), &why, &old)
+                ),
             }
         };
         // Old Pods that remain because of OnDelete or a partition need their configuration, but no other workload.
@@ -159,16 +164,6 @@ fn successor(
         }
     }
     (successor, again)
-}
-
-/// Whether the status of a custom resource says that a dropped one of its kind already has its place.
-fn blames(new: &Item<'_>, old: &ManifestId) -> bool {
-    let Some(Availability::NotYet(why) | Availability::Failed(why)) = new.outcome().available
-    else {
-        return false;
-    };
-    let mut names = why.split(|it: char| !it.is_alphanumeric() && it != '-');
-    new.id().kind == old.kind && why.contains("already") && names.any(|name| name == old.name)
 }
 
 /// Extends a rejected object's message with the dropped object that may conflict with it.

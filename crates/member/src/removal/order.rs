@@ -131,14 +131,19 @@ impl Barrier {
 
     /// Records what an object needs that is still there after its stage.
     pub fn raise(&mut self, stage: Stage, need: Need) {
-        self.need = self.need.max(match (stage, need) {
+        self.need = self.need.max(self.effect(stage, need));
+    }
+
+    /// How much of what an object needs is granted.
+    pub fn effect(&self, stage: Stage, need: Need) -> Need {
+        match (stage, need) {
             (_, Need::Later) if self.may_finalize => need,
             (_, Need::Later) | (Stage::Rest(_), _) => Need::Nothing,
             (Stage::Resources, Need::Nothing) => need,
             (Stage::Resources, _) => Need::Everything,
             _ if self.limit == Need::Nothing => Need::Nothing,
             _ => need.min(self.limit),
-        });
+        }
     }
 
     /// Whether an object must wait until objects of earlier stages are gone.

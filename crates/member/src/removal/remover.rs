@@ -19,7 +19,7 @@ use crate::removal::hand_over::{Bequest, HandOver};
 use crate::removal::order::{Barrier, Finalized, Stage, needs_controller};
 use crate::removal::settle::{Found, Settler};
 pub(crate) use crate::removal::task::{Fate, Successor, Task};
-use crate::removal::task::{ObjectState, SOON, WAIT};
+use crate::removal::task::{ObjectState, SOON, States, WAIT};
 use crate::rules::inventory::id_of;
 use crate::rules::marks::is_ours;
 use crate::rules::waves::{Delay, Need, Wait};
@@ -231,7 +231,7 @@ impl Remover<'_> {
         &self,
         step: &mut Step<'a>,
         batch: Vec<&'a AppliedResourceMeta>,
-    ) -> Vec<(ManifestId, Result<ObjectState, ApiError>)> {
+    ) -> States {
         let (barrier, removed) = (&step.barrier, &step.removed);
         let has_dependents =
             |id: &ManifestId| barrier.holds(id) || removed.is_busy() && is_container(id);
@@ -272,9 +272,9 @@ impl Remover<'_> {
             survey: &step.survey,
             task: step.task,
             lingering: &removed.lingering,
+            barrier,
         };
-        states.extend(settler.settle_all(found).await);
-        states
+        settler.settle_all(found, states).await
     }
 
     /// Records the state of an object, and returns what it still needs.
@@ -337,6 +337,7 @@ impl Remover<'_> {
                 removed.retained.push(retained);
                 need
             }
+            ObjectState::Skipped => Need::Nothing,
             ObjectState::Unassessed => {
                 let what = format!("{id}, which stays until the hub confirms its removal");
                 removed.wait(what, None, Progress::Routine);
@@ -380,7 +381,13 @@ impl Remover<'_> {
             return Need::Nothing;
         }
         let is_lasting = matches!(hold, Hold::Protected | Hold::RolledBack);
-        self.note_if_stuck(removed, id, &what, is_lasting);
+        let advice = match hold {
+            Hold::NotAvailable => {
+                "; if it is in their way, delete it on the cluster, with any data in it"
+            }
+            _ => "",
+        };
+        self.note_if_stuck(removed, id, &format!("{what}{advice}"), is_lasting);
         let retry = (*hold == Hold::Wanted).then_some(LATER);
         removed.wait(what, retry, Progress::Blocked);
         match hold {

@@ -22,8 +22,8 @@ use crate::client::survey::{Survey, Taken};
 use crate::removal::contents::{Asking, Inside, contents_of};
 use crate::removal::demand::{Assessment, Freshness};
 use crate::removal::hand_over::{Bequest, HandOver};
-use crate::removal::order::needs_controller;
-use crate::removal::task::{Fate, ObjectState, Task};
+use crate::removal::order::{Barrier, Stage, needs_controller};
+use crate::removal::task::{Fate, ObjectState, States, Task};
 use crate::rules::inventory::{HANDED_OVER, id_of};
 use crate::rules::marks::{OWNER_KIND, as_json, finalizers, release, with_retention};
 use crate::rules::waves::{Delay, Need, Wait};
@@ -51,15 +51,23 @@ pub(super) struct Settler<'a> {
     pub task: Task<'a>,
     /// The objects of earlier stages that wait only for the end of a retention.
     pub lingering: &'a [ManifestId],
+    pub barrier: &'a Barrier,
+}
+
+/// What is left to do for an object after its verdict.
+enum Settled {
+    Done(ObjectState),
+    /// The placement with this key must get the object.
+    Bequeathed(ObjectKey),
+    /// A CRD without resources may go, unless its controller must stay: that may not start without it. There is no
+    /// permit if the hub must confirm it first.
+    Unused(Option<Permit>),
 }
 
 impl Settler<'_> {
     /// The placements are asked after the cluster, because a cluster that hangs may have delayed the reads for a long
-    /// time.
-    pub async fn settle_all(
-        &self,
-        found: Vec<Found<'_>>,
-    ) -> Vec<(ManifestId, Result<ObjectState, ApiError>)> {
+    /// time. `states` has the objects of the stage that were not read.
+    pub async fn settle_all(&self, found: Vec<Found<'_>>, mut states: States) -> States {
         let connection = self.hand_over.connection;
         let ids: Vec<ManifestId> = found.iter().map(|found| found.id.clone()).collect();
         let mut assessments = self.assess(&ids).await;
@@ -75,15 +83,54 @@ impl Settler<'_> {
             async move { self.settle_one(found, assessment, evidence?).await }.boxed()
         });
         let steps = connection.all(steps.collect()).await;
-        let mut states = Vec::new();
+        let mut unused = Vec::new();
         let mut bequests: BTreeMap<ObjectKey, Vec<Bequest<'_>>> = BTreeMap::new();
         for (found, step) in found.into_iter().zip(steps) {
             match step {
-                Ok(Err(heir)) => bequests.entry(heir).or_default().push(found.object),
-                Ok(Ok(state)) => states.push((found.id, Ok(state))),
+                Ok(Settled::Bequeathed(heir)) => {
+                    bequests.entry(heir).or_default().push(found.object);
+                }
+                Ok(Settled::Unused(permit)) => unused.push((found, permit)),
+                Ok(Settled::Done(state)) => states.push((found.id, Ok(state))),
                 Err(error) => states.push((found.id, Err(error))),
             }
         }
+        self.settle_unused(&unused, &mut states).await;
+        self.bequeath(&bequests, &mut states).await;
+        states
+    }
+
+    async fn settle_unused(&self, unused: &[(Found<'_>, Option<Permit>)], states: &mut States) {
+        let needs = states
+            .iter()
+            .map(|(_, state)| state.as_ref().map_or(Need::Workloads, ObjectState::need));
+        let need = self
+            .barrier
+            .effect(Stage::Definitions, needs.max().unwrap_or_default());
+        let steps = unused.iter().map(|(found, permit)| {
+            async move {
+                let state = match (need, permit) {
+                    (Need::Nothing, Some(permit)) => self.delete(&found.object, permit).await,
+                    (Need::Nothing, None) => Ok(self.ask_again()),
+                    _ => Ok(ObjectState::Skipped),
+                };
+                (found.id.clone(), state)
+            }
+            .boxed()
+        });
+        states.extend(self.hand_over.connection.all(steps.collect()).await);
+    }
+
+    fn ask_again(&self) -> ObjectState {
+        self.task.fate.demand().inspect(|demand| demand.ask_again());
+        ObjectState::Unassessed
+    }
+
+    async fn bequeath(
+        &self,
+        bequests: &BTreeMap<ObjectKey, Vec<Bequest<'_>>>,
+        states: &mut States,
+    ) {
         let demand = self.task.fate.demand();
         for ((heir, objects), demand) in bequests.iter().zip(demand.iter().cycle()) {
             let handed = self.hand_over.run(self.task.work, (heir, *demand), objects);
@@ -99,7 +146,6 @@ impl Settler<'_> {
                 states.push((id, state));
             }
         }
-        states
     }
 
     async fn assess(&self, ids: &[ManifestId]) -> Vec<Assessment> {
@@ -130,22 +176,23 @@ impl Settler<'_> {
         }))
     }
 
-    /// The state of an object after its verdict, or the placement that must get it.
     async fn settle_one(
         &self,
         found: &Found<'_>,
         assessment: Option<&Assessment>,
         evidence: Option<Evidence>,
-    ) -> Result<Result<ObjectState, ObjectKey>, ApiError> {
-        let (id, live, demand) = (&found.id, &found.object.live, self.task.fate.demand());
+    ) -> Result<Settled, ApiError> {
+        let (id, live) = (&found.id, &found.object.live);
         let freshness = assessment.map_or(Freshness::Current, |it| it.freshness);
         if freshness == Freshness::Missing {
-            return Ok(Ok(ObjectState::Unassessed));
+            return Ok(Settled::Done(ObjectState::Unassessed));
         }
         let (is_examined, mut evidence) = (evidence.is_some(), evidence.unwrap_or_default());
         let mut verdict = self.verdict(found, assessment, &evidence);
         if !is_examined && needs_evidence(&verdict) {
-            return Ok(Ok(ObjectState::Busy(format!("a decision about {id}"))));
+            return Ok(Settled::Done(ObjectState::Busy(format!(
+                "a decision about {id}"
+            ))));
         }
         let mut is_current = freshness == Freshness::Current;
         if verdict == Verdict::Inspect {
@@ -161,18 +208,22 @@ impl Settler<'_> {
                 let what = format!(
                     "{id}, which stays until the cluster has deleted {claim}, whose owner is gone"
                 );
-                return Ok(Ok(ObjectState::Blocked(what, Delay::of(Need::Nothing))));
+                return Ok(Settled::Done(ObjectState::Blocked(
+                    what,
+                    Delay::of(Need::Nothing),
+                )));
             }
             let again = self.assess(std::slice::from_ref(id)).await;
             is_current = again.iter().all(|it| it.freshness == Freshness::Current);
             verdict = self.verdict(found, again.first(), &evidence);
         }
-        if !is_current && !matches!(verdict, Verdict::Hold(_)) {
-            demand.inspect(|demand| demand.ask_again());
-            return Ok(Ok(ObjectState::Unassessed));
-        }
-        Ok(Ok(match verdict {
-            Verdict::HandOver(heir) => return Ok(Err(heir)),
+        Ok(Settled::Done(match verdict {
+            Verdict::Delete(permit) if is_definition(id) && evidence.inside.is_empty => {
+                return Ok(Settled::Unused(is_current.then_some(permit)));
+            }
+            Verdict::Hold(hold) => self.hold(found, hold, &evidence.inside).await?,
+            _ if !is_current => self.ask_again(),
+            Verdict::HandOver(heir) => return Ok(Settled::Bequeathed(heir)),
             Verdict::Delete(permit) => self.delete(&found.object, &permit).await?,
             Verdict::Release => {
                 let marks = self.marks_of(found, assessment);
@@ -184,7 +235,6 @@ impl Settler<'_> {
                 tracing::info!(object = %id, "retained {id} until {until}, because it holds data");
                 retained(found, since, until)
             }
-            Verdict::Hold(hold) => self.hold(found, hold, &evidence.inside).await?,
             _ => ObjectState::Busy(format!("a decision about {id}")),
         }))
     }

@@ -4,6 +4,7 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use windlass_api::work::AppliedWork;
+use windlass_cluster::ApiError;
 use windlass_render::data::Retained;
 use windlass_render::deletion::{Hold, Rollout};
 use windlass_render::manifest::ManifestId;
@@ -106,4 +107,25 @@ pub(super) enum ObjectState {
     Retained(Retained, Need),
     /// The object stays until the hub has assessed it.
     Unassessed,
+    /// The object stays for another one of its stage, which says why.
+    Skipped,
 }
+
+impl ObjectState {
+    /// What a CRD in this state needs of the other CRDs.
+    pub fn need(&self) -> Need {
+        match self {
+            Self::Gone | Self::Kept { .. } | Self::Skipped | Self::Held(Hold::ForRetained) => {
+                Need::Nothing
+            }
+            Self::Blocked(_, delay) | Self::BackingOff(_, delay, _) => delay.need,
+            Self::Retained(_, need) => *need,
+            Self::Deleting(..) | Self::Busy(_) | Self::Held(_) | Self::Unassessed => {
+                Need::Everything
+            }
+        }
+    }
+}
+
+/// The state of each object of a stage.
+pub(super) type States = Vec<(ManifestId, Result<ObjectState, ApiError>)>;

@@ -8,6 +8,7 @@ pub mod forecast;
 pub mod gates;
 mod health_rules;
 pub mod history;
+mod homecoming;
 mod move_edits;
 pub mod moves;
 pub mod open;

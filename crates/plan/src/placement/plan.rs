@@ -158,10 +158,9 @@ pub(super) fn gated_rollout(picture: &Picture, gates: &Gates, held: &mut Held) -
 }
 
 fn rollout_with_moves(holds: &Holds<'_>, held: &mut Held) -> (PlacementPlan, Moves) {
-    let picture = holds.picture;
     let (snapshots, latest) = content(holds.whole);
     let policy = policy::plan(holds.whole);
-    let mut schedule = schedule_on(picture, &policy.latest);
+    let mut schedule = schedule_on(holds.whole, &policy.latest);
     let mut moves = moves::plan(holds, &latest, &mut schedule, held);
     let desired = Desired {
         selected: &schedule.selected,
@@ -279,5 +278,5 @@ pub fn ineligible(picture: &Picture) -> BTreeSet<String> {
 /// Selects the clusters. `policy_snapshot` names the latest policy snapshot.
 #[must_use]
 pub fn schedule_on(picture: &Picture, policy_snapshot: &str) -> Schedule {
-    scheduling::select(&retention::active(picture), policy_snapshot)
+    scheduling::select(picture, policy_snapshot)
 }

@@ -13,7 +13,7 @@ use windlass_api::snapshot::ClusterDecision;
 use windlass_scheduler::{ClusterView, ExistingBinding, Schedule, SchedulingView, schedule};
 
 use super::picture::Picture;
-use super::slots;
+use super::{homecoming, retention, slots};
 
 /// The clusters of a picture, with their latest heartbeats.
 pub(super) fn clusters(picture: &Picture) -> impl Iterator<Item = ClusterView<'_>> {
@@ -58,7 +58,8 @@ pub(super) fn schedule_with(
 }
 
 /// Selects the clusters. `policy_snapshot` names the latest policy snapshot.
-pub(super) fn select(picture: &Picture, policy_snapshot: &str) -> Schedule {
+pub(super) fn select(whole: &Picture, policy_snapshot: &str) -> Schedule {
+    let picture = &*retention::active(whole);
     // A binding may refer to a policy snapshot that does not exist, for example after a restore. That alone is no
     // reason to select another cluster. In normal operation the hub keeps every policy snapshot that a binding refers
     // to.
@@ -88,7 +89,9 @@ pub(super) fn select(picture: &Picture, policy_snapshot: &str) -> Schedule {
     existing.retain(|binding| !hidden.contains(binding.cluster));
     let is_hidden = |cluster: &&mut ClusterView<'_>| hidden.contains(cluster.name);
     clusters.iter_mut().filter(is_hidden).for_each(exclude);
-    let mut schedule = schedule_with(picture, picture.policy(), &clusters, &existing);
+    let mut schedule = homecoming::schedule(whole, &existing, |existing| {
+        schedule_with(picture, picture.policy(), &clusters, existing)
+    });
     if !followers.is_empty() {
         let unselected = &mut schedule.unselected;
         unselected.retain(|it| !hidden.contains(it.cluster_name.as_str()));

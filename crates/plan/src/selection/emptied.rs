@@ -96,7 +96,7 @@ impl Edit<'_> {
         format!(
             "no object on the hub is selected any more{why}. This edit is held, and the clusters keep their version \
              of {}. Correct the selectors, or the labels on the hub. Or, to delete these objects on the clusters, \
-             with all their data, {unprotect}annotate the placement with {DELETE_HELD}={}",
+             with all their data once its retention ends, {unprotect}annotate the placement with {DELETE_HELD}={}",
             some_of(stored.iter().map(|manifest| &manifest.id)),
             self.code()
         )

@@ -161,7 +161,11 @@ pub fn bind(fleet: &Fleet, namespace: &str, name: &str) -> String {
 /// Creates an object on the cluster that another one owns. `named` is how kubectl names the owner.
 pub fn create_for(fleet: &Fleet, mut owned: Value, (owner, named): (&Value, &str)) {
     let metadata = &owner["metadata"];
-    let uid = appears(fleet, named, metadata["namespace"].as_str().unwrap());
+    let uid = appears(
+        fleet,
+        named,
+        metadata["namespace"].as_str().unwrap_or("default"),
+    );
     owned["metadata"]["ownerReferences"] = json!([{"apiVersion": owner["apiVersion"], "kind": owner["kind"],
         "name": metadata["name"], "uid": uid, "controller": true}]);
     fleet.apply(MEMBER, &owned.to_string());

@@ -94,7 +94,7 @@ impl Course {
 
     /// Lets a placement select less by mistake.
     pub async fn narrow(&mut self) -> Option<()> {
-        let (name, spec) = self.any_placement(|spec| spec.is_divisible())?;
+        let (name, spec) = self.any_placement(super::placements::Spec::is_divisible)?;
         let less = match spec.scope {
             Scope::Whole => Scope::NamespaceOnly,
             _ => Scope::Parts([one_of(&mut self.random, &PARTS)].into()),
@@ -141,7 +141,7 @@ impl Course {
 
     /// Mistypes the label by which ResourcePlacements select an object. The correction may name the other part.
     pub async fn mislabel(&mut self) -> Option<()> {
-        let (_, spec) = self.any_placement(|spec| spec.is_namespaced())?;
+        let (_, spec) = self.any_placement(super::placements::Spec::is_namespaced)?;
         let fits = |key: &Key| key.app == spec.app && key.may_hold_data() && !key.is_packed();
         let (key, object) = self.any_object(fits)?;
         let labelled = |part| Object { part, ..object };

@@ -2,15 +2,16 @@
 //! placement wants it. Otherwise they would wait for a deadline, or keep giving an agent the same answer.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use parking_lot::Mutex;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Binding;
 use windlass_cluster::Change;
 
-/// The bindings that have such objects, by cluster.
-#[derive(Default)]
-pub(super) struct Retainers(Mutex<BTreeMap<String, BTreeSet<ObjectKey>>>);
+/// The bindings that have such objects, by cluster. Clones share them.
+#[derive(Clone, Default)]
+pub(crate) struct Retainers(Arc<Mutex<BTreeMap<String, BTreeSet<ObjectKey>>>>);
 
 impl Retainers {
     /// Records a change of a binding. If it asks for something new, returns the others with such objects there.

@@ -1,0 +1,40 @@
+use windlass_api::placement::RolloutStrategy;
+use windlass_api::placement::RolloutStrategyType;
+
+use super::*;
+
+fn binding(cluster: &str, snapshot: &str, state: BindingState) -> Arc<Binding> {
+    let mut binding = Binding::default();
+    binding.metadata.name = Some(format!("p-{cluster}"));
+    binding.spec.target_cluster = cluster.to_owned();
+    binding.spec.resource_snapshot_name = snapshot.to_owned();
+    binding.spec.scheduling_policy_snapshot_name = "p-1".to_owned();
+    binding.spec.state = state;
+    Arc::new(binding)
+}
+
+#[test]
+fn external_strategy_mentions_but_does_not_count_deselected_clusters() {
+    let bindings = [
+        binding("a", "p-1-snapshot", BindingState::Bound),
+        binding("b", "p-0-snapshot", BindingState::Unscheduled),
+    ];
+    assert_eq!(
+        snapshots_in_use(&bindings, Some("p-1")),
+        BTreeSet::from(["p-1-snapshot"])
+    );
+    let mut placement = Placement::new("p", Default::default());
+    let notes_of = |placement: &Placement| {
+        let picture = Picture {
+            bindings: bindings.to_vec(),
+            ..Picture::of(Arc::new(placement.clone()), jiff::Timestamp::UNIX_EPOCH)
+        };
+        notes(&picture).join("; ")
+    };
+    assert_eq!(notes_of(&placement), "");
+    placement.spec.strategy = Some(RolloutStrategy {
+        type_: Some(RolloutStrategyType::External),
+        ..Default::default()
+    });
+    assert!(notes_of(&placement).contains("b (ClusterResourceBinding p-b)"));
+}
