@@ -135,12 +135,8 @@ fn plan_knows_that_a_database_holds_its_claim(fleet: &Fleet) {
     assert!(!text.contains("deletes no claim"), "{text}");
     let entry = planned(fleet, command);
     let until: Timestamp = entry["retainedUntil"].as_str().unwrap().parse().unwrap();
-    assert_eq!(
-        until
-            .duration_since(windlass_cluster::clock::now())
-            .as_hours(),
-        23
-    );
+    let left = until.duration_since(windlass_cluster::clock::now());
+    assert!(left.as_mins().abs_diff(24 * 60) <= 5, "{left:#}");
     let parts = ["delete Database shop/main holds data", "can't restore"];
     assert_has(&cli(fleet, "plan shop --delete"), &parts);
 }

@@ -196,6 +196,11 @@ pub fn switching_to_the_external_strategy_keeps_the_running_version(fleet: &Flee
     eventually("it has rolled", || versions(fleet, "rolls") == "1 1 1");
     let hand_over = "patch crp rolls --type merge -p {\"spec\":{\"strategy\":{\"type\":\"External\",\"rollingUpdate\":null}}}";
     fleet.kubectl("hub", hand_over);
+    // The placement and its content have separate watches.
+    eventually("the hub has seen the strategy", || {
+        let of = |path| fleet.get("hub", "crp rolls", path);
+        of("{.status.observedGeneration}") == of("{.metadata.generation}")
+    });
     fleet.apply("hub", &content("rolls", "2"));
     eventually("there is a new snapshot", || {
         !fleet

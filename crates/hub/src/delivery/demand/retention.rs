@@ -56,7 +56,8 @@ impl FleetDemand {
         let last = contents
             .last_version(&self.placement, id, |_, _| true)
             .await?;
-        if last.is_none_or(|last| last.listed.is_enveloped || last.snapshot.name == newest.name) {
+        // The newest snapshot proves nothing: the hub may see the deletion of an envelope before that of its Namespace.
+        if last.is_none_or(|last| last.listed.is_enveloped) {
             return Ok(false);
         }
         let mut remembered = world.history.lock(&self.placement).await;
@@ -64,20 +65,23 @@ impl FleetDemand {
         if remembered.existing.0 != newest.name {
             remembered.existing = (newest.name, Default::default());
         }
-        let collection = ManifestId {
-            name: String::new(),
-            ..id.any_version()
-        };
+        let mut collection = id.any_version();
+        // A hub has a Namespace for each agent, so they are read one by one.
+        if id.kind != "Namespace" {
+            collection.name.clear();
+        }
         let lists = &mut remembered.existing.1;
         if !lists.contains_key(&collection) {
-            lists.insert(collection.clone(), self.names_on_hub(id).await?);
+            let names = self.names_on_hub(id, &collection.name).await?;
+            lists.insert(collection.clone(), names);
         }
         let names = lists.get(&collection).and_then(Option::as_ref);
         Ok(names.is_some_and(|names| !names.contains(&id.name)))
     }
 
-    /// The names of the hub's objects of the same kind and namespace; none if they can't be listed.
-    async fn names_on_hub(&self, id: &ManifestId) -> Result<Option<Names>, ApiError> {
+    /// The names of the hub's objects of the same kind and namespace, with this name unless it is empty; none if they
+    /// can't be listed.
+    async fn names_on_hub(&self, id: &ManifestId, name: &str) -> Result<Option<Names>, ApiError> {
         let Some(known) = self.delivery.discovery.kind(&id.gvk()).await? else {
             return Ok(None);
         };
@@ -86,7 +90,11 @@ impl FleetDemand {
             Some(namespace) => Api::namespaced_with(client, namespace, &known.resource),
             None => Api::all_with(client, &known.resource),
         };
-        let listed = api.list_metadata(&ListParams::default()).await;
+        let params = ListParams {
+            field_selector: (!name.is_empty()).then(|| format!("metadata.name={name}")),
+            ..ListParams::default()
+        };
+        let listed = api.list_metadata(&params).await;
         match listed.map_err(ApiError::from_kube) {
             Ok(list) => {
                 let alive = list
