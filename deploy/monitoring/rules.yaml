@@ -104,7 +104,7 @@ spec:
             runbook_url: docs/monitoring.md#windlassplacementnotscheduled
         # No delay: the time until the deadline may be short.
         - alert: WindlassDataRetained
-          expr: min by (placement, object) (windlass_retained_deadline_timestamp_seconds)
+          expr: min by (placement, object) (windlass_retained_deadline_timestamp_seconds) > 0
           labels: {severity: critical}
           annotations:
             summary: >-

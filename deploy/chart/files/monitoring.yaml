@@ -670,6 +670,7 @@ spec:
           longer placed, and will be deleted with its data at {{ $value | humanizeTimestamp
           }}.'
       expr: min by (placement, object) (windlass_retained_deadline_timestamp_seconds)
+        > 0
       labels:
         severity: critical
     - alert: WindlassUpdateRunFailing

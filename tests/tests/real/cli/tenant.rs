@@ -67,8 +67,8 @@ pub(super) fn commands_work_with_rights_in_one_namespace(fleet: &mut Fleet) {
         ),
         (
             "plan tenant/app --set 'spec.resourceSelectors[0].name=d'",
-            0,
-            "delete   ConfigMap tenant/c",
+            1,
+            "This edit is held",
         ),
         (
             "plan tenant/app --set 'spec.resourceSelectors[0].kind=Typo'",

@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use windlass_tests::programs::{Background, built, documents, free_port};
-use windlass_tests::{eventually, pages, within};
+use windlass_tests::{condition, eventually, pages, within};
 
 use super::node::{CHART, Cluster};
 
-/// One of each problem: a placement that fails, a run that waits, a run that fails, an Addon without a chart, and
-/// placements that each kind of gate holds back.
+/// One of each problem: a placement that fails, a run that waits, a run that fails, an Addon without a chart,
+/// placements that each kind of gate holds back, and a claim that will be retained.
 const PROBLEMS: &str = "
 {apiVersion: v1, kind: Namespace, metadata: {name: broken}}
 ---
@@ -59,6 +59,15 @@ const PROBLEMS: &str = "
 ---
 {API, kind: ClusterResourcePlacement, metadata: {name: dependent, annotations: {windlass.dev/depends-on: broken}},
  spec: {resourceSelectors: [{group: '', version: v1, kind: Namespace, name: checked}]}}
+---
+{apiVersion: v1, kind: Namespace, metadata: {name: data}}
+---
+{API, kind: ResourceEnvelope, metadata: {name: claim, namespace: data},
+ data: {a: {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: a, namespace: data},
+ spec: {volumeName: a, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}}}
+---
+{API, kind: ClusterResourcePlacement, metadata: {name: data},
+ spec: {resourceSelectors: [{group: '', version: v1, kind: Namespace, name: data}]}}
 ";
 
 /// Sends a GET request, and returns the response. Empty if there is none.
@@ -154,6 +163,10 @@ pub fn every_alert_and_dashboard_query_returns_data(cluster: &Cluster) {
             "rate(windlass_check_measurements_total{outcome='error'}[1m]) > 0",
         )
     });
+    eventually("the claim is placed", || {
+        condition(&cluster.fleet, "data", "Applied", "status") == "True"
+    });
+    cluster.run("kubectl delete resourceenvelope claim -n data");
     // The version of a deleted run counts as not rolled out.
     cluster.run("kubectl delete csur -l windlass.dev/auto-run");
     cluster.fleet.control("pause", "member-2");
