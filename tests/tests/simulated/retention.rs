@@ -118,7 +118,8 @@ fn pick_n_returns_to_the_cluster_with_the_data(fleet: &Fleet) {
         let policy = &mut one["spec"]["policy"];
         (policy["placementType"], policy["numberOfClusters"]) = (json!("PickN"), json!(1));
         if cluster.is_none() {
-            policy["affinity"] = json!({});
+            policy["affinity"]["clusterAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"] = json!({"clusterSelectorTerms": [{"labelSelector": {"matchExpressions": [
+                    {"key": "kubernetes-fleet.io/member-name", "operator": "Exists"}]}}]});
         }
         fleet.apply("hub", &one.to_string());
     };

@@ -67,7 +67,8 @@ const PROBLEMS: &str = "
  spec: {volumeName: a, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}}}
 ---
 {API, kind: ClusterResourcePlacement, metadata: {name: data},
- spec: {resourceSelectors: [{group: '', version: v1, kind: Namespace, name: data}]}}
+ spec: {resourceSelectors: [{group: '', version: v1, kind: Namespace, name: data}],
+ strategy: {rollingUpdate: {maxUnavailable: 100%, unavailablePeriodSeconds: 1}}}}
 ";
 
 /// Sends a GET request, and returns the response. Empty if there is none.
@@ -91,6 +92,18 @@ fn has_data(port: u16, expression: &str) -> bool {
         .collect();
     let response = fetch(port, &format!("/api/v1/query?query={encoded}"));
     response.matches(r#""value":"#).count() > response.matches(r#""NaN""#).count()
+}
+
+/// Drops the claim through a selector. Deleting its envelope would delete it at once.
+fn retain_the_claim(cluster: &Cluster, port: u16) {
+    eventually("the claim is placed", || {
+        condition(&cluster.fleet, "data", "Applied", "status") == "True"
+    });
+    let patch = json!([{"op": "add", "path": "/spec/resourceSelectors/0/selectionScope", "value": "NamespaceOnly"}]);
+    cluster.run(&format!("kubectl patch crp data --type=json -p '{patch}'"));
+    eventually("the claim is retained", || {
+        has_data(port, "windlass_retained_deadline_timestamp_seconds")
+    });
 }
 
 /// The expressions of a dashboard or of rules. An alert counts without its threshold, so that it need not fire.
@@ -163,10 +176,7 @@ pub fn every_alert_and_dashboard_query_returns_data(cluster: &Cluster) {
             "rate(windlass_check_measurements_total{outcome='error'}[1m]) > 0",
         )
     });
-    eventually("the claim is placed", || {
-        condition(&cluster.fleet, "data", "Applied", "status") == "True"
-    });
-    cluster.run("kubectl delete resourceenvelope claim -n data");
+    retain_the_claim(cluster, port);
     // The version of a deleted run counts as not rolled out.
     cluster.run("kubectl delete csur -l windlass.dev/auto-run");
     cluster.fleet.control("pause", "member-2");
