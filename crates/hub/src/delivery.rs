@@ -83,7 +83,7 @@ pub struct Delivery {
     watched: Watched,
     waiting: Waiting,
     discovery: Discovery,
-    /// How long data stays that nobody has deleted on purpose.
+    /// How long a cluster retains data, unless a person has deleted it on purpose.
     retention: Duration,
 }
 

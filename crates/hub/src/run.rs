@@ -158,7 +158,7 @@ pub async fn run_in_context(
 pub struct Settings {
     /// A context of the kubeconfig other than the current one.
     pub context: Option<String>,
-    /// How long data stays on a cluster that nobody has deleted on purpose. Zero turns that off.
+    /// How long a cluster retains data, unless a person has deleted it on purpose. Zero turns retention off.
     pub data_retention: Duration,
 }
 

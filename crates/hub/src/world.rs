@@ -17,6 +17,7 @@ use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_api::{ObjectKey, labels, names};
 use windlass_cluster::cache::Similar;
 use windlass_cluster::{Cache, CacheOptions, CacheSet, Index, Unreadable};
+use windlass_gates::dependencies::Placements;
 use windlass_plan::owner::{named_by, placement_of};
 use windlass_plan::snapshots::Groups;
 
@@ -81,6 +82,20 @@ pub struct World {
     pub triggers: Triggers,
     /// Reports changes as metrics, events and log lines.
     pub observer: Observer,
+}
+
+/// Looks up the dependencies of placements in the caches.
+pub(crate) struct CachedPlacements<'a>(pub &'a World);
+
+impl Placements for CachedPlacements<'_> {
+    fn placement(&self, key: &ObjectKey) -> Option<Arc<Placement>> {
+        self.0.placements.get(key)
+    }
+
+    fn placement_of_addon(&self, addon: &str) -> Option<String> {
+        let addon = self.0.addons.addons.get(&ObjectKey::cluster(addon))?;
+        Some(crate::caches::addons::name_of(&addon))
+    }
 }
 
 impl World {

@@ -199,7 +199,7 @@ pub struct Dropped {
 }
 
 impl Dropped {
-    /// Sorts the objects by deadline. Of too many, it leaves out some in the middle: the first one is deleted next,
+    /// Sorts the objects by deadline. If there are too many, it omits some in the middle: the first one is deleted next,
     /// and the last one says how to confirm the deletion of all.
     #[must_use]
     pub fn new(mut retained: Vec<Retained>, remains: Option<Remains>) -> Self {

@@ -30,6 +30,18 @@ pub struct ManifestId {
 }
 
 impl ManifestId {
+    /// The ID of the Namespace with this name.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_namespace(name: &str) -> Self {
+        Self {
+            version: "v1".to_owned(),
+            kind: "Namespace".to_owned(),
+            name: name.to_owned(),
+            ..Self::default()
+        }
+    }
+
     /// Returns the ID with an empty version, for use as a key that is the same in all API versions.
     #[must_use]
     pub fn any_version(&self) -> Self {

@@ -8,29 +8,15 @@ use windlass_api::ObjectKey;
 use windlass_api::binding::BindingState;
 use windlass_api::class::dependencies_of;
 use windlass_api::scoped::{Binding, Placement};
-use windlass_gates::dependencies::{Placements, resolve};
+use windlass_gates::dependencies::resolve;
 use windlass_plan::removal::goes_first;
 
 use super::{Delivery, parent};
-use crate::caches::addons::name_of;
 use crate::caches::{BY_CLUSTER, BY_PLACEMENT};
-use crate::world::World;
+use crate::world::CachedPlacements;
 
 /// The bindings that wait for the removal of each binding. Clones share them.
 pub(super) type Waiting = Arc<DashMap<ObjectKey, BTreeSet<ObjectKey>>>;
-
-struct Cached<'a>(&'a World);
-
-impl Placements for Cached<'_> {
-    fn placement(&self, key: &ObjectKey) -> Option<Arc<Placement>> {
-        self.0.placements.get(key)
-    }
-
-    fn placement_of_addon(&self, addon: &str) -> Option<String> {
-        let addon = self.0.addons.addons.get(&ObjectKey::cluster(addon))?;
-        Some(name_of(&addon))
-    }
-}
 
 impl Delivery {
     /// A placement that must leave the cluster before this binding's objects are removed. Its progress wakes the
@@ -40,7 +26,7 @@ impl Delivery {
         let known = self.world.cluster(cluster)?;
         let depends = |placement: &Arc<Placement>| {
             // Placements in a cycle have no dependencies, so they don't wait for each other.
-            let direct = || resolve(placement, &Cached(&self.world)).unwrap_or_default();
+            let direct = || resolve(placement, &CachedPlacements(&self.world)).unwrap_or_default();
             dependencies_of(&**placement).next().is_some()
                 && direct().iter().any(|it| ObjectKey::of(&**it) == own)
         };

@@ -15,21 +15,19 @@ use windlass_plan::placement::picture::Picture;
 
 use super::actor::Actor;
 use super::state::ReadClass;
-use crate::caches::addons::name_of;
 use crate::caches::scoped::get_live;
-use crate::world::World;
+use crate::world::{CachedPlacements, World};
 
 /// The hub's caches as the source of the gates of the placement with this key. A class that was read before wins.
 struct Cached<'a>(&'a World, &'a ObjectKey, Option<&'a ReadClass>);
 
 impl Placements for Cached<'_> {
     fn placement(&self, key: &ObjectKey) -> Option<Arc<Placement>> {
-        self.0.placements.get(key)
+        CachedPlacements(self.0).placement(key)
     }
 
     fn placement_of_addon(&self, addon: &str) -> Option<String> {
-        let addon = self.0.addons.addons.get(&ObjectKey::cluster(addon))?;
-        Some(name_of(&addon))
+        CachedPlacements(self.0).placement_of_addon(addon)
     }
 }
 

@@ -102,7 +102,7 @@ pub(crate) async fn holdings(
             .holders
             .extend((volumes != Volumes::None).then_some(Holder { id, volumes }));
     }
-    // Of too many, those stay whose kinds don't show that they hold data.
+    // If there are too many, drop claims and volumes first: their kind already shows that they hold data.
     let rank = |it: &Holder| (is_volume(&it.id), it.id.clone());
     holdings.holders.stable_sort_by_key(rank);
     holdings.holders.truncate(MAX_LISTED);

@@ -126,7 +126,7 @@ impl Removed {
         (!self.is_incomplete).then(|| Dropped::new(self.retained.clone(), remains))
     }
 
-    /// Whether the removal waits for something else than the end of a retention.
+    /// Whether the removal waits for something other than the end of a retention.
     fn is_busy(&self) -> bool {
         self.waits.len() > self.lingering.len()
     }

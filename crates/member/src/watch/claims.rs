@@ -12,7 +12,7 @@ use serde_json::json;
 use windlass_cluster::{Cache, CacheOptions, Change};
 use windlass_render::volumes::{CLAIM, VOLUME, Volume};
 
-use crate::watch::placed::{AT_ONCE, SYNC_TIMEOUT, Wake};
+use crate::watch::placed::{AT_ONCE, Wake, first_answer};
 
 /// Where the claims of a Work can be.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -92,15 +92,8 @@ impl Claims {
                 .clone()
         };
         if !cache.is_synced() && cache.last_error().is_none() {
-            let answered = async {
-                tokio::select! {
-                    biased;
-                    () = cache.wait_synced() => {}
-                    () = cache.wait_failing(true) => {}
-                }
-            };
             // The objects of a late list wake their Works.
-            drop(tokio::time::timeout(SYNC_TIMEOUT, answered).await);
+            first_answer(&cache).await;
         }
         cache.is_synced().then_some(cache)
     }

@@ -453,6 +453,18 @@ fn without_status(object: &DynamicObject) -> Vec<(&String, &Value)> {
         .collect()
 }
 
+/// Waits until the first list of a watch is complete or has failed, but no longer than [`SYNC_TIMEOUT`].
+pub(super) async fn first_answer(cache: &Cache<DynamicObject>) {
+    let answered = async {
+        tokio::select! {
+            biased;
+            () = cache.wait_synced() => {}
+            () = cache.wait_failing(true) => {}
+        }
+    };
+    drop(tokio::time::timeout(SYNC_TIMEOUT, answered).await);
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -172,7 +172,7 @@ impl<'a> Judge<'a> {
     /// The Namespace of an object. None for a namespaced placement, which is deleted with its Namespace.
     pub(super) fn namespace_of(&self, id: &ManifestId) -> Option<(ManifestId, Sighting)> {
         let name = id.namespace.as_ref();
-        let id = namespace_id(name.filter(|_| self.placement.namespace.is_empty())?);
+        let id = ManifestId::of_namespace(name.filter(|_| self.placement.namespace.is_empty())?);
         let sighting = (self.look)(&id);
         Some((id, sighting))
     }
@@ -205,7 +205,7 @@ impl<'a> Judge<'a> {
 
     /// The labels of a Namespace; none if it was deleted.
     fn labels_of_namespace(&self, name: &str) -> Option<BTreeMap<String, String>> {
-        let id = namespace_id(name);
+        let id = ManifestId::of_namespace(name);
         match (self.look)(&id) {
             Sighting::Present(meta) => Some(meta.labels().clone()),
             Sighting::Gone => None,
@@ -214,15 +214,6 @@ impl<'a> Judge<'a> {
                 stored.map(|namespace| labels_of(namespace))
             }
         }
-    }
-}
-
-fn namespace_id(name: &str) -> ManifestId {
-    ManifestId {
-        version: "v1".to_owned(),
-        kind: "Namespace".to_owned(),
-        name: name.to_owned(),
-        ..ManifestId::default()
     }
 }
 

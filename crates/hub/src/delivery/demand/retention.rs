@@ -31,12 +31,7 @@ impl FleetDemand {
         if assessment.cause != Cause::Removed || !is_limited {
             return Ok(());
         }
-        let namespace = id.namespace.clone().map(|name| ManifestId {
-            version: "v1".to_owned(),
-            kind: "Namespace".to_owned(),
-            name,
-            ..ManifestId::default()
-        });
+        let namespace = id.namespace.as_deref().map(ManifestId::of_namespace);
         for id in std::iter::once(id).chain(&namespace) {
             if self.is_deleted_on_hub(id).await? {
                 assessment.is_deleted_on_hub = true;

@@ -76,12 +76,7 @@ pub(super) fn origins(manifest: &Manifest) -> Vec<ManifestId> {
         .namespace
         .iter()
         .filter(is_on_hub)
-        .map(|name| ManifestId {
-            version: "v1".to_owned(),
-            kind: "Namespace".to_owned(),
-            name: name.clone(),
-            ..ManifestId::default()
-        });
+        .map(|name| ManifestId::of_namespace(name));
     namespace
         .chain(envelope.is_none().then(|| id.clone()))
         .collect()

@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change};
 
 use crate::rules::webhooks::{Backend, has_ready_endpoint, is_ready_pod};
-use crate::watch::placed::{AT_ONCE, SYNC_TIMEOUT, Wake};
+use crate::watch::placed::{AT_ONCE, Wake, first_answer};
 
 /// The objects that can show whether a Service has a ready endpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -99,14 +99,7 @@ impl Endpoints {
         let Some(cache) = self.join(work, &query) else {
             return Shown::Nothing;
         };
-        let first_list = async {
-            tokio::select! {
-                biased;
-                () = cache.wait_synced() => {}
-                () = cache.wait_failing(true) => {}
-            }
-        };
-        drop(tokio::time::timeout(SYNC_TIMEOUT, first_list).await);
+        first_answer(&cache).await;
         let (failure, objects) = (cache.failure(), cache.list());
         match failure {
             _ if objects.iter().any(|object| source.is_ready(object)) => Shown::Ready,
