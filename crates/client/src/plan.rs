@@ -122,7 +122,7 @@ impl View {
         others: Vec<Proposal>,
         refusal: &str,
     ) -> Result<Self, Failure> {
-        let (mut preview, forecast) = preview::preview_gated(&live, &gates, clock::now());
+        let (mut preview, forecast, _) = preview::preview_moves(&live, &gates, clock::now());
         // The stages of a run depend on the labels of the clusters.
         let has_runs = |it: &Forecast| it.run.is_some() || it.no_run.is_some();
         let run_unknown = gates.hides_run() || forecast.as_ref().is_some_and(has_runs);
@@ -150,11 +150,11 @@ impl View {
         let simulate = move || {
             let (preview, forecast, moves) = preview::preview_moves(&live, &gates, clock::now());
             let is_held = forecast.as_ref().is_some_and(|it| it.holds_back);
-            let gates = Gates::of(forecast, gates.hides_run() && live.picture.is_external());
+            let shown = Gates::of(forecast, gates.hides_run() && live.picture.is_external());
             let decided = preview.decided.as_ref().filter(|_| !is_held);
-            let warning =
-                decided.and_then(|decided| preview::timing_warning(&live, &decided.rollout));
-            (preview, gates, moves, warning, live)
+            let warning = decided
+                .and_then(|decided| preview::depends_on_timing(&live, &gates, &decided.rollout));
+            (preview, shown, moves, warning, live)
         };
         let (preview, gates, moves, warning, live) =
             clock::spawn_blocking("plan", simulate).await?;

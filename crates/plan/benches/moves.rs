@@ -14,10 +14,10 @@ use windlass_gates::dependencies::Placements;
 use windlass_gates::{Class, Problem};
 use windlass_plan::content::{Content, hashes_of};
 use windlass_plan::overrides::version::Version;
-use windlass_plan::placement::forecast::add_snapshots;
-use windlass_plan::placement::gates::{Gates, Source};
-use windlass_plan::placement::picture::Picture;
-use windlass_plan::placement::plan::plan_gated;
+use windlass_plan::planner::forecast::add_snapshots;
+use windlass_plan::planner::gates::{Gates, Source};
+use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::{Input, plan};
 use windlass_plan::workloads::{Scale, Workloads};
 use windlass_render::manifest::Manifest;
 
@@ -52,7 +52,7 @@ fn measure(bencher: Bencher<'_, '_>, size: usize, policy: &Value) {
     let mut gates = Gates::read(&picture, &OneClass);
     let workloads = Workloads::of(&picture.placement, &picture.manifests, &|_| Scale::Absent);
     gates.workloads = Some(Arc::new(workloads));
-    let (first, _) = plan_gated(&picture, None, &gates);
+    let first = plan(Input::new(&picture, &gates)).placement;
     add_snapshots(&mut picture, &first);
     picture.bindings = first.bindings.after(&[], NOW);
     let content = Content {
@@ -69,8 +69,11 @@ fn measure(bencher: Bencher<'_, '_>, size: usize, policy: &Value) {
         .contents
         .insert(first.latest.name, Some(Arc::new(content)));
     picture.clusters[size - 1] = cluster(size - 1, false);
-    assert_eq!(plan_gated(&picture, None, &gates).1.moves.steps.len(), 1);
-    bencher.bench_local(|| plan_gated(&picture, None, &gates));
+    assert_eq!(
+        plan(Input::new(&picture, &gates)).gates.moves.steps.len(),
+        1
+    );
+    bencher.bench_local(|| plan(Input::new(&picture, &gates)));
 }
 
 fn parse<T: DeserializeOwned>(value: Value) -> T {

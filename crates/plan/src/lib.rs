@@ -5,8 +5,10 @@ pub mod brake;
 pub mod catalog;
 pub mod cluster;
 pub mod cluster_change;
+mod compat;
 pub mod content;
 pub mod demand;
+mod effect;
 pub mod identifier;
 pub mod lists;
 pub mod loaded;
@@ -15,7 +17,10 @@ mod omission;
 pub mod overrides;
 pub mod owner;
 pub mod packing;
-pub mod placement;
+#[doc(hidden)]
+pub mod planner;
+#[doc(hidden)]
+pub mod record;
 pub mod removal;
 pub mod render;
 pub mod report_back;
@@ -24,3 +29,5 @@ pub mod shares;
 pub mod snapshots;
 pub mod workloads;
 pub mod works;
+
+pub use self::compat::placement;

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use windlass_api::ObjectKey;
-use windlass_api::division::Shares;
 use windlass_api::scoped::Binding;
 use windlass_render::Confinement;
 use windlass_render::manifest::Manifest;
@@ -17,6 +16,7 @@ use crate::overrides::permission::Effect;
 use crate::overrides::pinned::labels_for;
 use crate::overrides::resolved::effects_of;
 use crate::overrides::version::Version;
+use crate::record::{Counts, REPLICAS};
 use crate::render::{self, Refusal};
 use crate::shares;
 
@@ -25,7 +25,7 @@ use crate::shares;
 pub struct LoadedAssignment<'a> {
     content: &'a Content,
     overrides: Vec<Result<Version, Missing>>,
-    shares: Option<Result<Shares, serde_json::Error>>,
+    shares: Option<Counts>,
     cluster: &'a str,
     labels: Cow<'a, BTreeMap<String, String>>,
 }
@@ -47,7 +47,7 @@ impl<'a> LoadedAssignment<'a> {
                 .keys()
                 .map(find)
                 .collect(),
-            shares: Shares::of(binding),
+            shares: REPLICAS.get(binding),
             cluster: &binding.spec.target_cluster,
             labels: labels_for(binding, labels),
         }
@@ -86,7 +86,7 @@ impl<'a> LoadedAssignment<'a> {
         };
         let manifests = &self.content.manifests;
         match &self.shares {
-            Some(record) => shares::render((record, self.cluster), manifests, overridden),
+            Some(record) => shares::render(record, self.cluster, manifests, overridden),
             None => overridden(manifests),
         }
     }

@@ -11,7 +11,6 @@ use std::time::Duration;
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::member::MemberCluster;
-use windlass_api::moves::is_moving_away;
 use windlass_api::placement::{DeletePropagationPolicy, RolloutStrategy, RolloutStrategyType};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
@@ -19,6 +18,8 @@ use windlass_api::{finalizers, labels};
 use windlass_render::data::{DataRecord, Retention};
 use windlass_render::deletion::Cause;
 use windlass_status::defaults::rollout_type;
+
+use crate::record::{Abandon, DELETE_STRATEGY, EVICTED, Evicted, MOVES_TO, PREVIOUS_STATE};
 
 /// Whether a binding is neither unscheduled nor being deleted.
 #[must_use]
@@ -70,7 +71,7 @@ pub fn cause(mode: RemovalMode, placement: Option<&Placement>, binding: &Binding
         || binding.spec.state != BindingState::Unscheduled
     {
         Cause::PlacementDeleted
-    } else if binding.annotations().contains_key(labels::EVICTED) {
+    } else if EVICTED.is_set(binding) {
         Cause::Evicted
     } else {
         Cause::Deselected
@@ -87,8 +88,7 @@ pub fn retention(
     binding: &Binding,
     length: Duration,
 ) -> Retention {
-    let is_deselected = binding.spec.state == BindingState::Unscheduled
-        && !binding.annotations().contains_key(labels::EVICTED);
+    let is_deselected = binding.spec.state == BindingState::Unscheduled && !EVICTED.is_set(binding);
     let has_no_version = binding.spec.resource_snapshot_name.is_empty();
     let cause = match cause {
         // A placement that is missing is no proof that somebody has deleted it.
@@ -96,7 +96,7 @@ pub fn retention(
         cause => cause,
     };
     match cause {
-        Cause::Deselected if is_moving_away(binding) => Retention::Unlimited,
+        Cause::Deselected if MOVES_TO.is_set(binding) => Retention::Unlimited,
         Cause::Removed | Cause::Override | Cause::Deselected if !length.is_zero() => {
             let confirmed = placement.and_then(|it| it.annotations().get(labels::DELETE_RETAINED));
             Retention::Limited {
@@ -136,14 +136,7 @@ pub fn goes_first(placement: &Placement, binding: &Binding, cluster: &MemberClus
 
 /// Records a placement's strategy on one of its bindings.
 pub fn note(binding: &mut Binding, strategy: Option<&RolloutStrategy>) {
-    if wants_abandon(strategy) {
-        binding.annotations_mut().insert(
-            labels::DELETE_STRATEGY.to_owned(),
-            labels::ABANDON.to_owned(),
-        );
-    } else if binding.annotations().contains_key(labels::DELETE_STRATEGY) {
-        binding.annotations_mut().remove(labels::DELETE_STRATEGY);
-    }
+    DELETE_STRATEGY.set(binding, wants_abandon(strategy).then_some(&Abandon));
 }
 
 /// What happens to the objects that a deleted binding placed.
@@ -217,8 +210,7 @@ pub fn fate(cluster: &MemberCluster, placement: Option<&Placement>, binding: &Bi
         Some(placement) if given_up => removed(awaits_first_run(placement, binding)),
         Some(_) => Fate::Kept(Unproven::Selected),
         None => {
-            let noted = binding.annotations().get(labels::DELETE_STRATEGY);
-            let abandon = noted.is_some_and(|value| value == labels::ABANDON);
+            let abandon = DELETE_STRATEGY.get(binding).is_some();
             if given_up || abandon {
                 removed(abandon)
             } else {
@@ -231,7 +223,7 @@ pub fn fate(cluster: &MemberCluster, placement: Option<&Placement>, binding: &Bi
 fn awaits_first_run(placement: &Placement, binding: &Binding) -> bool {
     rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External
         && binding.spec.resource_snapshot_name.is_empty()
-        && !binding.annotations().contains_key(labels::EVICTED)
+        && !EVICTED.is_set(binding)
 }
 
 /// Whether the hub has confirmed that a user requested the placement's deletion.
@@ -249,43 +241,31 @@ pub fn confirm(placement: &mut Placement) {
     placement.annotations_mut().extend([note]);
 }
 
-/// The value of [`labels::EVICTED`] for a cluster without taints.
-const UNTAINTED: &str = "Untainted";
-
 /// Records on a binding that an eviction deletes it.
 pub fn note_eviction(binding: &mut Binding, cluster: &MemberCluster) {
-    let is_tainted = cluster
-        .spec
-        .taints
-        .as_ref()
-        .is_some_and(|taints| !taints.is_empty());
-    let value = if is_tainted { "Tainted" } else { UNTAINTED };
-    binding
-        .annotations_mut()
-        .insert(labels::EVICTED.to_owned(), value.to_owned());
+    let evicted = match cluster.spec.taints.iter().flatten().next() {
+        Some(_) => Evicted::Tainted,
+        None => Evicted::Untainted,
+    };
+    EVICTED.set(binding, Some(&evicted));
 }
 
 /// Whether the removal of a binding stops if the scheduler selects its cluster. Under External, an eviction from a
 /// cluster without taints continues: that cluster was selectable all along, and gets no version until the next run.
 #[must_use]
 pub fn can_be_called_off(binding: &Binding, strategy: Option<&RolloutStrategy>) -> bool {
-    let evicted = binding.annotations().get(labels::EVICTED);
     binding.metadata.deletion_timestamp.is_some()
         && binding.spec.state == BindingState::Unscheduled
         && (rollout_type(strategy) != RolloutStrategyType::External
-            || evicted.is_none_or(|value| value != UNTAINTED))
+            || EVICTED.get(binding) != Some(Evicted::Untainted))
 }
 
 /// Marks a binding whose objects must be removed with it. The mark is written before the deletion, so that it
 /// survives this process.
 pub fn give_up(binding: &mut Binding) {
     if binding.spec.state != BindingState::Unscheduled {
-        let previous = binding.spec.state.as_str().to_owned();
-        // Keep the other annotations.
-        binding
-            .annotations_mut()
-            .insert(labels::PREVIOUS_BINDING_STATE.to_owned(), previous);
-        binding.spec.state = BindingState::Unscheduled;
+        let previous = std::mem::replace(&mut binding.spec.state, BindingState::Unscheduled);
+        PREVIOUS_STATE.set(binding, Some(&previous));
     }
 }
 

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use kube_core::ResourceExt;
 use serde_json::{Value, json};
 use windlass_api::division::{
     DEFAULT_PATH, DIVIDE_REPLICAS, DIVIDED_FIELD, REPLICAS, Share, Shares, workload_key,
@@ -12,6 +11,7 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::replicas::entry;
 use windlass_status::digest::Digest;
 
+use crate::record::{self, Counts, Unreadable};
 use crate::render::Refusal;
 
 /// Takes the place of a count while overrides are applied. No override sets a negative count, so any change of the
@@ -30,15 +30,19 @@ pub fn key_of(id: &ManifestId) -> String {
 /// Extends the digest of a binding's version by its counts. Without a record, the digest stays the same.
 #[must_use]
 pub fn digest(version: Digest, binding: &Binding) -> Digest {
-    let Some(text) = binding.annotations().get(REPLICAS) else {
-        return version;
+    extend(version, record::REPLICAS.get(binding).as_ref())
+}
+
+pub(crate) fn extend(version: Digest, counts: Option<&Counts>) -> Digest {
+    let counts = match counts {
+        None => return version,
+        Some(Err(unreadable)) => json!(unreadable.text),
+        Some(Ok(shares)) => {
+            let all = shares.workloads.iter();
+            let counts = all.map(|(key, share)| json!([key, share.count, path_of(share)]));
+            json!([shares.serial, Value::from_iter(counts)])
+        }
     };
-    let counts = serde_json::from_str::<Shares>(text).map(|shares| {
-        let all = shares.workloads.iter();
-        let counts = all.map(|(key, share)| json!([key, share.count, path_of(share)]));
-        json!([shares.serial, Value::from_iter(counts)])
-    });
-    let counts = counts.unwrap_or_else(|_| json!(text));
     Digest::of_json(&json!(["windlass-shares-1", version, counts]))
 }
 
@@ -46,15 +50,14 @@ pub fn digest(version: Digest, binding: &Binding) -> Digest {
 #[must_use]
 pub fn differ(old: &Binding, new: &Binding) -> bool {
     let version = Digest::of_hash([0; 32]);
-    old.annotations().get(REPLICAS) != new.annotations().get(REPLICAS)
-        && digest(version, old) != digest(version, new)
+    record::REPLICAS.differs(old, new) && digest(version, old) != digest(version, new)
 }
 
 /// The manifests of a snapshot with a binding's counts, and no other change. A workload is equal to the hub's object
 /// if the cluster has its latest version and all of its replicas.
 #[must_use]
 pub fn counted(binding: &Binding, manifests: &Manifests) -> Manifests {
-    let Some(Ok(shares)) = Shares::of(binding) else {
+    let Some(shares) = record::shares_of(binding) else {
         return Arc::clone(manifests);
     };
     let counted = change(&shares, manifests, |_, share, object| {
@@ -66,13 +69,14 @@ pub fn counted(binding: &Binding, manifests: &Manifests) -> Manifests {
 
 /// Renders the manifests for a binding with a record: applies the overrides with `render`, and then writes the counts.
 pub(crate) fn render(
-    (record, cluster): (&Result<Shares, serde_json::Error>, &str),
+    counts: &Counts,
+    cluster: &str,
     manifests: &Manifests,
     render: impl FnOnce(&Manifests) -> Result<Manifests, Refusal>,
 ) -> Result<Manifests, Refusal> {
-    let shares = record.as_ref().map_err(|error| {
+    let shares = counts.as_ref().map_err(|Unreadable { why, .. }| {
         Refusal::Content(format!(
-            "cluster {cluster}: the binding's annotation {REPLICAS} can't be read ({error}); remove the annotation, \
+            "cluster {cluster}: the binding's annotation {REPLICAS} can't be read ({why}); remove the annotation, \
              so that the hub writes it again"
         ))
     })?;
@@ -135,6 +139,7 @@ fn change<E>(
 
 #[cfg(test)]
 mod tests {
+    use kube_core::ResourceExt;
     use windlass_api::binding::BindingSpec;
 
     use super::*;
@@ -155,11 +160,16 @@ mod tests {
         let web = json!({"apiVersion": "apps/v1", "kind": "Deployment",
             "metadata": {"namespace": "shop", "name": "web"}, "spec": {"replicas": 10}});
         let manifests = [Arc::new(Manifest::of_snapshot(web))].into();
-        let all = render((&serde_json::from_str(record), "a"), &manifests, |all| {
-            let mut object = all[0].object.clone();
-            patch(&mut object);
-            Ok([Arc::new(Manifest::of_snapshot(object))].into())
-        })?;
+        let all = render(
+            &record::Value::parse(record).unwrap(),
+            "a",
+            &manifests,
+            |all| {
+                let mut object = all[0].object.clone();
+                patch(&mut object);
+                Ok([Arc::new(Manifest::of_snapshot(object))].into())
+            },
+        )?;
         assert_eq!(all[0].digest, Digest::of_json(&all[0].object));
         Ok(all[0].object.clone())
     }

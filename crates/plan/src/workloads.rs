@@ -18,7 +18,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use windlass_api::collections::StableSort;
-use windlass_api::division::{DEFAULT_PATH, DIVIDE_REPLICAS, Shares};
+use windlass_api::division::{DEFAULT_PATH, DIVIDE_REPLICAS};
 use windlass_api::labels::IGNORE_FIELDS;
 use windlass_api::placement::IgnoredDifferences;
 use windlass_api::scoped::{Binding, Placement};
@@ -81,7 +81,9 @@ impl Scale {
     #[must_use]
     pub fn recorded(bindings: &[Arc<Binding>], id: &ManifestId) -> Option<Self> {
         let key = key_of(id);
-        let mut records = bindings.iter().filter_map(|it| Shares::of(it)?.ok());
+        let mut records = bindings
+            .iter()
+            .filter_map(|it| crate::record::shares_of(it));
         let share = records.find_map(|mut record| record.workloads.remove(&key))?;
         Some(Self::At(
             share.path.unwrap_or_else(|| DEFAULT_PATH.to_owned()),

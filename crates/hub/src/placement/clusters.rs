@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use windlass_api::ObjectKey;
-use windlass_plan::placement::other_clusters::OtherClusters;
-use windlass_plan::placement::picture::Picture;
-use windlass_plan::placement::plan::{PlacementPlan, ineligible};
+use windlass_plan::planner::other_clusters::OtherClusters;
+use windlass_plan::planner::output::PlacementPlan;
+use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::scheduling::ineligible;
 
 use super::actor::Actor;
 use crate::fleet_changes::Counts;

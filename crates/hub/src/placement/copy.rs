@@ -16,7 +16,7 @@ use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_api::{ObjectKey, Time};
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::owner::owner_reference;
-use windlass_plan::placement::status_copy::{Target, content, target};
+use windlass_plan::planner::status_copy::{Target, content, target};
 use windlass_status::conditions::{NewCondition, set};
 
 use super::actor::{Actor, REFUSED_RETRY};

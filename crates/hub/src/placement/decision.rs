@@ -8,9 +8,9 @@ use windlass_api::ObjectKey;
 use windlass_api::scoped::Placement;
 use windlass_cluster::clock;
 use windlass_plan::demand::Selected;
-use windlass_plan::placement::picture::Writes;
-use windlass_plan::placement::plan::PlacementPlan;
-use windlass_plan::placement::policy::decided_generation;
+use windlass_plan::planner::output::PlacementPlan;
+use windlass_plan::planner::picture::Writes;
+use windlass_plan::planner::policy::decided_generation;
 use windlass_plan::selection::error::SelectError;
 
 use super::actor::Actor;

@@ -21,9 +21,10 @@ use windlass_api::scoped::{Binding, Placement, PolicySnapshot, Scope};
 use windlass_api::{ObjectKey, finalizers, labels, names, text};
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::owner::owner_reference;
-use windlass_plan::placement::protection::is_protected;
-use windlass_plan::placement::retention;
-use windlass_plan::placement::waiting::waiting;
+use windlass_plan::planner::protection::is_protected;
+use windlass_plan::planner::retention;
+use windlass_plan::planner::waiting::waiting;
+use windlass_plan::record::{Abandon, DELETE_STRATEGY};
 use windlass_plan::removal;
 use windlass_status::conditions::{find, set};
 use windlass_status::transitions::{DELETION_PROTECTED, Transition};
@@ -193,11 +194,7 @@ impl Actor {
     async fn leave_all(&self, bindings: &[Arc<Binding>]) -> Result<(), ApiError> {
         for binding in bindings {
             let mut changed = Binding::clone(binding);
-            let note = (
-                labels::DELETE_STRATEGY.to_owned(),
-                labels::ABANDON.to_owned(),
-            );
-            changed.annotations_mut().extend([note]);
+            DELETE_STRATEGY.set(&mut changed, Some(&Abandon));
             if changed.metadata != binding.metadata {
                 let live = self.writer.replace(&changed).await?;
                 self.world.bindings.observe(live);

@@ -15,9 +15,9 @@ use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::{ApiError, clock};
-use windlass_plan::placement::evictions;
-use windlass_plan::placement::picture::Picture;
-use windlass_plan::placement::plan::PlacementPlan;
+use windlass_plan::planner::evictions;
+use windlass_plan::planner::output::PlacementPlan;
+use windlass_plan::planner::picture::Picture;
 use windlass_plan::snapshots::LatestSnapshot;
 use windlass_render::deletion::Cause;
 use windlass_rollout::{EvictionPlan, Outcome, Verdict, is_over};
@@ -67,7 +67,7 @@ impl Actor {
             }
             let mut gates = self.read_gates(picture, None);
             gates.workloads.clone_from(&state.workloads);
-            plan.evictions = evictions::plan_gated(picture, &gates, &plan.latest);
+            plan.evictions = evictions::plan(picture, &gates, &plan.latest);
         }
         let open = &picture.evictions.all;
         self.evict(&picture.key(), &plan.evictions, open, &picture.bindings)
@@ -81,7 +81,7 @@ impl Actor {
     ) -> Result<Option<Duration>, ApiError> {
         let mut picture = Picture::of(Arc::clone(placement), clock::now());
         picture.evictions.all = self.open_evictions(&picture.key());
-        let plan = evictions::plan(&picture, &LatestSnapshot::default());
+        let plan = evictions::verdicts(&picture, &LatestSnapshot::default());
         self.evict(&picture.key(), &plan, &picture.evictions.all, &[])
             .await
     }

@@ -1,7 +1,7 @@
 //! One placement: from its selectors to its status.
 //!
 //! `reconcile` takes a placement's name from the queue. `picture` reads everything that decides about it, the pure
-//! function [`plan`](windlass_plan::placement::plan::plan) returns everything to do, and the other modules write it in
+//! function [`plan`](windlass_plan::planner::plan) returns everything to do, and the other modules write it in
 //! its order, so that the state is valid after each write.
 
 pub mod actor;
@@ -20,7 +20,7 @@ mod moves;
 mod overrides;
 mod pacing;
 mod picture;
-/// Empty; it only keeps this path working. Protection has moved to [`windlass_plan::placement::protection`].
+/// Empty; it only keeps this path working. Protection has moved to [`windlass_plan::planner::protection`].
 pub mod protection {}
 mod reconcile;
 mod runs;

@@ -10,7 +10,7 @@ use windlass_api::moves::{MoveCondition, REBALANCE};
 use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
 use windlass_plan::move_plan::MovePlan;
-use windlass_plan::placement::picture::Picture;
+use windlass_plan::planner::picture::Picture;
 
 use super::actor::Actor;
 

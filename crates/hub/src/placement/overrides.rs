@@ -7,8 +7,8 @@ use k8s_openapi::api::core::v1::Namespace;
 use windlass_api::ObjectKey;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::overrides::resolved::Resolved;
-use windlass_plan::placement::picture::Picture;
-use windlass_plan::placement::protection::is_protected;
+use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::protection::is_protected;
 use windlass_plan::removal::wants_abandon;
 use windlass_plan::selection::outcome::Selection;
 

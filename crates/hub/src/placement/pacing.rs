@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use windlass_cluster::clock::Instant;
-use windlass_plan::placement::status::pause_after;
+use windlass_plan::planner::status::pause_after;
 
 /// While reports stream in, the pause is this multiple of the time that the last write took.
 const SLOWER: u32 = 10;

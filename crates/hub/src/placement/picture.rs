@@ -8,12 +8,13 @@ use windlass_api::class::class_of;
 use windlass_api::scoped::Placement;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::packing::{Places, needs_places};
-use windlass_plan::placement::picture::Picture;
-use windlass_plan::placement::plan::{self, Missing, PlacementPlan};
-use windlass_plan::placement::protection::hold_edit;
-use windlass_plan::placement::runs::wants_latest;
-use windlass_plan::placement::status::contents_shown;
-use windlass_plan::placement::status_copy::problem;
+use windlass_plan::planner::output::{Missing, PlacementPlan};
+use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::protection::hold_edit;
+use windlass_plan::planner::runs::wants_latest;
+use windlass_plan::planner::status::contents_shown;
+use windlass_plan::planner::status_copy::problem;
+use windlass_plan::planner::{self, Input};
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::left_out;
 use windlass_plan::selection::outcome::Selection;
@@ -117,9 +118,13 @@ impl Actor {
         loop {
             let mut gates = self.read_gates(&state.picture, state.class.as_ref());
             gates.workloads.clone_from(&state.workloads);
-            let (mut plan, gated) =
-                plan::plan_gated(&state.picture, state.clusters.others(), &gates);
-            state.gated = gated;
+            let planned = planner::plan(Input {
+                picture: &state.picture,
+                gates: &gates,
+                others: state.clusters.others(),
+            });
+            let mut plan = planned.placement;
+            state.gated = planned.gates;
             let Some(missing) = &plan.missing else {
                 if plan.status.is_some() {
                     rolled_up();

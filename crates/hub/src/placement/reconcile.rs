@@ -20,10 +20,10 @@ use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self};
-use windlass_plan::placement::bindings;
-use windlass_plan::placement::picture::{Picture, Writes};
-use windlass_plan::placement::plan::{PlacementPlan, readiness, summary};
-use windlass_plan::placement::runs::{RunStep, sooner};
+use windlass_plan::planner::bindings;
+use windlass_plan::planner::output::{PlacementPlan, RunStep, sooner};
+use windlass_plan::planner::picture::Writes;
+use windlass_plan::planner::{readiness_after, summary_after};
 use windlass_rollout::run::is_initialized;
 
 use super::actor::{Actor, REFUSED_RETRY, until};
@@ -262,7 +262,7 @@ impl Actor {
         let is_decided = state.picture.unselected.is_none();
         let reported = self.report(&mut state, &plan).await;
         if reported.is_ok() {
-            self.observe(&state.picture, &plan);
+            self.observe(&state, &plan);
         }
         let evicted = self.write_evictions(&mut state, &mut plan).await;
         if let Some(error) = state.aborted {
@@ -282,12 +282,12 @@ impl Actor {
     }
 
     /// Records a written status in traces, metrics and events.
-    fn observe(&self, picture: &Picture, plan: &PlacementPlan) {
+    fn observe(&self, state: &State, plan: &PlacementPlan) {
         let Some(status) = &plan.status else { return };
-        let observer = &self.world.observer;
-        let result = || readiness(picture, plan);
+        let (observer, picture) = (&self.world.observer, &state.picture);
+        let result = || readiness_after(picture, plan, &state.gated);
         observer.traces.reported(&picture.key(), result);
-        let (placement, summary) = (&picture.placement, summary(picture, plan));
+        let (placement, summary) = (&picture.placement, summary_after(picture, plan));
         if observer.rollout(placement, status, &summary) {
             self.notifier.blocked(placement, &summary.to_string());
         }

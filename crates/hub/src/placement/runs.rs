@@ -14,12 +14,11 @@ use windlass_api::scoped::{Placement, Scope, UpdateRun, UpdateStrategy};
 use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::overrides::resolved::Resolved;
-use windlass_plan::placement::history::overrides_for;
-use windlass_plan::placement::open::OpenRun;
-use windlass_plan::placement::picture::Picture;
-use windlass_plan::placement::runs::{
-    RunStep, ended, grace, named_index, request, sooner, with_labels,
-};
+use windlass_plan::planner::history::overrides_for;
+use windlass_plan::planner::open::OpenRun;
+use windlass_plan::planner::output::{RunStep, sooner};
+use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::runs::{ended, grace, named_index, request, with_labels};
 use windlass_rollout::run::{is_initialized, may_be_compressed};
 use windlass_status::conditions::NewCondition;
 

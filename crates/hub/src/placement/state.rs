@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use windlass_cluster::ApiError;
 use windlass_gates::{Class, Problem};
-use windlass_plan::placement::gates::GatePlan;
-use windlass_plan::placement::picture::Picture;
-use windlass_plan::placement::protection::Protected;
+use windlass_plan::planner::gates::GatePlan;
+use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::protection::Protected;
 use windlass_plan::workloads::Workloads;
 
 use super::clusters::Clusters;

@@ -5,15 +5,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingState;
-use windlass_api::division::REPLICAS;
-use windlass_api::moves::REPLACES;
 use windlass_api::scoped::Binding;
 use windlass_cluster::clock;
 use windlass_plan::cluster::is_push;
-use windlass_plan::placement::picture::Picture;
+use windlass_plan::planner::picture::Picture;
+use windlass_plan::record::{REPLACES, REPLICAS};
 use windlass_render::data::only_retains;
 
 use super::actor::Actor;
@@ -45,10 +43,8 @@ impl Actor {
         }
         let is_unscheduled =
             |binding: &Arc<Binding>| binding.spec.state == BindingState::Unscheduled;
-        let may_move = |binding: &Arc<Binding>| {
-            let annotations = binding.annotations();
-            annotations.contains_key(REPLICAS) || annotations.contains_key(REPLACES)
-        };
+        let may_move =
+            |binding: &Arc<Binding>| REPLICAS.is_set(binding) || REPLACES.is_set(binding);
         let mut active = picture.bindings.iter().filter(|it| !only_retains(it));
         let waits = !held.is_empty()
             || active.any(|binding| is_unscheduled(binding) || may_move(binding))

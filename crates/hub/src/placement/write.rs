@@ -7,9 +7,9 @@ use kube::{Api, ResourceExt};
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
-use windlass_plan::placement::bindings::BindingPlan;
-use windlass_plan::placement::policy::PolicyPlan;
-use windlass_plan::placement::versions::SnapshotPlan;
+use windlass_plan::planner::bindings::BindingPlan;
+use windlass_plan::planner::policy::PolicyPlan;
+use windlass_plan::planner::resource_snapshots::SnapshotPlan;
 use windlass_plan::{removal, snapshots};
 use windlass_render::deletion::Cause;
 

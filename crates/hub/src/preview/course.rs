@@ -1,9 +1,9 @@
 //! How a change would proceed: the rollout, the next steps of update runs, the gates, and the status at the end.
 
 use windlass_api::Condition;
-use windlass_plan::placement::forecast::{self, Forecast};
-use windlass_plan::placement::picture::Picture;
-use windlass_plan::placement::plan::{self, PlacementPlan};
+use windlass_plan::planner::forecast::{self, Forecast};
+use windlass_plan::planner::output::PlacementPlan;
+use windlass_plan::planner::picture::Picture;
 use windlass_scheduler::Schedule;
 
 use super::HubState;
@@ -19,33 +19,22 @@ pub(super) struct Course {
     pub update_runs: Vec<RunStep>,
     /// The placement's conditions after the rollout, if every cluster becomes ready. Update runs don't advance.
     pub conditions: Vec<Condition>,
-    pub forecast: Option<Forecast>,
+    pub forecast: Forecast,
     pub moves: Moves,
     /// The selected clusters and their shares of replicas at the end, if the placement can move.
     pub end: Option<(Schedule, Records)>,
 }
 
 impl Course {
-    /// The course of a placement without gates, whose next plan is `plan`.
-    pub fn of(live: &HubState, broken: &Broken, plan: &PlacementPlan) -> Self {
-        let (rollout, ended) = simulate::rollout(live, broken);
-        Self {
-            rollout,
-            update_runs: runs::next(&live.picture, &plan.runs),
-            conditions: conditions(&plan::plan(&without_runs(ended))),
-            forecast: None,
-            moves: Moves::default(),
-            end: None,
-        }
-    }
-
-    /// The course of a placement with a class or dependencies.
-    pub fn gated(live: &HubState, broken: &Broken, source: &GateState) -> Self {
+    pub fn of(live: &HubState, broken: &Broken, source: &GateState) -> Self {
         let gates = forecast::gates(&live.picture, source);
         let ended = simulate::gated_rollout(live, broken, &gates);
-        let bindings = (&live.picture.bindings[..], &ended.picture.bindings[..]);
         let moves = Moves {
-            replicas: moves::replicas(bindings, &ended.picture.unreachable),
+            replicas: moves::replicas(
+                &live.picture.bindings,
+                &ended.picture.bindings,
+                &ended.picture.unreachable,
+            ),
             moves: ended.moves,
         };
         let next = forecast::settle(live.picture.clone(), source);
@@ -66,7 +55,7 @@ impl Course {
             }),
             update_runs: runs::next(next.picture(), &next.plan().runs),
             conditions: conditions(end.plan()),
-            forecast: Some(decisive.forecast()),
+            forecast: decisive.forecast(),
         }
     }
 }

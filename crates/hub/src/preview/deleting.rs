@@ -10,7 +10,7 @@ use windlass_api::placement::DeletePropagationPolicy;
 use windlass_api::scoped::Binding;
 use windlass_api::work::RemovalMode;
 use windlass_api::{Condition, Time, labels, text};
-use windlass_plan::placement::waiting::{wait_reason, waiting};
+use windlass_plan::planner::waiting::{wait_reason, waiting};
 use windlass_plan::removal;
 use windlass_plan::removal::Fate;
 

@@ -20,7 +20,7 @@ use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, Time, labels};
 use windlass_plan::identifier::identifier_of;
-use windlass_plan::placement::protection::level;
+use windlass_plan::planner::protection::level;
 use windlass_plan::works::retain::contains;
 use windlass_render::data::{Retention, Volumes};
 use windlass_render::deletion::{

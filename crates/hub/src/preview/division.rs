@@ -3,18 +3,18 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use kube::{Client, ResourceExt};
+use kube::Client;
 use windlass_api::class::class_of;
-use windlass_api::division::REPLICAS;
 use windlass_api::scoped::Binding;
 use windlass_cluster::{ApiError, Discovery};
+use windlass_plan::record::{Counts, REPLICAS};
 use windlass_plan::workloads::{Workloads, any_asks};
 
 use super::HubState;
 use crate::select::Resources;
 
-/// The annotation [`REPLICAS`] of each cluster that has one.
-pub(super) type Records = BTreeMap<String, String>;
+/// The counts of each cluster that has any.
+pub(super) type Records = BTreeMap<String, Counts>;
 
 /// Finds the workloads of a placement whose class divides replicas. As on the hub, their scaling makes no new version
 /// in `live`. Returns none if the selection is unknown.
@@ -59,9 +59,9 @@ pub async fn ignore_scaling(
 /// The records that the clusters have now.
 pub(super) fn records(bindings: &[Arc<Binding>]) -> Records {
     let record = |binding: &Arc<Binding>| {
-        let text = binding.annotations().get(REPLICAS)?;
+        let counts = REPLICAS.get(binding)?;
         let stays = binding.metadata.deletion_timestamp.is_none();
-        stays.then(|| (binding.spec.target_cluster.clone(), text.clone()))
+        stays.then(|| (binding.spec.target_cluster.clone(), counts))
     };
     bindings.iter().filter_map(record).collect()
 }

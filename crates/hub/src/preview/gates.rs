@@ -22,8 +22,8 @@ use windlass_gates::{Class, Problem};
 use windlass_health::Rules;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::placement_of_run;
-use windlass_plan::placement::forecast;
-use windlass_plan::placement::gates::{Gates, Source};
+use windlass_plan::planner::forecast;
+use windlass_plan::planner::gates::{Gates, Source};
 use windlass_plan::workloads::Workloads;
 
 use super::live::list;
@@ -138,6 +138,24 @@ pub async fn read(
             done.insert(item);
         }
     }
+}
+
+/// The gates of a placement as it is on the hub; none if the user may not read all that they refer to.
+///
+/// # Errors
+/// The hub did not answer.
+#[doc(hidden)]
+pub async fn read_if_allowed(
+    client: &Client,
+    live: &mut HubState,
+) -> Result<Option<Gates>, ApiError> {
+    let placement = Arc::clone(&live.picture.placement);
+    let state = read(client, live, Proposed::default()).await?;
+    live.picture.placement = placement;
+    Ok(state
+        .warnings
+        .is_empty()
+        .then(|| forecast::gates(&live.picture, &state)))
 }
 
 impl GateState {

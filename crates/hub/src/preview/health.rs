@@ -9,8 +9,8 @@ use windlass_aggregator::reachable::unreachable;
 use windlass_api::conditions::Status;
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::FAILOVER_ALLOWED;
-use windlass_plan::placement::picture::Picture;
-use windlass_plan::placement::plan::ineligible;
+use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::scheduling::ineligible;
 use windlass_status::conditions::is_true;
 
 use crate::members::status::{agent_mut, condition_setter, conditions_of};

@@ -24,10 +24,10 @@ use windlass_plan::cluster::{MEMBER_AGENT, is_push};
 use windlass_plan::identifier::identifier_in;
 use windlass_plan::overrides::resolved::{Resolved, placement_key};
 use windlass_plan::owner::placement_of_run;
-use windlass_plan::placement::open::OpenRun;
-use windlass_plan::placement::picture::Picture;
-use windlass_plan::placement::protection::{Protected, is_protected};
-use windlass_plan::placement::status_copy::{Target, problem, target};
+use windlass_plan::planner::open::OpenRun;
+use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::protection::{Protected, is_protected};
+use windlass_plan::planner::status_copy::{Target, problem, target};
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::left_out::{LeftOut, note};
 use windlass_plan::selection::outcome::Selection;
@@ -45,7 +45,7 @@ use crate::caches::overrides::without_effect::Meant;
 use crate::caches::scoped::{api_in, get_live};
 use crate::members::facts::heartbeat_every;
 use crate::members::status::{agent_mut, agent_of};
-use crate::select::{Resources, remembered, unanswered, waiting_in};
+use crate::select::{Reader, Resources, remembered, unanswered, waiting_in};
 
 /// How long to wait at most for the lists that the selectors need.
 const LONGEST: Duration = Duration::from_secs(30);
@@ -106,14 +106,15 @@ pub(super) async fn read_with(
     };
     let (overrides, pending, meant) = match &selection {
         Ok(selection) => {
-            overrides(
-                (client, sight),
-                &key,
-                (selection, &held),
-                &bindings,
-                &clusters,
-            )
-            .await?
+            let caches = CacheSet::default();
+            let source = match sight {
+                Sight::Fleet => Overrides::read_only(client, &caches),
+                Sight::Namespace => Overrides::in_namespace(client, &caches, &key.namespace),
+            };
+            let synced = synced(&caches, &source).await;
+            caches.stop();
+            synced?;
+            overrides(&source, &key, selection, &held, &bindings, &clusters)
         }
         Err(_) => (Resolved::default(), Vec::new(), Vec::new()),
     };
@@ -409,8 +410,9 @@ async fn find(
 ) -> Result<(Resources, Selection, Vec<LeftOut>), SelectError> {
     let changed = Arc::new(Notify::new());
     let notifier = Arc::clone(&changed);
-    let resources = Resources::within(
-        Some(key.namespace.clone()).filter(|namespace| !namespace.is_empty()),
+    let namespace = Some(key.namespace.clone()).filter(|namespace| !namespace.is_empty());
+    let resources = Resources::with_reader(
+        Reader::Command { namespace },
         client.clone(),
         Discovery::new(client.clone()),
         filter,
@@ -447,44 +449,41 @@ async fn find(
     }
 }
 
-/// The effect of overrides on the selected resources once each override has a snapshot, which ones have none yet, and
-/// which ones may be intended for the placement.
-async fn overrides(
-    (client, sight): (&Client, Sight),
-    key: &ObjectKey,
-    (selection, held): (&Selection, &[Arc<Manifest>]),
-    bindings: &[Arc<Binding>],
-    clusters: &[Arc<MemberCluster>],
-) -> Result<(Resolved, Vec<String>, Vec<Meant>), ApiError> {
-    let caches = CacheSet::default();
-    let overrides = match sight {
-        Sight::Fleet => Overrides::read_only(client, &caches),
-        Sight::Namespace => Overrides::in_namespace(client, &caches, &key.namespace),
-    };
-    let resolved = tokio::select! {
+/// Waits until the caches have the overrides.
+async fn synced(caches: &CacheSet, overrides: &Overrides) -> Result<(), ApiError> {
+    tokio::select! {
         biased;
-        () = caches.wait_synced() => {
-            let manifests = selection.manifests.iter();
-            let objects = windlass_render::placed(manifests.map(|manifest| &manifest.object));
-            let (mut resolved, pending) = overrides.resolve_with_pending(key, &objects, bindings, clusters);
-            let held = windlass_render::placed(held.iter().map(|manifest| &manifest.object));
-            for (parent, snapshot) in &overrides.deleted(&resolved, bindings) {
-                if resolved.selects_any(snapshot, &held) {
-                    resolved.keep((parent, snapshot), bindings);
-                }
-            }
-            let placed = Placed {
-                key: placement_key(key),
-                objects: Some(objects),
-                clusters: Vec::new(),
-            };
-            Ok((resolved, pending, overrides.meant(&placed)))
-        }
+        () = caches.wait_synced() => Ok(()),
         error = overrides.refusal() => Err(error),
         () = clock::sleep(LONGEST) => Err(ApiError::transient(caches.unsynced().join("; "))),
+    }
+}
+
+/// The effect of overrides on the selected resources once each override has a snapshot, which ones have none yet, and
+/// which ones may be intended for the placement.
+fn overrides(
+    overrides: &Overrides,
+    key: &ObjectKey,
+    selection: &Selection,
+    held: &[Arc<Manifest>],
+    bindings: &[Arc<Binding>],
+    clusters: &[Arc<MemberCluster>],
+) -> (Resolved, Vec<String>, Vec<Meant>) {
+    let objects =
+        windlass_render::placed(selection.manifests.iter().map(|manifest| &manifest.object));
+    let (mut resolved, pending) = overrides.resolve_with_pending(key, &objects, bindings, clusters);
+    let held = windlass_render::placed(held.iter().map(|manifest| &manifest.object));
+    for (parent, snapshot) in &overrides.deleted(&resolved, bindings) {
+        if resolved.selects_any(snapshot, &held) {
+            resolved.keep((parent, snapshot), bindings);
+        }
+    }
+    let placed = Placed {
+        key: placement_key(key),
+        objects: Some(objects),
+        clusters: Vec::new(),
     };
-    caches.stop();
-    resolved
+    (resolved, pending, overrides.meant(&placed))
 }
 
 /// The clusters, with the last heartbeats that the hub may know. The hub rarely writes heartbeats. So a healthy

@@ -1,9 +1,10 @@
 //! Shows what a placement would do before anybody applies it.
 //!
-//! [`read`] reads the hub with a read-only client. [`preview`] calls the same function as the hub itself
-//! ([`windlass_plan::placement::plan`]) and simulates the whole rollout ([`simulate`]). So the result differs from
+//! [`read`] reads the hub with a read-only client. [`preview_moves`] calls the same function as the hub itself
+//! ([`windlass_plan::planner::plan`]) and simulates the whole rollout ([`simulate`]). So the result differs from
 //! reality only if something changes in the meantime.
 
+mod compat;
 mod course;
 mod deleting;
 pub mod deletions;
@@ -40,10 +41,10 @@ use windlass_api::{Condition, text};
 use windlass_plan::content::Content;
 use windlass_plan::identifier::identifier;
 use windlass_plan::overrides::resolved::placement_key;
-use windlass_plan::placement::forecast::{self, Forecast};
-use windlass_plan::placement::plan::{self, PlacementPlan};
-use windlass_plan::placement::policy::verdict;
-use windlass_plan::placement::status::standing;
+use windlass_plan::planner::Goal;
+use windlass_plan::planner::forecast::Forecast;
+use windlass_plan::planner::policy::verdict;
+use windlass_plan::planner::status::standing;
 use windlass_plan::removal::selected;
 use windlass_plan::render::Refusal;
 use windlass_plan::selection::error::SelectError;
@@ -53,6 +54,7 @@ use windlass_render::{ObjectId, Placed};
 use windlass_scheduler::Schedule;
 use windlass_status::freshness::lag;
 
+pub use self::compat::{preview, preview_gated, timing_warning};
 use self::course::Course;
 pub use self::deleting::{Deleting, Leaving, Outcome};
 use self::division::Records;
@@ -63,9 +65,9 @@ use self::moves::Moves;
 pub use self::runs::RunStep;
 use self::simulate::Broken;
 pub use self::simulate::{Change, End, Kind, Rollout};
-pub use self::timing::timing_warning;
+pub use self::timing::depends_on_timing;
 pub use self::variants::Rendered;
-use windlass_plan::placement::picture::Picture;
+use windlass_plan::planner::picture::Picture;
 
 use crate::caches::overrides::without_effect::Meant;
 
@@ -256,25 +258,8 @@ pub enum Fate {
     Unpicked,
 }
 
-/// Computes what would happen to the placement if it had neither a class nor dependencies.
-#[must_use]
-pub fn preview(live: &HubState, now: Timestamp) -> Preview {
-    preview_with(live, None, now).0
-}
-
 /// Computes what would happen to the placement. Also returns what its gates would do, if it has any and the hub would
-/// decide anything.
-#[must_use]
-pub fn preview_gated(
-    live: &HubState,
-    gates: &GateState,
-    now: Timestamp,
-) -> (Preview, Option<Forecast>) {
-    let (preview, forecast, _) = preview_moves(live, gates, now);
-    (preview, forecast)
-}
-
-/// As [`preview_gated`]. Also returns the placement's moves and its divided replicas.
+/// decide anything, and its moves and divided replicas.
 #[must_use]
 pub fn preview_moves(
     live: &HubState,
@@ -282,46 +267,32 @@ pub fn preview_moves(
     now: Timestamp,
 ) -> (Preview, Option<Forecast>, Moves) {
     let placement = &*live.picture.placement;
-    let has_gates = class_of(placement).is_some() || dependencies_of(placement).next().is_some();
-    let is_needed = has_gates || forecast::can_move(&live.picture, &Default::default());
-    let (preview, forecast, moves) = preview_with(live, is_needed.then_some(gates), now);
-    (preview, forecast.filter(|_| has_gates), moves)
-}
-
-fn preview_with(
-    live: &HubState,
-    gates: Option<&GateState>,
-    now: Timestamp,
-) -> (Preview, Option<Forecast>, Moves) {
-    let deleting = deleting::of(live, now);
-    let (condition, decided) = match &live.selection {
-        _ if deleting.is_some() => (None, None),
+    let mut preview = Preview {
+        kind: placement.kind_text().to_owned(),
+        namespace: placement.namespace(),
+        name: placement.name_any(),
+        exists: live.exists,
+        deleting: deleting::of(live, now),
+        scheduled: None,
+        decided: None,
+    };
+    let scheduling = match &live.selection {
+        _ if preview.deleting.is_some() => return (preview, None, Moves::default()),
         Ok(selection) => {
-            let (condition, decided, rest) = decide(live, selection, gates, now);
-            (condition, Some((decided, rest)))
+            let (forecast, moves) = decide(live, selection, gates, &mut preview, now);
+            let has_gates =
+                class_of(placement).is_some() || dependencies_of(placement).next().is_some();
+            return (preview, has_gates.then_some(forecast), moves);
         }
-        Err(SelectError::User(message)) => {
-            let condition = scheduled(live, Scheduling::InvalidSelectors(message), now);
-            (condition, None)
-        }
+        Err(SelectError::User(message)) => Scheduling::InvalidSelectors(message),
         Err(
             SelectError::Pending(message)
             | SelectError::Unwritten(message)
             | SelectError::Api { message, .. },
-        ) => (scheduled(live, Scheduling::Undecided(message), now), None),
+        ) => Scheduling::Undecided(message),
     };
-    let (decided, rest) = decided.unzip();
-    let (forecast, moves) = rest.unwrap_or_default();
-    let preview = Preview {
-        kind: live.picture.placement.kind_text().to_owned(),
-        namespace: live.picture.placement.namespace(),
-        name: live.picture.placement.name_any(),
-        exists: live.exists,
-        deleting,
-        scheduled: condition,
-        decided,
-    };
-    (preview, forecast, moves)
+    preview.scheduled = scheduled(live, scheduling, now);
+    (preview, None, Moves::default())
 }
 
 /// The state of a cluster when the rollout is complete.
@@ -339,11 +310,11 @@ pub struct Target {
 pub fn targets(live: &HubState) -> Result<BTreeMap<String, Target>, &SelectError> {
     let selection = live.selection.as_ref()?;
     let picture = &live.picture;
-    let plan = plan::plan(picture);
-    let content = variants::content(live, &plan.latest, selection);
+    let goal = Goal::of(picture);
+    let content = variants::content(live, &goal.latest, selection);
     let current = picture.bindings.iter().filter(|binding| {
         let mut latest = binding.spec.clone();
-        latest.resource_snapshot_name.clone_from(&plan.latest.name);
+        latest.resource_snapshot_name.clone_from(&goal.latest.name);
         picture.overrides.lists(&binding.spec).set(&mut latest);
         latest == binding.spec
             && lag(binding) == 0
@@ -354,7 +325,7 @@ pub fn targets(live: &HubState) -> Result<BTreeMap<String, Target>, &SelectError
         .map(|binding| (&binding.spec.target_cluster, binding))
         .collect_map();
     let records = division::records(&picture.bindings);
-    let all = variants::by_cluster(live, &plan.schedule, &content, &records).map(
+    let all = variants::by_cluster(live, &goal.schedule, &content, &records).map(
         |(cluster, manifests)| {
             let status = current
                 .get(cluster)
@@ -368,31 +339,31 @@ pub fn targets(live: &HubState) -> Result<BTreeMap<String, Target>, &SelectError
 fn decide(
     live: &HubState,
     selection: &Selection,
-    gates: Option<&GateState>,
+    gates: &GateState,
+    preview: &mut Preview,
     now: Timestamp,
-) -> (Option<Condition>, Decided, (Option<Forecast>, Moves)) {
-    let plan = plan::plan(&live.picture);
-    let (_, reason) = verdict(&plan.schedule);
-    let mut messages = vec![plan.schedule.message.clone()];
+) -> (Forecast, Moves) {
+    let goal = Goal::of(&live.picture);
+    let (_, reason) = verdict(&goal.schedule);
+    let mut messages = vec![goal.schedule.message.clone()];
     messages.extend(selection.idle.iter().cloned());
     messages.extend(live.picture.idle_ignore_rules());
-    let content = variants::content(live, &plan.latest, selection);
+    let content = variants::content(live, &goal.latest, selection);
     messages.extend(rejections(&content));
-    messages.extend(plan.schedule.trouble.iter().cloned());
+    messages.extend(goal.schedule.trouble.iter().cloned());
     let scheduling = Scheduling::Decided {
-        fulfilled: plan.schedule.fulfilled,
+        fulfilled: goal.schedule.fulfilled,
         reason: reason.as_str(),
         message: &messages.join("; "),
     };
-    let condition = scheduled(live, scheduling, now);
-    let new = plan.creates_snapshot();
-    let (course, schedule, variants) = follow(live, gates, &plan, &content);
+    preview.scheduled = scheduled(live, scheduling, now);
+    let (course, schedule, variants) = follow(live, gates, &goal.schedule, &content);
     let manifests = selection.manifests.iter();
-    let decided = Decided {
+    preview.decided = Some(Decided {
         snapshot: Version {
-            name: plan.latest.name,
-            index: plan.latest.index,
-            new,
+            name: goal.latest.name,
+            index: goal.latest.index,
+            new: goal.is_new,
         },
         resources: manifests.map(|manifest| identifier(manifest)).collect(),
         idle_overrides: idle(live, &content, &schedule),
@@ -402,32 +373,28 @@ fn decide(
         update_runs: course.update_runs,
         conditions: course.conditions,
         rollout: course.rollout,
-    };
-    (condition, decided, (course.forecast, course.moves))
+    });
+    (course.forecast, course.moves)
 }
 
 /// Simulates the change. Returns its course, and the selected clusters and their manifests at the end.
 fn follow(
     live: &HubState,
-    gates: Option<&GateState>,
-    plan: &PlacementPlan,
+    gates: &GateState,
+    selected: &Schedule,
     content: &Content,
 ) -> (Course, Schedule, Vec<Variant>) {
-    let simulate = |broken: &Broken| match gates {
-        Some(gates) => Course::gated(live, broken, gates),
-        None => Course::of(live, broken, plan),
-    };
-    let first = variants::of(live, &plan.schedule, content, &Records::new());
+    let first = variants::of(live, selected, content, &Records::new());
     let known = broken(&first);
-    let mut course = simulate(&known);
+    let mut course = Course::of(live, &known, gates);
     let Some((schedule, records)) = course.end.take() else {
-        return (course, plan.schedule.clone(), first);
+        return (course, selected.clone(), first);
     };
     // The manifests for a replacement, or with a share of replicas, may have faults of their own.
     let last = variants::of(live, &schedule, content, &records);
     let all = broken(&last);
     if all != known {
-        course = simulate(&all);
+        course = Course::of(live, &all, gates);
     }
     (course, schedule, last)
 }

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use kube::Client;
 use serde::Serialize;
 use windlass_api::collections::StableSort;
-use windlass_api::division::Shares;
 use windlass_api::moves::{MoveReason, Route};
 use windlass_api::scoped::Binding;
 use windlass_api::text;
 use windlass_cluster::ApiError;
 use windlass_plan::move_plan::Step;
-use windlass_plan::placement::{forecast, moves};
+use windlass_plan::planner::{forecast, moves};
+use windlass_plan::record::shares_of;
 
 use super::gates::GateState;
 use super::{HubState, stored};
@@ -91,14 +91,15 @@ impl Move {
 pub(super) fn counts(binding: &Binding) -> BTreeMap<String, u32> {
     let runs = binding.metadata.deletion_timestamp.is_none()
         && !binding.spec.resource_snapshot_name.is_empty();
-    let shares = Shares::of(binding).and_then(Result::ok).filter(|_| runs);
+    let shares = shares_of(binding).filter(|_| runs);
     let all = shares.into_iter().flat_map(|shares| shares.workloads);
     all.map(|(key, share)| (key, share.count)).collect()
 }
 
 /// Compares the shares in two states of a placement's bindings.
 pub(super) fn replicas(
-    (before, after): (&[Arc<Binding>], &[Arc<Binding>]),
+    before: &[Arc<Binding>],
+    after: &[Arc<Binding>],
     unhealthy: &BTreeSet<String>,
 ) -> Vec<Replicas> {
     let mut all: BTreeMap<String, BTreeMap<&String, Count>> = BTreeMap::new();

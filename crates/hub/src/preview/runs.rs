@@ -4,8 +4,8 @@ use kube::ResourceExt;
 use serde::Serialize;
 use windlass_api::conditions::Status;
 use windlass_api::run::UpdateRunStatus;
-use windlass_plan::placement::picture::Picture;
-use windlass_plan::placement::runs::{self, RunsPlan};
+use windlass_plan::planner::output::{self, RunsPlan};
+use windlass_plan::planner::picture::Picture;
 
 /// The next step of an update run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -27,7 +27,7 @@ pub(super) fn next(picture: &Picture, plan: &RunsPlan) -> Vec<RunStep> {
         let binding = bindings.find(|known| known.name_any() == *binding)?;
         Some(binding.spec.target_cluster.clone())
     };
-    let step = |step: &runs::RunStep| {
+    let step = |step: &output::RunStep| {
         let moved = step.plan.moves.iter().map(|change| &change.binding);
         RunStep {
             name: step.run.name_any(),

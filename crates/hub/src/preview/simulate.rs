@@ -15,13 +15,12 @@ use windlass_api::binding::BindingState;
 use windlass_api::scoped::Binding;
 use windlass_plan::binding_status::refused;
 use windlass_plan::overrides::resolved::Lists;
-use windlass_plan::placement::bindings::{BindingPlan, Digests};
-use windlass_plan::placement::forecast;
-use windlass_plan::placement::gates::{GatePlan, Gates};
-use windlass_plan::placement::picture::Picture;
-use windlass_plan::placement::plan::{PlacementPlan, plan_gated};
-use windlass_plan::placement::protection::holds_deselected;
-use windlass_plan::placement::runs::sooner;
+use windlass_plan::planner::bindings::{BindingPlan, Digests};
+use windlass_plan::planner::gates::Gates;
+use windlass_plan::planner::output::{PlacementPlan, sooner};
+use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::protection::holds_deselected;
+use windlass_plan::planner::{self, Input, Plan, forecast};
 use windlass_plan::render::Refusal;
 use windlass_plan::snapshots::LatestSnapshot;
 use windlass_render::data::only_retains;
@@ -29,6 +28,7 @@ use windlass_status::assignment::Assignment;
 use windlass_status::digest::Digest;
 use windlass_status::ready::{Facts, Readiness, classify};
 
+pub use super::compat::rollout;
 use super::moves::{Move, counts};
 use super::{HubState, health};
 
@@ -96,22 +96,15 @@ pub enum End {
     Unknown,
 }
 
-/// Simulates the rollout. Also returns the picture at its end.
-#[must_use]
-pub fn rollout(live: &HubState, broken: &Broken) -> (Rollout, Picture) {
-    let ended = gated_rollout(live, broken, &Gates::default());
-    (ended.rollout, ended.picture)
-}
-
 /// The result of a simulation.
-pub(super) struct Ended {
+pub(crate) struct Ended {
     pub rollout: Rollout,
     pub moves: Vec<Move>,
     pub picture: Picture,
 }
 
-/// As [`rollout`], with the placement's gates. The simulation ends where they hold clusters back.
-pub(super) fn gated_rollout(live: &HubState, broken: &Broken, gates: &Gates) -> Ended {
+/// Simulates the rollout. It ends where the placement's gates hold clusters back.
+pub(crate) fn gated_rollout(live: &HubState, broken: &Broken, gates: &Gates) -> Ended {
     // The steps must not include what waits for a window.
     until(
         live,
@@ -135,7 +128,10 @@ pub(super) fn until(
     let clusters = live.picture.bindings.len() + live.picture.clusters.len();
     let max_rounds = (4 * clusters + 16) * if simulation.can_move { 3 } else { 1 };
     for _ in 0..max_rounds.min(MAX_DECISIONS / clusters.max(1)) {
-        let (plan, gated) = simulation.plan(gates);
+        let Plan {
+            placement: plan,
+            gates: gated,
+        } = simulation.plan(gates);
         let step = changes(&simulation.bindings, &plan);
         if !step.is_empty() {
             rollout.steps.push(step);
@@ -158,7 +154,10 @@ pub(super) fn until(
         if moved || settled || health::permit(&mut simulation.picture, &gated.moves.unhealthy) {
             continue;
         }
-        let wake_at = sooner(plan.bindings.wake_at, gated.wake_at);
+        let wake_at = sooner(
+            plan.bindings.wake_at,
+            gated.wake_at.filter(|_| simulation.can_move),
+        );
         match wake_at
             .filter(|at| *at > simulation.picture.now && limit.is_none_or(|limit| *at < limit))
         {
@@ -252,11 +251,11 @@ impl Simulation {
         );
         if can_move {
             health::silence(&mut picture);
-            // The whole plan would also compute the status, and take the steps of update runs.
-            picture.status_waits = true;
-            for open in &mut picture.runs {
-                open.is_stuck = true;
-            }
+        }
+        // The simulation needs no status, and takes no step of an update run.
+        picture.status_waits = true;
+        for open in &mut picture.runs {
+            open.is_stuck = true;
         }
         Self {
             bindings: picture.bindings.iter().map(by_name).collect(),
@@ -267,12 +266,9 @@ impl Simulation {
         }
     }
 
-    fn plan(&mut self, gates: &Gates) -> (PlacementPlan, GatePlan) {
+    fn plan(&mut self, gates: &Gates) -> Plan {
         self.picture.bindings = self.bindings.values().cloned().collect();
-        match self.can_move {
-            true => plan_gated(&self.picture, None, gates),
-            false => (forecast::rollout(&self.picture, gates), GatePlan::default()),
-        }
+        planner::plan(Input::new(&self.picture, gates))
     }
 
     /// Carries out the writes of bindings. Returns whether there were any.

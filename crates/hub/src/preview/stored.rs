@@ -9,7 +9,7 @@ use windlass_api::scoped::Snapshot;
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once;
 use windlass_plan::content::{Content, hashes_of, sources_of};
-use windlass_plan::placement::plan;
+use windlass_plan::planner::Goal;
 use windlass_plan::render::{self, Origin};
 use windlass_plan::snapshots::Group;
 
@@ -24,7 +24,7 @@ pub(super) async fn read_for_moves(
 ) -> Result<Vec<String>, ApiError> {
     let mut warnings = Vec::new();
     if let Ok(selection) = &live.selection {
-        let latest = plan::rollout(&live.picture).latest;
+        let latest = Goal::of(&live.picture).latest;
         let content = Arc::new(variants::content(live, &latest, selection));
         live.picture.contents.insert(latest.name, Some(content));
     }

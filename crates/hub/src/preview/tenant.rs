@@ -13,7 +13,7 @@ use windlass_api::placement::{PlacementPolicy, PlacementType, ResourceIdentifier
 use windlass_cluster::ApiError;
 use windlass_plan::identifier::identifier;
 use windlass_plan::owner::named_by;
-use windlass_plan::placement::plan;
+use windlass_plan::planner::Goal;
 use windlass_plan::removal::selected;
 use windlass_plan::selection::error::SelectError;
 use windlass_status::freshness::lag;
@@ -94,11 +94,11 @@ pub fn may_be_overridden(state: &HubState) -> bool {
 /// Why the selected resources are unknown.
 pub fn targets(state: &HubState) -> Result<BTreeMap<String, Target>, &SelectError> {
     let mut targets = super::targets(state)?;
-    let plan = plan::plan(&state.picture);
-    let is_processed = !plan.creates_snapshot() && state.pending.is_empty();
+    let goal = Goal::of(&state.picture);
+    let is_processed = !goal.is_new && state.pending.is_empty();
     for binding in selected(&state.picture.bindings) {
         let is_current = is_processed
-            && binding.spec.resource_snapshot_name == plan.latest.name
+            && binding.spec.resource_snapshot_name == goal.latest.name
             && lag(binding) == 0;
         if let Some(target) = targets.get_mut(&binding.spec.target_cluster) {
             target.status = binding.status.clone().filter(|_| is_current);
@@ -112,7 +112,7 @@ pub fn targets(state: &HubState) -> Result<BTreeMap<String, Target>, &SelectErro
 pub fn is_status_current(state: &HubState) -> bool {
     let status = state.picture.placement.status.as_ref();
     let observed = status.and_then(|status| status.observed_resource_index.as_deref());
-    let latest = plan::plan(&state.picture).latest.index.to_string();
+    let latest = Goal::of(&state.picture).latest.index.to_string();
     selected(&state.picture.bindings).all(|binding| observed == Some(&latest) && lag(binding) == 0)
 }
 
@@ -120,8 +120,8 @@ pub fn is_status_current(state: &HubState) -> bool {
 #[must_use]
 pub fn outline(state: &HubState) -> Option<Outline> {
     let selection = state.selection.as_ref().ok()?;
-    let plan = plan::plan(&state.picture);
-    let content = variants::content(state, &plan.latest, selection);
+    let goal = Goal::of(&state.picture);
+    let content = variants::content(state, &goal.latest, selection);
     let refused = super::rejections(&content);
     let objects = content
         .manifests
@@ -137,9 +137,9 @@ pub fn outline(state: &HubState) -> Option<Outline> {
             .collect(),
         current_clusters: current_clusters(state),
         snapshot: Version {
-            new: plan.creates_snapshot(),
-            name: plan.latest.name,
-            index: plan.latest.index,
+            new: goal.is_new,
+            name: goal.latest.name,
+            index: goal.latest.index,
         },
     })
 }

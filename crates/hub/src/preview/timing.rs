@@ -5,20 +5,22 @@
 
 use kube::ResourceExt;
 use windlass_api::text;
-use windlass_plan::placement::bindings::Digests;
-use windlass_plan::placement::plan;
+use windlass_plan::planner::bindings::Digests;
+use windlass_plan::planner::{self, Input, forecast};
 
+use super::gates::GateState;
 use super::simulate::{holds, is_in_progress};
 use super::{End, HubState, Rollout};
 
 /// A warning if the hub may change other clusters than the simulated rollout does.
+#[doc(hidden)]
 #[must_use]
-pub fn timing_warning(live: &HubState, rollout: &Rollout) -> Option<String> {
+pub fn depends_on_timing(live: &HubState, gates: &GateState, rollout: &Rollout) -> Option<String> {
     if !matches!(rollout.end, End::Stuck { .. }) {
         return None;
     }
     let picture = &live.picture;
-    let plan = plan::rollout(picture);
+    let plan = planner::plan(Input::new(picture, &forecast::gates(picture, gates))).placement;
     let mut digests = Digests::default();
     let mut racing = Vec::new();
     for binding in &picture.bindings {

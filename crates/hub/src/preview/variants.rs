@@ -6,11 +6,11 @@ use std::sync::Arc;
 use kube::ResourceExt;
 use windlass_api::binding::BindingSpec;
 use windlass_api::collections::CollectMap;
-use windlass_api::division::REPLICAS;
 use windlass_api::scoped::Binding;
 use windlass_plan::content::Content;
 use windlass_plan::identifier::identifier;
 use windlass_plan::loaded::LoadedAssignment;
+use windlass_plan::record::REPLICAS;
 use windlass_plan::render;
 use windlass_plan::render::{Origin, Refusal};
 use windlass_plan::selection::outcome::Selection;
@@ -52,10 +52,7 @@ pub(super) fn by_cluster<'a>(
         live.picture.overrides.lists(&spec).set(&mut spec);
         let labels = labels.get(cluster).copied().unwrap_or(&none);
         let mut binding = Binding::new("", spec);
-        let record = records
-            .get(cluster)
-            .map(|it| (REPLICAS.to_owned(), it.clone()));
-        binding.annotations_mut().extend(record);
+        REPLICAS.set(&mut binding, records.get(cluster));
         let find = |key| live.picture.overrides.version(key);
         let loaded = LoadedAssignment::of(&binding, content, labels, &find);
         (cluster, loaded.manifests(live.filter.confinement()))

@@ -14,8 +14,7 @@ use windlass_api::moves::MoveCondition;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::text;
 use windlass_plan::brake::Brake;
-use windlass_plan::placement::forecast;
-use windlass_plan::placement::plan::plan_gated;
+use windlass_plan::planner::{self, Input, forecast};
 use windlass_status::conditions::find;
 use windlass_status::defaults::EffectiveApply;
 
@@ -100,7 +99,7 @@ impl Outage {
             message,
             moves: Moves {
                 moves: Vec::new(),
-                replicas: moves::replicas((bindings, bindings), &self.unhealthy),
+                replicas: moves::replicas(bindings, bindings, &self.unhealthy),
             },
             copies: self.copies(bindings),
         }
@@ -130,10 +129,12 @@ impl Outage {
         let (before, after) = (&live.picture.bindings, &ended.picture.bindings);
         let mut effect = self.without_failover(&live.picture.placement, after);
         effect.moves = Moves {
-            replicas: moves::replicas((before, after), &self.unhealthy),
+            replicas: moves::replicas(before, after, &self.unhealthy),
             moves: ended.moves,
         };
-        let status = plan_gated(&ended.picture, None, &gates).0.status;
+        let status = planner::plan(Input::new(&ended.picture, &gates))
+            .placement
+            .status;
         let conditions = status.and_then(|it| it.conditions).unwrap_or_default();
         let class = find(&conditions, GateCondition::ClassReady.as_str());
         let problem = class.filter(|_| gates.class().is_none());

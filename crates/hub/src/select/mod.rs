@@ -101,7 +101,27 @@ pub struct Resources {
     inner: Arc<Inner>,
 }
 
+/// Who selects.
+pub(crate) enum Reader {
+    Hub,
+    /// A command, which selects once with a discovery of its own. With a namespace, it selects only for
+    /// ResourcePlacements in it, and needs no rights in other namespaces.
+    Command {
+        namespace: Option<String>,
+    },
+}
+
+impl Reader {
+    fn namespace(&self) -> Option<String> {
+        match self {
+            Self::Hub => None,
+            Self::Command { namespace } => namespace.clone(),
+        }
+    }
+}
+
 struct Inner {
+    reader: Reader,
     discovery: Discovery,
     filter: Arc<ApiFilter>,
     on_change: Arc<dyn Fn(&ObjectKey) + Send + Sync>,
@@ -149,13 +169,12 @@ impl Resources {
         filter: ApiFilter,
         on_change: Arc<dyn Fn(&ObjectKey) + Send + Sync>,
     ) -> Self {
-        Self::within(None, client, discovery, filter, on_change)
+        Self::with_reader(Reader::Hub, client, discovery, filter, on_change)
     }
 
-    /// As [`Self::with_filter`]. With a namespace, it selects only for ResourcePlacements in it, and needs no rights
-    /// in other namespaces.
-    pub(crate) fn within(
-        namespace: Option<String>,
+    /// As [`Self::with_filter`], for any reader.
+    pub(crate) fn with_reader(
+        reader: Reader,
         client: Client,
         discovery: Discovery,
         filter: ApiFilter,
@@ -166,7 +185,7 @@ impl Resources {
             let (changed, health_changed) = (weak.clone(), weak.clone());
             let watches = Watches::new(
                 client.clone(),
-                namespace,
+                reader.namespace(),
                 Arc::new(move |kind, change| {
                     if let Some(inner) = changed.upgrade() {
                         inner.changed(kind, change);
@@ -179,6 +198,7 @@ impl Resources {
                 }),
             );
             Inner {
+                reader,
                 discovery,
                 filter: Arc::clone(&filter),
                 on_change,
@@ -350,7 +370,9 @@ impl Inner {
         }
         woken.extend(self.holds.missed_by(kind, &change.key));
         self.watches.retain_users(kind, &mut woken);
-        if let Some(group) = group_of(kind, change) {
+        // A command has fetched the kinds just before its first list. Each CRD in that list would discard them again.
+        let is_known = change.initial && matches!(self.reader, Reader::Command { .. });
+        if let Some(group) = group_of(kind, change).filter(|_| !is_known) {
             self.discovery.invalidate();
             woken.extend(self.interests.lock().of_group(group));
             self.settle(group);

@@ -1,17 +1,17 @@
 //! The binding's status if its cluster keeps a version that the hub does not know.
 
 use jiff::Timestamp;
-use kube_core::ResourceExt;
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::scoped::Binding;
-use windlass_api::{Condition, ObjectKey, labels};
+use windlass_api::{Condition, ObjectKey};
 use windlass_render::revision::{Kept, Record, Unknown};
 use windlass_status::conditions::find;
 use windlass_status::ready::Readiness;
 
 use super::refused::UNCHANGED;
 use super::report::Report;
+use crate::record::REPLACE_VERSION;
 
 /// Condition of a binding whose cluster keeps a version that the hub does not know. `status.keptVersion` has what
 /// the cluster records about that version.
@@ -43,7 +43,7 @@ pub fn readiness(binding: &Binding, found: Readiness) -> Readiness {
     let Some(kept) = kept_record(binding) else {
         return found;
     };
-    let accepted = binding.annotations().get(labels::REPLACE_VERSION);
+    let accepted = REPLACE_VERSION.text(binding);
     match found {
         Readiness::Withheld | Readiness::Failed(_) if accepted.is_some_and(|it| it == kept) => {
             Readiness::Failed(Stage::WorkSynchronized)

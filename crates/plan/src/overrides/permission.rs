@@ -7,85 +7,20 @@
 //!
 //! Under strategy External, the binding records the labels instead (`pinned`).
 
-use std::collections::BTreeMap;
-
-use kube_core::ResourceExt;
-use serde_json::json;
-use windlass_api::labels;
 use windlass_api::scoped::Binding;
-use windlass_status::digest::Digest;
 
-/// Text of [`Effect::Nothing`] in the annotation.
-const NOTHING: &str = "none";
-
-/// The effect of overrides on a cluster, with just enough detail to compare it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Effect {
-    /// The overrides change nothing.
-    Nothing,
-    /// SHA-256 of the effect.
-    Something(Digest),
-}
-
-impl Effect {
-    /// Computes the effect from the result of `effects_of`.
-    #[must_use]
-    pub fn of(effects: &BTreeMap<String, String>) -> Self {
-        if effects.is_empty() {
-            Self::Nothing
-        } else {
-            Self::Something(Digest::of_json(&json!(effects)))
-        }
-    }
-
-    /// The effect as input variables for a binding's digest.
-    #[must_use]
-    pub fn variables(self) -> BTreeMap<String, String> {
-        match self {
-            Self::Nothing => BTreeMap::new(),
-            Self::Something(digest) => {
-                BTreeMap::from([("overrides".to_owned(), digest.to_string())])
-            }
-        }
-    }
-
-    fn text(self) -> String {
-        match self {
-            Self::Nothing => NOTHING.to_owned(),
-            Self::Something(digest) => digest.to_string(),
-        }
-    }
-
-    fn parse(text: &str) -> Option<Self> {
-        match text {
-            NOTHING => Some(Self::Nothing),
-            digest => digest.parse().ok().map(Self::Something),
-        }
-    }
-}
+pub use crate::effect::Effect;
+use crate::record::OVERRIDES_MAY;
 
 /// The effect that the placement's actor has permitted. If there is none, the labels alone determine the effect.
 #[must_use]
 pub fn granted(binding: &Binding) -> Option<Effect> {
-    let text = binding.annotations().get(labels::OVERRIDES_MAY)?;
-    Effect::parse(text)
+    OVERRIDES_MAY.get(binding)
 }
 
 /// Records the permitted effect on a binding.
 pub fn grant(binding: &mut Binding, effect: Option<Effect>) {
-    match effect {
-        Some(effect) => {
-            let text = effect.text();
-            binding
-                .annotations_mut()
-                .insert(labels::OVERRIDES_MAY.to_owned(), text);
-        }
-        None => {
-            if let Some(annotations) = &mut binding.metadata.annotations {
-                annotations.remove(labels::OVERRIDES_MAY);
-            }
-        }
-    }
+    OVERRIDES_MAY.set(binding, effect.as_ref());
 }
 
 /// Whether delivery must leave the cluster unchanged, because its overrides, all of them known, would have an effect
@@ -97,6 +32,11 @@ pub fn must_wait(binding: &Binding, would: Effect) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
+    use kube_core::ResourceExt;
+    use windlass_api::labels;
+
     use super::*;
 
     fn something(text: &str) -> Effect {

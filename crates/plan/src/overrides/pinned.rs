@@ -10,43 +10,21 @@ use std::collections::BTreeMap;
 use kube_core::ResourceExt;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use windlass_api::binding::BindingSpec;
 use windlass_api::collections::CollectMap;
 use windlass_api::scoped::{Binding, UpdateRun};
-use windlass_status::digest::Digest;
+use windlass_status::assignment::Assignment;
 
-use crate::owner::named_by;
+use crate::record::{self, Labels, PinnedLabels};
 
 /// Annotation on a binding or an update run, with the recorded labels.
-pub const CLUSTER_LABELS: &str = "windlass.dev/cluster-labels";
+pub const CLUSTER_LABELS: &str = record::CLUSTER_LABELS.annotation;
 /// Maximum size of a run's record: half of what all annotations of an object may have.
 const LARGEST: usize = 128 * 1024;
 
-pub(crate) type Labels = BTreeMap<String, String>;
-
-/// The cluster labels that are recorded on a binding.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct Record {
-    /// Identifies the snapshots that the binding named. If another tool changes them, that is a rollout, too, and the
-    /// record no longer counts.
-    version: String,
-    pub(crate) labels: Labels,
-    /// The labels before the last run, for its rollback.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) before: Option<Labels>,
-}
-
-fn version_of(spec: &BindingSpec) -> String {
-    let overrides: Vec<String> = named_by(spec).iter().map(ToString::to_string).collect();
-    let mut text = Digest::of_json(&json!([spec.resource_snapshot_name, overrides])).to_string();
-    text.truncate(8);
-    text
-}
-
 /// The recorded labels, if they apply to the binding's current version.
-pub(crate) fn record_of(binding: &Binding) -> Option<Record> {
-    let record: Record = serde_json::from_str(binding.annotations().get(CLUSTER_LABELS)?).ok()?;
-    (record.version == version_of(&binding.spec)).then_some(record)
+pub(crate) fn of_binding(binding: &Binding) -> Option<PinnedLabels> {
+    let pinned = record::CLUSTER_LABELS.get(binding);
+    pinned.filter(|it| it.are_for(Assignment::of(&binding.spec)))
 }
 
 /// The labels that the overrides of a binding see. `current` are those that its cluster has now.
@@ -55,27 +33,7 @@ pub fn labels_for<'a>(
     binding: &Binding,
     current: &'a BTreeMap<String, String>,
 ) -> Cow<'a, BTreeMap<String, String>> {
-    record_of(binding).map_or(Cow::Borrowed(current), |record| Cow::Owned(record.labels))
-}
-
-/// Records labels for the version that a binding asks for, unless nothing can depend on them.
-pub(crate) fn pin(binding: &mut Binding, labels: Labels, before: Option<Labels>) {
-    if named_by(&binding.spec).is_empty() && before.is_none() {
-        return unpin(binding);
-    }
-    let record = Record {
-        version: version_of(&binding.spec),
-        labels,
-        before,
-    };
-    let annotation = (CLUSTER_LABELS.to_owned(), json!(record).to_string());
-    binding.annotations_mut().extend([annotation]);
-}
-
-pub(crate) fn unpin(binding: &mut Binding) {
-    if let Some(annotations) = &mut binding.metadata.annotations {
-        annotations.remove(CLUSTER_LABELS);
-    }
+    of_binding(binding).map_or(Cow::Borrowed(current), |pinned| Cow::Owned(pinned.labels))
 }
 
 /// A group of clusters with the same labels, as recorded on an update run.

@@ -18,9 +18,10 @@ use windlass_status::assignment::OverrideSnapshots;
 
 use super::missing::{Missing, Pending, StoreFailure};
 use super::permission::{Effect, granted};
-use super::pinned::{Labels, labels_for};
+use super::pinned::labels_for;
 use super::version::Version;
 use crate::owner::named_by;
+use crate::record::Labels;
 use crate::removal::selected;
 
 /// Maximum number of versions without a snapshot that messages name.
@@ -318,10 +319,18 @@ impl Resolved {
     }
 
     pub(crate) fn effect_with(&self, spec: &BindingSpec, labels: &Labels) -> Option<Effect> {
-        let found = self.versions(spec);
+        self.effect_on(&spec.target_cluster, spec.into(), labels)
+    }
+
+    pub(crate) fn effect_on(
+        &self,
+        cluster: &str,
+        overrides: OverrideSnapshots<'_>,
+        labels: &Labels,
+    ) -> Option<Effect> {
+        let found = Vec::from_iter(overrides.keys().map(|key| self.version(key)));
         let placement = self.placement.as_ref().filter(|_| !found.is_empty())?;
-        let effects = effects_of(placement, &found, &spec.target_cluster, labels);
-        Some(Effect::of(&effects))
+        Some(Effect::of(&effects_of(placement, &found, cluster, labels)))
     }
 
     /// For each of these clusters, the labels on which an override can depend; empty if none depends on any label. A

@@ -6,7 +6,7 @@ use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::{Condition, Time};
 use windlass_plan::identifier::{id_of, identifier_of};
-use windlass_plan::placement::retention::retained;
+use windlass_plan::planner::retention::retained;
 use windlass_status::conditions::find;
 
 use crate::table::{cells, line, truncated};

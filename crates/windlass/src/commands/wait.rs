@@ -7,6 +7,7 @@ mod gates;
 mod replicas;
 mod tolerance;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::TryStreamExt;
@@ -22,10 +23,12 @@ use windlass_client::{Failure, api_failure, objects};
 use windlass_cluster::{ApiError, clock};
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
-use windlass_hub::preview::Proposal;
 use windlass_hub::preview::tenant::{self, Visible};
-use windlass_plan::placement::tried::is_latest_tried;
-use windlass_plan::placement::{plan, readiness};
+use windlass_hub::preview::{self, Proposal};
+use windlass_plan::planner::gates::Gates;
+use windlass_plan::planner::tried::is_latest_tried;
+use windlass_plan::planner::{self, Input, Plan, readiness};
+use windlass_plan::workloads::Workloads;
 use windlass_views::naming;
 use windlass_views::table::line;
 
@@ -200,23 +203,8 @@ async fn confirmed(
         exists: true,
         filter: filter.clone(),
     };
-    let read = async {
-        let mut visible = tenant::read(hub, proposal).await?;
-        let workloads = windlass_hub::preview::ignore_scaling(hub, &mut visible.state).await?;
-        Ok::<_, ApiError>((visible, workloads))
-    };
-    match read.await {
-        Ok((visible, workloads)) => {
-            let found = compared(&visible, reported, tolerance);
-            let unsettled = replicas::unsettled(&visible.state.picture, &workloads);
-            Ok(match unsettled.filter(|_| found.state == State::Ready) {
-                Some(workload) => waiting(&format!(
-                    "The hub has not divided the {} replicas of {} yet; check that it runs",
-                    workload.total, workload.key
-                )),
-                None => found,
-            })
-        }
+    match Found::read(hub, proposal).await {
+        Ok(found) => Ok(compared(&found, reported, tolerance)),
         Err(error) if error.is_outage() => Ok(waiting(error.message())),
         Err(ApiError::Rejected(why)) => {
             Err(format!("{why}; to read only the placement, use --status-only").into())
@@ -225,9 +213,40 @@ async fn confirmed(
     }
 }
 
-fn compared(visible: &Visible, reported: Readiness, tolerance: Tolerance) -> Readiness {
-    let state = &visible.state;
-    let plan = plan::plan(&state.picture);
+/// The current objects on the hub, as far as the user may read them.
+struct Found {
+    visible: Visible,
+    /// None if the user may not read the class or the dependencies. Their state then comes from the status.
+    gates: Option<Gates>,
+    workloads: Arc<Workloads>,
+}
+
+impl Found {
+    async fn read(hub: &Client, proposal: Proposal) -> Result<Self, ApiError> {
+        let mut visible = tenant::read(hub, proposal).await?;
+        let gates = match visible.refusal {
+            None => preview::gates::read_if_allowed(hub, &mut visible.state).await?,
+            Some(_) => None,
+        };
+        let workloads = match gates.as_ref().and_then(|it| it.workloads.clone()) {
+            Some(workloads) => workloads,
+            None => preview::ignore_scaling(hub, &mut visible.state).await?,
+        };
+        Ok(Self {
+            visible,
+            gates,
+            workloads,
+        })
+    }
+}
+
+fn compared(found: &Found, reported: Readiness, tolerance: Tolerance) -> Readiness {
+    let (state, unknown) = (&found.visible.state, Gates::default());
+    let input = Input::new(&state.picture, found.gates.as_ref().unwrap_or(&unknown));
+    let Plan {
+        placement: plan,
+        gates: gated,
+    } = planner::plan(input);
     let is_new = plan.creates_snapshot();
     if is_new && reported.reason == readiness::SNAPSHOT_REJECTED {
         return reported;
@@ -244,23 +263,30 @@ fn compared(visible: &Visible, reported: Readiness, tolerance: Tolerance) -> Rea
     if let Some(running) = gates::during_run(&state.picture, &reported) {
         return running;
     }
-    if visible.refusal.is_some() {
+    let unsettled = replicas::unsettled(&state.picture, &found.workloads);
+    if let Some(workload) = unsettled.filter(|_| reported.state == State::Ready) {
+        return waiting(&format!(
+            "The hub has not divided the {} replicas of {} yet; check that it runs",
+            workload.total, workload.key
+        ));
+    }
+    if found.visible.refusal.is_some() {
         // Without the clusters, only the hub can tell how far the rollout is.
         return match tenant::is_status_current(state) || reported.state != State::Ready {
             true => reported,
             false => waiting("The rollout of the latest snapshot has not reached all clusters"),
         };
     }
-    let counts = plan::summary(&state.picture, &plan).counts();
-    let planned = plan::readiness(&state.picture, &plan);
+    let counts = planner::summary_after(&state.picture, &plan).counts();
+    let planned = planner::readiness_after(&state.picture, &plan, &gated);
     let is_silent = planned.reason == READY_WHERE_REACHABLE;
     let planned = tolerance.apply(planned, (counts.unreachable, counts.total));
-    // The planner knows no gates. A version that has failed its last check is available everywhere, too.
+    // Without the gates, a plan has no such stall. A version that has failed its last check is available everywhere, too.
     let is_stall_current = match GateReason::parse(&reported.reason) {
         Some(GateReason::VersionNotRolledOut) => is_latest_tried(&state.picture, &plan.latest),
         _ => planned.state != State::Ready,
     };
-    if gates::is_stall(&reported) && is_stall_current {
+    if found.gates.is_none() && gates::is_stall(&reported) && is_stall_current {
         return reported;
     }
     if is_silent || planned.state == reported.state {

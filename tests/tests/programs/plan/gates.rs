@@ -221,10 +221,7 @@ fn invalid_class_is_reported_although_no_placement_names_it(fleet: &Fleet) {
         let told = json(fleet, &["-f", &manifests(fleet, &[placement])]);
         told["requests"]["get"].as_u64().unwrap()
     };
-    // Some runs of a plan send four more reads, with or without a class.
-    eventually("the class costs one request", || {
-        gets(&named) == gets(&app) + 1
-    });
+    assert_eq!(gets(&named), gets(&app) + 1);
 }
 
 const TENANT: &str = "

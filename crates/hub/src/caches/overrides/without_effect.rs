@@ -88,6 +88,7 @@ fn id_of(id: &ResourceIdentifier) -> ObjectId<'_> {
 }
 
 /// An override that may be intended for a placement.
+#[derive(Clone)]
 pub struct Meant {
     /// The override's kind and key.
     name: String,

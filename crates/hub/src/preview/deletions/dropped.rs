@@ -6,7 +6,6 @@ use std::sync::Arc;
 use kube::ResourceExt;
 use serde_json::{Value, json};
 use windlass_api::collections::CollectMap;
-use windlass_api::labels;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::Binding;
 use windlass_api::work::RemovalMode;
@@ -15,8 +14,9 @@ use windlass_plan::content::Content;
 use windlass_plan::identifier::id_of;
 use windlass_plan::loaded::LoadedAssignment;
 use windlass_plan::overrides::permission::{self, Effect};
-use windlass_plan::placement::bindings::apply_strategy;
-use windlass_plan::placement::plan;
+use windlass_plan::planner::Goal;
+use windlass_plan::planner::bindings::apply_strategy;
+use windlass_plan::record::EVICTED;
 use windlass_plan::removal::{self, Fate};
 use windlass_plan::render;
 use windlass_plan::works::agent::AgentKind;
@@ -166,10 +166,10 @@ impl Next {
     pub fn of(live: &HubState) -> Option<Self> {
         let is_deleted = live.picture.placement.metadata.deletion_timestamp.is_some();
         let selection = live.selection.as_ref().ok().filter(|_| !is_deleted)?;
-        let plan = plan::rollout(&live.picture);
-        let content = variants::content(live, &plan.latest, selection);
+        let goal = Goal::of(&live.picture);
+        let content = variants::content(live, &goal.latest, selection);
         let records = crate::preview::division::records(&live.picture.bindings);
-        let targets = variants::by_cluster(live, &plan.schedule, &content, &records)
+        let targets = variants::by_cluster(live, &goal.schedule, &content, &records)
             .map(|(cluster, rendered)| (cluster.clone(), rendered))
             .collect_map();
         Some(Self { content, targets })
@@ -212,7 +212,7 @@ fn change<'a>(
         Some(_) => matches!(fate, Fate::Removed(_)),
         None => next.is_some(),
     };
-    let cause = match binding.annotations().contains_key(labels::EVICTED) {
+    let cause = match EVICTED.is_set(binding) {
         true => Cause::Evicted,
         false => Cause::Deselected,
     };

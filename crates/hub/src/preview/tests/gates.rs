@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 use windlass_api::ObjectKey;
 use windlass_api::class::{CLASS, DEPENDS_ON};
 use windlass_api::scoped::UpdateRun;
-use windlass_plan::placement::open::OpenRun;
 use windlass_plan::placement::plan;
+use windlass_plan::planner::open::OpenRun;
 
 use super::super::gates::{GateState, validate};
 use super::super::{Decided, HubState, preview_gated};

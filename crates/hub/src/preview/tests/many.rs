@@ -10,12 +10,12 @@ use windlass_api::conditions::Stage;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::Binding;
 use windlass_api::{Condition, Time};
-use windlass_plan::placement::bindings::Digests;
-use windlass_plan::placement::other_clusters::OtherClusters;
-use windlass_plan::placement::picture::Picture;
 use windlass_plan::placement::plan::{PlacementPlan, plan, plan_with};
-use windlass_plan::placement::policy::verdict;
-use windlass_plan::placement::status::{Outcome, roll_up};
+use windlass_plan::planner::bindings::Digests;
+use windlass_plan::planner::other_clusters::OtherClusters;
+use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::policy::verdict;
+use windlass_plan::planner::status::{Outcome, roll_up};
 use windlass_scheduler::MAX_DECISIONS;
 
 use super::super::{End, Fate, Kind, preview};

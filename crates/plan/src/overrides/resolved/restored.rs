@@ -6,8 +6,8 @@ use windlass_api::ObjectKey;
 use windlass_api::member::MemberCluster;
 
 use super::{Lists, Resolved};
-use crate::overrides::pinned::Labels;
 use crate::overrides::version::Version;
+use crate::record::Labels;
 
 impl Resolved {
     /// Sets the placement and the clusters, which are unset if no override applies at present.

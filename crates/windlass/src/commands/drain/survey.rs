@@ -13,7 +13,7 @@ use windlass_api::scoped::{Binding, Scope};
 use windlass_api::{ObjectKey, labels, text};
 use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, Unreadable, Writer};
-use windlass_plan::placement::retention;
+use windlass_plan::planner::retention;
 use windlass_render::data::only_retains;
 use windlass_scheduler::tolerates;
 use windlass_status::defaults::placement_type;

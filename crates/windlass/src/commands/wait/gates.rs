@@ -1,12 +1,12 @@
-//! What a placement's class and dependencies mean for `windlass wait`. The planner of the command doesn't evaluate
-//! them, because users may not read classes. So their state comes from the status.
+//! What a placement's class and dependencies mean for `windlass wait`. This works without the right to read
+//! them, because it uses only the status and the update runs.
 
 use windlass_aggregator::readiness::{Readiness, State};
 use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::class::{GateReason, class_of};
 use windlass_api::run::RunState;
 use windlass_api::scoped::Placement;
-use windlass_plan::placement::picture::Picture;
+use windlass_plan::planner::picture::Picture;
 use windlass_views::placement::gates::auto_run;
 use windlass_views::run::has_ended;
 

@@ -2,10 +2,10 @@
 //! placement, so only the counts on the bindings show whether the hub has seen it.
 
 use windlass_aggregator::readiness::{Readiness, State};
-use windlass_api::division::{REPLICAS_DIVIDED, Shares};
-use windlass_api::moves::is_failed_over;
+use windlass_api::division::REPLICAS_DIVIDED;
 use windlass_api::scoped::Placement;
-use windlass_plan::placement::picture::Picture;
+use windlass_plan::planner::picture::Picture;
+use windlass_plan::record::{FAILED_OVER, shares_of};
 use windlass_plan::workloads::{Workload, Workloads};
 use windlass_status::conditions::find;
 
@@ -24,8 +24,9 @@ pub fn unsettled<'a>(picture: &Picture, workloads: &'a Workloads) -> Option<&'a 
     let bindings = picture.bindings.iter();
     let bindings = bindings.filter(|binding| binding.metadata.deletion_timestamp.is_none());
     let records = Vec::from_iter(bindings.filter_map(|binding| {
-        let may_keep = is_failed_over(binding) || picture.is_unknown(&binding.spec.target_cluster);
-        Some((Shares::of(binding)?.ok()?, may_keep))
+        let may_keep =
+            FAILED_OVER.is_set(binding) || picture.is_unknown(&binding.spec.target_cluster);
+        Some((shares_of(binding)?, may_keep))
     }));
     workloads.divided.iter().find(|workload| {
         let (mut least, mut most) = (0, 0);

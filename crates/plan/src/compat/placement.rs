@@ -1,0 +1,125 @@
+//! Plans the snapshots, bindings, update runs and status of one placement.
+
+pub mod bindings;
+pub mod plan;
+pub mod runs;
+
+/// Which evictions of a placement can be carried out now, and what is reported for the others.
+pub mod evictions {
+    pub use crate::planner::evictions::{
+        is_final, of_missing, plan as plan_gated, verdicts as plan,
+    };
+}
+
+/// What the gates of a placement would do with a change.
+pub mod forecast {
+    pub use crate::planner::forecast::{
+        Check, ClosedWindow, Forecast, NewClusters, Notice, Run, Settled, Stage, UsedClass,
+        Waiting, add_snapshots, can_move, gates, next_opening, settle,
+    };
+    use crate::planner::gates::Gates;
+    use crate::planner::output::PlacementPlan;
+    use crate::planner::picture::Picture;
+    use crate::planner::steps::ROLLOUT;
+    use crate::planner::{Input, decide};
+
+    /// As [`super::plan::rollout`], with the placement's gates.
+    #[must_use]
+    pub fn rollout(picture: &Picture, gates: &Gates) -> PlacementPlan {
+        decide(Input::new(picture, gates), ROLLOUT).placement
+    }
+}
+
+/// What a placement's class and dependencies add to its picture and to its plan.
+pub mod gates {
+    pub use crate::planner::gates::{Due, GatePlan, Gates, Source, check_name, is_rollback};
+}
+
+/// What the clusters of a placement ran earlier.
+pub mod history {
+    pub use crate::planner::history::{History, OVERRIDES_BEFORE, Ran, overrides_for};
+}
+
+/// Failover, the way back, and rebalancing.
+pub mod moves {
+    pub use crate::planner::moves::rebalance;
+}
+
+/// Update runs and evictions of a placement that have not finished.
+pub mod open {
+    pub use crate::planner::open::{OpenEvictions, OpenRun};
+}
+
+/// What the scheduler has found about the clusters that a placement did not select.
+pub mod other_clusters {
+    pub use crate::planner::other_clusters::OtherClusters;
+}
+
+/// Everything that is known about a placement at one moment.
+pub mod picture {
+    pub use crate::planner::picture::{Picture, Writes};
+}
+
+/// The policy snapshots of a placement.
+pub mod policy {
+    pub use crate::planner::policy::{
+        PolicyPlan, decided_generation, decisions, latest_index, plan, verdict,
+    };
+}
+
+/// Deletion protection.
+pub mod protection {
+    pub use crate::planner::protection::{
+        Protected, holds, holds_deselected, is_protected, level, manifests, missing, protects_all,
+    };
+}
+
+/// When a placement is ready.
+pub mod readiness {
+    pub use crate::planner::readiness::{SNAPSHOT_REJECTED, of};
+}
+
+/// The status of a placement.
+pub mod status {
+    pub use crate::planner::status::{
+        Outcome, contents_shown, pause_after, roll_up, selected_before, standing,
+    };
+}
+
+/// The copy of a placement's status in its namespace.
+pub mod status_copy {
+    use windlass_api::scoped::Placement;
+
+    pub use crate::planner::status_copy::{Target, content, problem, target};
+
+    /// The former name of [`problem`].
+    #[deprecated(note = "use `problem`")]
+    #[must_use]
+    pub fn trouble(placement: &Placement, copied: Option<&str>) -> Option<String> {
+        problem(placement, copied)
+    }
+}
+
+/// Whether the version that is on the hub has had its automatic run.
+pub mod tried {
+    pub use crate::planner::tried::is_latest_tried;
+}
+
+/// The resource snapshots of a placement.
+pub mod versions {
+    pub use crate::planner::resource_snapshots::{SnapshotPlan, plan};
+}
+
+/// What a deletion waits for.
+pub mod waiting {
+    use windlass_api::scoped::Binding;
+
+    pub use crate::planner::waiting::{wait_reason, waiting};
+
+    /// The former name of [`wait_reason`].
+    #[deprecated(note = "use `wait_reason`")]
+    #[must_use]
+    pub fn trouble(binding: &Binding) -> Option<&str> {
+        wait_reason(binding)
+    }
+}

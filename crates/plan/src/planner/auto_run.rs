@@ -1,0 +1,403 @@
+//! Automatic update runs (docs/reference/classes.md#automatic-runs). The first matching row applies:
+//!
+//! | situation | what happens |
+//! |---|---|
+//! | the record is outdated | it is updated, and nothing else |
+//! | a run is active, and is not stuck or no newer version exists | it continues |
+//! | the latest version has not had its run | a run for it |
+//! | clusters lack the last version that succeeded, or are no longer selected | one catch-up run for only these clusters |
+//!
+//! A cluster without any version doesn't wait for a run: it gets the last version that succeeded.
+
+mod progress;
+
+use std::collections::HashSet;
+
+use jiff::SignedDuration;
+use kube_core::ResourceExt;
+use serde_json::json;
+use windlass_api::binding::BindingState;
+use windlass_api::class::{AutoRun, GateCondition, GateReason};
+use windlass_api::conditions::{RunCondition, RunReason};
+use windlass_api::run::{RunState, UpdateRunSpec};
+use windlass_api::scoped::UpdateRun;
+use windlass_api::text;
+use windlass_rollout::run::{Init, is_initialized};
+use windlass_status::ready::Readiness;
+use windlass_status::runs::{clusters, clusters_in, find, index_used};
+
+use self::progress::Progress;
+use super::cluster::{Clusters, Origin};
+use super::context::Context;
+use super::draft::Draft;
+use super::gates::auto_run_record::{Admission, AutoRunRecord, Intent, RecordedVersion, digest};
+use super::gates::hold::Change;
+use super::gates::report::Note;
+use super::gates::runs::unknown_stage;
+use super::gates::{Due, GatePlan};
+use super::output::{RunsPlan, sooner};
+use super::picture::Writes;
+use super::protection::would_hold;
+use super::runs::{RunFacts, RunPlanner, is_initialized_by, run_binding, unresolved};
+use super::stored::StoredBinding;
+use super::succeeded::Succeeded;
+use super::summary::is_in_progress;
+use crate::effect::Effect;
+use crate::owner::owner_reference;
+use crate::removal::is_selected;
+
+/// How long a version must stay the latest before its run starts. One `kubectl apply` changes objects one by one, and
+/// a run of its first change would delay the others until that run ends.
+const QUIET: SignedDuration = SignedDuration::from_secs(2);
+/// The same for a placement that a backup has brought back, possibly before its resources and overrides.
+const QUIET_AFTER_RESTORE: SignedDuration = SignedDuration::from_mins(2);
+/// Maximum length of a run's name.
+const LONGEST_NAME: usize = 63;
+
+/// The inputs of the decision.
+struct Auto<'a> {
+    context: &'a Context<'a>,
+    facts: &'a RunFacts<'a>,
+    settings: &'a AutoRun,
+    progress: Progress<'a>,
+    succeeded: Option<Succeeded<'a>>,
+}
+
+/// Adds the run that the hub has created last to the record. Returns whether there is one.
+fn admit(context: &Context<'_>, plan: &mut GatePlan) -> bool {
+    let runs = context.picture.runs.iter().map(|open| &*open.run);
+    let next = runs.filter(|run| !is_initialized(run)).filter_map(|run| {
+        match context.auto_runs.admission(context.picture, run) {
+            Admission::Next(intent) => Some((run, intent)),
+            _ => None,
+        }
+    });
+    let Some((run, intent)) = next.max_by_key(|(run, _)| run.creation_timestamp()) else {
+        return false;
+    };
+    write_record(&context.auto_runs.with_run(run, intent), context, plan);
+    true
+}
+
+fn write_record(record: &AutoRunRecord, context: &Context<'_>, plan: &mut GatePlan) {
+    plan.record = Some(json!(record).to_string());
+    plan.due.clone_from(&context.gates.due);
+    plan.report.kept.push(GateCondition::AutoRun);
+    plan.report.auto_run = context.gates.write_error.as_deref().map(not_started);
+}
+
+/// Decides about the next automatic run, and gives clusters without a version the last one that succeeded.
+pub(super) fn decide<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
+    let (picture, plan) = (context.picture, &mut draft.gates);
+    if admit(context, plan) || picture.unselected.is_some() || !picture.is_external() {
+        return;
+    }
+    let Some(settings) = context
+        .gates
+        .class()
+        .and_then(|it| it.spec().auto_run.as_ref())
+    else {
+        return;
+    };
+    let facts = &RunFacts::decided(
+        picture,
+        &draft.schedule,
+        context.policy_snapshot,
+        context.latest,
+    );
+    let lasting = unresolved(&picture.overrides, &facts.selected, &picture.bindings);
+    let lasting = lasting.or_else(|| picture.refused.clone());
+    let is_changing = picture.snapshot_waits
+        || picture.overrides.has_pending()
+        || picture.writes != Writes::Expected
+        || draft.clusters.iter().any(|it| it.stored.is_none());
+    if lasting.is_some() || is_changing {
+        plan.report.auto_run = lasting.as_deref().map(not_started);
+        plan.report.kept.push(GateCondition::AutoRun);
+        return;
+    }
+    let auto = Auto {
+        context,
+        facts,
+        settings,
+        progress: Progress::of(context, &draft.runs),
+        succeeded: Succeeded::of(context),
+    };
+    let mut record = auto.progress.updated();
+    let catch_up = auto.catch_up();
+    if catch_up.is_none() && auto.progress.active().is_none() {
+        record.catch_up = None;
+    }
+    if record != context.auto_runs {
+        return write_record(&record, context, plan);
+    }
+    plan.expired = auto.progress.expired();
+    plan.report.auto_run = Some(auto.decide(catch_up, plan));
+    if let Some(succeeded) = &auto.succeeded {
+        start_new_clusters(context, succeeded, &draft.runs, &mut draft.clusters);
+    }
+}
+
+/// The last version that succeeded has passed its approvals and checks. So a cluster without any version doesn't wait
+/// for a run, which may be days away.
+fn start_new_clusters(
+    context: &Context<'_>,
+    succeeded: &Succeeded<'_>,
+    runs: &RunsPlan,
+    all: &mut Clusters<'_>,
+) {
+    let stored = context
+        .picture
+        .runs
+        .iter()
+        .flat_map(|open| clusters(&open.run));
+    let next = runs
+        .steps
+        .iter()
+        .flat_map(|it| clusters_in(&it.plan.status));
+    let updating = stored.chain(next).filter(|it| is_in_progress(it));
+    let mut busy: HashSet<&str> = updating.map(|it| &*it.cluster_name).collect();
+    // The removal of an earlier binding would delete the new content, too.
+    busy.extend(
+        context
+            .stored
+            .iter()
+            .filter(|it| it.is_deleting())
+            .map(|it| it.cluster),
+    );
+    for cluster in all
+        .iter_mut()
+        .filter(|it| it.role.is_selected() && it.given().is_none())
+    {
+        let change = match cluster.record.lost_snapshot {
+            Some(_) => Change::Replacement,
+            None => Change::Update,
+        };
+        let was_selected = cluster.stored.is_some_and(|it| is_selected(it.binding));
+        if was_selected && !busy.contains(&*cluster.name) && cluster.may(change) {
+            cluster.give(succeeded.on(&cluster.spec()), Origin::Inherited);
+        }
+    }
+}
+
+fn not_started(why: &str) -> Note {
+    let message = format!("No update run can start: {why}");
+    Note::new(GateReason::RunNotStarted, &message)
+}
+
+impl Auto<'_> {
+    fn decide(&self, catch_up: Option<String>, plan: &mut GatePlan) -> Note {
+        let (picture, record) = (self.context.picture, &self.context.auto_runs);
+        let latest = &self.progress.latest;
+        let is_new = record.started.as_ref() != Some(&latest.digest) && self.has_work();
+        let intent = |version: &RecordedVersion, catch_up| Intent {
+            after: record.last_uid(picture),
+            version: version.clone(),
+            catch_up,
+        };
+        let active = self.progress.active();
+        let next = match &self.succeeded {
+            _ if is_new => Some(intent(latest, None)),
+            Some(succeeded)
+                if active.is_none() && catch_up.is_some() && catch_up != record.catch_up =>
+            {
+                Some(intent(succeeded.version, catch_up))
+            }
+            _ => None,
+        };
+        plan.due = next.as_ref().map(|next| self.due(next));
+        match (active, next) {
+            (Some(run), None) => in_progress(run, ""),
+            (Some(run), Some(_)) if !is_stuck(run) => {
+                let index = latest.index;
+                in_progress(
+                    run,
+                    &format!("; index {index} with the current overrides is next"),
+                )
+            }
+            (_, Some(next)) => self.start(&next, plan),
+            (None, None) => self.at_rest(),
+        }
+    }
+
+    /// Whether a version has anything to change. A placement is often created before its resources, and a run without
+    /// any would only make them wait.
+    fn has_work(&self) -> bool {
+        let picture = self.context.picture;
+        self.context.selected().next().is_some()
+            && (!picture.manifests.is_empty() || self.progress.bound().next().is_some())
+    }
+
+    fn due(&self, intent: &Intent) -> Due {
+        let digest = digest(&json!(intent));
+        let known = self.context.gates.due.as_ref();
+        let known = known.filter(|known| known.digest == digest);
+        let now = self.context.picture.now;
+        let since = known.map_or(now, |known| known.since.min(now));
+        Due { digest, since }
+    }
+
+    /// Plans the creation of a run, unless it could not be initialized. That would use up the version's only run.
+    fn start(&self, intent: &Intent, plan: &mut GatePlan) -> Note {
+        let run = self.new_run(intent);
+        if let Some(why) = self.obstacle(&run) {
+            return not_started(&why);
+        }
+        let since = plan.due.as_ref().map(|due| due.since);
+        let is_restored = self.context.auto_runs.succeeded().is_some()
+            && self.succeeded.is_none()
+            && self.progress.bound().next().is_none();
+        let quiet = if is_restored {
+            QUIET_AFTER_RESTORE
+        } else {
+            QUIET
+        };
+        let at = since.and_then(|since| since.checked_add(quiet).ok());
+        let at = at.filter(|at| *at > self.context.picture.now && !self.context.gates.skips_delay);
+        let note = match &self.context.gates.write_error {
+            Some(why) => not_started(why),
+            None if is_restored => in_progress(
+                &run,
+                " when it has not changed for 2m, because a restore may be in progress",
+            ),
+            None => in_progress(&run, ""),
+        };
+        plan.wake_at = sooner(plan.wake_at, at);
+        plan.run = at.is_none().then_some(run);
+        note
+    }
+
+    fn obstacle(&self, run: &UpdateRun) -> Option<String> {
+        let (gates, name) = (self.context.gates, &self.settings.strategy_name);
+        let class = gates.class()?;
+        let Some(strategy) = gates.strategy.as_deref() else {
+            return Some(format!(
+                "ClusterStagedUpdateStrategy {name} does not exist; create it, or correct PlacementClass {}",
+                class.name()
+            ));
+        };
+        if let Some(why) = unknown_stage(class, name, &strategy.spec) {
+            return Some(why);
+        }
+        let planner = RunPlanner::new(self.context, self.facts);
+        match planner.initialize(run, Some(strategy), &self.context.picture.overrides) {
+            Init::Status(status) if is_initialized_by(&status) => None,
+            other => {
+                let status = other.into_status();
+                find(&status.conditions, RunCondition::Initialized).map(|it| it.message.clone())
+            }
+        }
+    }
+
+    fn new_run(&self, intent: &Intent) -> UpdateRun {
+        let (picture, index) = (self.context.picture, intent.version.index);
+        let key = picture.key();
+        let mut suffix = digest(&json!(intent));
+        let name = loop {
+            let end = format!("-{index}-{}", &suffix[..5]);
+            let start = text::start(&key.name, LONGEST_NAME - end.len());
+            let name = format!("{}{end}", start.trim_end_matches(['-', '.']));
+            if self
+                .context
+                .gates
+                .runs
+                .iter()
+                .all(|run| run.name_any() != name)
+            {
+                break name;
+            }
+            suffix = digest(&json!(suffix));
+        };
+        let spec = UpdateRunSpec {
+            placement_name: key.name.clone(),
+            resource_snapshot_index: Some(index.to_string()),
+            staged_rollout_strategy_name: self.settings.strategy_name.clone(),
+            state: Some(RunState::Run),
+            failure_threshold: self.settings.failure_threshold.clone(),
+            membership_changes: None,
+        };
+        let mut run = UpdateRun::new(&name, spec).within(&key.namespace);
+        intent.write_to(&mut run);
+        let mut owner = owner_reference(&key, &picture.uid());
+        // The runs of a placement end when it is deleted, so they need not delay that.
+        owner.block_owner_deletion = None;
+        run.metadata.owner_references = Some(vec![owner]);
+        run
+    }
+
+    /// A digest of what a catch-up run would do; none if there is nothing to do.
+    fn catch_up(&self) -> Option<String> {
+        let (picture, succeeded) = (self.context.picture, self.succeeded.as_ref()?);
+        let update = |stored: &StoredBinding<'_>| {
+            let effect = picture.overrides.effect(&stored.binding.spec);
+            json!([stored.binding.metadata.uid, effect.map(Effect::variables)])
+        };
+        let mut work: Vec<_> = succeeded.lagging().map(update).collect();
+        let deselected = self.context.stored.iter().filter(|it| {
+            it.binding.spec.state == BindingState::Unscheduled
+                && !it.is_deleting()
+                && it.version.is_some()
+                && !would_hold(&picture.placement, it.binding)
+        });
+        let removals: Vec<_> = deselected
+            .map(|it| json!(it.binding.metadata.uid))
+            .collect();
+        if !removals.is_empty() && (!work.is_empty() || self.are_replacements_ready()) {
+            work.extend(removals);
+        }
+        (!work.is_empty()).then(|| digest(&json!([succeeded.snapshot, work])))
+    }
+
+    /// Whether the clusters that got their version without a run are ready, so that those they replace can be removed.
+    fn are_replacements_ready(&self) -> bool {
+        let bindings = self
+            .context
+            .stored
+            .iter()
+            .map(|it| run_binding(self.context, it));
+        let mut new = bindings.filter(|binding| {
+            let is_selected = self.facts.selected.contains(&*binding.spec.target_cluster);
+            is_selected && !binding.deleting && binding.moved_by.is_none()
+        });
+        new.all(|it| matches!(it.readiness, Readiness::Ready | Readiness::ReadyAt(_)))
+    }
+
+    /// The note while no run is active or due.
+    fn at_rest(&self) -> Note {
+        let (record, latest) = (&self.context.auto_runs, &self.progress.latest);
+        let what = if record.succeeded() != Some(latest) && self.has_work() {
+            format!(
+                "Index {} with the current overrides was not rolled out",
+                latest.index
+            )
+        } else if record.catch_up.is_some() {
+            "Some clusters could not catch up".to_owned()
+        } else if self.has_work() {
+            return Note::new(GateReason::UpToDate, "No update run is needed");
+        } else {
+            let message = "An update run starts when the placement selects objects and clusters";
+            return Note::new(GateReason::UpToDate, message);
+        };
+        let message = format!(
+            "{what}: {}. Apply another version, or create an update run to try again",
+            self.progress.last_outcome()
+        );
+        Note::new(GateReason::VersionNotRolledOut, &message)
+    }
+}
+
+fn in_progress(run: &UpdateRun, rest: &str) -> Note {
+    let index = index_used(run).map(|index| index.to_string());
+    let index = index.or_else(|| run.spec.resource_snapshot_index.clone());
+    let what = index.map_or("the latest version".to_owned(), |it| format!("index {it}"));
+    let message = format!("Update run {} rolls out {what}{rest}", run.name_any());
+    Note::new(GateReason::RunInProgress, &message)
+}
+
+/// Whether a newer version may replace a run. A user's decision to stop it always holds.
+fn is_stuck(run: &UpdateRun) -> bool {
+    let status = run.status.as_ref();
+    let progressing = status.and_then(|it| find(&it.conditions, RunCondition::Progressing));
+    run.spec.state == Some(RunState::Run)
+        && progressing.is_some_and(|it| it.reason == RunReason::UpdateRunStuck.as_str())
+}

@@ -1,0 +1,284 @@
+//! Which versions have started and succeeded, according to a placement's runs and bindings.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use kube_core::ResourceExt;
+use windlass_api::collections::StableSort;
+use windlass_api::conditions::RunCondition;
+use windlass_api::names::master_snapshot_index;
+use windlass_api::run::RunState;
+use windlass_api::scoped::UpdateRun;
+use windlass_rollout::run::{holder, is_initialized, is_over};
+use windlass_status::assignment::OverrideSnapshots;
+use windlass_status::conditions::time;
+use windlass_status::defaults::EffectiveApply;
+use windlass_status::runs::{self, clusters, index_used};
+
+use crate::overrides::OVERRIDES_BEFORE;
+use crate::planner::context::Context;
+use crate::planner::gates::auto_run_record::{
+    AutoRunRecord, Intent, RecordedVersion, Success, is_automatic, is_catch_up,
+};
+use crate::planner::gates::is_rollback;
+use crate::planner::output::RunsPlan;
+use crate::planner::runs::grace;
+use crate::planner::stored::StoredBinding;
+use crate::removal::selected;
+
+/// How many automatic runs are kept after they have ended.
+const KEPT: usize = 10;
+
+/// The runs of a placement after the steps of a plan.
+pub(super) struct Progress<'a> {
+    context: &'a Context<'a>,
+    /// The version that is on the hub now.
+    pub latest: RecordedVersion,
+    /// In the order in which they ended. Those that have not come last.
+    runs: Vec<Arc<UpdateRun>>,
+}
+
+impl<'a> Progress<'a> {
+    pub fn of(context: &'a Context<'a>, steps: &RunsPlan) -> Self {
+        let picture = context.picture;
+        let mut runs: Vec<_> = picture.runs.iter().map(|it| Arc::clone(&it.run)).collect();
+        for step in &steps.steps {
+            let run = runs
+                .iter_mut()
+                .find(|it| it.metadata.uid == step.run.metadata.uid);
+            if let Some(run) = run.filter(|it| it.status.as_ref() != Some(&step.plan.status)) {
+                Arc::make_mut(run).status = Some(step.plan.status.clone());
+            }
+        }
+        let created = picture.placement.creation_timestamp().map(|time| time.0);
+        for run in &context.gates.runs {
+            // The runs of an earlier placement of the same name don't count.
+            if run.metadata.deletion_timestamp.is_none()
+                && grace(run) >= created
+                && runs.iter().all(|it| it.metadata.uid != run.metadata.uid)
+            {
+                runs.push(Arc::clone(run));
+            }
+        }
+        runs.stable_sort_by_key(|run| {
+            let written = run.resource_version().and_then(|it| it.parse::<u64>().ok());
+            let end = ended_at(run).unwrap_or(Timestamp::MAX);
+            (end, run.creation_timestamp().map(|time| time.0), written)
+        });
+        Self {
+            context,
+            latest: RecordedVersion::latest(picture, context.latest),
+            runs,
+        }
+    }
+
+    /// The run that controls the placement, or is about to.
+    pub fn active(&self) -> Option<&UpdateRun> {
+        let open: Vec<&UpdateRun> = self.runs.iter().map(|run| &**run).collect();
+        let is_coming = |run: &&UpdateRun| {
+            !is_initialized(run) && !is_over(run) && run.spec.state == Some(RunState::Run)
+        };
+        open.iter()
+            .copied()
+            .find(is_coming)
+            .or_else(|| holder(&open))
+    }
+
+    /// The record, with everything that has happened since it was written.
+    pub fn updated(&self) -> AutoRunRecord {
+        let mut record = self.context.auto_runs.clone();
+        self.note_success(&mut record);
+        if record.started.as_ref() != Some(&self.latest.digest) {
+            self.note_start(&mut record);
+        }
+        let bindings = &self.context.picture.bindings;
+        if let Some(success) = &mut record.success {
+            if self.active().is_some_and(|run| is_rollback(run, bindings)) {
+                success.version = None;
+            }
+            // After a restore or a revert, the same version has another index.
+            let version = success.version.as_mut();
+            if let Some(version) = version.filter(|it| it.digest == self.latest.digest) {
+                version.clone_from(&self.latest);
+            }
+        }
+        record
+    }
+
+    /// Records the last run that succeeded. If there has never been one, the version that all clusters share counts.
+    fn note_success(&self, record: &mut AutoRunRecord) {
+        let Some(run) = self.last_success() else {
+            if *record == AutoRunRecord::default() {
+                record.success = self.shared_version().map(|it| self.success(None, it));
+            }
+            return;
+        };
+        let end = ended_at(run).unwrap_or(Timestamp::MIN);
+        let known = record.success.as_ref();
+        if known.is_none_or(|known| known.run != run.metadata.name && end >= known.time.0) {
+            record.success = Some(Success {
+                run: run.metadata.name.clone(),
+                time: time(end),
+                version: self.version_of(run),
+            });
+        }
+    }
+
+    /// Records the latest version if it needs no run: it has had one, or it runs already.
+    fn note_start(&self, record: &mut AutoRunRecord) {
+        let runs = || self.runs.iter().enumerate();
+        let tried = runs().rfind(|(_, run)| self.is_for_latest(run));
+        let is_undone = |at: usize| {
+            runs().skip(at + 1).any(|(_, later)| {
+                later.annotations().contains_key(OVERRIDES_BEFORE)
+                    || !is_automatic(later)
+                        && index_used(later).is_some_and(|it| it < self.latest.index)
+            })
+        };
+        if tried.is_some_and(|(at, run)| !has_succeeded(run) || is_undone(at)) {
+            record.started = Some(self.latest.digest.clone());
+        } else if self.active().is_none() && self.runs_everywhere() && self.is_trusted(record) {
+            record.started = Some(self.latest.digest.clone());
+            let run = record.success.take().and_then(|known| known.run);
+            record.success = Some(self.success(run, self.latest.clone()));
+        }
+    }
+
+    /// Whether what the clusters run may count as a success. After a failed attempt it may be that attempt's version.
+    fn is_trusted(&self, record: &AutoRunRecord) -> bool {
+        let succeeded = record.succeeded().map(|it| &it.digest);
+        let has_failed = |run: &Arc<UpdateRun>| {
+            index_used(run) == Some(self.latest.index) && is_over(run) && !has_succeeded(run)
+        };
+        succeeded == Some(&self.latest.digest)
+            || match &record.started {
+                Some(started) => succeeded == Some(started),
+                None => {
+                    self.bound().count() == self.context.selected().count()
+                        || !self.runs.iter().any(has_failed)
+                }
+            }
+    }
+
+    fn success(&self, run: Option<String>, version: RecordedVersion) -> Success {
+        Success {
+            run,
+            time: time(self.context.picture.now),
+            version: Some(version),
+        }
+    }
+
+    fn last_success(&self) -> Option<&Arc<UpdateRun>> {
+        let mut runs = self.runs.iter();
+        runs.rfind(|run| has_succeeded(run) && !is_catch_up(run))
+    }
+
+    /// The selected bindings that have a version.
+    pub fn bound(&self) -> impl Iterator<Item = &StoredBinding<'a>> {
+        self.context.selected().filter(|it| it.version.is_some())
+    }
+
+    fn runs_everywhere(&self) -> bool {
+        self.bound().next().is_some() && self.bound().all(|it| self.context.is_up_to_date(it))
+    }
+
+    /// The version of all clusters, unless a run that did not succeed has brought it.
+    fn shared_version(&self) -> Option<RecordedVersion> {
+        let picture = self.context.picture;
+        let first = &self.bound().next()?.binding.spec;
+        let name = &first.resource_snapshot_name;
+        let index = master_snapshot_index(&picture.key().name, name)?;
+        let is_shared = self
+            .bound()
+            .all(|it| it.binding.spec.resource_snapshot_name == *name)
+            && self.runs.iter().all(|run| index_used(run) != Some(index));
+        let clusters = self
+            .bound()
+            .map(|it| (it.cluster, (&it.binding.spec).into()));
+        RecordedVersion::earlier(picture, index, first.apply_strategy.as_ref(), clusters)
+            .filter(|_| is_shared)
+    }
+
+    fn version_of(&self, run: &UpdateRun) -> Option<RecordedVersion> {
+        if self.is_for_latest(run) {
+            return Some(self.latest.clone());
+        }
+        let index = index_used(run)?;
+        let intended = Intent::of(run).map(|intent| intent.version);
+        intended.filter(|it| it.index == index).or_else(|| {
+            let apply = run.status.as_ref()?.applied_strategy.as_ref();
+            let clusters = clusters(run).map(|it| (&*it.cluster_name, it.into()));
+            RecordedVersion::earlier(self.context.picture, index, apply, clusters)
+        })
+    }
+
+    /// Whether a run has started to give its clusters what the latest version would give them.
+    fn is_for_latest(&self, run: &UpdateRun) -> bool {
+        let picture = self.context.picture;
+        let applied = run
+            .status
+            .as_ref()
+            .and_then(|it| it.applied_strategy.as_ref());
+        let apply = picture.apply();
+        if index_used(run) != Some(self.latest.index)
+            || is_catch_up(run)
+            || run.spec.state.unwrap_or_default() == RunState::Initialize
+            || EffectiveApply::of(applied) != EffectiveApply::of(apply)
+        {
+            return false;
+        }
+        let specs = selected(&picture.bindings).map(|it| (&it.spec.target_cluster, &it.spec));
+        let specs: HashMap<_, _> = specs.collect();
+        clusters(run).all(|cluster| {
+            let lists = specs
+                .get(&cluster.cluster_name)
+                .map(|it| picture.overrides.lists(it));
+            lists.is_none_or(|lists| lists.as_snapshots() == OverrideSnapshots::from(cluster))
+        })
+    }
+
+    /// Why the last attempt has not left its version on the clusters.
+    pub fn last_outcome(&self) -> String {
+        let last = self.runs.iter().rfind(|run| is_over(run));
+        let is_recorded = |run: &Arc<UpdateRun>| run.metadata.uid == self.context.auto_runs.run;
+        let is_known =
+            |run: &&Arc<UpdateRun>| !is_automatic(run) || self.runs.iter().any(is_recorded);
+        let Some(run) = last.filter(is_known) else {
+            return "its update run no longer exists".to_owned();
+        };
+        let (name, status) = (run.name_any(), run.status.as_ref());
+        let end = status.and_then(|it| {
+            let succeeded = runs::find(&it.conditions, RunCondition::Succeeded);
+            succeeded.or_else(|| runs::find(&it.conditions, RunCondition::Initialized))
+        });
+        match end.filter(|_| !has_succeeded(run)) {
+            Some(end) => format!("update run {name} failed: {}", end.message),
+            None => format!("update run {name} has rolled out another version"),
+        }
+    }
+
+    /// The oldest automatic runs beyond the limit. The last success stays, because it keeps its override snapshots.
+    pub fn expired(&self) -> Vec<Arc<UpdateRun>> {
+        let success = self.last_success().map(|run| &run.metadata.uid);
+        let ended = self
+            .runs
+            .iter()
+            .filter(|run| is_automatic(run) && is_over(run));
+        let surplus = ended.clone().count().saturating_sub(KEPT);
+        let others = ended.filter(|run| Some(&run.metadata.uid) != success);
+        others.take(surplus).cloned().collect()
+    }
+}
+
+fn has_succeeded(run: &UpdateRun) -> bool {
+    let status = run.status.as_ref();
+    status.is_some_and(|status| runs::is(&status.conditions, RunCondition::Succeeded))
+}
+
+fn ended_at(run: &UpdateRun) -> Option<Timestamp> {
+    let list = &run.status.as_ref().filter(|_| is_over(run))?.conditions;
+    let end = runs::find(list, RunCondition::Succeeded);
+    let end = end.or_else(|| runs::find(list, RunCondition::Initialized))?;
+    Some(end.last_transition_time.0)
+}

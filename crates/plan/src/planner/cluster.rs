@@ -1,0 +1,271 @@
+//! The one value that a plan has for each cluster.
+
+use std::borrow::Cow;
+use std::collections::HashMap;
+
+use kube_core::ResourceExt;
+use windlass_api::binding::{BindingSpec, BindingState};
+use windlass_api::names;
+use windlass_api::snapshot::ClusterDecision;
+use windlass_render::data::only_retains;
+use windlass_status::digest::Digest;
+
+use super::bindings::on;
+use super::context::Context;
+use super::gates::hold::{Change, Hold};
+use super::stored::StoredBinding;
+use super::version::Version;
+use crate::record::{BindingRecord, Labels};
+use crate::removal::can_be_called_off;
+
+/// Everything that a plan knows and decides about one cluster.
+pub(super) struct ClusterPlan<'a> {
+    pub name: String,
+    /// Name of its binding.
+    pub binding_name: String,
+    /// Its binding before this plan, with the version and the replicas that it serves, and its last version that was
+    /// available. None if this plan creates the binding.
+    pub stored: Option<&'a StoredBinding<'a>>,
+    pub role: Role,
+    /// Why the latest policy has selected it, unless its binding already says so.
+    pub decision: Option<ClusterDecision>,
+    /// The version that it gets in this plan. See [`Self::given`].
+    pub update: Option<Update>,
+    /// Its part in moves and evictions, and its counts. What depends on its version follows from `update`.
+    pub record: BindingRecord,
+    /// What would hold back a change.
+    pub holds: Vec<Hold>,
+    /// What does hold one back.
+    pub waits_for: Vec<Hold>,
+}
+
+/// The part that a cluster has in the placement.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Role {
+    /// Its binding is being deleted, or the selection is unknown.
+    Undecided,
+    Selected,
+    /// A further copy of a slot. A rolling update counts it in addition to those that the policy asks for.
+    Extra,
+    /// It is unhealthy, and another copy does its work. A rolling update neither changes nor counts it.
+    SetAside,
+    /// As `SetAside`, but other slots run its replicas, so that its whole slot doesn't count.
+    Absent,
+    /// It is no longer selected, but stays until other clusters have its replicas.
+    Draining,
+    /// It is no longer selected, and waits for the rollout to remove it.
+    Deselected,
+    /// This plan deletes its binding.
+    Removed,
+}
+
+impl Role {
+    pub const fn is_selected(self) -> bool {
+        matches!(self, Self::Selected | Self::Extra) || self.is_set_aside()
+    }
+
+    pub const fn is_set_aside(self) -> bool {
+        matches!(self, Self::SetAside | Self::Absent)
+    }
+}
+
+/// A version that a cluster gets now.
+pub(super) struct Update {
+    pub version: Version,
+    pub origin: Origin,
+}
+
+/// Where a cluster's next version comes from.
+pub(super) enum Origin {
+    RollingUpdate(Change),
+    Run(RunOrigin),
+    /// From another copy of its slot, or from the last run that succeeded.
+    Inherited,
+}
+
+pub(super) struct RunOrigin {
+    pub uid: String,
+    pub is_rollback: bool,
+    /// The cluster's labels when the run started.
+    pub labels: Labels,
+}
+
+impl<'a> ClusterPlan<'a> {
+    fn of(stored: &'a StoredBinding<'a>) -> Self {
+        Self {
+            name: stored.cluster.to_owned(),
+            binding_name: stored.name.to_owned(),
+            stored: Some(stored),
+            role: Role::Undecided,
+            decision: None,
+            update: None,
+            record: stored.record.clone(),
+            holds: Vec::new(),
+            waits_for: Vec::new(),
+        }
+    }
+
+    /// A selected cluster that has no binding; none until the removal of its last one has finished.
+    pub fn new(context: &Context<'_>, decision: ClusterDecision) -> Option<Self> {
+        let (name, key) = (decision.cluster_name.clone(), context.picture.key());
+        // A new binding stops such a removal, and takes over the remaining objects.
+        let is_stopped = |it| can_be_called_off(it, context.picture.strategy()) || only_retains(it);
+        let ending = context.ending(&name);
+        if !ending.iter().copied().all(is_stopped) {
+            return None;
+        }
+        // Creating the same binding twice causes a conflict, and not a duplicate.
+        let mut seed = format!("{key}/{name}");
+        let binding_name = loop {
+            seed = Digest::of_bytes(seed.as_bytes()).to_string();
+            let candidate = names::binding(&key.name, &name, &seed[..8]);
+            if ending.iter().all(|it| it.name_any() != candidate) {
+                break candidate;
+            }
+        };
+        Some(Self {
+            name,
+            binding_name,
+            stored: None,
+            role: Role::Selected,
+            decision: Some(decision),
+            update: None,
+            record: BindingRecord::default(),
+            holds: Vec::new(),
+            waits_for: Vec::new(),
+        })
+    }
+
+    /// The version that it has been given before this plan.
+    pub fn had(&self) -> Option<&'a Version> {
+        self.stored?.version.as_ref()
+    }
+
+    /// The version that it has been given after this plan.
+    pub fn given(&self) -> Option<&Version> {
+        let update = self.update.as_ref();
+        update.map(|update| &update.version).or(self.had())
+    }
+
+    pub fn give(&mut self, version: Version, origin: Origin) {
+        self.update = Some(Update { version, origin });
+    }
+
+    /// Whether nothing holds back a change. If something does, the cluster now waits for it.
+    pub fn may(&mut self, change: Change) -> bool {
+        let mut is_free = true;
+        for hold in self.holds.iter().filter(|hold| hold.stops(change)) {
+            is_free = false;
+            if !self.waits_for.contains(hold) {
+                self.waits_for.push(hold.clone());
+            }
+        }
+        is_free
+    }
+
+    /// Whether it has a binding after this plan that is not being deleted.
+    pub fn stays(&self) -> bool {
+        self.role != Role::Removed && !self.stored.is_some_and(StoredBinding::is_deleting)
+    }
+
+    /// The state of its binding after this plan.
+    pub fn state(&self) -> BindingState {
+        let stored = self.stored.map(|it| &it.binding.spec.state);
+        match (self.role, stored) {
+            (Role::Draining | Role::Deselected, _) => BindingState::Unscheduled,
+            _ if self.update.is_some() => BindingState::Bound,
+            (role, Some(state))
+                if role == Role::Undecided || *state != BindingState::Unscheduled =>
+            {
+                state.clone()
+            }
+            _ if self.had().is_some() => BindingState::Bound,
+            _ => BindingState::Scheduled,
+        }
+    }
+
+    /// The spec from which its current overrides are resolved.
+    pub fn spec(&self) -> Cow<'a, BindingSpec> {
+        let stored = self.stored.map(|it| Cow::Borrowed(&it.binding.spec));
+        stored.unwrap_or_else(|| Cow::Owned(on(&self.name)))
+    }
+
+    /// The labels that the overrides of its given version see, unless those are the current ones.
+    pub fn pinned_labels(&self) -> Option<&Labels> {
+        match self.update.as_ref().map(|update| &update.origin) {
+            Some(Origin::Run(run)) => Some(self.labels_in(run)),
+            Some(_) => None,
+            None => Some(&self.stored?.pinned_labels()?.labels),
+        }
+    }
+
+    /// The labels that a run gives it. A rollback restores those from before the run.
+    pub fn labels_in<'b>(&'b self, run: &'b RunOrigin) -> &'b Labels {
+        let pinned = self.stored.and_then(StoredBinding::pinned_labels);
+        let Some(pinned) = pinned.filter(|_| run.is_rollback) else {
+            return &run.labels;
+        };
+        let is_moved = self.record.update_run.as_ref() == Some(&run.uid);
+        let before = pinned.before.as_ref().filter(|_| is_moved);
+        before.unwrap_or(&pinned.labels)
+    }
+}
+
+/// The clusters of a plan. Besides its binding, a cluster may have earlier ones that are being deleted, or a duplicate.
+/// Each of those has a value, too, so that it counts until it is gone.
+pub(crate) struct Clusters<'a> {
+    all: Vec<ClusterPlan<'a>>,
+    /// The position of each cluster's own value.
+    positions: HashMap<String, usize>,
+}
+
+impl<'a> Clusters<'a> {
+    /// If the answer to a create is lost while a cluster's last binding disappears, the next attempt uses another name.
+    /// The binding that has the cluster's objects, or else the older one, is then the cluster's own.
+    pub(super) fn of(context: &'a Context<'a>) -> Self {
+        let stored = &context.stored;
+        let rank = |at: usize| {
+            let it = &stored[at];
+            (it.version.is_none(), it.binding.creation_timestamp())
+        };
+        let mut positions = HashMap::with_capacity(stored.len());
+        for (at, it) in stored.iter().enumerate().filter(|it| !it.1.is_deleting()) {
+            let own = positions.entry(it.cluster.to_owned()).or_insert(at);
+            if *own != at && rank(at) < rank(*own) {
+                *own = at;
+            }
+        }
+        let all = stored.iter().map(ClusterPlan::of).collect();
+        Self { all, positions }
+    }
+
+    pub(super) fn add(&mut self, cluster: ClusterPlan<'a>) {
+        self.positions.insert(cluster.name.clone(), self.all.len());
+        self.all.push(cluster);
+    }
+
+    pub(super) fn get_mut(&mut self, cluster: &str) -> Option<&mut ClusterPlan<'a>> {
+        self.all.get_mut(*self.positions.get(cluster)?)
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = &ClusterPlan<'a>> + Clone {
+        self.all.iter()
+    }
+
+    pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = &mut ClusterPlan<'a>> {
+        self.all.iter_mut()
+    }
+
+    /// The values of the bindings that are not being deleted: first each cluster's own, and then the duplicates.
+    pub(super) fn split(&mut self) -> (Vec<&mut ClusterPlan<'a>>, Vec<&mut ClusterPlan<'a>>) {
+        let (mut own, mut duplicates) = (Vec::new(), Vec::new());
+        for (at, cluster) in self.all.iter_mut().enumerate() {
+            if self.positions.get(&cluster.name) == Some(&at) {
+                own.push(cluster);
+            } else if cluster.stays() {
+                duplicates.push(cluster);
+            }
+        }
+        (own, duplicates)
+    }
+}

@@ -1,0 +1,154 @@
+//! What all steps of a plan read.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use kube_core::ResourceExt;
+use windlass_aggregator::reachable::unreachable_since;
+use windlass_api::member::MemberCluster;
+use windlass_api::moves::Rebalance;
+use windlass_api::scoped::Binding;
+use windlass_gates::windows::Closed;
+use windlass_gates::{Class, Failover};
+
+use super::gates::Gates;
+use super::gates::auto_run_record::AutoRunRecord;
+use super::other_clusters::OtherClusters;
+use super::picture::Picture;
+use super::replicas;
+use super::stored::StoredBinding;
+use super::version::Versions;
+use crate::record::Labels;
+use crate::removal::is_selected;
+use crate::snapshots::LatestSnapshot;
+
+/// The input of a plan.
+#[derive(Clone, Copy)]
+pub struct Input<'a> {
+    pub picture: &'a Picture,
+    /// The class and the dependencies. If they lack a class that the placement names, no count changes and nothing moves.
+    pub gates: &'a Gates,
+    /// With these, the picture needs only the clusters that have bindings.
+    pub others: Option<&'a OtherClusters>,
+}
+
+impl<'a> Input<'a> {
+    /// The input for a picture that has the whole fleet.
+    #[must_use]
+    pub const fn new(picture: &'a Picture, gates: &'a Gates) -> Self {
+        Self {
+            picture,
+            gates,
+            others: None,
+        }
+    }
+}
+
+/// The input, and the facts that follow from it. No step changes them.
+pub(crate) struct Context<'a> {
+    /// The picture without the bindings that only retain objects.
+    pub picture: &'a Picture,
+    /// The picture with those bindings. Their names, and those that they refer to, are taken.
+    pub whole: &'a Picture,
+    pub gates: &'a Gates,
+    pub others: Option<&'a OtherClusters>,
+    pub latest: &'a LatestSnapshot,
+    /// Name of the latest policy snapshot.
+    pub policy_snapshot: &'a str,
+    /// The state of the windows, if they allow no update now.
+    pub closed: Option<Closed>,
+    /// The request for a rebalance, if it is valid.
+    pub rebalance: Option<Rebalance>,
+    pub(super) auto_runs: AutoRunRecord,
+    pub(super) versions: Versions<'a>,
+    /// The bindings of `picture`.
+    pub stored: Vec<StoredBinding<'a>>,
+    /// The bindings of `whole` that are being deleted, by cluster.
+    ending: HashMap<&'a str, Vec<&'a Binding>>,
+    members: HashMap<&'a str, &'a MemberCluster>,
+}
+
+impl<'a> Context<'a> {
+    /// `active` is the result of [`super::retention::active`].
+    pub fn new(
+        input: Input<'a>,
+        active: &'a Picture,
+        latest: &'a LatestSnapshot,
+        policy_snapshot: &'a str,
+    ) -> Self {
+        let versions = Versions::new(active, latest);
+        let read = |binding| StoredBinding::of(active, &versions, binding);
+        let named = |it: &'a Arc<MemberCluster>| Some((it.metadata.name.as_deref()?, &**it));
+        let mut ending: HashMap<&str, Vec<&Binding>> = HashMap::new();
+        for binding in &input.picture.bindings {
+            if binding.metadata.deletion_timestamp.is_some() {
+                let cluster = &*binding.spec.target_cluster;
+                ending.entry(cluster).or_default().push(binding);
+            }
+        }
+        Self {
+            picture: active,
+            whole: input.picture,
+            gates: input.gates,
+            others: input.others,
+            latest,
+            policy_snapshot,
+            closed: input.gates.closed(active.now),
+            rebalance: Rebalance::of(&active.placement).and_then(Result::ok),
+            auto_runs: AutoRunRecord::of(&active.placement),
+            stored: active.bindings.iter().map(read).collect(),
+            versions,
+            ending,
+            members: active.clusters.iter().filter_map(named).collect(),
+        }
+    }
+
+    pub(super) fn member(&self, cluster: &str) -> Option<&'a MemberCluster> {
+        self.members.get(cluster).copied()
+    }
+
+    pub(super) fn labels(&self, cluster: &str) -> &'a Labels {
+        static NONE: Labels = Labels::new();
+        self.member(cluster).map_or(&NONE, ResourceExt::labels)
+    }
+
+    /// Whether a cluster is in the fleet, and not unhealthy.
+    pub(super) fn is_healthy(&self, cluster: &str) -> bool {
+        let member = self.member(cluster);
+        member.is_some_and(|it| unreachable_since(it).is_none())
+    }
+
+    /// Whether a cluster is leaving the fleet, or has left it.
+    pub(super) fn is_leaving(&self, cluster: &str) -> bool {
+        match self.member(cluster) {
+            Some(member) => member.metadata.deletion_timestamp.is_some(),
+            None => !self.picture.unreadable.contains(cluster),
+        }
+    }
+
+    /// The bindings of a cluster that are being deleted.
+    pub(super) fn ending(&self, cluster: &str) -> &[&'a Binding] {
+        self.ending.get(cluster).map_or(&[], Vec::as_slice)
+    }
+
+    /// The bindings that are neither unscheduled nor being deleted.
+    pub(super) fn selected(&self) -> impl Iterator<Item = &StoredBinding<'a>> + Clone {
+        self.stored.iter().filter(|it| is_selected(it.binding))
+    }
+
+    /// Whether a binding asks for the latest snapshot, with the current overrides, labels and apply strategy.
+    pub(super) fn is_up_to_date(&self, stored: &StoredBinding<'_>) -> bool {
+        stored.version == Some(self.versions.latest(&stored.binding.spec))
+    }
+
+    /// The failover settings of the class.
+    pub(super) fn failover(&self) -> Option<&'a Failover> {
+        self.gates.class().and_then(Class::failover)
+    }
+
+    /// Whether a binding that is to be removed must stay until other clusters have its replicas.
+    pub(super) fn keeps_replicas(&self, stored: &StoredBinding<'_>) -> bool {
+        replicas::are_needed(self.gates, stored.binding)
+            && !replicas::asks_for_no_cluster(self.picture)
+    }
+}

@@ -1,0 +1,292 @@
+//! Divides the replicas of workloads among the bindings of a placement (docs/reference/replicas.md).
+//!
+//! Counts change without regard to rollouts, windows and approvals. For each workload, the first matching row applies:
+//!
+//! | binding | its count |
+//! |---|---|
+//! | the workload or its total is unknown, or the class has a problem | stays |
+//! | an override deletes the workload | none |
+//! | has no version, in the placement's first rollout | none; its share is kept free |
+//! | has no version, and was selected later | none; the others keep everything |
+//! | its version lacks the workload, or its annotation | none; its share is kept free |
+//! | the class no longer has `replicas` | stays until the binding gets the latest version |
+//! | deselected, evicted, or a move removes it | goes to 0 as the others become available |
+//! | failed over | stays; the others divide the total |
+//! | unhealthy | stays; the others divide the rest |
+//! | any other | grows to its share at once, and shrinks as the others become available |
+//!
+//! A workload that only earlier versions divide keeps its last total (`former`).
+
+mod counts;
+mod divided_versions;
+mod former;
+mod parties;
+mod summary;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use windlass_api::class::{CLASS, class_of};
+use windlass_api::collections::CollectMap;
+use windlass_api::division::{DEFAULT_PATH, DIVIDE_REPLICAS, Share, Shares};
+use windlass_render::ObjectId;
+use windlass_scheduler::division::Rules;
+
+use self::counts::{Count, Role, Seat};
+use self::divided_versions::DividedVersions;
+use self::parties::Party;
+use self::summary::Finding;
+use super::context::Context;
+use super::draft::Draft;
+use super::gates::division_report::{DivisionReport, Reason};
+use super::gates::hold::Hold;
+use super::output::sooner;
+use super::replicas;
+use crate::shares::key_of;
+use crate::workloads::{Workload, Workloads, any_asks};
+
+/// The shares of one binding, by workload.
+type ShareByWorkload = BTreeMap<String, Share>;
+
+/// Gives each cluster its counts.
+pub(super) fn divide<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
+    let (picture, class) = (context.picture, context.gates.class());
+    let replicas = class.and_then(|class| class.spec().replicas.as_ref());
+    let has_counts = context.stored.iter().any(|it| it.record.replicas.is_some());
+    let workloads = replicas::workloads(context.gates).filter(|_| picture.unselected.is_none());
+    draft.gates.report.division = if replicas.is_none() && !has_counts {
+        without_rules(context)
+    } else if context.gates.class.is_none() && class_of(&*picture.placement).is_some() {
+        // The user of a command may not read the class. That does not end the division.
+        DivisionReport::default()
+    } else if let Some(workloads) = workloads {
+        // A class with an invalid selector can't be used, so it has no rules here.
+        let rules = replicas.and_then(|replicas| Rules::new(replicas).ok());
+        with_workloads(context, draft, workloads, rules.as_ref())
+    } else {
+        hold_uncounted(context, draft);
+        let why = match context.gates.class_problem() {
+            Some(_) => "The replica counts stay until the class can be used; see ClassReady",
+            None => "The replica counts stay until the hub knows the selected workloads",
+        };
+        DivisionReport::new(Reason::CountsKept, why)
+    };
+}
+
+fn with_workloads(
+    context: &Context<'_>,
+    draft: &mut Draft<'_>,
+    all: &Workloads,
+    rules: Option<&Rules<'_>>,
+) -> DivisionReport {
+    let parties = parties::of(context, &draft.clusters, rules);
+    let mut versions = DividedVersions::new(context, &all.divided, &parties);
+    let former = rules.map(|_| former::of(all, &parties, &mut versions));
+    let former = former.unwrap_or_default();
+    let mut division = Division::new(context, all, &former, &parties, versions);
+    let mut findings: Vec<Finding> = all.refused.iter().map(Finding::of_refused).collect();
+    for workload in &all.divided {
+        findings.push(division.divide(workload));
+        // One binding remembers the total, so that scaling doesn't rewrite all.
+        if let Some(share) = division.shares_of(workload).next() {
+            share.total = Some(workload.total);
+        }
+    }
+    for workload in &former {
+        division.divide(workload);
+        division
+            .shares_of(workload)
+            .for_each(|it| it.total = Some(workload.total));
+    }
+    let report = match (
+        summary::of(&findings),
+        context.gates.class().filter(|_| rules.is_some()),
+    ) {
+        (Some((reason, message)), _) => DivisionReport::new(reason, &message),
+        (None, Some(class)) => {
+            let why = format!(
+                "PlacementClass {} has replicas, but no selected workload has the annotation {DIVIDE_REPLICAS}: \"true\"",
+                class.name()
+            );
+            DivisionReport::new(Reason::NoWorkload, &why)
+        }
+        (None, None) => DivisionReport::default(),
+    };
+    let available_at = parties.iter().filter_map(Party::available_at).min();
+    let (missing, records) = (division.versions.missing.take(), division.records());
+    for (cluster, record) in draft
+        .clusters
+        .iter_mut()
+        .filter(|it| it.stays())
+        .zip(records)
+    {
+        cluster.record.replicas = record.map(Ok);
+    }
+    draft.need_content(missing);
+    draft.gates.wake_at = sooner(draft.gates.wake_at, available_at);
+    draft.continues |= !former.is_empty() || report.reason() == Some(Reason::Moving);
+    report
+}
+
+/// Reports workloads that ask for division, although the placement has no rules for it.
+fn without_rules(context: &Context<'_>) -> DivisionReport {
+    let has_no_class = class_of(&*context.picture.placement).is_none();
+    if !(has_no_class || context.gates.class().is_some()) || !any_asks(&context.picture.manifests) {
+        return DivisionReport::default();
+    }
+    let why = format!(
+        "A selected workload has the annotation {DIVIDE_REPLICAS}, but each cluster runs all its replicas; name a \
+         PlacementClass with spec.replicas in the placement's annotation {CLASS}"
+    );
+    DivisionReport::new(Reason::NoRules, &why)
+}
+
+/// Keeps an update run from giving a cluster a divided workload while no count can be computed. The cluster would run
+/// the snapshot's total.
+fn hold_uncounted(context: &Context<'_>, draft: &mut Draft<'_>) {
+    let parties = parties::of(context, &draft.clusters, None);
+    let mut versions = DividedVersions::new(context, &[], &parties);
+    let is_held = |it| Party::has_binding(it) && it.changes_version() && versions.lacks_count(it);
+    let held = Vec::from_iter(parties.iter().map(is_held));
+    let missing = versions.missing;
+    for (cluster, is_held) in draft.clusters.iter_mut().filter(|it| it.stays()).zip(held) {
+        if is_held {
+            cluster.update = None;
+            cluster.waits_for.push(Hold::Count);
+        }
+    }
+    draft.need_content(missing);
+}
+
+/// The next shares of all parties, workload by workload.
+struct Division<'a> {
+    context: &'a Context<'a>,
+    parties: &'a [Party<'a>],
+    versions: DividedVersions<'a>,
+    /// The next shares of each party.
+    next: Vec<ShareByWorkload>,
+    has_workloads: bool,
+    /// Whether no party has a share yet.
+    is_first: bool,
+}
+
+impl<'a> Division<'a> {
+    /// Starts with the shares that stay as they are.
+    fn new(
+        context: &'a Context<'a>,
+        all: &Workloads,
+        former: &[Workload],
+        parties: &'a [Party<'a>],
+        mut versions: DividedVersions<'a>,
+    ) -> Self {
+        let is_divided = |key: &String| all.divided.iter().chain(former).any(|it| it.key == *key);
+        let mut next = Vec::new();
+        for party in parties {
+            let stored = party.stored.iter().flat_map(|it| &it.workloads);
+            let kept = stored.filter(|(key, _)| {
+                all.unknown.contains(*key) || !is_divided(key) && versions.divides(party, key)
+            });
+            next.push(
+                kept.map(|(key, share)| (key.clone(), share.clone()))
+                    .collect_map(),
+            );
+        }
+        let mut stored = parties.iter().filter_map(|party| party.stored);
+        Self {
+            context,
+            parties,
+            versions,
+            next,
+            has_workloads: all.divided.len() + former.len() > 0,
+            is_first: stored.all(|record| record.workloads.is_empty()),
+        }
+    }
+
+    /// In the first rollout, an empty record reserves the share of a binding without a version.
+    fn reserves(&self, party: &Party<'_>) -> bool {
+        party.snapshot().is_none()
+            && self.has_workloads
+            && (self.is_first || party.stored.is_some())
+    }
+
+    /// Adds the next shares of one workload.
+    fn divide(&mut self, workload: &Workload) -> Finding {
+        let (key, picture) = (&workload.key, self.context.picture);
+        let id = std::cell::LazyCell::new(|| {
+            let manifest = picture.manifests.iter().find(|it| key_of(&it.id) == *key);
+            manifest.map(|manifest| ObjectId::of(&manifest.object))
+        });
+        let (mut seats, mut positions, mut newcomers) = (Vec::new(), Vec::new(), Vec::new());
+        let mut is_gradual = false;
+        for (at, party) in self.parties.iter().enumerate() {
+            if party.has_overrides() && id.is_some_and(|id| party.leaves_out(picture, &id)) {
+                continue;
+            }
+            let (role, count) = match party.role {
+                role if self.versions.divides(party, key) => (role, party.count(key)),
+                Role::Outgoing { .. } | Role::FailedOver => continue,
+                _ if self.reserves(party) || party.snapshot().is_some() => (Role::Reserved, None),
+                _ => {
+                    newcomers.push(party.cluster());
+                    continue;
+                }
+            };
+            // A report of differences runs nothing, so there is nothing to wait for.
+            is_gradual |= role != Role::Reserved && !party.reports_diff();
+            seats.push(Seat {
+                cluster: party.cluster(),
+                role,
+                quota: party.quota,
+                count,
+                target: 0,
+            });
+            positions.push(at);
+        }
+        let no_room = counts::step(key, workload.total, &mut seats, is_gradual);
+        for (seat, at) in seats.iter().zip(positions) {
+            self.next[at].extend(
+                seat.count
+                    .map(|count| (key.clone(), share(workload, count))),
+            );
+        }
+        Finding::of(workload, &seats, no_room, &newcomers)
+    }
+
+    fn shares_of(&mut self, workload: &Workload) -> impl Iterator<Item = &mut Share> {
+        self.next
+            .iter_mut()
+            .filter_map(|it| it.get_mut(&workload.key))
+    }
+
+    /// The next record of each party.
+    fn records(mut self) -> Vec<Option<Shares>> {
+        let all = self.parties.iter().zip(std::mem::take(&mut self.next));
+        all.map(|(party, next)| {
+            (self.reserves(party) || !next.is_empty()).then(|| record(party, next))
+        })
+        .collect()
+    }
+}
+
+fn share(workload: &Workload, count: Count) -> Share {
+    let mut share = Share::default();
+    share.count = count.all;
+    share.path = (workload.path != DEFAULT_PATH).then(|| workload.path.clone());
+    share.from = (count.pending() > 0).then_some(count.settled);
+    share
+}
+
+/// The record with these shares. Its serial increases if the cluster gets anything else.
+fn record(party: &Party<'_>, next: ShareByWorkload) -> Shares {
+    fn delivered(all: &ShareByWorkload) -> impl Iterator<Item = (&String, u32, &Option<String>)> {
+        all.iter()
+            .map(|(key, share)| (key, share.count, &share.path))
+    }
+    let mut record = Shares::default();
+    let stored = party.stored.unwrap_or(&record);
+    let differs = delivered(&stored.workloads).ne(delivered(&next));
+    record.serial = stored.serial.wrapping_add(differs.into());
+    record.workloads = next;
+    record
+}

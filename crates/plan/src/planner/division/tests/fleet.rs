@@ -1,0 +1,277 @@
+//! A placement whose plans are carried out in memory.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use kube_core::ResourceExt;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use windlass_api::division::{DIVIDE_REPLICAS, Shares};
+use windlass_api::placement::PlacementStatus;
+use windlass_api::scoped::Binding;
+use windlass_gates::{Class, Problem};
+use windlass_render::manifest::Manifest;
+use windlass_status::conditions::find;
+use windlass_status::digest::Digest;
+
+use crate::content::{Content, hashes_of};
+use crate::placement::plan::{Missing, PlacementPlan, plan_gated};
+use crate::planner::bindings::digest_of;
+use crate::planner::forecast::add_snapshots;
+use crate::planner::gates::Gates;
+use crate::planner::picture::Picture;
+use crate::workloads::{Scale, Workloads};
+
+const NOW: Timestamp = Timestamp::constant(1_750_000_000, 0);
+const NAMES: [&str; 4] = ["a", "b", "c", "d"];
+
+pub fn parse<T: DeserializeOwned>(value: Value) -> T {
+    serde_json::from_value(value).unwrap()
+}
+
+fn condition(type_: &str, reason: &str, generation: Option<i64>) -> Value {
+    json!({"type": type_, "status": "True", "reason": reason, "message": "", "lastTransitionTime": NOW,
+        "observedGeneration": generation})
+}
+
+pub struct Fleet {
+    pub picture: Picture,
+    /// The spec of the class; null if the class is missing.
+    pub class: Value,
+    pub total: u32,
+    pub image: u32,
+    /// The value of the annotation that asks for division.
+    pub annotation: &'static str,
+    pub is_autoscaled: bool,
+    pub knows_workloads: bool,
+    pub omits_evictions: bool,
+    /// Clusters that don't become available.
+    pub stuck: BTreeSet<&'static str>,
+    /// Number of writes of bindings.
+    pub writes: usize,
+    contents: BTreeMap<String, Arc<Content>>,
+}
+
+impl Fleet {
+    /// A new placement that selects all clusters. They have these weights.
+    pub fn new(weights: &[u32], total: u32) -> Self {
+        let conditions = ["Joined", "Healthy"].map(|type_| condition(type_, "R", None));
+        let cluster = |name: &&str| {
+            Arc::new(parse(
+                json!({"metadata": {"name": name, "labels": {"name": name}},
+                "spec": {"identity": {"kind": "User", "name": "x"}}, "status": {"conditions": conditions,
+                "agentStatus": [{"type": "MemberAgent", "lastReceivedHeartbeat": NOW, "conditions": conditions}]}}),
+            ))
+        };
+        let rule = |(name, weight)| json!({"labelSelector": {"matchLabels": {"name": name}}, "weight": weight});
+        let rules: Vec<Value> = NAMES.iter().zip(weights).map(rule).collect();
+        let placement = json!({"metadata": {"name": "web", "uid": "u", "generation": 1}, "spec": {
+            "resourceSelectors": [], "strategy": {"rollingUpdate": {"maxUnavailable": 1, "maxSurge": 4}}}});
+        Self {
+            picture: Picture {
+                clusters: NAMES[..weights.len()].iter().map(cluster).collect(),
+                ..Picture::of(Arc::new(parse(placement)), NOW)
+            },
+            class: json!({"replicas": {"clusters": rules}}),
+            total,
+            image: 1,
+            annotation: "true",
+            is_autoscaled: false,
+            knows_workloads: true,
+            omits_evictions: false,
+            stuck: BTreeSet::new(),
+            writes: 0,
+            contents: BTreeMap::new(),
+        }
+    }
+
+    pub fn settled(weights: &[u32], total: u32) -> Self {
+        let mut fleet = Self::new(weights, total);
+        fleet.settle();
+        fleet
+    }
+
+    fn rule(&mut self, cluster: &str) -> &mut Value {
+        let at = NAMES.iter().position(|name| *name == cluster).unwrap();
+        &mut self.class["replicas"]["clusters"][at]
+    }
+
+    pub fn weigh(&mut self, cluster: &str, weight: u32) {
+        self.rule(cluster)["weight"] = json!(weight);
+    }
+
+    pub fn limit(&mut self, cluster: &str, max: u32) {
+        self.rule(cluster)["max"] = json!(max);
+    }
+
+    pub fn select(&mut self, clusters: &[&str]) {
+        let placement = Arc::make_mut(&mut self.picture.placement);
+        let names = json!([{"key": "name", "operator": "In", "values": clusters}]);
+        let terms =
+            json!({"clusterSelectorTerms": [{"labelSelector": {"matchExpressions": names}}]});
+        placement.spec.policy = Some(parse(json!({"placementType": "PickAll",
+            "affinity": {"clusterAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}}})));
+        placement.metadata.generation = placement.metadata.generation.map(|it| it + 1);
+    }
+
+    pub fn set_ill(&mut self, cluster: &str, is_ill: bool) {
+        match is_ill {
+            true => self.picture.unreachable.insert(cluster.to_owned()),
+            false => self.picture.unreachable.remove(cluster),
+        };
+    }
+
+    pub fn binding(&mut self, cluster: &str) -> &mut Binding {
+        let mut all = self.picture.bindings.iter_mut();
+        Arc::make_mut(all.find(|it| it.spec.target_cluster == cluster).unwrap())
+    }
+
+    pub fn annotate(&mut self, cluster: &str, key: &str, value: Option<&str>) {
+        let annotations = self.binding(cluster).annotations_mut();
+        annotations.remove(key);
+        annotations.extend(value.map(|value| (key.to_owned(), value.to_owned())));
+    }
+
+    fn gates(&mut self) -> Gates {
+        let metadata = json!({"namespace": "shop", "name": "web", "annotations": {DIVIDE_REPLICAS: self.annotation}});
+        let web = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata,
+            "spec": {"replicas": self.total, "image": self.image}});
+        let autoscaler = json!({"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler",
+            "metadata": {"namespace": "shop", "name": "web"},
+            "spec": {"scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}}});
+        let objects = [Some(web), self.is_autoscaled.then_some(autoscaler)];
+        let manifests = objects.into_iter().flatten().map(Manifest::of_snapshot);
+        let picture = &mut self.picture;
+        picture.manifests = manifests.map(Arc::new).collect();
+        picture.hash = Digest::of_json(&json!([self.image, self.annotation, self.is_autoscaled]));
+        let workloads = Workloads::of(&picture.placement, &picture.manifests, &|_| Scale::Absent);
+        let class = match &self.class {
+            Value::Null => Err(Problem::class_invalid("c", "it is missing")),
+            spec => Class::new(Arc::new(parse(
+                json!({"metadata": {"name": "c"}, "spec": spec}),
+            ))),
+        };
+        Gates {
+            class: Some(class.map(Arc::new)),
+            workloads: self.knows_workloads.then(|| Arc::new(workloads)),
+            omits_evictions: self.omits_evictions,
+            ..Gates::default()
+        }
+    }
+
+    /// Carries out one plan. Deleted bindings disappear at once.
+    pub fn step(&mut self) -> PlacementPlan {
+        let gates = self.gates();
+        let picture = &mut self.picture;
+        picture.contents.clear();
+        let plan = loop {
+            let plan = plan_gated(picture, None, &gates).0;
+            let Some(Missing::Content(name)) = plan.missing else {
+                break plan;
+            };
+            let content = self.contents.get(&name).cloned();
+            picture.contents.insert(name, content);
+        };
+        let content = || Content {
+            placement: picture.key(),
+            name: plan.latest.name.clone(),
+            index: plan.latest.index,
+            hash: plan.latest.hash.clone(),
+            hashes: hashes_of(&[]),
+            manifests: picture.manifests.clone().into(),
+            selected: Vec::new(),
+            problems: Vec::new(),
+        };
+        let known = self.contents.entry(plan.latest.name.clone());
+        known.or_insert_with(|| Arc::new(content()));
+        add_snapshots(picture, &plan);
+        let writes = &plan.bindings;
+        self.writes += writes.create.len() + writes.replace.len() + writes.delete.len();
+        picture.bindings = writes.after(&picture.bindings, NOW);
+        picture
+            .bindings
+            .retain(|it| it.metadata.deletion_timestamp.is_none());
+        for binding in &mut picture.bindings {
+            Arc::make_mut(binding).metadata.uid = Some(binding.name_any());
+        }
+        Arc::make_mut(&mut picture.placement)
+            .status
+            .clone_from(&plan.status);
+        plan
+    }
+
+    /// The clusters report that they are available, unless they are stuck or ill.
+    pub fn report(&mut self) {
+        let picture = &mut self.picture;
+        let latest = picture.groups.newest().unwrap();
+        for binding in &mut picture.bindings {
+            let cluster = binding.spec.target_cluster.as_str();
+            let digest = digest_of(binding, &picture.groups, &latest, &picture.overrides);
+            if digest.is_none()
+                || self.stuck.contains(cluster)
+                || picture.unreachable.contains(cluster)
+            {
+                continue;
+            }
+            let stages = [
+                "RolloutStarted",
+                "Overridden",
+                "WorkSynchronized",
+                "Applied",
+                "Available",
+            ];
+            let conditions = stages.map(|it| condition(it, "R", binding.metadata.generation));
+            let status = json!({"conditions": conditions, "observedDigest": digest,
+                "observedResourceSnapshotName": binding.spec.resource_snapshot_name});
+            Arc::make_mut(binding).status = Some(parse(status));
+        }
+    }
+
+    /// Plans and reports until nothing is written. Returns the counts after each plan that changed them.
+    pub fn settle(&mut self) -> Vec<String> {
+        let (before, mut all) = (self.counts(), Vec::new());
+        let mut idle = 0;
+        for _ in 0..30 {
+            idle = if self.step().bindings.is_empty() {
+                idle + 1
+            } else {
+                0
+            };
+            all.push(self.counts());
+            if idle == 2 {
+                all.dedup();
+                if all.len() > 1 && all[0] == before {
+                    all.remove(0);
+                }
+                return all;
+            }
+            self.report();
+        }
+        panic!("it does not come to rest: {all:?}");
+    }
+
+    pub fn counts(&self) -> String {
+        let count = |name: &&str| {
+            let mut bindings = self.picture.bindings.iter();
+            let Some(binding) = bindings.find(|it| it.spec.target_cluster == *name) else {
+                return ".".to_owned();
+            };
+            let record = Shares::of(binding).and_then(Result::ok);
+            let share = record.and_then(|record| record.workloads.into_values().next());
+            share.map_or("-".to_owned(), |share| share.count.to_string())
+        };
+        let names = NAMES[..self.picture.clusters.len()].iter();
+        Vec::from_iter(names.map(count)).join("/")
+    }
+
+    pub fn status(&self) -> &PlacementStatus {
+        self.picture.placement.status.as_ref().unwrap()
+    }
+
+    /// The status, reason and message of a condition of the placement; empty if it is missing.
+    pub fn condition(&self, type_: &str) -> (&str, &str, &str) {
+        let found = find(self.status().conditions.as_deref().unwrap(), type_);
+        found.map_or(("", "", ""), |it| (&it.status, &it.reason, &it.message))
+    }
+}

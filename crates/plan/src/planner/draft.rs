@@ -1,0 +1,52 @@
+//! A plan while its steps refine it.
+
+use jiff::Timestamp;
+use windlass_scheduler::Schedule;
+
+use super::cluster::Clusters;
+use super::context::Context;
+use super::gates::GatePlan;
+use super::output::{Missing, RunsPlan};
+
+/// What the steps have decided so far.
+pub(crate) struct Draft<'a> {
+    pub clusters: Clusters<'a>,
+    /// Why each cluster is selected or not. It is empty while the selection is unknown.
+    pub schedule: Schedule,
+    pub runs: RunsPlan,
+    pub gates: GatePlan,
+    /// When a rolling update can continue even if nothing changes.
+    pub wake_at: Option<Timestamp>,
+    /// Whether to plan again after any write of a binding. A write that changes no cluster causes no status, which
+    /// would trigger the next plan.
+    pub continues: bool,
+    /// The first fact that a step needs, and that the picture lacks.
+    pub missing: Option<Missing>,
+}
+
+impl<'a> Draft<'a> {
+    /// A draft that changes nothing.
+    pub fn of(context: &'a Context<'a>) -> Self {
+        Self {
+            clusters: Clusters::of(context),
+            schedule: Schedule {
+                selected: Vec::new(),
+                unselected: Vec::new(),
+                fulfilled: true,
+                message: String::new(),
+                wake_at: None,
+                trouble: Vec::new(),
+            },
+            runs: RunsPlan::default(),
+            gates: GatePlan::default(),
+            wake_at: None,
+            continues: false,
+            missing: None,
+        }
+    }
+
+    /// Asks for the content of a snapshot, if one is named.
+    pub(super) fn need_content(&mut self, snapshot: Option<String>) {
+        self.missing = self.missing.take().or(snapshot.map(Missing::Content));
+    }
+}

@@ -1,0 +1,175 @@
+//! The plan for one placement: a pure function from its [`Input`] to everything that must be written. The hub carries
+//! it out in its order, and previews and `windlass wait` compare it with what exists.
+//!
+//! If a write fails, the hub adds that to the picture, and asks for a new plan.
+
+use std::borrow::Cow;
+
+use windlass_aggregator::Scheduling;
+use windlass_aggregator::readiness::Readiness;
+use windlass_aggregator::summary::Summary;
+use windlass_api::placement::PlacementStatus;
+use windlass_rollout::EvictionPlan;
+use windlass_scheduler::Schedule;
+
+use super::bindings::BindingPlan;
+use super::context::{Context, Input};
+use super::draft::Draft;
+use super::gates::GatePlan;
+use super::gates::report::Report;
+use super::output::{Missing, PlacementPlan};
+use super::picture::{Picture, Writes};
+use super::policy::PolicyPlan;
+use super::resource_snapshots::{self, SnapshotPlan};
+use super::steps::{STEPS, Step};
+use super::{evictions, holds, policy, readiness, retention, scheduling, status, summary, writes};
+use crate::selection::error::SelectError;
+use crate::snapshots::LatestSnapshot;
+
+/// Everything to write for a placement.
+#[derive(Debug)]
+pub struct Plan {
+    pub placement: PlacementPlan,
+    /// The writes for its class, and what its moves ask for.
+    pub gates: GatePlan,
+}
+
+/// Plans all writes for a placement.
+#[must_use]
+pub fn plan(input: Input<'_>) -> Plan {
+    let mut plan = decide(input, STEPS);
+    // During a large rollout most reconciles end here, so they don't copy the picture.
+    if input.picture.status_waits && input.picture.evictions.all.is_empty() {
+        return plan;
+    }
+    let (placement, report) = (&mut plan.placement, &mut plan.gates.report);
+    report.retained = retention::message(&input.picture.bindings);
+    let active = retention::active(input.picture);
+    let after = after(&active, &placement.bindings);
+    placement.evictions = evictions::plan(&after, input.gates, &placement.latest);
+    if !after.status_waits
+        && let Some(draft) = status_of(&after, placement, report)
+    {
+        let missing = draft.missing.map(Missing::Content);
+        placement.missing = placement.missing.take().or(missing);
+        placement.status = Some(draft.status);
+    }
+    plan
+}
+
+/// Takes the steps. The result has neither the status nor the verdicts on evictions.
+pub(crate) fn decide(input: Input<'_>, steps: &[Step]) -> Plan {
+    let (snapshots, latest) = next_snapshot(input.picture);
+    let is_decided = input.picture.unselected.is_none();
+    let mut policy = match is_decided {
+        true => policy::plan(input.picture),
+        false => PolicyPlan::default(),
+    };
+    let active = retention::active(input.picture);
+    let context = Context::new(input, &active, &latest, &policy.latest);
+    let mut draft = Draft::of(&context);
+    for step in steps {
+        step(&context, &mut draft);
+    }
+    holds::report(&context, &mut draft);
+    let bindings = writes::bindings(&context, &draft);
+    let Draft {
+        schedule,
+        runs,
+        gates,
+        missing,
+        ..
+    } = draft;
+    policy.status = is_decided.then(|| policy::decisions(&active, &policy, &schedule));
+    let placement = PlacementPlan {
+        snapshots,
+        latest,
+        policy,
+        schedule,
+        runs,
+        bindings,
+        status: None,
+        evictions: EvictionPlan::default(),
+        missing,
+    };
+    Plan { placement, gates }
+}
+
+/// What the selectors and the policy of a placement ask for. No class changes that.
+#[derive(Debug)]
+pub struct Goal {
+    /// The resource snapshot that is the latest after the next plan.
+    pub latest: LatestSnapshot,
+    /// Whether that plan creates it.
+    pub is_new: bool,
+    /// The clusters that the scheduler selects, before any move.
+    pub schedule: Schedule,
+}
+
+impl Goal {
+    #[must_use]
+    pub fn of(picture: &Picture) -> Self {
+        let (snapshots, latest) = next_snapshot(picture);
+        Self {
+            latest,
+            is_new: snapshots.is_some_and(|it| !it.create.is_empty()),
+            schedule: scheduling::select(picture, &policy::plan(picture).latest),
+        }
+    }
+}
+
+/// The resource snapshots to write, and the latest one after that.
+fn next_snapshot(picture: &Picture) -> (Option<SnapshotPlan>, LatestSnapshot) {
+    if picture.unselected.is_some() {
+        return (None, picture.groups.newest().unwrap_or_default());
+    }
+    let plan = resource_snapshots::plan(picture);
+    if picture.snapshot_waits
+        && !plan.create.is_empty()
+        && let Some(latest) = picture.groups.newest()
+    {
+        return (None, latest);
+    }
+    let latest = plan.latest.clone();
+    (Some(plan), latest)
+}
+
+/// The summary of the rollout after the writes of a plan.
+#[must_use]
+pub fn summary_after(picture: &Picture, plan: &PlacementPlan) -> Summary {
+    let after = after(picture, &plan.bindings);
+    let outdated = summary::outdated(&after, &plan.latest, &plan.bindings.held);
+    summary::of(&after, &plan.latest, &outdated)
+}
+
+/// The readiness after the writes of a plan. Unlike the status, it exists in every status form.
+#[must_use]
+pub fn readiness_after(picture: &Picture, plan: &PlacementPlan, gates: &GatePlan) -> Readiness {
+    let none = PlacementStatus::default();
+    let status = plan.status.as_ref().unwrap_or(&none);
+    readiness::of_plan(&after(picture, &plan.bindings), plan, &gates.report, status)
+}
+
+/// The picture after the writes of bindings.
+fn after<'a>(picture: &'a Picture, plan: &BindingPlan) -> Cow<'a, Picture> {
+    if plan.is_empty() || picture.writes != Writes::Expected {
+        return Cow::Borrowed(picture);
+    }
+    Cow::Owned(Picture {
+        bindings: plan.after(&picture.bindings, picture.now),
+        ..picture.clone()
+    })
+}
+
+/// The status after the writes; none if there is nothing to report yet.
+fn status_of(after: &Picture, plan: &PlacementPlan, gates: &Report) -> Option<status::StatusDraft> {
+    let scheduling = match &after.unselected {
+        None => return Some(status::decided(after, plan, gates)),
+        Some(SelectError::Pending(_)) => return None,
+        Some(SelectError::User(message)) => Scheduling::InvalidSelectors(message),
+        Some(SelectError::Unwritten(message) | SelectError::Api { message, .. }) => {
+            Scheduling::Undecided(message)
+        }
+    };
+    Some(status::undecided(after, scheduling, plan, gates))
+}

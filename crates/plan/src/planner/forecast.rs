@@ -1,0 +1,327 @@
+//! What the gates of a placement would do with a change. A preview shows this.
+//!
+//! The hub needs several plans before it starts an automatic run: it writes snapshots and bindings, then the record.
+//! [`settle`] takes these steps on a copy of the picture.
+
+mod run;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use kube_core::ResourceExt;
+use serde::Serialize;
+use windlass_api::class::{AUTO_RUN_RECORD, GateReason, class_of};
+use windlass_api::collections::StableSort;
+use windlass_api::moves::REBALANCE;
+use windlass_api::scoped::Binding;
+use windlass_api::{Time, names, text};
+use windlass_gates::Problem;
+
+pub use self::run::{Check, Run, Stage};
+use super::context::{Context, Input};
+use super::entry::{Plan, decide, plan};
+use super::gates::hold::{Change, Held};
+use super::gates::report::Note;
+use super::gates::{GatePlan, Gates, Source};
+use super::output::PlacementPlan;
+use super::picture::Picture;
+use super::retention;
+use super::steps::ROLLOUT;
+use crate::brake::Brake;
+use crate::record::{FAILED_OVER, MOVES_TO, REPLACES, REPLICAS};
+use crate::removal::selected;
+use crate::snapshots::{Groups, meta_of};
+
+/// Maximum number of records in a row. One admits a run, and one notes what has started and succeeded.
+const RECORDS: usize = 4;
+
+/// What the class and the dependencies of a placement would do.
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Forecast {
+    /// The class, if the placement can use it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub class: Option<UsedClass>,
+    /// Why no cluster is updated: the class or the dependencies can't be used.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub problems: Vec<Notice>,
+    /// Present if the windows allow no update.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub closed_window: Option<ClosedWindow>,
+    /// The dependencies that clusters would wait for.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub dependencies: Vec<Waiting>,
+    /// Whether a problem, a window or a dependency holds back a change on a cluster.
+    pub holds_back: bool,
+    /// The automatic run that would start.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub run: Option<Run>,
+    /// Why no run would start, although the class starts runs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub no_run: Option<Notice>,
+    /// The newly selected clusters that get the last version that succeeded, without a run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub new_clusters: Option<NewClusters>,
+}
+
+/// A class that applies.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct UsedClass {
+    /// Name of the class.
+    pub name: String,
+    /// The message of the condition ClassReady. It names the parts of the class that don't apply.
+    pub message: String,
+}
+
+/// The reason and the message of a condition.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Notice {
+    /// A [`GateReason`].
+    pub reason: &'static str,
+    /// The cause and the next step.
+    pub message: String,
+}
+
+/// Windows that allow no update.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct ClosedWindow {
+    /// When updates may start again; none if no window is scheduled to open.
+    pub opens_at: Option<Time>,
+    /// Completes a sentence that ends with "waits".
+    pub waits: String,
+}
+
+/// Clusters that wait for the same dependency.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Waiting {
+    /// Names of the clusters.
+    pub clusters: Vec<String>,
+    /// Completes a sentence that ends with "waits".
+    pub waits: String,
+}
+
+/// Clusters that get their first version.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct NewClusters {
+    /// Names of the clusters.
+    pub clusters: Vec<String>,
+    /// Index of the version's snapshot.
+    pub index: u64,
+}
+
+/// A placement whose snapshots, bindings and record are written, and the plan that follows.
+pub struct Settled {
+    picture: Picture,
+    gates: Gates,
+    plan: PlacementPlan,
+    gated: GatePlan,
+}
+
+/// The gates for a preview. The picture must have the whole fleet.
+#[must_use]
+pub fn gates(picture: &Picture, source: &dyn Source) -> Gates {
+    let mut gates = Gates::read(picture, source);
+    gates.skips_delay = true;
+    gates.brake = Brake::of(&picture.clusters);
+    gates
+}
+
+/// Whether a placement can move or divides replicas, or has done so.
+#[must_use]
+pub fn can_move(picture: &Picture, gates: &Gates) -> bool {
+    let spec = gates.class().map(windlass_gates::Class::spec);
+    let has_record = |binding: &Arc<Binding>| {
+        REPLACES.is_set(binding)
+            || FAILED_OVER.is_set(binding)
+            || MOVES_TO.is_set(binding)
+            || REPLICAS.is_set(binding)
+    };
+    spec.is_some_and(|spec| spec.failover.is_some() || spec.replicas.is_some())
+        || picture.placement.annotations().contains_key(REBALANCE)
+        || picture.bindings.iter().any(has_record)
+}
+
+/// When the windows of a placement open next, if they are closed.
+#[must_use]
+pub fn next_opening(picture: &Picture, gates: &Gates) -> Option<Timestamp> {
+    gates.closed(picture.now)?.opens_at
+}
+
+/// Adds the snapshots that a plan creates to a picture. Old ones stay, because nothing depends on their deletion.
+pub fn add_snapshots(picture: &mut Picture, plan: &PlacementPlan) {
+    let created = plan.snapshots.iter().flat_map(|plan| &plan.create);
+    let created: Vec<_> = created
+        .map(|snapshot| Arc::new(meta_of(snapshot.metadata.clone())))
+        .collect();
+    if !created.is_empty() {
+        let known = picture.groups.objects().cloned();
+        picture.groups = Groups::of(&known.chain(created).collect::<Vec<_>>());
+    }
+    let policy = plan.policy.create.clone();
+    picture.policies.extend(policy.map(Arc::new));
+}
+
+/// Takes the steps that come before the next step of an update run. The selection must be known.
+#[must_use]
+pub fn settle(mut picture: Picture, source: &dyn Source) -> Settled {
+    // Only an automatic run waits for these writes, and under another strategy they would be the rollout itself.
+    if picture.is_external() {
+        let first = decide(Input::new(&picture, &gates(&picture, source)), ROLLOUT).placement;
+        add_snapshots(&mut picture, &first);
+        picture.bindings = first.bindings.after(&picture.bindings, picture.now);
+    }
+    let mut records = 0..RECORDS;
+    loop {
+        let gates = gates(&picture, source);
+        let Plan {
+            placement: plan,
+            gates: mut gated,
+        } = plan(Input::new(&picture, &gates));
+        let Some(record) = records.next().and_then(|_| gated.record.take()) else {
+            return Settled {
+                picture,
+                gates,
+                plan,
+                gated,
+            };
+        };
+        let annotations = Arc::make_mut(&mut picture.placement).annotations_mut();
+        annotations.insert(AUTO_RUN_RECORD.to_owned(), record);
+    }
+}
+
+impl Settled {
+    /// The picture that the plan is for.
+    #[must_use]
+    pub const fn picture(&self) -> &Picture {
+        &self.picture
+    }
+
+    /// The plan, with the next step of each update run.
+    #[must_use]
+    pub const fn plan(&self) -> &PlacementPlan {
+        &self.plan
+    }
+
+    /// What the gates do in this plan.
+    #[must_use]
+    pub fn forecast(&self) -> Forecast {
+        let (active, plan) = (retention::active(&self.picture), &self.plan);
+        let input = Input::new(&self.picture, &self.gates);
+        let context = &Context::new(input, &active, &plan.latest, &plan.policy.latest);
+        let run = self.gated.run.as_ref();
+        let run = run.and_then(|run| Run::of(run, context, &plan.schedule));
+        let new_clusters = self.new_clusters();
+        let held = self.held(context, run.as_ref());
+        let report = &self.gated.report;
+        let class = report.class.as_ref();
+        let class = class.filter(|note| note.reason == GateReason::ClassValid);
+        let class = class.zip(class_of(&*self.picture.placement));
+        let problems = self.gates.class_problem().into_iter();
+        let problems = problems.chain(self.gates.dependency_problem());
+        Forecast {
+            class: class.map(|(note, name)| UsedClass {
+                name: name.to_owned(),
+                message: note.message.clone(),
+            }),
+            problems: problems.map(Notice::of_problem).collect(),
+            closed_window: context.closed.map(|closed| ClosedWindow {
+                opens_at: closed.opens_at.map(Time),
+                waits: closed.awaited(),
+            }),
+            dependencies: waiting(&held),
+            holds_back: held.by_problem || held.by_window || !held.by_dependency.is_empty(),
+            no_run: report
+                .auto_run
+                .as_ref()
+                .filter(|_| run.is_none())
+                .map(Notice::of_note),
+            run,
+            new_clusters,
+        }
+    }
+
+    /// The gates that clusters would wait for. The hub's plan has only those of a run's current stage.
+    fn held(&self, context: &Context<'_>, run: Option<&Run>) -> Held {
+        if !self.picture.is_external() {
+            return self.gated.report.held.clone();
+        }
+        let behind = context.selected().filter(|it| !context.is_up_to_date(it));
+        let staged = run
+            .iter()
+            .flat_map(|run| &run.stages)
+            .flat_map(|it| &it.clusters);
+        let updated = behind
+            .map(|it| it.cluster)
+            .chain(staged.map(String::as_str));
+        let removed = run.iter().flat_map(|run| &run.removes);
+        let changes = updated.map(|it| (it, Change::Update));
+        let mut held = Held::default();
+        for (cluster, change) in changes.chain(removed.map(|it| (&**it, Change::Removal))) {
+            let holds = self.gates.holds_on(cluster, context.closed);
+            for hold in holds.iter().filter(|hold| hold.stops(change)) {
+                held.add(cluster, hold);
+            }
+        }
+        held
+    }
+
+    fn new_clusters(&self) -> Option<NewClusters> {
+        let picture = Some(&self.picture).filter(|picture| picture.is_external())?;
+        let empty = selected(&picture.bindings);
+        let empty = empty.filter(|binding| binding.spec.resource_snapshot_name.is_empty());
+        let mut empty: BTreeSet<String> = empty.map(|binding| binding.name_any()).collect();
+        for moved in self
+            .plan
+            .runs
+            .steps
+            .iter()
+            .flat_map(|step| &step.plan.moves)
+        {
+            empty.remove(&moved.binding);
+        }
+        let (mut clusters, mut index) = (Vec::new(), None);
+        for next in &self.plan.bindings.replace {
+            let snapshot = &next.spec.resource_snapshot_name;
+            if empty.contains(&next.name_any()) && !snapshot.is_empty() {
+                index = names::master_snapshot_index(&picture.key().name, snapshot);
+                clusters.push(next.spec.target_cluster.clone());
+            }
+        }
+        clusters.stable_sort_by(|a, b| text::natural_order(a, b));
+        index.map(|index| NewClusters { clusters, index })
+    }
+}
+
+impl Notice {
+    fn of_problem(problem: &Problem) -> Self {
+        Self::of_note(&Note::new(problem.reason, &problem.message))
+    }
+
+    fn of_note(note: &Note) -> Self {
+        Self {
+            reason: note.reason.as_str(),
+            message: note.message.clone(),
+        }
+    }
+}
+
+fn waiting(held: &Held) -> Vec<Waiting> {
+    let mut all: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for (cluster, waits) in &held.by_dependency {
+        all.entry(waits.clone()).or_default().push(cluster.clone());
+    }
+    let group = |(waits, mut clusters): (String, Vec<String>)| {
+        clusters.stable_sort_by(|a, b| text::natural_order(a, b));
+        Waiting { clusters, waits }
+    };
+    all.into_iter().map(group).collect()
+}

@@ -1,0 +1,146 @@
+//! The stages of an automatic run that would start.
+
+use serde::Serialize;
+use windlass_api::IntOrString;
+use windlass_api::class::CheckLimits;
+use windlass_api::run::{FailureThreshold, OnExceeded, StageConfig, StageStatus, StageTask};
+use windlass_api::scoped::UpdateRun;
+use windlass_gates::Class;
+use windlass_scheduler::Schedule;
+use windlass_status::duration;
+
+use crate::planner::context::Context;
+use crate::planner::gates::auto_run_record::is_catch_up;
+use crate::planner::runs::{RunFacts, RunPlanner};
+
+/// An automatic run that would start.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Run {
+    /// Index of the snapshot that it rolls out.
+    pub index: u64,
+    /// Whether it only brings some clusters to the last version that succeeded, or removes clusters.
+    pub catch_up: bool,
+    /// Name of its strategy.
+    pub strategy: String,
+    /// How many clusters of the whole run may fail.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failure_threshold: Option<FailureThreshold>,
+    /// The stages, in order.
+    pub stages: Vec<Stage>,
+    /// The clusters that lose the placement after the last stage.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub removes: Vec<String>,
+}
+
+/// A stage of a run.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Stage {
+    /// Name of the stage.
+    pub name: String,
+    /// The clusters, in the order of their updates.
+    pub clusters: Vec<String>,
+    /// How many clusters are updated at once.
+    pub max_concurrency: IntOrString,
+    /// Approvals before the stage.
+    pub before: Vec<StageTask>,
+    /// Metric checks that must pass after the stage.
+    pub checks: Vec<Check>,
+    /// Approvals and waits after the stage.
+    pub after: Vec<StageTask>,
+    /// How many clusters of the stage may fail.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failure_threshold: Option<FailureThreshold>,
+}
+
+/// A metric check of a stage.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Check {
+    /// Name of the check.
+    pub name: String,
+    /// Its limits.
+    #[serde(flatten)]
+    pub limits: CheckLimits,
+    /// Time from when the stage's clusters are available to the first measurement.
+    pub initial_delay: String,
+    /// Time between measurements.
+    pub interval: String,
+    /// What the run does if the check fails.
+    pub on_failure: OnExceeded,
+}
+
+impl Run {
+    /// Initializes a run that a plan creates.
+    pub(super) fn of(run: &UpdateRun, context: &Context<'_>, schedule: &Schedule) -> Option<Self> {
+        let (picture, class) = (context.picture, context.gates.class()?);
+        let facts = RunFacts::decided(picture, schedule, context.policy_snapshot, context.latest);
+        let strategy = context.gates.strategy.as_deref();
+        let initialized =
+            RunPlanner::new(context, &facts).initialize(run, strategy, &picture.overrides);
+        let status = initialized.into_status();
+        let stages = strategy?
+            .spec
+            .stages
+            .iter()
+            .zip(status.stages_status.as_ref()?);
+        Some(Self {
+            index: facts.index_for(run)?,
+            catch_up: is_catch_up(run),
+            strategy: run.spec.staged_rollout_strategy_name.clone(),
+            failure_threshold: run.spec.failure_threshold.clone(),
+            stages: stages
+                .map(|(config, status)| Stage::of(run, class, config, status))
+                .collect(),
+            removes: status
+                .deletion_stage_status
+                .iter()
+                .flat_map(clusters)
+                .collect(),
+        })
+    }
+}
+
+impl Stage {
+    fn of(run: &UpdateRun, class: &Class, config: &StageConfig, status: &StageStatus) -> Self {
+        // A stage without clusters is skipped, with its tasks and checks.
+        let is_used = !status.clusters.is_empty();
+        let tasks =
+            |all: &Option<Vec<StageTask>>| all.clone().filter(|_| is_used).unwrap_or_default();
+        let mut threscontext = config
+            .failure_threshold
+            .iter()
+            .chain(&run.spec.failure_threshold);
+        let on_failure = threscontext.find_map(|threshold| threshold.on_exceeded);
+        let checks = class.checks().iter();
+        let checks = checks.filter(|check| is_used && check.applies_to(&config.name));
+        let checks = checks.map(|check| Check {
+            name: check.name().to_owned(),
+            limits: check.limits(),
+            initial_delay: duration::show(check.initial_delay()),
+            interval: duration::show(check.interval()),
+            on_failure: on_failure.unwrap_or_default(),
+        });
+        Self {
+            name: config.name.clone(),
+            clusters: clusters(status),
+            max_concurrency: config
+                .max_concurrency
+                .clone()
+                .unwrap_or(IntOrString::Int(1)),
+            before: tasks(&config.before_stage_tasks),
+            checks: checks.collect(),
+            after: tasks(&config.after_stage_tasks),
+            failure_threshold: config.failure_threshold.clone(),
+        }
+    }
+}
+
+fn clusters(stage: &StageStatus) -> Vec<String> {
+    let clusters = stage.clusters.iter();
+    clusters.map(|it| it.cluster_name.clone()).collect()
+}

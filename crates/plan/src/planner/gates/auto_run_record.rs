@@ -1,0 +1,243 @@
+//! The record of a placement's automatic runs (docs/reference/records.md#automatic-runs).
+//!
+//! A run is created first, then added to the record, and only then initialized. Its name and its [`Intent`] follow
+//! from the previous run. So a crash creates no second run, and a run that is deleted later doesn't start again.
+
+use std::collections::BTreeSet;
+
+use kube_core::ResourceExt;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use windlass_api::class::{AUTO_RUN, AUTO_RUN_RECORD};
+use windlass_api::placement::ApplyStrategy;
+use windlass_api::scoped::{Placement, UpdateRun};
+use windlass_api::{ObjectKey, Time};
+use windlass_status::assignment::OverrideSnapshots;
+use windlass_status::defaults::EffectiveApply;
+use windlass_status::digest::Digest;
+
+use crate::overrides::version::Version;
+use crate::owner::parent_of_named;
+use crate::planner::bindings::on;
+use crate::planner::picture::Picture;
+use crate::snapshots::LatestSnapshot;
+
+/// Annotation on an automatic run, with its [`Intent`].
+const INTENT: &str = "windlass.dev/auto-run-intent";
+/// Value of the label [`AUTO_RUN`] on the run of a new version.
+const VERSION: &str = "version";
+/// Value of the label [`AUTO_RUN`] on a run that brings some clusters to the last version that succeeded.
+const CATCH_UP: &str = "catch-up";
+
+/// What has started and succeeded.
+#[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
+#[serde(default, rename_all = "camelCase")]
+pub struct AutoRunRecord {
+    /// UID of the last automatic run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub run: Option<String>,
+    /// Digest of the last version that has had its run, or needed none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub started: Option<String>,
+    /// Digest of what the last catch-up run was for, as long as that is not done.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub catch_up: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub success: Option<Success>,
+}
+
+/// The last success.
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq)]
+pub struct Success {
+    /// Name of the last run that succeeded, if there was one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub run: Option<String>,
+    pub time: Time,
+    /// None since somebody started to roll it back.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub version: Option<RecordedVersion>,
+}
+
+/// A version of a placement for all its clusters, as it is stored.
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq)]
+pub struct RecordedVersion {
+    /// Digest of the content of resources and overrides, and of the apply strategy. Unlike names and indexes, it is
+    /// the same after a restore. It is empty if the version was never seen as the latest.
+    pub digest: String,
+    pub index: u64,
+    /// The beginning of the snapshot's hash, because an index can have other content after a restore.
+    pub hash: String,
+    /// Keys of the override snapshots.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub overrides: Vec<String>,
+    /// The apply strategy, unless it is the default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub apply: Option<ApplyStrategy>,
+}
+
+/// Why the hub has created a run.
+#[derive(Serialize, Deserialize, Clone, Debug)]
+#[serde(rename_all = "camelCase")]
+pub struct Intent {
+    /// UID of the previous automatic run, or else of the placement.
+    pub after: String,
+    pub version: RecordedVersion,
+    /// For a catch-up run, the digest of what it is for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub catch_up: Option<String>,
+}
+
+/// Whether a run that is not initialized may start.
+#[derive(Debug)]
+pub enum Admission {
+    /// A user has created it, or the record names it.
+    Admitted,
+    /// It is the next automatic run, and must be recorded first.
+    Next(Intent),
+    /// It is a copy of an automatic run, or another one has replaced it.
+    Stray,
+}
+
+impl AutoRunRecord {
+    /// The record of a placement. If it is lost, the placement's runs and bindings show what has started.
+    pub fn of(placement: &Placement) -> Self {
+        let text = placement.annotations().get(AUTO_RUN_RECORD);
+        text.and_then(|text| serde_json::from_str(text).ok())
+            .unwrap_or_default()
+    }
+
+    pub fn succeeded(&self) -> Option<&RecordedVersion> {
+        self.success.as_ref()?.version.as_ref()
+    }
+
+    /// [`Intent::after`] of the next run.
+    pub fn last_uid(&self, picture: &Picture) -> String {
+        self.run.clone().unwrap_or_else(|| picture.uid())
+    }
+
+    pub fn admission(&self, picture: &Picture, run: &UpdateRun) -> Admission {
+        if !is_automatic(run) || self.run.is_some() && self.run == run.metadata.uid {
+            return Admission::Admitted;
+        }
+        match Intent::of(run) {
+            Some(intent) if intent.after == self.last_uid(picture) => Admission::Next(intent),
+            _ => Admission::Stray,
+        }
+    }
+
+    /// The record with the next automatic run.
+    pub fn with_run(&self, run: &UpdateRun, intent: Intent) -> Self {
+        let mut next = self.clone();
+        next.run = run.uid();
+        if intent.catch_up.is_none() {
+            next.started = Some(intent.version.digest);
+        }
+        next.catch_up = intent.catch_up;
+        next
+    }
+}
+
+impl RecordedVersion {
+    /// The version that is on the hub now.
+    pub fn latest(picture: &Picture, latest: &LatestSnapshot) -> Self {
+        let current = picture.overrides.current();
+        let content = |version: &Version| json!([version.parent().to_string(), version.content()]);
+        let apply = picture.apply();
+        let all = json!([
+            picture.key().to_string(),
+            latest.hash,
+            current.iter().map(content).collect::<Vec<_>>(),
+            EffectiveApply::of(apply).to_strategy(),
+        ]);
+        Self {
+            digest: digest(&all),
+            index: latest.index,
+            hash: short(&latest.hash),
+            overrides: current.iter().map(|it| it.key().to_string()).collect(),
+            apply: unless_default(apply),
+        }
+    }
+
+    /// An earlier version, if its snapshot exists. `clusters` have had it, with these override snapshots. They show
+    /// nothing about the overrides for other clusters, so the current ones count there.
+    pub fn earlier<'a>(
+        picture: &Picture,
+        index: u64,
+        apply: Option<&ApplyStrategy>,
+        clusters: impl Iterator<Item = (&'a str, OverrideSnapshots<'a>)>,
+    ) -> Option<Self> {
+        let (mut overrides, mut known) = (BTreeSet::new(), BTreeSet::new());
+        for (cluster, had) in clusters {
+            overrides.extend(had.keys());
+            known.extend(picture.overrides.lists(&on(cluster)).as_snapshots().keys());
+        }
+        let known: BTreeSet<_> = known
+            .iter()
+            .chain(&overrides)
+            .filter_map(parent_of_named)
+            .collect();
+        let others = picture
+            .overrides
+            .current()
+            .iter()
+            .filter(|it| !known.contains(&it.parent()));
+        overrides.extend(others.map(Version::key));
+        Some(Self {
+            apply: unless_default(apply),
+            digest: String::new(),
+            index,
+            hash: short(picture.groups.hashes().get(&index)?),
+            overrides: overrides.iter().map(ToString::to_string).collect(),
+        })
+    }
+
+    /// Name of the version's resource snapshot, if that exists.
+    pub fn snapshot(&self, picture: &Picture) -> Option<String> {
+        let (_, group) = picture.groups.iter().find(|(at, _)| **at == self.index)?;
+        let is_it = group.is_complete() && group.hash().map(short).as_ref() == Some(&self.hash);
+        group.name().filter(|_| is_it)
+    }
+
+    pub fn override_keys(&self) -> impl Iterator<Item = ObjectKey> {
+        self.overrides.iter().map(|key| match key.split_once('/') {
+            Some((namespace, name)) => ObjectKey::namespaced(namespace, name),
+            None => ObjectKey::cluster(key),
+        })
+    }
+}
+
+impl Intent {
+    pub fn of(run: &UpdateRun) -> Option<Self> {
+        serde_json::from_str(run.annotations().get(INTENT)?).ok()
+    }
+
+    /// Marks a run as automatic.
+    pub fn write_to(&self, run: &mut UpdateRun) {
+        let kind = self.catch_up.as_ref().map_or(VERSION, |_| CATCH_UP);
+        run.labels_mut()
+            .insert(AUTO_RUN.to_owned(), kind.to_owned());
+        let text = json!(self).to_string();
+        run.annotations_mut().insert(INTENT.to_owned(), text);
+    }
+}
+
+fn unless_default(apply: Option<&ApplyStrategy>) -> Option<ApplyStrategy> {
+    let apply = EffectiveApply::of(apply);
+    (apply != EffectiveApply::of(None)).then(|| apply.to_strategy())
+}
+
+pub fn is_automatic(run: &UpdateRun) -> bool {
+    run.labels().contains_key(AUTO_RUN)
+}
+
+pub fn is_catch_up(run: &UpdateRun) -> bool {
+    run.labels().get(AUTO_RUN).is_some_and(|it| it == CATCH_UP)
+}
+
+pub fn digest(value: &serde_json::Value) -> String {
+    short(&Digest::of_json(value).to_string())
+}
+
+fn short(hash: &str) -> String {
+    windlass_api::text::start(hash, 16).to_owned()
+}

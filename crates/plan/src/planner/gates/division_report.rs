@@ -1,0 +1,117 @@
+//! What the status of a placement says about divided replicas.
+
+use windlass_aggregator::readiness::{Readiness, State};
+use windlass_api::conditions::Status;
+use windlass_api::division::REPLICAS_DIVIDED;
+use windlass_api::placement::PlacementStatus;
+use windlass_api::scoped::Scope;
+use windlass_api::text;
+use windlass_status::conditions::{NewCondition, find, remove, set};
+
+use crate::planner::picture::Picture;
+
+/// Maximum length of the message, in bytes.
+const LONGEST: usize = 2048;
+
+/// The reasons of the condition ReplicasDivided, with the most urgent first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Reason {
+    /// A workload asks for division, but can't be divided.
+    WorkloadRefused,
+    /// The rules leave replicas over.
+    NoRoom,
+    /// Replicas are left over until a cluster recovers or gets a version.
+    WaitingForClusters,
+    /// Clusters keep replicas until others are available.
+    Moving,
+    /// The workloads or the class are unknown, so all counts stay.
+    CountsKept,
+    /// No workload asks for division.
+    NoWorkload,
+    /// A workload asks for division, but the placement has no class with `replicas`.
+    NoRules,
+    Divided,
+}
+
+/// Each reason with its name, the status of the condition, and the state of a placement that is otherwise ready.
+const REASONS: [(Reason, &str, Status, Option<State>); 8] = [
+    (
+        Reason::WorkloadRefused,
+        "WorkloadNotDivisible",
+        Status::False,
+        Some(State::Stalled),
+    ),
+    (
+        Reason::NoRoom,
+        "ReplicasUnplaced",
+        Status::False,
+        Some(State::Stalled),
+    ),
+    (
+        Reason::WaitingForClusters,
+        "ReplicasWaitForClusters",
+        Status::False,
+        Some(State::Reconciling),
+    ),
+    (
+        Reason::Moving,
+        "ReplicasMoving",
+        Status::False,
+        Some(State::Reconciling),
+    ),
+    (
+        Reason::CountsKept,
+        "ReplicaCountsKept",
+        Status::Unknown,
+        Some(State::Reconciling),
+    ),
+    (Reason::NoWorkload, "NoDividedWorkload", Status::False, None),
+    (Reason::NoRules, "NoReplicaRules", Status::False, None),
+    (Reason::Divided, "ReplicasDivided", Status::True, None),
+];
+
+/// The state of a placement's division. By default it divides nothing, and has no condition.
+#[derive(Debug, Default)]
+pub struct DivisionReport {
+    note: Option<(Reason, String)>,
+}
+
+impl DivisionReport {
+    pub fn new(reason: Reason, message: &str) -> Self {
+        Self {
+            note: Some((reason, text::shortened(message, LONGEST))),
+        }
+    }
+
+    pub fn reason(&self) -> Option<Reason> {
+        self.note.as_ref().map(|(reason, _)| *reason)
+    }
+
+    /// Sets or removes the condition.
+    pub fn write_to(&self, picture: &Picture, status: &mut PlacementStatus) {
+        let list = status.conditions.get_or_insert_default();
+        let row = REASONS.iter().find(|row| Some(row.0) == self.reason());
+        let Some(((_, reason, status, _), (_, message))) = row.zip(self.note.as_ref()) else {
+            remove(list, REPLICAS_DIVIDED);
+            return;
+        };
+        let new = NewCondition {
+            type_: REPLICAS_DIVIDED,
+            status: *status,
+            reason,
+            message: message.clone(),
+            observed_generation: picture.placement.metadata.generation,
+        };
+        // The next roll-up sorts the conditions, and another order would cause a write.
+        if set(list, new, picture.now) {
+            windlass_aggregator::order(Scope::of(&*picture.placement), list);
+        }
+    }
+}
+
+/// Why its replicas keep a placement from being ready, according to the condition in its status.
+pub fn objection(status: &PlacementStatus) -> Option<Readiness> {
+    let condition = find(status.conditions.as_deref()?, REPLICAS_DIVIDED)?;
+    let (_, reason, _, state) = REASONS.iter().find(|row| row.1 == condition.reason)?;
+    Some(Readiness::new((*state)?, reason, &condition.message))
+}

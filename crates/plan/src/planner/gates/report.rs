@@ -1,0 +1,213 @@
+//! The conditions of a placement that report its gates.
+
+use windlass_aggregator::readiness::State;
+use windlass_api::class::{GateCondition, GateReason};
+use windlass_api::conditions::Status;
+use windlass_api::moves::MoveCondition;
+use windlass_api::placement::PlacementStatus;
+use windlass_api::scoped::Scope;
+use windlass_api::text;
+use windlass_gates::windows::Closed;
+use windlass_gates::{Class, Problem};
+use windlass_status::conditions::{NewCondition, remove, set};
+
+use super::Gates;
+use super::division_report::DivisionReport;
+use super::hold::Held;
+use super::move_report::MoveReport;
+use crate::planner::picture::Picture;
+
+/// Maximum number of clusters that a message names.
+const NAMED: usize = 3;
+/// Maximum length of a message, in bytes.
+const LONGEST: usize = 1024;
+
+/// The state of one gate.
+#[derive(Clone, Debug)]
+pub struct Note {
+    is_true: bool,
+    pub reason: GateReason,
+    pub message: String,
+}
+
+impl Note {
+    pub fn new(reason: GateReason, message: &str) -> Self {
+        use GateReason::{ClassValid, DependenciesMet, RunInProgress, UpToDate};
+        Self {
+            is_true: [ClassValid, DependenciesMet, RunInProgress, UpToDate].contains(&reason),
+            reason,
+            message: text::shortened(message, LONGEST),
+        }
+    }
+
+    fn of_problem(problem: &Problem) -> Self {
+        Self::new(problem.reason, &problem.message)
+    }
+
+    /// Whether the placement needs a user's action. A missing object may come with the same apply.
+    pub const fn state(&self) -> State {
+        match self.reason {
+            GateReason::ClassInvalid
+            | GateReason::ClassNotAllowed
+            | GateReason::DependencyNotAllowed
+            | GateReason::DependencyCycle
+            | GateReason::VersionNotRolledOut => State::Stalled,
+            _ => State::Reconciling,
+        }
+    }
+}
+
+/// The state of a placement's gates. A gate without a note has no condition.
+#[derive(Debug, Default)]
+pub struct Report {
+    pub class: Option<Note>,
+    pub auto_run: Option<Note>,
+    window: Option<Note>,
+    dependencies: Option<Note>,
+    /// Conditions that stay as they are, because the plan could not decide them.
+    pub kept: Vec<GateCondition>,
+    /// What the run waits for while its checks measure.
+    pub measuring: Option<Note>,
+    pub held: Held,
+    pub division: DivisionReport,
+    pub moves: MoveReport,
+    /// The message about retained objects.
+    pub retained: Option<String>,
+}
+
+impl Report {
+    /// Adds the notes about the class, its windows and the dependencies. `closed`: the windows, if a cluster waits for them.
+    pub fn add(&mut self, picture: &Picture, gates: &Gates, closed: Option<Closed>, held: Held) {
+        self.class = gates.class.as_ref().map(|class| match class {
+            Ok(class) => Note::new(GateReason::ClassValid, &applies(class, picture)),
+            Err(problem) => Note::of_problem(problem),
+        });
+        self.window = closed.map(|closed| {
+            let message = format!("The rollout waits {}", closed.awaited());
+            Note::new(GateReason::WindowClosed, &message)
+        });
+        self.dependencies = gates.dependencies.as_ref().map(|all| match all {
+            Ok(_) => waiting(&held),
+            Err(problem) => Note::of_problem(problem),
+        });
+        if picture.unselected.is_some() && !gates.is_empty() {
+            self.kept = vec![GateCondition::WindowOpen, GateCondition::AutoRun];
+        }
+        self.held = held;
+    }
+
+    /// Whether the placement names a class or dependencies.
+    pub const fn has_any(&self) -> bool {
+        self.class.is_some() || self.dependencies.is_some()
+    }
+
+    /// The gate that the rollout waits for. `is_paused`: under strategy External, no run is updating a cluster.
+    pub fn blocker(&self, is_paused: bool) -> Option<&Note> {
+        let is_problem =
+            |note: &&Note| !note.is_true && note.reason != GateReason::DependencyNotReady;
+        let problems = self.class.iter().chain(&self.dependencies);
+        let problems = problems
+            .filter(is_problem)
+            .filter(|_| is_paused || self.held.by_problem);
+        let auto_run = self.auto_run.iter().filter(|_| is_paused);
+        let dependencies = self.dependencies.iter().filter(|note| !is_problem(note));
+        let mut all = problems
+            .chain(auto_run)
+            .chain(&self.window)
+            .chain(dependencies);
+        all.find(|note| !note.is_true)
+    }
+
+    /// Why a version that all clusters have is not accepted: its checks still measure, or its run did not succeed.
+    pub fn objection(&self) -> Option<&Note> {
+        let failed = self.auto_run.as_ref();
+        let failed = failed.filter(|note| note.reason == GateReason::VersionNotRolledOut);
+        self.measuring.as_ref().or(failed)
+    }
+
+    /// Sets and removes the conditions.
+    pub fn write_to(&self, picture: &Picture, status: &mut PlacementStatus) {
+        let list = status.conditions.get_or_insert_default();
+        let mut is_set = false;
+        for (type_, note) in [
+            (GateCondition::ClassReady, &self.class),
+            (GateCondition::AutoRun, &self.auto_run),
+            (GateCondition::WindowOpen, &self.window),
+            (GateCondition::DependenciesReady, &self.dependencies),
+        ] {
+            let Some(note) = note else {
+                if !self.kept.contains(&type_) {
+                    remove(list, type_.as_str());
+                }
+                continue;
+            };
+            let new = NewCondition {
+                type_: type_.as_str(),
+                status: if note.is_true {
+                    Status::True
+                } else {
+                    Status::False
+                },
+                reason: note.reason.as_str(),
+                message: note.message.clone(),
+                observed_generation: picture.placement.metadata.generation,
+            };
+            is_set |= set(list, new, picture.now);
+        }
+        for type_ in [MoveCondition::Failover, MoveCondition::Rebalance] {
+            match self
+                .moves
+                .condition(type_, picture.placement.metadata.generation)
+            {
+                Some(new) => is_set |= set(list, new, picture.now),
+                // While the selection is unknown, only an obstacle is reported.
+                None if picture.unselected.is_some() => {}
+                None => drop(remove(list, type_.as_str())),
+            }
+        }
+        // The next roll-up sorts the conditions, and another order would cause a write.
+        if is_set {
+            windlass_aggregator::order(Scope::of(&*picture.placement), list);
+        }
+    }
+}
+
+fn applies(class: &Class, picture: &Picture) -> String {
+    let (name, spec) = (class.name(), class.spec());
+    let unused = match (spec.auto_run.is_some(), spec.checks.is_empty()) {
+        (true, false) => "its autoRun and checks",
+        (true, true) => "its autoRun",
+        (false, false) => "its checks",
+        (false, true) => "",
+    };
+    match picture.is_external() || unused.is_empty() {
+        true => format!("PlacementClass {name} applies"),
+        false => format!(
+            "PlacementClass {name} applies, except for {unused}; to use all of it, set spec.strategy.type to External"
+        ),
+    }
+}
+
+fn waiting(held: &Held) -> Note {
+    let count = held.by_dependency.len();
+    if count == 0 {
+        return Note::new(
+            GateReason::DependenciesMet,
+            "No cluster waits for a dependency",
+        );
+    }
+    let named = held.by_dependency.iter().take(NAMED);
+    let named = named.map(|(cluster, what)| format!("{cluster} waits {what} there"));
+    let mut parts: Vec<String> = named.collect();
+    if count > NAMED {
+        let more = count - NAMED;
+        parts.push(format!(
+            "{more} more {}",
+            text::agree(more, "waits", "wait")
+        ));
+    }
+    Note::new(
+        GateReason::DependencyNotReady,
+        &format!("Cluster {}", parts.join("; ")),
+    )
+}

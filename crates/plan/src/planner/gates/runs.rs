@@ -1,0 +1,113 @@
+//! How the gates of a class apply to update runs.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use kube_core::ResourceExt;
+use serde_json::json;
+use windlass_api::binding::BindingSpec;
+use windlass_api::names;
+use windlass_api::run::UpdateStrategySpec;
+use windlass_api::scoped::{Binding, UpdateRun};
+use windlass_gates::Class;
+use windlass_status::assignment::OverrideSnapshots;
+use windlass_status::runs::{clusters, index_used};
+
+use super::auto_run_record::{digest, is_automatic};
+use crate::overrides::OVERRIDES_BEFORE;
+use crate::removal::selected;
+
+/// Whether a user's run only takes clusters back, so that no gate applies to it. A run is no rollback if it gives a
+/// cluster a later index or the current overrides, because these may have failed their checks.
+#[must_use]
+pub fn is_rollback(run: &UpdateRun, bindings: &[Arc<Binding>]) -> bool {
+    let Some(index) = index_used(run).filter(|_| !is_automatic(run)) else {
+        return false;
+    };
+    // Without an index, the annotation of `windlass rollback` has no effect.
+    let named = run.spec.resource_snapshot_index.as_deref();
+    let has_earlier_overrides =
+        run.annotations().contains_key(OVERRIDES_BEFORE) && named.is_some_and(|it| !it.is_empty());
+    let specs = selected(bindings).map(|it| (&*it.spec.target_cluster, &it.spec));
+    let specs: HashMap<&str, &BindingSpec> = specs.collect();
+    let mut goes_back = false;
+    for cluster in clusters(run) {
+        let (snapshot, overrides) = match (&cluster.previous, specs.get(&*cluster.cluster_name)) {
+            (Some(it), _) => (
+                it.resource_snapshot_name.as_deref(),
+                OverrideSnapshots::from(it),
+            ),
+            (None, Some(&it)) => (Some(&*it.resource_snapshot_name), it.into()),
+            (None, None) => continue,
+        };
+        let had =
+            snapshot.and_then(|it| names::master_snapshot_index(&run.spec.placement_name, it));
+        let is_new = had.is_none() || overrides != cluster.into();
+        if had.is_some_and(|had| had < index) || is_new && !has_earlier_overrides {
+            return false;
+        }
+        goes_back |= had > Some(index);
+    }
+    goes_back || has_earlier_overrides
+}
+
+/// Why a class can't gate the runs of a strategy.
+pub fn unknown_stage(class: &Class, name: &str, strategy: &UpdateStrategySpec) -> Option<String> {
+    class.checks().iter().find_map(|check| {
+        let is_known = |stage: &&String| strategy.stages.iter().any(|it| it.name == **stage);
+        let stage = check.stages().iter().find(|stage| !is_known(stage))?;
+        Some(format!(
+            "check {} of PlacementClass {} names stage {stage}, but strategy {name} has no such stage",
+            check.name(),
+            class.name()
+        ))
+    })
+}
+
+/// The name of a run's metric check. It depends on the run's UID, so that a later run of the same name gets its own
+/// measurements.
+#[must_use]
+pub fn check_name(run: &UpdateRun, stage: &str, check: &str) -> String {
+    let suffix = digest(&json!([run.metadata.uid, stage, check]));
+    format!("{}-{stage}-{check}-{}", run.name_any(), &suffix[..6])
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::Value;
+
+    use super::*;
+
+    /// A cluster that gets the override `new`. `had` is its index and override before the run.
+    fn cluster(had: &str) -> Value {
+        let (index, name) = had.split_once(' ').unwrap();
+        let snapshot = (index != "-").then(|| format!("p-{index}-snapshot"));
+        let previous =
+            json!({"resourceSnapshotName": snapshot, "clusterResourceOverrideSnapshots": [name]});
+        json!({"clusterName": had, "clusterResourceOverrideSnapshots": ["new"], "previous": previous})
+    }
+
+    #[test]
+    fn only_a_run_that_brings_nothing_new_is_a_rollback() {
+        // Columns: whether a run of index 1 has the annotation of a rollback, what its clusters had, and the result.
+        for (is_annotated, had, expected) in [
+            (false, ["2 new", "1 new"], true),
+            (false, ["1 new", "1 new"], false),
+            (false, ["2 new", "0 new"], false),
+            (false, ["2 new", "1 old"], false),
+            (false, ["2 new", "- new"], false),
+            (true, ["2 old", "1 old"], true),
+            (true, ["1 old", "1 new"], true),
+            (true, ["2 new", "- new"], true),
+            (true, ["2 new", "0 new"], false),
+        ] {
+            let annotations = is_annotated.then(|| json!({OVERRIDES_BEFORE: "r"}));
+            let stages = json!([{"stageName": "a", "clusters": had.map(cluster)}]);
+            let run = json!({"metadata": {"annotations": annotations},
+                "spec": {"placementName": "p", "stagedRolloutStrategyName": "s", "resourceSnapshotIndex": "1"},
+                "status": {"resourceSnapshotIndexUsed": "1", "stagesStatus": stages}});
+            let run = serde_json::from_value(run).unwrap();
+            assert_eq!(is_rollback(&run, &[]), expected, "{is_annotated} {had:?}");
+        }
+    }
+}

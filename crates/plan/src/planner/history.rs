@@ -1,0 +1,358 @@
+//! Which overrides clusters ran with which resource snapshot, according to a placement's update runs.
+//!
+//! A rollback names a run in [`OVERRIDES_BEFORE`], and the hub looks up the overrides here. It can't name override
+//! snapshots itself. So a user who may create runs can only restore what a cluster has run for the same placement. For
+//! a ResourcePlacement, only ResourceOverrides count. Otherwise a tenant could undo an administrator's
+//! ClusterResourceOverride, or the labels by which it selects clusters.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use kube_core::ResourceExt;
+use windlass_api::binding::BindingState;
+use windlass_api::collections::{CollectMap, StableSort};
+use windlass_api::conditions::RunCondition;
+use windlass_api::run::{ClusterStatus, ClusterVersion};
+use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
+use windlass_api::{ObjectKey, names};
+use windlass_status::assignment::OverrideSnapshots;
+use windlass_status::runs::{self, clusters, index_used};
+
+use super::gates::auto_run_record::is_catch_up;
+use super::picture::Picture;
+use super::runs::{grace, named_index};
+use crate::overrides::pinned;
+use crate::overrides::resolved::{Lists, Resolved};
+use crate::overrides::version::Version;
+use crate::owner::placement_of_run;
+use crate::record::{Labels, UPDATE_RUN};
+use crate::removal::is_selected;
+
+/// Annotation on an update run that names another run. Clusters get the overrides that they had before the named run.
+pub const OVERRIDES_BEFORE: &str = crate::overrides::OVERRIDES_BEFORE;
+
+/// A version that a cluster has run.
+#[derive(Clone, Debug)]
+pub struct Ran {
+    index: u64,
+    lists: Lists,
+    /// The labels that the version's overrides used, if they are recorded.
+    labels: Option<Labels>,
+    /// Position of the first run after this version.
+    until: usize,
+}
+
+impl Ran {
+    /// Keys of the version's override snapshots.
+    #[must_use]
+    pub fn snapshots(&self) -> Vec<ObjectKey> {
+        self.lists.keys()
+    }
+
+    /// The part of the version that a placement of this scope may restore.
+    fn within(mut self, scope: Scope) -> Self {
+        if scope == Scope::Namespaced {
+            (self.lists.cluster, self.labels) = (None, None);
+        }
+        self
+    }
+
+    fn is_same_version(&self, other: &Self) -> bool {
+        self.index == other.index && self.lists == other.lists
+    }
+}
+
+/// The versions of one cluster.
+#[derive(Default)]
+struct Timeline {
+    /// The cluster's versions, oldest first, except those that a run started but did not finish.
+    good: Vec<Ran>,
+    /// The last version that a run started on the cluster.
+    last: Option<Ran>,
+}
+
+impl Timeline {
+    /// Adds a version that was found on the cluster, unless it is the one that the last run left there.
+    fn found(&mut self, mut found: Ran) {
+        let is_same = |known: &&Ran| known.is_same_version(&found);
+        if self.last.iter().any(|last| is_same(&last)) {
+            return;
+        }
+        let earlier = self.good.iter().rfind(is_same);
+        found.labels = found.labels.or_else(|| earlier?.labels.clone());
+        self.good.push(found);
+    }
+
+    fn before(&self, index: u64, position: usize) -> Option<&Ran> {
+        let mut all = self.good.iter();
+        all.rfind(|ran| ran.index == index && ran.until <= position)
+    }
+}
+
+/// The versions that each cluster of a placement has run, reconstructed from its update runs and bindings.
+pub struct History<'a> {
+    placement: String,
+    scope: Scope,
+    /// The update runs in the order in which they started. Runs that have not started come last.
+    runs: Vec<&'a UpdateRun>,
+    clusters: BTreeMap<&'a str, Timeline>,
+    /// The version that each cluster's binding currently asks for.
+    now: BTreeMap<&'a str, Ran>,
+    /// Indexes that runs have started to roll out.
+    started: BTreeSet<u64>,
+}
+
+impl<'a> History<'a> {
+    /// Reads the runs and bindings of a placement. Runs of an earlier placement of the same name don't count.
+    #[must_use]
+    pub fn of(
+        placement: &Placement,
+        mut runs: Vec<&'a UpdateRun>,
+        bindings: &[&'a Binding],
+    ) -> Self {
+        let (key, created) = (ObjectKey::of(placement), placement.creation_timestamp());
+        runs.retain(|run| {
+            placement_of_run(run) == key && grace(run) >= created.as_ref().map(|time| time.0)
+        });
+        runs.stable_sort_by_key(|run| order(run));
+        let selected = bindings.iter().filter(|binding| is_selected(binding));
+        let bindings: BTreeMap<&str, &Binding> = selected
+            .map(|binding| (binding.spec.target_cluster.as_str(), *binding))
+            .collect_map();
+        let mut history = Self {
+            placement: key.name,
+            scope: Scope::of(placement),
+            runs,
+            clusters: BTreeMap::new(),
+            now: BTreeMap::new(),
+            started: BTreeSet::new(),
+        };
+        for (position, run) in history.runs.clone().into_iter().enumerate() {
+            history.add(position, run, &bindings);
+        }
+        for (cluster, binding) in bindings {
+            let Some(index) = history.index_of(&binding.spec.resource_snapshot_name) else {
+                continue;
+            };
+            let now = Ran {
+                index,
+                lists: Lists::of(&binding.spec),
+                labels: pinned::of_binding(binding).map(|record| record.labels),
+                until: history.runs.len(),
+            }
+            .within(history.scope);
+            history
+                .clusters
+                .entry(cluster)
+                .or_default()
+                .found(now.clone());
+            history.now.insert(cluster, now);
+        }
+        history
+    }
+
+    fn index_of(&self, snapshot: &str) -> Option<u64> {
+        names::master_snapshot_index(&self.placement, snapshot)
+    }
+
+    fn previous_index(&self, previous: &ClusterVersion) -> Option<u64> {
+        self.index_of(previous.resource_snapshot_name.as_deref()?)
+    }
+
+    fn add(&mut self, position: usize, run: &'a UpdateRun, bindings: &BTreeMap<&str, &Binding>) {
+        let Some(index) = index_used(run) else { return };
+        let mut recorded = pinned::of_run(run);
+        for cluster in clusters(run).filter(|cluster| has(cluster, RunCondition::Started)) {
+            let name = cluster.cluster_name.as_str();
+            let moved = bindings
+                .get(name)
+                .filter(|binding| UPDATE_RUN.get(binding) == run.metadata.uid);
+            let previous = cluster.previous.as_ref().and_then(|previous| {
+                Some(Ran {
+                    index: self.previous_index(previous)?,
+                    lists: OverrideSnapshots::from(previous).into(),
+                    labels: moved.and_then(|binding| pinned::of_binding(binding)?.before),
+                    until: position,
+                })
+            });
+            let given = Ran {
+                index,
+                lists: OverrideSnapshots::from(cluster).into(),
+                labels: recorded.remove(name),
+                until: position + 1,
+            }
+            .within(self.scope);
+            self.started.insert(index);
+            let timeline = self.clusters.entry(name).or_default();
+            if let Some(previous) = previous {
+                timeline.found(previous.within(self.scope));
+            }
+            if has(cluster, RunCondition::Succeeded) && !has_rolled_back(run) {
+                timeline.good.push(given.clone());
+            }
+            timeline.last = Some(given);
+        }
+    }
+
+    fn position(&self, run: &str) -> Option<usize> {
+        let mut runs = self.runs.iter();
+        runs.position(|known| known.metadata.name.as_deref() == Some(run))
+    }
+
+    fn good(&self, index: u64) -> impl Iterator<Item = &Ran> {
+        let all = self.clusters.values().flat_map(|timeline| &timeline.good);
+        all.filter(move |ran| ran.index == index)
+    }
+
+    /// Whether runs have started to roll out an index, but it has not succeeded on any cluster.
+    #[must_use]
+    pub fn has_only_failed(&self, index: u64) -> bool {
+        self.started.contains(&index) && self.good(index).next().is_none()
+    }
+
+    /// The run that came after clusters last got an index; none if no run did.
+    #[must_use]
+    pub fn run_after(&self, index: u64) -> Option<&'a str> {
+        let until = self.good(index).map(|ran| ran.until).max()?;
+        self.runs.get(until)?.metadata.name.as_deref()
+    }
+
+    /// The run to undo, if the last change of the clusters kept this index and changed only overrides or labels. What
+    /// an earlier rollback has undone does not count, so that each rollback goes further back.
+    #[must_use]
+    pub fn override_change(&self, index: u64) -> Option<&'a str> {
+        let mut end = self.runs.len();
+        while let Some(position) = end.checked_sub(1) {
+            end = position;
+            let run = self.runs.get(position)?;
+            if let Some(undone) = run.annotations().get(OVERRIDES_BEFORE) {
+                if clusters(run)
+                    .all(|it| has(it, RunCondition::Started) || has(it, RunCondition::Skipped))
+                    && clusters(run).next().is_some()
+                {
+                    end = self.position(undone)?.min(position);
+                }
+                continue;
+            }
+            let had =
+                clusters(run).filter_map(|cluster| self.previous_index(cluster.previous.as_ref()?));
+            let had: BTreeSet<u64> = had.collect();
+            // A catch-up run only completes an earlier change. To undo it alone would leave the other clusters.
+            if had.is_empty() || has_rolled_back(run) || is_catch_up(run) {
+                continue;
+            }
+            if index_used(run) != Some(index) || had != BTreeSet::from([index]) {
+                return None;
+            }
+            if self.differs_from_before(index, position, run) {
+                return run.metadata.name.as_deref();
+            }
+        }
+        None
+    }
+
+    /// Whether a cluster that the run changed now has different overrides than before the run.
+    fn differs_from_before(&self, index: u64, position: usize, run: &UpdateRun) -> bool {
+        let moved = clusters(run).filter(|cluster| cluster.previous.is_some());
+        moved
+            .map(|cluster| cluster.cluster_name.as_str())
+            .any(|cluster| {
+                let then = self
+                    .clusters
+                    .get(cluster)
+                    .and_then(|timeline| timeline.before(index, position));
+                then.zip(self.now.get(cluster)).is_some_and(|(then, now)| {
+                    let labels = then.labels.as_ref().zip(now.labels.as_ref());
+                    then.lists != now.lists || labels.is_some_and(|(then, now)| then != now)
+                })
+            })
+    }
+
+    /// What each cluster last ran with an index before a run, or else first ran with it later. Without a run, what it
+    /// last ran with the index. Clusters that never ran it are missing. None if the run does not exist.
+    #[must_use]
+    pub fn before(&self, index: u64, run: Option<&str>) -> Option<BTreeMap<&'a str, &Ran>> {
+        let position = run.map_or(Some(self.runs.len()), |run| self.position(run))?;
+        let each = self.clusters.iter().filter_map(|(cluster, timeline)| {
+            let later = || timeline.good.iter().find(|ran| ran.index == index);
+            Some((*cluster, timeline.before(index, position).or_else(later)?))
+        });
+        Some(each.collect_map())
+    }
+
+    /// Whether any cluster has had an override.
+    #[must_use]
+    pub fn has_overrides(&self) -> bool {
+        let all = self
+            .clusters
+            .values()
+            .flat_map(|timeline| timeline.good.iter().chain(&timeline.last));
+        all.chain(self.now.values())
+            .any(|ran| ran.lists != Lists::default())
+    }
+}
+
+/// The overrides for a new run: the current ones, unless it has the annotation [`OVERRIDES_BEFORE`]. `runs` are all
+/// runs of its placement, and `find` looks up a snapshot.
+#[must_use]
+pub fn overrides_for(
+    picture: &Picture,
+    (run, runs): (&UpdateRun, Vec<&UpdateRun>),
+    current: Resolved,
+    find: &dyn Fn(&ObjectKey) -> Option<Version>,
+) -> Resolved {
+    let index = named_index(run).and_then(|index| index.parse().ok());
+    let Some((before, index)) = run.annotations().get(OVERRIDES_BEFORE).zip(index) else {
+        return current;
+    };
+    let mut overrides = current.within(picture.key(), picture.clusters.clone());
+    let bindings: Vec<_> = picture.bindings.iter().map(|binding| &**binding).collect();
+    let history = History::of(&picture.placement, runs, &bindings);
+    let Some(earlier) = history.before(index, Some(before)) else {
+        overrides.lose(format!(
+            "the annotation {OVERRIDES_BEFORE} names {before}, which is not an update run of this placement"
+        ));
+        return overrides;
+    };
+    for binding in bindings
+        .iter()
+        .filter(|binding| binding.spec.state != BindingState::Unscheduled)
+    {
+        let cluster = binding.spec.target_cluster.as_str();
+        if let Some(ran) = earlier.get(cluster) {
+            let mut lists = ran.lists.clone();
+            if history.scope == Scope::Namespaced {
+                lists.cluster = overrides.lists(&binding.spec).cluster;
+            }
+            overrides.restore(cluster, (lists, ran.labels.clone()), find);
+        }
+    }
+    overrides
+}
+
+/// Sort key for runs. Times have whole seconds, so within one second the run that was written last sorts last.
+fn order(run: &UpdateRun) -> impl Ord + use<> {
+    let starts =
+        clusters(run).filter_map(|cluster| runs::find(&cluster.conditions, RunCondition::Started));
+    let start = starts.map(|started| started.last_transition_time.0).min();
+    let written = run
+        .resource_version()
+        .and_then(|version| version.parse::<u64>().ok());
+    (
+        start.is_none(),
+        start,
+        run.creation_timestamp().map(|time| time.0),
+        written,
+    )
+}
+
+fn has(cluster: &ClusterStatus, type_: RunCondition) -> bool {
+    runs::is(&cluster.conditions, type_)
+}
+
+fn has_rolled_back(run: &UpdateRun) -> bool {
+    let status = run.status.as_ref();
+    status.is_some_and(|status| runs::is(&status.conditions, RunCondition::RolledBack))
+}
+
+#[cfg(test)]
+mod tests;

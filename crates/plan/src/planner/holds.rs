@@ -1,0 +1,78 @@
+//! The step that notes what would hold back each cluster, and the report of what does.
+
+use std::collections::HashSet;
+
+use windlass_api::binding::BindingState;
+
+use super::cluster::Clusters;
+use super::context::Context;
+use super::draft::Draft;
+use super::gates::hold::{Held, Hold};
+use super::output::sooner;
+use super::slots;
+use super::stored::StoredBinding;
+use crate::overrides::resolved::Lists;
+
+pub(crate) fn note<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
+    let picture = context.picture;
+    for cluster in draft.clusters.iter_mut() {
+        cluster.holds = context.gates.holds_on(&cluster.name, context.closed);
+        // An update run waits for overrides before it starts.
+        if !picture.is_external() && picture.overrides.waits(&cluster.spec()) {
+            cluster.holds.push(Hold::Overrides);
+        }
+    }
+    if context.gates.has_windows() {
+        note_lost_bindings(context, &mut draft.clusters);
+    }
+}
+
+/// Marks the new bindings that follow one that was evicted or deleted, or whose cluster leaves. They need no window. A
+/// lost binding has only one successor, so that a placement can't grow during a freeze.
+fn note_lost_bindings(context: &Context<'_>, clusters: &mut Clusters<'_>) {
+    let (picture, stored) = (context.picture, context.stored.iter());
+    let mut new = clusters
+        .iter_mut()
+        .filter(|it| it.stored.is_none())
+        .peekable();
+    if new.peek().is_none() {
+        return;
+    }
+    let followed = stored.clone().filter_map(|it| it.record.lost_uid.as_ref());
+    let followed: HashSet<&String> = followed.collect();
+    let is_lost = |old: &&StoredBinding<'_>| {
+        let (spec, uid) = (&old.binding.spec, old.binding.metadata.uid.as_ref());
+        let ends = old.is_deleting() || context.is_leaving(old.cluster);
+        // In a rolling update, a successor gets the current overrides, and they may be waiting for a window.
+        let has_overrides =
+            picture.is_external() || Lists::of(spec) == picture.overrides.lists(spec);
+        (old.record.evicted.is_some() || ends && spec.state == BindingState::Bound)
+            && old.version.is_some()
+            && has_overrides
+            && !uid.is_some_and(|uid| followed.contains(uid))
+    };
+    let mut lost = Vec::from_iter(stored.filter(is_lost));
+    for cluster in new {
+        let fits =
+            |old: &&StoredBinding<'_>| slots::is_pick_n(picture) || old.cluster == cluster.name;
+        if let Some(old) = lost.iter().position(fits).map(|at| lost.swap_remove(at)) {
+            cluster.record.lost_snapshot = old.version.as_ref().map(|it| it.snapshot.clone());
+            cluster.record.lost_uid = Some(old.binding.metadata.uid.clone().unwrap_or_default());
+        }
+    }
+}
+
+/// Reports the gates that clusters wait for after all steps.
+pub(super) fn report(context: &Context<'_>, draft: &mut Draft<'_>) {
+    let mut held = Held::default();
+    for cluster in draft.clusters.iter() {
+        for hold in &cluster.waits_for {
+            held.add(&cluster.name, hold);
+        }
+    }
+    let closed = context.closed.filter(|_| held.by_window);
+    let plan = &mut draft.gates;
+    plan.wake_at = sooner(plan.wake_at, closed.and_then(|it| it.until));
+    plan.report
+        .add(context.picture, context.gates, closed, held);
+}

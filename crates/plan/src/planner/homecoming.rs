@@ -1,0 +1,98 @@
+//! A PickN placement returns to the clusters that still have its data. After a mistyped policy is corrected, the
+//! scheduler would otherwise break ties by name, or keep the clusters that the mistake has chosen.
+
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
+use kube_core::ResourceExt;
+use windlass_api::binding::BindingState;
+use windlass_api::scoped::Binding;
+use windlass_render::data::DataRecord;
+use windlass_scheduler::{ExistingBinding, Schedule};
+
+use super::picture::Picture;
+use super::slots;
+use crate::record::{EVICTED, MOVES_TO};
+
+/// The bindings of clusters that a policy has given up, and that still have data of the placement.
+fn homes(picture: &Picture) -> Vec<&Binding> {
+    let is_pick_n = slots::is_pick_n(picture);
+    let has_data = |binding: &Binding| {
+        let record = DataRecord::of(binding);
+        record.has_volumes || !record.retained.is_empty()
+    };
+    let is_home = |binding: &&Binding| {
+        binding.spec.state == BindingState::Unscheduled
+            && !EVICTED.is_set(binding)
+            && !MOVES_TO.is_set(binding)
+            && !slots::is_copy(binding)
+            && has_data(binding)
+    };
+    let all = picture.bindings.iter().filter(|_| is_pick_n);
+    all.map(|binding| &**binding).filter(is_home).collect()
+}
+
+/// Schedules so that a cluster with the placement's data wins ties against clusters that the placement got later. It
+/// never displaces a cluster that the current policy has chosen.
+pub(super) fn schedule<'a>(
+    picture: &'a Picture,
+    existing: &[ExistingBinding<'a>],
+    schedule: impl Fn(&[ExistingBinding<'_>]) -> Schedule,
+) -> Schedule {
+    let (plain, homes) = (schedule(existing), homes(picture));
+    let Some(oldest) = homes.iter().map(|home| created(home)).min() else {
+        return plain;
+    };
+    let is_established = |binding: &&ExistingBinding<'_>| {
+        let mut all = picture.bindings.iter();
+        let is_older = all.any(|it| {
+            it.spec.target_cluster == binding.cluster
+                && !it.spec.resource_snapshot_name.is_empty()
+                && created(it) <= oldest
+        });
+        !binding.deleting
+            && binding.state != BindingState::Unscheduled
+            && (binding.current_policy || is_older)
+            && plain
+                .selected
+                .iter()
+                .any(|it| it.cluster_name == binding.cluster)
+    };
+    let entry = |cluster, current_policy, score| ExistingBinding {
+        cluster,
+        state: BindingState::Bound,
+        deleting: false,
+        current_policy,
+        score,
+    };
+    let established = existing.iter().filter(is_established);
+    let mut trial: Vec<_> = established
+        .map(|it| entry(it.cluster, true, it.score))
+        .collect();
+    if trial.len() == plain.selected.len() {
+        return plain;
+    }
+    let mut names: BTreeSet<&str> = homes.iter().map(|it| &*it.spec.target_cluster).collect();
+    names.retain(|name| trial.iter().all(|it| it.cluster != *name));
+    trial.extend(names.iter().map(|name| entry(name, false, None)));
+    let winners = schedule(&trial).selected;
+    let winners = winners.iter().filter_map(|it| {
+        let name = names.get(&*it.cluster_name)?;
+        Some(entry(name, true, it.cluster_score))
+    });
+    let mut all: Vec<_> = winners.collect();
+    let won: BTreeSet<&str> = all.iter().map(|it| it.cluster).collect();
+    all.extend(
+        existing
+            .iter()
+            .filter(|it| !won.contains(it.cluster))
+            .cloned(),
+    );
+    schedule(&all)
+}
+
+fn created(binding: &Binding) -> Timestamp {
+    binding
+        .creation_timestamp()
+        .map_or(Timestamp::MAX, |it| it.0)
+}

@@ -1,0 +1,52 @@
+//! Plans the snapshots, bindings, update runs and status of one placement. [`plan`] is the only entry.
+//!
+//! The planner has one value per cluster (`cluster`). The list in `steps` refines these values, and `writes` turns them
+//! into bindings. Nothing here is public API; `crate::compat` has the names that releases have promised.
+
+mod auto_run;
+pub mod bindings;
+pub(crate) mod cluster;
+pub(crate) mod context;
+mod division;
+pub(crate) mod draft;
+mod entry;
+pub mod evictions;
+pub mod forecast;
+pub mod gates;
+mod health_rules;
+pub mod history;
+pub(crate) mod holds;
+mod homecoming;
+pub mod moves;
+pub mod open;
+pub mod other_clusters;
+pub mod output;
+pub mod picture;
+pub mod policy;
+pub mod protection;
+pub mod readiness;
+mod removals;
+mod replicas;
+pub mod resource_snapshots;
+pub mod retention;
+pub(crate) mod rolling;
+pub mod runs;
+pub mod scheduling;
+mod slots;
+mod stand_in;
+pub mod status;
+pub mod status_copy;
+pub(crate) mod steps;
+pub(crate) mod stored;
+mod succeeded;
+mod summary;
+#[cfg(test)]
+mod tests;
+pub mod tried;
+mod version;
+pub mod waiting;
+pub(crate) mod writes;
+
+pub use self::context::Input;
+pub(crate) use self::entry::decide;
+pub use self::entry::{Goal, Plan, plan, readiness_after, summary_after};

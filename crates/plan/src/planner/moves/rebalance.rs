@@ -1,0 +1,237 @@
+//! Proposes the moves of a rebalance, and starts those that a user has requested.
+
+use std::collections::BTreeSet;
+
+use windlass_api::moves::{MoveCondition, MoveReason, MoveState, REBALANCE, Replacement, Route};
+use windlass_api::placement::PlacementType;
+use windlass_api::snapshot::ClusterDecision;
+use windlass_rollout::resolve;
+use windlass_scheduler::{ClusterView, Schedule};
+
+use super::Moves;
+use super::additions::{Addition, add, obstacle};
+use super::slot::{Slot, open_run};
+use super::volumes::{UNREAD, has_volumes, volumes};
+use crate::planner::context::Context;
+use crate::planner::protection::would_hold;
+use crate::planner::scheduling::{clusters, exclude, holding, schedule_with};
+use crate::planner::slots::is_pick_n;
+
+pub(super) const ONLY_PICK_N: &str = "only a PickN placement can be rebalanced, because the others already have all clusters that their policy chooses";
+const VOLUMES: &str = "the app has persistent volumes, and their data can't move. To add copies without the data, \
+    add the flag --allow-volumes; the old copies then stay until you remove them";
+
+/// Pairs the slots that the policy would not choose now with the clusters that it would choose instead. On a tie, the
+/// placement stays where it is.
+pub(super) fn propose(
+    context: &Context<'_>,
+    slots: &[Slot<'_, '_>],
+    allow_volumes: bool,
+) -> Result<Vec<Route>, String> {
+    let picture = context.picture;
+    let copies = || slots.iter().flat_map(|slot| &slot.copies);
+    let bound: BTreeSet<&str> = copies().map(|copy| copy.name).collect();
+    let mut views: Vec<ClusterView<'_>> = clusters(picture).collect();
+    for view in &mut views {
+        if !context.is_healthy(view.name)
+            || !bound.contains(view.name) && obstacle(context, view.name).is_some()
+        {
+            exclude(view);
+        }
+    }
+    let existing: Vec<_> = bound.iter().map(|it| holding(it, false)).collect();
+    let chosen = schedule_with(picture, picture.policy(), &views, &existing).selected;
+    let chosen: BTreeSet<&str> = chosen.iter().map(|it| &*it.cluster_name).collect();
+    let misplaced = slots
+        .iter()
+        .filter(|slot| slot.copies.iter().all(|it| !chosen.contains(it.name)));
+    let from = misplaced.filter_map(|slot| {
+        slot.copies
+            .iter()
+            .min_by_key(|it| !it.record.is_in_service())
+    });
+    let pairs: Vec<_> = from.zip(chosen.difference(&bound)).collect();
+    let moves = &mut Moves::default();
+    if !allow_volumes
+        && pairs
+            .iter()
+            .any(|(from, _)| has_volumes(context, from, moves))
+    {
+        return Err(VOLUMES.to_owned());
+    }
+    Ok(pairs
+        .iter()
+        .map(|(from, to)| Route::new(from.name, to))
+        .collect())
+}
+
+/// Starts the requested moves, as many at a time as `maxSurge` allows, but at least one. Ends a request whose moves
+/// are over.
+pub(super) fn start(
+    context: &Context<'_>,
+    slots: &mut [Slot<'_, '_>],
+    schedule: &mut Schedule,
+    moves: &mut Moves,
+) {
+    let Some(request) = &context.rebalance else {
+        return;
+    };
+    if !is_pick_n(context.picture) {
+        return blocked(moves, MoveState::NotApplicable, ONLY_PICK_N);
+    }
+    let (mut under_way, mut open) = (0, Vec::new());
+    for route in &request.moves {
+        let mut all = slots.iter().enumerate();
+        let found = all.find_map(|(at, it)| Some((at, it, it.find(&route.from)?)));
+        let Some((at, slot, from)) = found else {
+            continue;
+        };
+        match slot.find(&route.to) {
+            // An unhealthy cluster may never return, so the request does not wait for its removal.
+            Some(to) if to.is_failed_over() || !from.is_healthy() && !to.is_arriving() => {}
+            Some(to) if to.reason() != Some(MoveReason::Rebalance) => {}
+            // Copies with volumes and protected copies stay, and must not keep the other moves from starting.
+            Some(to) if to.has_recorded_volumes() && !to.is_arriving() => {}
+            Some(to)
+                if !to.is_arriving()
+                    && would_hold(&context.picture.placement, from.stored.binding) => {}
+            Some(_) => under_way += 1,
+            None => open.push((route, at)),
+        }
+    }
+    moves.plan.ends_rebalance = under_way == 0 && open.is_empty();
+    let rolling = context
+        .picture
+        .strategy()
+        .and_then(|it| it.rolling_update.as_ref());
+    let limit = resolve(
+        rolling.and_then(|it| it.max_surge.as_ref()),
+        wanted(context),
+    )
+    .max(1);
+    for (route, at) in open {
+        let slot = &mut slots[at];
+        // The new copy would be outside the run, and its rollback.
+        if let Some(run) = open_run(context) {
+            let sentence = format!("The rebalance waits until update run {run} ends");
+            moves
+                .report
+                .note(MoveCondition::Rebalance, MoveState::Waiting, sentence);
+        } else if under_way >= limit || slot.added.is_some() {
+            let sentence = format!(
+                "The move from cluster {} to {} waits for its turn",
+                route.from, route.to
+            );
+            moves
+                .report
+                .note(MoveCondition::Rebalance, MoveState::Waiting, sentence);
+        } else if begin(context, route, slot, schedule, moves) {
+            under_way += 1;
+        }
+    }
+}
+
+fn wanted(context: &Context<'_>) -> usize {
+    let number = context
+        .picture
+        .policy()
+        .and_then(|it| it.number_of_clusters);
+    usize::try_from(number.unwrap_or_default()).unwrap_or_default()
+}
+
+/// Adds the new copy of a move. Returns whether that is possible.
+fn begin(
+    context: &Context<'_>,
+    route: &Route,
+    slot: &mut Slot<'_, '_>,
+    schedule: &mut Schedule,
+    moves: &mut Moves,
+) -> bool {
+    let (to, mut copies) = (&route.to, slot.copies.iter().enumerate());
+    let Some((source, from)) = copies.find(|(_, it)| it.name == route.from) else {
+        return false;
+    };
+    let decision = match accepts(context, schedule, to) {
+        Ok(decision) => decision,
+        Err(why) => {
+            let why = format!(
+                "cluster {to} can't take the placement: {why}. Request another rebalance, or remove the annotation {REBALANCE}"
+            );
+            blocked(moves, MoveState::NoCandidate, &why);
+            return false;
+        }
+    };
+    let mut record = Replacement::new(MoveReason::Rebalance);
+    let Some(has_volumes) = volumes(context, from, moves) else {
+        blocked(moves, MoveState::Waiting, UNREAD);
+        return false;
+    };
+    record.has_volumes = has_volumes;
+    if record.has_volumes
+        && !context
+            .rebalance
+            .as_ref()
+            .is_some_and(|it| it.allow_volumes)
+    {
+        blocked(moves, MoveState::HasVolumes, VOLUMES);
+        return false;
+    }
+    let sentence = format!(
+        "Moving from cluster {} to {to}, whose copy is not available yet",
+        from.name
+    );
+    moves
+        .report
+        .note(MoveCondition::Rebalance, MoveState::Moving, sentence);
+    let addition = Addition {
+        source,
+        decision,
+        record,
+        cause: format!("a rebalance moves the placement there from {}", from.name),
+    };
+    add(context, slot, addition, schedule, moves);
+    true
+}
+
+/// Checks a requested cluster against the policy's filters, because anybody who can edit the placement can name one.
+fn accepts(
+    context: &Context<'_>,
+    schedule: &Schedule,
+    cluster: &str,
+) -> Result<ClusterDecision, String> {
+    let picture = context.picture;
+    let view: Vec<_> = clusters(picture).filter(|it| it.name == cluster).collect();
+    let is_taken = schedule
+        .selected
+        .iter()
+        .any(|it| it.cluster_name == cluster)
+        || picture
+            .bindings
+            .iter()
+            .any(|it| it.spec.target_cluster == cluster);
+    if view.is_empty() {
+        return Err("it is not in the fleet".to_owned());
+    } else if is_taken {
+        return Err("it already has a binding".to_owned());
+    } else if let Some(why) = obstacle(context, cluster) {
+        return Err(why);
+    }
+    let mut all = picture.policy().cloned().unwrap_or_default();
+    all.placement_type = Some(PlacementType::PickAll);
+    let mut result = schedule_with(picture, Some(&all), &view, &[]);
+    let why = result.unselected.pop().map(|it| it.reason);
+    let mut decision = result.selected.pop().ok_or(why.unwrap_or_default())?;
+    let scored = schedule
+        .unselected
+        .iter()
+        .find(|it| it.cluster_name == cluster);
+    decision.cluster_score = scored
+        .and_then(|it| it.cluster_score)
+        .or(decision.cluster_score);
+    Ok(decision)
+}
+
+pub(super) fn blocked(moves: &mut Moves, state: MoveState, why: &str) {
+    let sentence = format!("The rebalance can't continue: {why}");
+    moves.report.note(MoveCondition::Rebalance, state, sentence);
+}

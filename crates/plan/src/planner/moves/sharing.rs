@@ -1,0 +1,121 @@
+//! The failover of divided replicas without a replacement: the other clusters take over a share, and give it back.
+//! These functions only mark the copy. The division moves the replicas.
+
+use windlass_api::moves::{MoveReason, MoveState};
+use windlass_api::names::master_snapshot;
+use windlass_api::scoped::UpdateRun;
+use windlass_status::assignment::Assignment;
+use windlass_status::runs::{clusters, index_used};
+
+use super::Moves;
+use super::slot::{Slot, SlotCopy};
+use super::timers::{Recovery, braked, recovery};
+use crate::move_plan::Phase;
+use crate::planner::context::Context;
+use crate::planner::stand_in::{follows, has_latest};
+use crate::planner::stored::StoredBinding;
+
+/// Starts to move the replicas of a copy to the other clusters, or back to it.
+pub(super) fn start(copy: &mut SlotCopy<'_, '_>, reason: MoveReason, moves: &mut Moves) {
+    let name = copy.name;
+    if let Some(earlier) = copy.record.moving_replicas.replace(reason) {
+        let message = format!("The earlier move of the replicas of cluster {name} is cancelled");
+        moves.take(copy.step(Phase::Cancelled, earlier, None, message));
+    }
+    let message = match reason {
+        MoveReason::Return => {
+            format!("Cluster {name} is healthy again, and takes back its replicas")
+        }
+        _ => format!("The other clusters take over replicas, because cluster {name} is unhealthy"),
+    };
+    moves.take(copy.step(Phase::Started, reason, None, message));
+}
+
+/// Ends the moves of replicas once no cluster waits for additional ones.
+pub(super) fn finish(context: &Context<'_>, slots: &mut [Slot<'_, '_>], moves: &mut Moves) {
+    let is_growing = |stored: &StoredBinding<'_>| {
+        let shares = stored
+            .record
+            .shares()
+            .filter(|_| stored.record.failed_over.is_none());
+        shares.is_some_and(|it| it.workloads.values().any(|share| share.from.is_some()))
+    };
+    let is_pending = std::cell::LazyCell::new(|| context.selected().any(is_growing));
+    for copy in slots.iter_mut().flat_map(|slot| &mut slot.copies) {
+        let (Some(reason), name) = (copy.record.moving_replicas, copy.name) else {
+            continue;
+        };
+        if *is_pending {
+            let sentence = match reason {
+                MoveReason::Return => {
+                    format!("Cluster {name} takes back its replicas, which are not available yet")
+                }
+                _ => format!(
+                    "The replicas that replace those of cluster {name} are not available yet"
+                ),
+            };
+            moves.note_failover(MoveState::Moving, sentence);
+            continue;
+        }
+        copy.record.moving_replicas = None;
+        let message = match reason {
+            MoveReason::Return => {
+                format!("The replicas of cluster {name} are available there again")
+            }
+            _ => format!("The other clusters have taken over the replicas of cluster {name}"),
+        };
+        moves.take(copy.step(Phase::Finished, reason, None, message));
+    }
+}
+
+/// Gives a failed-over copy its share back when its cluster has recovered and caught up, or reports what it waits for.
+pub(super) fn give_back(context: &Context<'_>, copy: &mut SlotCopy<'_, '_>, moves: &mut Moves) {
+    let until = match recovery(context, copy) {
+        Recovery::Unhealthy => "it is healthy again".to_owned(),
+        Recovery::Braked => return moves.note_failover(MoveState::FleetUnhealthy, braked(context)),
+        Recovery::At(at) => {
+            moves.wake(at);
+            format!("{at:.0}")
+        }
+        Recovery::Done if !has_caught_up(context, copy) => {
+            "a rollout has brought it their version".to_owned()
+        }
+        Recovery::Done => {
+            copy.record.failed_over = None;
+            return start(copy, MoveReason::Return, moves);
+        }
+    };
+    let sentence = format!(
+        "The other clusters run the replicas of cluster {} until {until}",
+        copy.name
+    );
+    moves.note_failover(MoveState::FailedOver, sentence);
+}
+
+/// Whether a copy asks for a version that serves elsewhere, or that is being rolled out. Rollouts have passed it over
+/// while it was away.
+fn has_caught_up(context: &Context<'_>, copy: &SlotCopy<'_, '_>) -> bool {
+    let (picture, stored) = (context.picture, copy.stored);
+    let is_rolled_out_by = |run: &UpdateRun| {
+        let snapshot = master_snapshot(&run.spec.placement_name, index_used(run)?);
+        let entry = clusters(run).find(|it| it.cluster_name == copy.name)?;
+        let apply = run.status.as_ref()?.applied_strategy.as_ref();
+        let version = context
+            .versions
+            .on(copy.name, Assignment::new(&snapshot, entry.into(), apply));
+        Some(copy.had()?.matches(&version))
+    };
+    let mut serving = context.selected().filter(|it| it.record.is_in_service());
+    let is_latest = has_latest(context, stored);
+    // Another cluster's version shows nothing about the overrides that concern only this one.
+    let has_version_of = |other| match has_latest(context, other) {
+        true => is_latest,
+        false => follows(context, stored, other),
+    };
+    !picture.is_external() && is_latest
+        || picture
+            .runs
+            .iter()
+            .any(|open| is_rolled_out_by(&open.run) == Some(true))
+        || serving.any(has_version_of)
+}

@@ -1,0 +1,195 @@
+//! The clusters of a plan as the copies of slots.
+
+use std::collections::HashMap;
+use std::ops::{Deref, DerefMut};
+
+use jiff::{SignedDuration, Timestamp};
+use kube_core::ResourceExt;
+use windlass_aggregator::reachable::unreachable_since;
+use windlass_api::member::MemberCluster;
+use windlass_api::moves::{MoveCondition, MoveReason};
+use windlass_api::run::RunState;
+use windlass_api::scoped::UpdateRun;
+use windlass_rollout::run::is_initialized;
+use windlass_status::ready::Readiness;
+
+use crate::move_plan::{Phase, Step};
+use crate::planner::cluster::{ClusterPlan, Clusters, Role};
+use crate::planner::context::Context;
+use crate::planner::slots;
+use crate::planner::stored::StoredBinding;
+
+/// How a user removes one copy. A ResourcePlacement can't be evicted.
+pub(super) fn how_to_remove(context: &Context<'_>) -> &'static str {
+    match context.picture.placement.metadata.namespace {
+        None => "evict it",
+        Some(_) => "exclude its cluster in spec.policy",
+    }
+}
+
+/// The update run that is under way. It relies on the copies and their versions.
+pub(super) fn open_run(context: &Context<'_>) -> Option<String> {
+    let is_under_way = |run: &UpdateRun| {
+        is_initialized(run) && run.spec.state.unwrap_or_default() != RunState::Initialize
+    };
+    let mut runs = context.picture.runs.iter();
+    runs.find(|it| is_under_way(&it.run))
+        .map(|it| it.run.name_any())
+}
+
+/// The value of a cluster that has a binding and is in the fleet.
+pub(super) struct SlotCopy<'a, 'b> {
+    plan: &'b mut ClusterPlan<'a>,
+    pub name: &'a str,
+    pub stored: &'a StoredBinding<'a>,
+    pub member: &'a MemberCluster,
+    /// Since when its cluster has been unhealthy.
+    pub unhealthy_since: Option<Timestamp>,
+    pub readiness: Readiness,
+}
+
+impl<'a> Deref for SlotCopy<'a, '_> {
+    type Target = ClusterPlan<'a>;
+
+    fn deref(&self) -> &Self::Target {
+        self.plan
+    }
+}
+
+impl DerefMut for SlotCopy<'_, '_> {
+    fn deref_mut(&mut self) -> &mut Self::Target {
+        self.plan
+    }
+}
+
+impl<'a, 'b> SlotCopy<'a, 'b> {
+    fn of(context: &Context<'a>, plan: &'b mut ClusterPlan<'a>) -> Option<Self> {
+        let (stored, member) = (plan.stored?, context.member(&plan.name)?);
+        Some(Self {
+            plan,
+            name: stored.cluster,
+            stored,
+            member,
+            unhealthy_since: unreachable_since(member),
+            readiness: match stored.served.readiness {
+                Readiness::Ready | Readiness::ReadyAt(_) if !stored.is_reported() => {
+                    Readiness::InProgress
+                }
+                other => other,
+            },
+        })
+    }
+
+    pub const fn is_healthy(&self) -> bool {
+        self.unhealthy_since.is_none()
+    }
+
+    /// Whether the version and the replicas that it has been given are available.
+    pub fn is_available(&self) -> bool {
+        self.is_healthy() && self.readiness == Readiness::Ready && self.update.is_none()
+    }
+
+    pub fn is_failed_over(&self) -> bool {
+        self.record.failed_over.is_some()
+    }
+
+    pub fn is_evicting(&self) -> bool {
+        self.record.evicting.is_some()
+    }
+
+    pub fn is_divided(&self) -> bool {
+        self.record.replicas.is_some()
+    }
+
+    pub const fn has_version(&self) -> bool {
+        self.stored.version.is_some()
+    }
+
+    /// Why the copy was added; none for a home.
+    pub fn reason(&self) -> Option<MoveReason> {
+        self.record.replacement.as_ref().map(|it| it.reason)
+    }
+
+    /// Whether it is a replacement that has never been available.
+    pub fn is_arriving(&self) -> bool {
+        self.record
+            .replacement
+            .as_ref()
+            .is_some_and(|it| !it.was_available)
+    }
+
+    /// Whether it is a replacement for a copy that had volumes.
+    pub fn has_recorded_volumes(&self) -> bool {
+        self.record
+            .replacement
+            .as_ref()
+            .is_some_and(|it| it.has_volumes)
+    }
+
+    /// A step of a move from this copy, which the write of its binding takes.
+    pub fn step(
+        &self,
+        phase: Phase,
+        reason: MoveReason,
+        to: Option<&str>,
+        message: String,
+    ) -> Step {
+        Step {
+            phase,
+            reason,
+            from: self.name.to_owned(),
+            to: to.map(str::to_owned),
+            binding: self.binding_name.clone(),
+            message,
+        }
+    }
+}
+
+/// The copies that count as one cluster of the placement.
+pub(super) struct Slot<'a, 'b> {
+    /// The cluster that the replacements name.
+    pub home: String,
+    /// The home first, if it exists, and then the oldest replacement.
+    pub copies: Vec<SlotCopy<'a, 'b>>,
+    /// The copy that this plan adds.
+    pub added: Option<ClusterPlan<'static>>,
+}
+
+impl<'a, 'b> Slot<'a, 'b> {
+    /// All slots, without the copies that are no longer selected.
+    pub fn all(context: &Context<'a>, clusters: &'b mut Clusters<'a>) -> Vec<Self> {
+        let own = clusters.split().0.into_iter();
+        let own = own.filter(|it| it.role.is_selected() || it.role == Role::Undecided);
+        let own = own.filter_map(|it| SlotCopy::of(context, it));
+        let mut own: HashMap<&str, _> = own.map(|it| (it.name, it)).collect();
+        let all = slots::all(context.picture)
+            .into_iter()
+            .map(|(home, bindings)| Self {
+                home,
+                copies: bindings
+                    .iter()
+                    .filter_map(|it| own.remove(&*it.spec.target_cluster))
+                    .collect(),
+                added: None,
+            });
+        all.filter(|slot| !slot.copies.is_empty()).collect()
+    }
+
+    pub fn find(&self, cluster: &str) -> Option<&SlotCopy<'a, 'b>> {
+        self.copies.iter().find(|copy| copy.name == cluster)
+    }
+
+    /// The condition that reports the slot's moves.
+    pub fn condition(&self) -> MoveCondition {
+        let mut copies = self.copies.iter();
+        match copies.any(|it| it.reason() == Some(MoveReason::Rebalance)) {
+            true => MoveCondition::Rebalance,
+            false => MoveCondition::Failover,
+        }
+    }
+}
+
+/// `time + duration`, but at most the latest possible time.
+pub(super) fn plus(time: Timestamp, duration: SignedDuration) -> Timestamp {
+    time.checked_add(duration).unwrap_or(Timestamp::MAX)
+}

@@ -1,0 +1,90 @@
+//! When a cluster counts as lost, and when as recovered.
+
+use jiff::Timestamp;
+use kube_core::ResourceExt;
+use windlass_api::conditions::Status;
+use windlass_api::moves::{FAILOVER_ALLOWED, LOST};
+use windlass_gates::Failover;
+use windlass_status::conditions::{find, status};
+use windlass_status::processing::reachable_since;
+
+use super::slot::{SlotCopy, plus};
+use crate::planner::context::Context;
+
+/// Whether an unhealthy cluster fails over.
+pub(super) enum Loss {
+    Now,
+    At(Timestamp),
+    /// The cluster waits for its turn in the fleet.
+    Queued,
+    Braked,
+}
+
+/// The first matching row applies:
+///
+/// | the unhealthy cluster | result |
+/// |---|---|
+/// | is declared lost | now |
+/// | is one of too many | braked |
+/// | has already failed over | now |
+/// | has no permission from the current outage, and from since the brake was released | queued |
+/// | otherwise | `after` from the permission |
+pub(super) fn loss(context: &Context<'_>, settings: &Failover, copy: &SlotCopy<'_, '_>) -> Loss {
+    let brake = &context.gates.brake;
+    let declared = copy.member.annotations().get(LOST);
+    if declared.is_some_and(|value| value == "true") {
+        return Loss::Now;
+    } else if brake.is_engaged() {
+        return Loss::Braked;
+    } else if copy.is_failed_over() {
+        return Loss::Now;
+    }
+    let conditions = copy.member.status.as_ref();
+    let conditions = conditions.and_then(|status| status.conditions.as_deref());
+    let allowed = find(conditions.unwrap_or_default(), FAILOVER_ALLOWED)
+        .filter(|condition| status(condition) == Status::True)
+        .map(|condition| condition.last_transition_time.0);
+    let earliest = brake.since.max(copy.unhealthy_since);
+    match allowed.filter(|at| Some(at.as_second()) >= earliest.map(Timestamp::as_second)) {
+        None => Loss::Queued,
+        Some(since) => match plus(since, settings.after()) {
+            at if at <= context.picture.now => Loss::Now,
+            at => Loss::At(at),
+        },
+    }
+}
+
+/// Whether a cluster has been healthy for long enough.
+pub(super) enum Recovery {
+    Done,
+    At(Timestamp),
+    Unhealthy,
+    Braked,
+}
+
+/// Without failover settings, a healthy cluster has recovered at once.
+pub(super) fn recovery(context: &Context<'_>, copy: &SlotCopy<'_, '_>) -> Recovery {
+    let brake = &context.gates.brake;
+    let Some(since) = reachable_since(copy.member) else {
+        return Recovery::Unhealthy;
+    };
+    let Some(settings) = context.failover() else {
+        return Recovery::Done;
+    };
+    let since = brake.since.map_or(since, |released| released.max(since));
+    match plus(since, settings.return_after()) {
+        _ if brake.is_engaged() => Recovery::Braked,
+        at if at <= context.picture.now => Recovery::Done,
+        at => Recovery::At(at),
+    }
+}
+
+/// The sentence about an engaged brake.
+pub(super) fn braked(context: &Context<'_>) -> String {
+    let brake = &context.gates.brake;
+    format!(
+        "{} unhealthy, so the hub may be the one that is cut off, and moves nothing. If a cluster is really lost, set \
+         the annotation {LOST} of its MemberCluster to true",
+        windlass_api::text::part_are(brake.unhealthy, brake.all, "cluster"),
+    )
+}

@@ -1,0 +1,177 @@
+//! Whether a copy has persistent volumes, whose data neither moves nor may be deleted.
+
+use std::sync::Arc;
+
+use serde_json::Value;
+use windlass_api::moves::MoveReason;
+use windlass_render::data::DataRecord;
+use windlass_render::manifest::Manifest;
+
+use super::Moves;
+use super::slot::{Slot, SlotCopy};
+use crate::planner::context::Context;
+
+/// Fields that claim or mount a persistent volume, in workloads of any kind.
+const FIELDS: [&str; 3] = [
+    "persistentVolumeClaim",
+    "volumeClaimTemplate",
+    "volumeClaimTemplates",
+];
+
+/// Why a move waits while [`volumes`] doesn't know.
+pub(super) const UNREAD: &str =
+    "the hub can't read the resource snapshot, so it doesn't know whether the app has volumes";
+
+/// Whether the cluster of a copy has last reported a claim or a volume of it, such as one that an operator has created.
+pub(super) fn is_reported(copy: &SlotCopy<'_, '_>) -> bool {
+    DataRecord::of(copy.stored.binding).has_volumes
+}
+
+/// Records on the replacements of a slot that any of its copies has reported volumes. From then on the move is like one
+/// that began with volumes. An eviction is a person's decision, so its replacement needs no record.
+pub(super) fn remember(slot: &mut Slot<'_, '_>) {
+    if !slot.copies.iter().any(is_reported) {
+        return;
+    }
+    for copy in &mut slot.copies {
+        if let Some(record) = &mut copy.record.replacement {
+            record.has_volumes |= record.reason != MoveReason::Eviction;
+        }
+    }
+}
+
+/// As [`volumes`]. Until its content is known, a copy counts as one that has volumes.
+pub(super) fn has_volumes(
+    context: &Context<'_>,
+    copy: &SlotCopy<'_, '_>,
+    moves: &mut Moves,
+) -> bool {
+    volumes(context, copy, moves).unwrap_or(true)
+}
+
+/// Whether a copy has or had volumes; none if a snapshot has not been read.
+pub(super) fn volumes(
+    context: &Context<'_>,
+    copy: &SlotCopy<'_, '_>,
+    moves: &mut Moves,
+) -> Option<bool> {
+    let (picture, spec) = (context.picture, &copy.stored.binding.spec);
+    let overrides = picture.overrides.versions(spec);
+    let mut found = copy.has_recorded_volumes()
+        || is_reported(copy)
+        || overrides
+            .iter()
+            .flatten()
+            .any(|it| in_patches(&it.content()));
+    for name in copy
+        .stored
+        .served
+        .snapshot
+        .into_iter()
+        .chain([&*spec.resource_snapshot_name])
+    {
+        let group = picture.groups.by_name(name);
+        if group.is_none_or(|(_, group)| !group.is_complete()) {
+            found |= in_manifests(&picture.manifests);
+        } else if let Some(content) = picture.contents.get(name) {
+            found |= in_manifests(&content.as_ref()?.manifests);
+        } else {
+            moves.missing = Some(name.to_owned());
+            return None;
+        }
+    }
+    Some(found)
+}
+
+fn in_manifests(manifests: &[Arc<Manifest>]) -> bool {
+    manifests.iter().any(|manifest| {
+        // A definition only describes such fields.
+        manifest.object["kind"] != "CustomResourceDefinition" && is_in(&manifest.object)
+    })
+}
+
+/// Whether a value is or contains a volume. An ephemeral volume ends with its Pod, so it doesn't count.
+fn is_in(value: &Value) -> bool {
+    match value {
+        Value::Array(items) => items.iter().any(is_in),
+        Value::Object(fields) => {
+            let kind = fields.get("kind").and_then(Value::as_str);
+            let is_volume = matches!(kind, Some("PersistentVolumeClaim" | "PersistentVolume"));
+            is_volume && fields.contains_key("metadata")
+                || fields.iter().any(|(name, value)| match value {
+                    Value::Object(_) if name == "ephemeral" => false,
+                    Value::Object(_) if FIELDS.contains(&name.as_str()) => true,
+                    Value::Array(items) if FIELDS.contains(&name.as_str()) => !items.is_empty(),
+                    other => is_in(other),
+                })
+        }
+        _ => false,
+    }
+}
+
+/// Whether an override may add a volume. A patch can name the field in its path.
+fn in_patches(spec: &Value) -> bool {
+    let text = spec["policy"].to_string();
+    is_in(spec) || FIELDS.iter().any(|name| text.contains(&format!("/{name}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn claims_and_their_uses_are_volumes_in_any_kind() {
+        let claim = json!({ "kind": "PersistentVolumeClaim", "metadata": { "name": "data" } });
+        let pod =
+            |volume: Value| json!({ "spec": { "template": { "spec": { "volumes": [volume] } } } });
+        let template = json!({ "volumeClaimTemplate": { "spec": {} } });
+        for (object, expected) in [
+            (claim.clone(), true),
+            (json!({ "kind": "PersistentVolume", "metadata": {} }), true),
+            (
+                json!({ "kind": "ResourceEnvelope", "data": { "a.yaml": claim } }),
+                true,
+            ),
+            (json!({ "spec": { "volumeClaimTemplates": [{}] } }), true),
+            (json!({ "spec": { "storage": template } }), true),
+            (
+                pod(json!({ "persistentVolumeClaim": { "claimName": "data" } })),
+                true,
+            ),
+            (json!({ "spec": { "volumeClaimTemplates": [] } }), false),
+            (pod(json!({ "ephemeral": template })), false),
+            (pod(json!({ "emptyDir": {} })), false),
+            (
+                json!({ "kind": "ConfigMap", "data": { "volumeClaimTemplates": "text" } }),
+                false,
+            ),
+            (
+                json!({ "spec": { "match": { "kind": "PersistentVolumeClaim" } } }),
+                false,
+            ),
+        ] {
+            assert_eq!(is_in(&object), expected, "{object}");
+        }
+    }
+
+    #[test]
+    fn an_override_can_add_a_volume_by_value_or_by_path() {
+        for (patch, expected) in [
+            (
+                json!({ "path": "/spec/volumeClaimTemplates/-", "value": {} }),
+                true,
+            ),
+            (
+                json!({ "path": "/volumes/-", "value": { "persistentVolumeClaim": {} } }),
+                true,
+            ),
+            (json!({ "path": "/spec/replicas", "value": 2 }), false),
+        ] {
+            let spec =
+                json!({ "policy": { "overrideRules": [{ "jsonPatchOverrides": [patch] }] } });
+            assert_eq!(in_patches(&spec), expected, "{spec}");
+        }
+    }
+}

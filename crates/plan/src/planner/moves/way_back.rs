@@ -1,0 +1,325 @@
+//! Decides which copy of a slot stays. The first matching row applies:
+//!
+//! | the slot has | the copy that stays |
+//! |---|---|
+//! | a copy that a rebalance has added, and that has been available | that one |
+//! | a replacement that has never been available, and is no longer needed | the other one |
+//! | `onReturn: Both`, or no failover settings | all |
+//! | `onReturn: Return`, and a home that has recovered | the home |
+//! | otherwise | the oldest replacement that does the work |
+//!
+//! This only marks the other copies. `removal` deletes them in a later plan, when that is safe.
+
+use windlass_api::class::OnReturn;
+use windlass_api::labels::DELETION_PROTECTION;
+use windlass_api::moves::{MoveReason, MoveState};
+use windlass_gates::Failover;
+use windlass_status::ready::Readiness;
+
+use super::additions::is_tainted;
+use super::catch_up::catch_up;
+use super::slot::{Slot, SlotCopy, how_to_remove, open_run};
+use super::timers::{Recovery, braked, recovery};
+use super::volumes::has_volumes;
+use super::{Moves, sharing};
+use crate::move_plan::{Phase, Step};
+use crate::planner::context::Context;
+use crate::planner::gates::hold::Change;
+use crate::planner::protection::would_hold;
+
+/// Records which replacements have become available.
+pub(super) fn note_arrivals(slot: &mut Slot<'_, '_>, moves: &mut Moves) {
+    let lost = slot.copies.iter().filter(|it| it.is_failed_over());
+    let lost = lost.max_by_key(|it| it.record.failed_over);
+    let from = lost.map_or(&*slot.home, |copy| copy.name);
+    for copy in &mut slot.copies {
+        if let Readiness::ReadyAt(at) = copy.readiness {
+            moves.wake(at);
+        }
+        let has_arrived =
+            copy.is_arriving() && copy.is_available() && copy.record.moves_to.is_none();
+        let Some(record) = copy.record.replacement.as_mut().filter(|_| has_arrived) else {
+            continue;
+        };
+        record.was_available = true;
+        let reason = record.reason;
+        // A rebalance ends with the removal of the old copy.
+        if reason != MoveReason::Rebalance {
+            let message = format!(
+                "The copy on cluster {}, which replaces {from}, is available",
+                copy.name
+            );
+            moves.take(Step {
+                from: from.to_owned(),
+                ..copy.step(Phase::Finished, reason, Some(copy.name), message)
+            });
+        }
+    }
+}
+
+/// Decides the marks of a slot's copies. `has_others`: a healthy cluster outside the slot can run its replicas.
+pub(super) fn settle(
+    context: &Context<'_>,
+    slot: &mut Slot<'_, '_>,
+    has_others: bool,
+    moves: &mut Moves,
+) {
+    clear_lost_targets(slot);
+    if slot.added.is_none() && slot.copies.iter().all(|it| !it.record.is_in_service()) {
+        restore(context, slot, has_others, moves);
+    }
+    let Some(at) = keeper(context, slot) else {
+        return;
+    };
+    let condition = slot.condition();
+    for other in (0..slot.copies.len()).filter(|other| *other != at) {
+        let Ok([keeper, other]) = slot.copies.get_disjoint_mut([at, other]) else {
+            continue;
+        };
+        let mut pair = Pair {
+            context,
+            keeper,
+            other,
+            moves,
+        };
+        if let Some((state, sentence)) = pair.settle() {
+            moves.report.note(condition, state, sentence);
+        }
+    }
+}
+
+/// A copy no longer moves to one that is gone, or that no longer does the work.
+fn clear_lost_targets(slot: &mut Slot<'_, '_>) {
+    let serving = slot.copies.iter().filter(|it| it.record.is_in_service());
+    let serving: Vec<&str> = serving.map(|it| it.name).collect();
+    for copy in &mut slot.copies {
+        copy.record
+            .moves_to
+            .take_if(|to| !serving.contains(&to.as_str()));
+    }
+}
+
+/// Puts a recovered copy back into service, in a slot where none is. It waits for `returnAfter` only if other clusters
+/// run its replicas.
+fn restore(context: &Context<'_>, slot: &mut Slot<'_, '_>, has_others: bool, moves: &mut Moves) {
+    let copies = slot.copies.iter_mut().filter(|it| !it.is_evicting());
+    let Some(copy) = copies.min_by_key(|it| !it.is_healthy()) else {
+        return;
+    };
+    if has_others && copy.is_divided() {
+        return sharing::give_back(context, copy, moves);
+    }
+    if copy.is_healthy() {
+        copy.record.failed_over = None;
+    }
+}
+
+fn on_return(context: &Context<'_>) -> OnReturn {
+    context
+        .failover()
+        .map_or(OnReturn::Both, Failover::on_return)
+}
+
+/// The copy that stays, among those in service.
+fn keeper(context: &Context<'_>, slot: &Slot<'_, '_>) -> Option<usize> {
+    let serving = slot
+        .copies
+        .iter()
+        .enumerate()
+        .filter(|(_, it)| it.record.is_in_service());
+    let rank = |(at, copy): &(usize, &SlotCopy<'_, '_>)| {
+        let rank = match copy.reason() {
+            Some(MoveReason::Rebalance) if !copy.is_arriving() => 0,
+            _ if copy.is_arriving() => 4,
+            Some(MoveReason::Failover) if on_return(context) == OnReturn::Stay => 1,
+            None => 2,
+            Some(_) => 3,
+        };
+        // Of two rebalances, the later one counts.
+        (rank, if rank == 0 { usize::MAX - at } else { *at })
+    };
+    serving.min_by_key(rank).map(|(at, _)| at)
+}
+
+/// A state for the status, with its sentence.
+type Note = Option<(MoveState, String)>;
+
+/// The copy that does the work of a slot, and one other copy.
+struct Pair<'a, 'b, 'c> {
+    context: &'c Context<'c>,
+    keeper: &'c mut SlotCopy<'a, 'b>,
+    other: &'c mut SlotCopy<'a, 'b>,
+    moves: &'c mut Moves,
+}
+
+impl Pair<'_, '_, '_> {
+    fn settle(&mut self) -> Note {
+        let (keeper, other) = (&*self.keeper, &*self.other);
+        if other.is_evicting() {
+            return None;
+        }
+        if other.record.moves_to.is_some() {
+            let is_wanted = on_return(self.context) != OnReturn::Both
+                || other.is_arriving()
+                || other.reason() == Some(MoveReason::Eviction)
+                || keeper.reason() == Some(MoveReason::Rebalance);
+            if is_wanted && self.why_kept().is_none() {
+                return None;
+            }
+            self.other.record.moves_to = None;
+        }
+        match self.other.is_failed_over() {
+            true => self.failed_over(),
+            false => self.in_service(),
+        }
+    }
+
+    /// The other copy has failed over.
+    fn failed_over(&mut self) -> Note {
+        let (keeper, other) = (self.keeper.name, self.other.name);
+        let replaces = format!("Cluster {keeper} replaces {other}");
+        let is_arriving = self.keeper.is_arriving();
+        let has_caught_up = catch_up(self.context, self.keeper, self.other);
+        if !self.other.is_healthy() {
+            return Some(match is_arriving {
+                true => (
+                    MoveState::Moving,
+                    format!("{replaces}, and is not available yet"),
+                ),
+                false => (
+                    MoveState::FailedOver,
+                    format!("{replaces}, which is unhealthy"),
+                ),
+            });
+        }
+        let waits = |what: &str| {
+            Some((
+                MoveState::FailedOver,
+                format!("{replaces}, which is healthy again, {what}"),
+            ))
+        };
+        if is_arriving && self.keeper.reason() == Some(MoveReason::Failover) {
+            self.other.record.failed_over = None;
+            std::mem::swap(self.keeper, self.other);
+            let note = self.in_service();
+            std::mem::swap(self.keeper, self.other);
+            return note;
+        }
+        if let Some(run) = open_run(self.context) {
+            return waits(&format!("until update run {run} ends"));
+        }
+        let is_home =
+            self.other.reason().is_none() && self.keeper.reason() != Some(MoveReason::Rebalance);
+        let returns = is_home && on_return(self.context) == OnReturn::Return;
+        let stays = returns
+            || on_return(self.context) == OnReturn::Both
+                && self.keeper.reason() != Some(MoveReason::Rebalance);
+        match recovery(self.context, self.other) {
+            Recovery::Done => {}
+            Recovery::At(at) => {
+                self.moves.wake(at);
+                return waits(&format!("at least until {at:.0}"));
+            }
+            Recovery::Braked => return Some((MoveState::FleetUnhealthy, braked(self.context))),
+            Recovery::Unhealthy => return None,
+        }
+        if !stays && self.why_kept().is_none() {
+            return self.retire(MoveReason::Return);
+        }
+        if is_tainted(self.context, self.other) {
+            return waits("until it has no taint that the placement does not tolerate");
+        }
+        if !has_caught_up || !self.other.is_available() {
+            return waits("until the same version is available there");
+        }
+        // The next plan sees two copies in service.
+        self.other.record.failed_over = None;
+        self.moves.wake(self.context.picture.now);
+        waits("but its return has not started yet")
+    }
+
+    /// Both copies are in service.
+    fn in_service(&mut self) -> Note {
+        let (keeper, other) = (self.keeper.name, self.other.name);
+        let reason = match (self.keeper.reason(), self.other.reason()) {
+            (_, Some(MoveReason::Rebalance)) if self.other.is_arriving() && self.is_requested() => {
+                let sentence = format!(
+                    "Moving from cluster {keeper} to {other}, whose copy is not available yet"
+                );
+                return Some((MoveState::Moving, sentence));
+            }
+            (Some(MoveReason::Rebalance), _) => MoveReason::Rebalance,
+            (_, Some(reason)) if self.other.is_arriving() || reason == MoveReason::Eviction => {
+                reason
+            }
+            _ if on_return(self.context) == OnReturn::Both => {
+                let sentence = format!(
+                    "The copies on clusters {keeper} and {other} both stay, and count as one; to remove one, {}",
+                    how_to_remove(self.context)
+                );
+                return Some((MoveState::FailedOver, sentence));
+            }
+            _ => MoveReason::Return,
+        };
+        if !self.keeper.is_healthy() {
+            let sentence = format!("Cluster {other} keeps its copy while {keeper} is unhealthy");
+            return Some((MoveState::Waiting, sentence));
+        }
+        match self.why_kept() {
+            Some(note) => Some(note),
+            None => self.retire(reason),
+        }
+    }
+
+    fn is_requested(&self) -> bool {
+        let mut routes = self.context.rebalance.iter().flat_map(|it| &it.moves);
+        routes.any(|route| route.to == self.other.name)
+    }
+
+    /// Why no move removes the other copy.
+    fn why_kept(&mut self) -> Note {
+        let (context, keeper, other) = (self.context, self.keeper.name, self.other.name);
+        if !self.other.has_version() {
+            return None;
+        }
+        let remove = how_to_remove(context);
+        let stay = format!("The copies on clusters {keeper} and {other} both stay");
+        if would_hold(&context.picture.placement, self.other.stored.binding) {
+            let sentence = format!(
+                "{stay}, because the annotation {DELETION_PROTECTION} is all; to remove one, {remove}"
+            );
+            return Some((MoveState::RemovalBlocked, sentence));
+        }
+        let recorded = self.keeper.has_recorded_volumes();
+        (recorded || has_volumes(context, self.other, self.moves)).then(|| {
+            let sentence = format!("{stay}, because they have persistent volumes; save the data of one, and then {remove}");
+            (MoveState::HasVolumes, sentence)
+        })
+    }
+
+    /// Marks the other copy for removal.
+    fn retire(&mut self, reason: MoveReason) -> Note {
+        let (from, to) = (self.other.name, self.keeper.name);
+        let is_cancelled = self.other.is_arriving();
+        if let Some(run) = open_run(self.context).filter(|_| !is_cancelled) {
+            let sentence = format!("Cluster {from} keeps its copy until update run {run} ends");
+            return Some((MoveState::Waiting, sentence));
+        }
+        if !is_cancelled && !self.other.may(Change::Removal) {
+            let sentence = format!(
+                "Cluster {from} keeps its copy until the placement's gates allow a removal"
+            );
+            return Some((MoveState::Waiting, sentence));
+        }
+        self.other.record.moves_to = Some(to.to_owned());
+        self.moves.wake(self.context.picture.now);
+        if reason == MoveReason::Return {
+            let message = format!(
+                "Removing the copy on cluster {from}, because only the one on {to} is needed now"
+            );
+            self.moves
+                .take(self.other.step(Phase::Started, reason, Some(to), message));
+        }
+        None
+    }
+}

@@ -1,0 +1,144 @@
+//! What the scheduler has found about the clusters that a placement did not select.
+//!
+//! Once every selected cluster has its binding, only a change of the placement, of its set of bindings or of a cluster
+//! can change the selection. Until then a plan can reuse this, and its cost does not grow with the fleet.
+
+use std::collections::BTreeSet;
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+use jiff::Timestamp;
+use kube_core::ResourceExt;
+use windlass_aggregator::reachable::unreachable;
+use windlass_api::binding::BindingState;
+use windlass_api::class::class_of;
+use windlass_api::moves::REBALANCE;
+use windlass_api::scoped::Binding;
+use windlass_api::snapshot::ClusterDecision;
+use windlass_render::data::only_retains;
+use windlass_rollout::run::is_initialized;
+use windlass_scheduler::Schedule;
+use windlass_status::runs::stages;
+
+use super::output::PlacementPlan;
+use super::picture::Picture;
+use super::slots;
+use crate::removal::is_selected;
+
+/// The cached scheduling result for the unselected clusters. The caller must drop it when a cluster changes in a way
+/// that affects the placement.
+#[derive(Clone, Debug)]
+pub struct OtherClusters {
+    inputs: u64,
+    unselected: Vec<ClusterDecision>,
+    wake_at: Option<Timestamp>,
+    trouble: Vec<String>,
+    ineligible: BTreeSet<String>,
+}
+
+impl OtherClusters {
+    /// Builds the cache from a plan for the whole fleet and that plan's ineligible clusters. None while the bindings
+    /// differ from the selection.
+    #[must_use]
+    pub fn of(
+        picture: &Picture,
+        plan: &PlacementPlan,
+        ineligible: &BTreeSet<String>,
+    ) -> Option<Self> {
+        let schedule = &plan.schedule;
+        let is_current = active(picture).all(|binding| {
+            is_selected(binding)
+                && binding.spec.scheduling_policy_snapshot_name == plan.policy.latest
+        });
+        let selected = schedule.selected.iter().map(|one| &*one.cluster_name);
+        let is_settled = picture.unselected.is_none()
+            && is_current
+            && !may_need_cluster(picture)
+            && active(picture).count() == schedule.selected.len()
+            && bound(picture).into_iter().eq(selected);
+        is_settled.then(|| Self {
+            inputs: inputs(picture),
+            unselected: schedule.shown().to_vec(),
+            wake_at: schedule.wake_at,
+            trouble: schedule.trouble.clone(),
+            ineligible: ineligible.clone(),
+        })
+    }
+
+    /// The clusters that a plan for this picture needs; none if it needs the whole fleet.
+    #[must_use]
+    pub fn needed<'a>(&self, picture: &'a Picture) -> Option<BTreeSet<&'a str>> {
+        if self.inputs != inputs(picture)
+            || self.wake_at.is_some_and(|at| at <= picture.now)
+            || !picture.evictions.all.is_empty()
+        {
+            return None;
+        }
+        let bound = bound(picture);
+        // A run treats a cluster that is missing in the picture as one that has left the fleet.
+        let has_runs_clusters = picture.runs.iter().all(|open| {
+            let mut stages = open.run.status.iter().flat_map(stages);
+            let is_bound = |name: &String| bound.contains(name.as_str());
+            is_initialized(&open.run)
+                && stages.all(|stage| stage.clusters.iter().all(|one| is_bound(&one.cluster_name)))
+        });
+        has_runs_clusters.then_some(bound)
+    }
+
+    /// The clusters that the placement may select later.
+    #[must_use]
+    pub const fn ineligible(&self) -> &BTreeSet<String> {
+        &self.ineligible
+    }
+
+    /// Adds the unselected clusters to a schedule that was computed only for the bound clusters.
+    pub(super) fn complete(&self, schedule: &mut Schedule) {
+        schedule.unselected.clone_from(&self.unselected);
+        schedule.wake_at = self.wake_at;
+        schedule.trouble.clone_from(&self.trouble);
+    }
+}
+
+/// Whether a move may have to choose a cluster before anything else changes.
+fn may_need_cluster(picture: &Picture) -> bool {
+    if picture.placement.annotations().contains_key(REBALANCE) {
+        return true;
+    } else if class_of(&*picture.placement).is_none() || !slots::is_pick_n(picture) {
+        return false;
+    }
+    let unhealthy = unreachable(&picture.clusters);
+    slots::all(picture).values().any(|copies| {
+        let mut clusters = copies.iter().map(|it| &*it.spec.target_cluster);
+        clusters.all(|cluster| unhealthy.contains_key(cluster))
+    })
+}
+
+/// A retention lasts a day, and must not make each plan in that time read the whole fleet.
+fn active(picture: &Picture) -> impl Iterator<Item = &Binding> {
+    let bindings = picture.bindings.iter().map(|binding| &**binding);
+    bindings.filter(|binding| !only_retains(binding))
+}
+
+fn bound(picture: &Picture) -> BTreeSet<&str> {
+    active(picture)
+        .map(|one| &*one.spec.target_cluster)
+        .collect()
+}
+
+/// Hashes everything that scheduling depends on, except the clusters and the time.
+fn inputs(picture: &Picture) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    let placement = &picture.placement.metadata;
+    (&placement.uid, placement.generation).hash(&mut hasher);
+    let request = picture.placement.annotations().get(REBALANCE);
+    (class_of(&*picture.placement), request).hash(&mut hasher);
+    for policy in &picture.policies {
+        (policy.name_any(), &policy.metadata.uid).hash(&mut hasher);
+    }
+    for binding in active(picture) {
+        let spec = &binding.spec;
+        (&spec.target_cluster, &spec.scheduling_policy_snapshot_name).hash(&mut hasher);
+        let is_deleting = binding.metadata.deletion_timestamp.is_some();
+        (is_deleting, spec.state == BindingState::Unscheduled).hash(&mut hasher);
+    }
+    hasher.finish()
+}

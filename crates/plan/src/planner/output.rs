@@ -1,0 +1,101 @@
+//! The result of planning a placement: everything to write.
+
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use windlass_api::placement::PlacementStatus;
+use windlass_api::scoped::UpdateRun;
+use windlass_rollout::EvictionPlan;
+use windlass_rollout::run::RunPlan;
+use windlass_scheduler::Schedule;
+
+use super::bindings::BindingPlan;
+use super::policy::PolicyPlan;
+use super::resource_snapshots::SnapshotPlan;
+use crate::snapshots::LatestSnapshot;
+
+/// The writes for a placement, in order. Each prefix of the writes is a valid state.
+#[derive(Debug)]
+pub struct PlacementPlan {
+    /// Resource snapshots; none while a new one must wait.
+    pub snapshots: Option<SnapshotPlan>,
+    /// The resource snapshot that is the latest after these writes.
+    pub latest: LatestSnapshot,
+    /// Policy snapshots.
+    pub policy: PolicyPlan,
+    /// Which clusters are selected, and why the others are not.
+    pub schedule: Schedule,
+    /// Update runs. A run records each step before its bindings change.
+    pub runs: RunsPlan,
+    /// Bindings, with the changes of update runs.
+    pub bindings: BindingPlan,
+    /// The status after these writes; none while it must wait.
+    pub status: Option<PlacementStatus>,
+    /// The decisions about the placement's evictions.
+    pub evictions: EvictionPlan,
+    /// A fact that the picture lacks. The hub executes the plan only if this is `None`.
+    pub missing: Option<Missing>,
+}
+
+/// A fact that a plan depends on. It costs a request, so the hub reads it only when a plan asks for it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Missing {
+    /// The content of the snapshot with this name, for `Picture::contents`.
+    Content(String),
+    /// Whether the selection is up to date, for `Picture::is_current`.
+    Current,
+}
+
+impl PlacementPlan {
+    /// Whether the plan creates a resource snapshot.
+    #[must_use]
+    pub fn creates_snapshot(&self) -> bool {
+        self.snapshots
+            .as_ref()
+            .is_some_and(|snapshots| !snapshots.create.is_empty())
+    }
+
+    /// When to plan again even if nothing changes.
+    #[must_use]
+    pub fn wake_at(&self) -> Option<Timestamp> {
+        let all = [
+            self.bindings.wake_at,
+            self.schedule.wake_at,
+            self.runs.wake_at,
+            self.evictions.wake_at,
+        ];
+        all.into_iter().flatten().min()
+    }
+}
+
+/// The writes for a placement's update runs, in order.
+#[derive(Debug, Default)]
+pub struct RunsPlan {
+    /// The next step of each run.
+    pub steps: Vec<RunStep>,
+    /// Name of the run that rolls out the placement after these steps.
+    pub rolling: Option<String>,
+    /// When to continue even if nothing changes.
+    pub wake_at: Option<Timestamp>,
+    /// Whether a run needs the API server to confirm that the latest snapshot is up to date before it starts.
+    pub needs_current: bool,
+    /// Whether a further step can follow these steps at once. A status write triggers no reconcile by itself.
+    pub continues: bool,
+}
+
+/// The next step of an update run.
+#[derive(Debug)]
+pub struct RunStep {
+    /// The run before this step.
+    pub run: Arc<UpdateRun>,
+    /// The changes of this step.
+    pub plan: RunPlan,
+    /// Name of the run that takes over. It starts only after this step is written.
+    pub taken_over_by: Option<String>,
+}
+
+/// The earlier of two times.
+#[must_use]
+pub fn sooner(one: Option<Timestamp>, other: Option<Timestamp>) -> Option<Timestamp> {
+    one.into_iter().chain(other).min()
+}

@@ -1,0 +1,219 @@
+//! Whether the version on the hub runs everywhere, and if not, why. The other conditions may describe an earlier
+//! version, or the last report of an unreachable cluster. The first matching row applies:
+//!
+//! | situation | state | reason |
+//! |---|---|---|
+//! | an edit that selects nothing is held | Stalled | NoResourceSelected |
+//! | the selection is unknown, or no cluster is selected | as the other conditions say | theirs |
+//! | the API server rejects the snapshot | Stalled | SnapshotRejected |
+//! | the rollout is over, and a change waits for its snapshot, or no object is selected | Reconciling | SnapshotPending, NoResourceSelected |
+//! | a cluster has timed out on the latest version | Stalled | Timeout |
+//! | a cluster blocks the rollout | Reconciling | the commonest cause |
+//! | too few clusters are selected | Reconciling | that of Scheduled |
+//! | a cluster waits for the class, a dependency, a window or an automatic run | Stalled if a user must act, else Reconciling | that of the gate |
+//! | all clusters are updated, but checks still measure, or the automatic run did not succeed | Reconciling, or Stalled | RunInProgress, VersionNotRolledOut |
+//! | all reachable clusters are updated, but divided replicas are moving, left over or refused | Stalled if a user must act, else Reconciling | that of ReplicasDivided |
+//! | a reachable cluster is not updated | Reconciling | Progressing, or RolloutPending if it waits for an update run |
+//! | a cluster is unreachable | Reconciling | ReadyWhereReachable |
+//! | otherwise | as the other conditions say | theirs |
+
+use std::collections::BTreeSet;
+
+use kube_core::ResourceExt;
+use windlass_aggregator::StatusForm;
+use windlass_aggregator::readiness::{Readiness, State, clear};
+use windlass_aggregator::summary::{PROGRESSING, READY_WHERE_REACHABLE};
+use windlass_api::Condition;
+use windlass_api::cause::Cause;
+use windlass_api::class::GateReason;
+use windlass_api::conditions::{RunCondition, RunReason, Status, placement_scheduled};
+use windlass_api::placement::PlacementStatus;
+use windlass_api::run::StageStatus;
+use windlass_api::scoped::Scope;
+use windlass_status::conditions::{self, find};
+use windlass_status::runs::stages;
+
+use super::bindings::behind;
+use super::gates::division_report;
+use super::gates::report::Report;
+use super::output::PlacementPlan;
+use super::output::RunsPlan;
+use super::picture::{Picture, Writes};
+use super::protection::held_edit;
+use super::summary;
+use crate::snapshots::LatestSnapshot;
+
+/// The reason if the API server refuses to store the selected resources.
+pub const SNAPSHOT_REJECTED: &str = "SnapshotRejected";
+const NO_RESOURCE_SELECTED: &str = "NoResourceSelected";
+const ROLLOUT_PENDING: &str = "RolloutPending";
+
+/// The readiness of a status computed from this picture. It does not name update runs, unlike
+/// that of a plan.
+#[must_use]
+pub fn of(picture: &Picture, latest: &LatestSnapshot, status: &PlacementStatus) -> Readiness {
+    let strategy = Some(picture.strategy());
+    let held = behind(&picture.bindings, latest, &picture.overrides, strategy);
+    let (runs, gates) = (RunsPlan::default(), Report::default());
+    decide(picture, latest, &held, (&runs, &gates), status)
+}
+
+/// The readiness of a plan's status. The picture includes the plan's writes.
+pub(super) fn of_plan(
+    picture: &Picture,
+    plan: &PlacementPlan,
+    gates: &Report,
+    status: &PlacementStatus,
+) -> Readiness {
+    decide(
+        picture,
+        &plan.latest,
+        &plan.bindings.held,
+        (&plan.runs, gates),
+        status,
+    )
+}
+
+fn decide(
+    picture: &Picture,
+    latest: &LatestSnapshot,
+    held: &BTreeSet<String>,
+    (runs, gates): (&RunsPlan, &Report),
+    status: &PlacementStatus,
+) -> Readiness {
+    let reported = Readiness::of(&picture.placement, status);
+    if picture.unselected.is_some() {
+        let held = |why| Readiness::new(State::Stalled, NO_RESOURCE_SELECTED, why);
+        return held_edit(picture).map_or(reported, held);
+    }
+    if let Some(why) = &picture.refused {
+        return Readiness::new(State::Stalled, SNAPSHOT_REJECTED, why);
+    }
+    let outdated = summary::outdated(picture, latest, held);
+    let summary = summary::of(picture, latest, &outdated);
+    let counts = summary.counts();
+    let unfulfilled = unfulfilled(picture, status);
+    let is_done = summary.is_done_where_reachable();
+    let is_over = match counts.total {
+        0 => reported.state != State::Reconciling,
+        _ => {
+            summary.has_timed_out()
+                || unfulfilled.is_none() && counts.failing + counts.updating == 0
+        }
+    };
+    if is_over && let Some(pending) = pending(picture) {
+        return pending;
+    }
+    // After a failed write, a selected cluster may have no binding. Only the roll-up knows that.
+    let is_counted = picture.writes == Writes::Expected || reported.state == State::Ready;
+    let has_silence = counts.unreachable > 0 && is_counted;
+    let mut message = summary.to_string();
+    if let Some(scheduled) = unfulfilled {
+        message = format!("{message} Scheduling is incomplete: {}", scheduled.message);
+    }
+    let pause = pause(latest, runs, gates)
+        .filter(|_| picture.is_external() && !outdated.is_empty() && !is_done);
+    let gate = match is_done {
+        true => gates.objection(),
+        false => gates.blocker(pause.is_some()),
+    };
+    if let Some(pause) = gate.map(|gate| &gate.message).or(pause.as_ref()) {
+        message = format!("{message} {pause}.");
+    }
+    let objection = division_report::objection(status);
+    let reason = match (summary.blocking().next(), unfulfilled) {
+        _ if summary.has_timed_out() => {
+            return Readiness::new(State::Stalled, Cause::Timeout.as_str(), &message);
+        }
+        (Some(cause), _) => cause.as_str(),
+        _ if is_done && !has_silence && gate.is_none() => {
+            let objection = objection.filter(|_| reported.state == State::Ready);
+            return objection.unwrap_or(reported);
+        }
+        (None, Some(scheduled)) => &scheduled.reason,
+        (None, None) if is_done && gate.is_none() => match objection {
+            Some(objection) => return objection,
+            None => READY_WHERE_REACHABLE,
+        },
+        (None, None) => match gate {
+            Some(gate) => return Readiness::new(gate.state(), gate.reason.as_str(), &message),
+            None if pause.is_some() => ROLLOUT_PENDING,
+            None => PROGRESSING,
+        },
+    };
+    Readiness::new(State::Reconciling, reason, &message)
+}
+
+/// The condition Scheduled, unless it is True.
+fn unfulfilled<'a>(picture: &Picture, status: &'a PlacementStatus) -> Option<&'a Condition> {
+    let type_ = placement_scheduled(Scope::of(&*picture.placement));
+    find(status.conditions.as_deref()?, type_)
+        .filter(|scheduled| conditions::status(scheduled) != Status::True)
+}
+
+/// Why the placement is not ready despite a finished rollout: a snapshot is pending, or no object is selected.
+fn pending(picture: &Picture) -> Option<Readiness> {
+    let (reason, message) = if picture.snapshot_waits {
+        let message = "The selected resources have changed; waiting for their snapshot";
+        ("SnapshotPending", message)
+    } else if picture.manifests.is_empty() {
+        let message = "The resource selectors match no object on the hub";
+        (NO_RESOURCE_SELECTED, message)
+    } else {
+        return None;
+    };
+    Some(Readiness::new(State::Reconciling, reason, message))
+}
+
+/// Under External, why no update run moves the clusters that lack the latest version.
+fn pause(latest: &LatestSnapshot, runs: &RunsPlan, gates: &Report) -> Option<String> {
+    let Some(name) = &runs.rolling else {
+        let automatic = gates.auto_run.as_ref();
+        if let Some(note) = automatic.filter(|note| note.reason == GateReason::RunInProgress) {
+            return Some(note.message.clone());
+        }
+        return Some(format!(
+            "Waiting for an update run to roll out index {} and the current overrides",
+            latest.index
+        ));
+    };
+    let step = runs
+        .steps
+        .iter()
+        .find(|step| step.run.name_any() == *name)?;
+    let conditions = step.plan.status.conditions.as_deref()?;
+    let progressing = find(conditions, RunCondition::Progressing.as_str())?;
+    let is_paused = match RunReason::parse(&progressing.reason)? {
+        RunReason::UpdateRunWaiting | RunReason::UpdateRunStopped => true,
+        // A run is stuck at a gate, or on clusters. The summary names those.
+        RunReason::UpdateRunStuck => gates.has_any() && stages(&step.plan.status).any(is_waiting),
+        _ => false,
+    };
+    is_paused.then(|| format!("Update run {name}: {}", progressing.message))
+}
+
+fn is_waiting(stage: &StageStatus) -> bool {
+    let progressing = find(
+        stage.conditions.as_deref().unwrap_or_default(),
+        RunCondition::Progressing.as_str(),
+    );
+    progressing.is_some_and(|it| it.reason == RunReason::StageUpdatingWaiting.as_str())
+}
+
+/// Adds the conditions of the gates to a status, and the readiness unless the status must look like KubeFleet's.
+pub(super) fn report(
+    picture: &Picture,
+    plan: &PlacementPlan,
+    gates: &Report,
+    status: &mut PlacementStatus,
+) {
+    gates.write_to(picture, status);
+    gates.division.write_to(picture, status);
+    super::health_rules::report(picture, status);
+    match picture.status_form {
+        StatusForm::KubeFleet => clear(status),
+        StatusForm::Observed(_) => {
+            of_plan(picture, plan, gates, status).report(&picture.placement, status, picture.now);
+        }
+    }
+}

@@ -1,0 +1,86 @@
+//! Reads the divided replicas that a binding has.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+
+use windlass_api::division::Shares;
+use windlass_api::placement::PlacementType;
+use windlass_api::scoped::Binding;
+use windlass_api::snapshot::ClusterDecision;
+use windlass_api::text;
+use windlass_status::defaults::EffectiveApply;
+
+use super::gates::Gates;
+use super::picture::Picture;
+use crate::record::shares_of;
+use crate::removal::selected;
+use crate::workloads::Workloads;
+
+/// Maximum number of workloads that a cluster's entry in the status names.
+const NAMED: usize = 5;
+
+/// The workloads that ask a placement for division, if its class has `replicas`; none if that is unknown.
+pub(super) fn workloads(gates: &Gates) -> Option<&Workloads> {
+    static NONE: Workloads = Workloads {
+        divided: Vec::new(),
+        refused: Vec::new(),
+        unknown: BTreeSet::new(),
+    };
+    match &gates.class {
+        Some(Err(_)) => None,
+        Some(Ok(class)) if class.spec().replicas.is_some() => gates.workloads.as_deref(),
+        _ => Some(&NONE),
+    }
+}
+
+/// Whether a binding that is to be removed must stay until other clusters have its replicas.
+pub(super) fn are_needed(gates: &Gates, binding: &Binding) -> bool {
+    let is_divided = |key: &String| {
+        workloads(gates).is_none_or(|all| {
+            all.unknown.contains(key) || all.divided.iter().any(|it| it.key == *key)
+        })
+    };
+    shares_of(binding).is_some_and(|record| {
+        let mut shares = record.workloads.iter();
+        !EffectiveApply::of(binding.spec.apply_strategy.as_ref()).reports_diff()
+            && shares.any(|(key, share)| share.count > 0 && is_divided(key))
+    })
+}
+
+/// Whether the policy says in so many words that the app must run nowhere. A selector that matches no cluster may be
+/// a mistake.
+pub(super) fn asks_for_no_cluster(picture: &Picture) -> bool {
+    picture
+        .policy()
+        .is_some_and(|policy| match policy.placement_type {
+            Some(PlacementType::PickN) => policy.number_of_clusters == Some(0),
+            Some(PlacementType::PickFixed) => {
+                policy.cluster_names.iter().flatten().next().is_none()
+            }
+            _ => false,
+        })
+}
+
+/// A workload's key for messages, such as `Deployment shop/web`.
+pub(super) fn shown(key: &str) -> String {
+    let (kind, name) = key.split_once('/').unwrap_or(("", key));
+    let kind = kind.split_once('.').map_or(kind, |(kind, _)| kind);
+    format!("{kind} {}", name.trim_start_matches('/'))
+}
+
+/// Appends each selected cluster's counts to the reason that its entry in the status shows.
+pub(super) fn add_counts(bindings: &[Arc<Binding>], decisions: &mut [ClusterDecision]) {
+    let records = selected(bindings);
+    let records: HashMap<&str, Shares> = records
+        .filter_map(|binding| Some((&*binding.spec.target_cluster, shares_of(binding)?)))
+        .filter(|(_, record)| !record.workloads.is_empty())
+        .collect();
+    for decision in decisions.iter_mut().filter(|decision| decision.selected) {
+        if let Some(record) = records.get(&*decision.cluster_name) {
+            let counts = record.workloads.iter();
+            let counts = counts.map(|(key, share)| format!("{}: {}", shown(key), share.count));
+            let counts = text::some_of(counts, NAMED);
+            decision.reason = format!("{}; replicas of {counts}", decision.reason);
+        }
+    }
+}

@@ -1,0 +1,245 @@
+//! The step of a rolling update. [`plan_rolling`] has its budgets.
+//!
+//! Windows don't limit two kinds of change: a return to the version that a cluster had before, and a new binding that
+//! follows a lost one.
+
+use std::collections::HashSet;
+
+use windlass_api::binding::BindingState;
+use windlass_api::placement::PlacementType;
+use windlass_rollout::{
+    Readiness, RollingPlan, RollingView, RolloutBinding, plan_rolling, target_count,
+    touches_no_object,
+};
+use windlass_status::freshness::lag;
+use windlass_status::ready;
+
+use super::cluster::{ClusterPlan, Origin, Role};
+use super::context::Context;
+use super::draft::Draft;
+use super::gates::hold::{Change, Hold};
+use super::protection::would_hold;
+use super::version::Version;
+use crate::binding_status::kept;
+use crate::record::WayBack;
+
+pub(crate) fn update<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
+    let picture = context.picture;
+    if picture.unselected.is_some() || picture.is_external() {
+        return;
+    }
+    let takes_part = |cluster: &&mut ClusterPlan<'_>| match cluster.role {
+        Role::Removed | Role::Draining => false,
+        // Protection keeps these bindings, so they must not use the surge budget of their replacements.
+        Role::Deselected => !cluster
+            .stored
+            .is_some_and(|it| would_hold(&picture.placement, it.binding)),
+        _ => true,
+    };
+    let clusters = draft.clusters.iter_mut().filter(takes_part);
+    let turns = Vec::from_iter(clusters.map(|cluster| Turn::of(context, cluster)));
+    let plan = within_budget(context, &turns);
+    draft.wake_at = plan.wake_at;
+    let updated: HashSet<&String> = plan.update.iter().chain(&plan.bind).collect();
+    let (removed, held): (HashSet<_>, HashSet<_>) =
+        (plan.remove.iter().collect(), plan.held.iter().collect());
+    for turn in turns {
+        let (cluster, name) = (&*turn.cluster, &turn.cluster.binding_name);
+        if updated.contains(name) {
+            turn.cluster
+                .give(turn.version, Origin::RollingUpdate(turn.change));
+        } else if held.contains(name) || cluster.role.is_set_aside() && turn.gap != Gap::None {
+            turn.cluster.waits_for.push(Hold::Turn);
+        } else if removed.contains(name) && turn.cluster.may(Change::Removal) {
+            turn.cluster.role = Role::Removed;
+        }
+    }
+}
+
+/// A cluster, and what its turn would give it.
+struct Turn<'a, 'b> {
+    cluster: &'b mut ClusterPlan<'a>,
+    version: Version,
+    change: Change,
+    gap: Gap,
+    waits: Waits,
+}
+
+/// How a cluster differs from the latest version.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Gap {
+    None,
+    /// Only in what affects no object.
+    Settings,
+    Objects,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Waits {
+    No,
+    /// For the hub's own work.
+    Briefly,
+    ForGate,
+}
+
+impl<'a, 'b> Turn<'a, 'b> {
+    fn of(context: &Context<'_>, cluster: &'b mut ClusterPlan<'a>) -> Self {
+        let latest = context.versions.latest(&cluster.spec());
+        let gap = gap(cluster, &latest);
+        // A report of differences changes nothing on a cluster.
+        let is_gated = gap == Gap::Objects
+            && matches!(cluster.role, Role::Selected | Role::Extra)
+            && !latest.apply.reports_diff();
+        let (version, change) = match lost_version(context, cluster) {
+            Some(version) => (version, Change::Replacement),
+            None if is_revert(context, cluster, &latest) => (latest, Change::Revert),
+            None => (latest, Change::Update),
+        };
+        let waits = if !cluster.may(Change::Settings) {
+            Waits::Briefly
+        } else if is_gated && !cluster.may(change) {
+            Waits::ForGate
+        } else {
+            Waits::No
+        };
+        Self {
+            cluster,
+            version,
+            change,
+            gap,
+            waits,
+        }
+    }
+
+    fn view(&self) -> RolloutBinding<'_> {
+        let cluster = &*self.cluster;
+        RolloutBinding {
+            name: &cluster.binding_name,
+            cluster: &cluster.name,
+            state: cluster.state(),
+            deleting: !cluster.stays(),
+            waits: self.waits != Waits::No,
+            on_target: self.gap == Gap::None,
+            settings_only: self.gap == Gap::Settings,
+            readiness: readiness(cluster),
+            previously_bound: cluster.given().is_some(),
+        }
+    }
+}
+
+fn gap(cluster: &ClusterPlan<'_>, latest: &Version) -> Gap {
+    let Some(has) = cluster.given() else {
+        return Gap::Objects;
+    };
+    // A binding from KubeFleet or from strategy External lacks what a rolling update records.
+    let stored = cluster.stored.filter(|_| cluster.update.is_none());
+    let is_permitted = stored.is_none_or(|it| it.record.overrides_may == latest.effect);
+    let has_apply = stored.is_none_or(|it| it.binding.spec.apply_strategy.is_some());
+    let has_objects = has.snapshot == latest.snapshot
+        && has.overrides == latest.overrides
+        && has.effect == latest.effect
+        && is_permitted;
+    let is_quiet = || {
+        touches_no_object(
+            Some(&has.apply.to_strategy()),
+            Some(&latest.apply.to_strategy()),
+        )
+    };
+    if has_objects
+        && has.apply == latest.apply
+        && has_apply
+        && !cluster.holds.contains(&Hold::Overrides)
+    {
+        Gap::None
+    } else if has.has_content_of(latest) || has_objects && is_quiet() {
+        Gap::Settings
+    } else {
+        Gap::Objects
+    }
+}
+
+/// The version that a new binding gets instead of the latest one, because it follows a lost one outside a window.
+fn lost_version(context: &Context<'_>, cluster: &ClusterPlan<'_>) -> Option<Version> {
+    let is_needed = cluster.given().is_none() && context.closed.is_some();
+    let snapshot = cluster
+        .record
+        .lost_snapshot
+        .as_ref()
+        .filter(|_| is_needed)?;
+    let (_, group) = context.picture.groups.by_name(snapshot)?;
+    let version = || {
+        context
+            .versions
+            .with_current_settings(snapshot, &cluster.spec())
+    };
+    group.is_complete().then(version)
+}
+
+/// Whether the latest version is the one that a cluster had before. Only gates need to know.
+fn is_revert(context: &Context<'_>, cluster: &ClusterPlan<'_>, latest: &Version) -> bool {
+    let Some(has) = cluster.given().filter(|_| !context.gates.is_empty()) else {
+        return false;
+    };
+    match cluster.record.way_back {
+        Some(WayBack::To(content)) => latest.content == Some(content),
+        Some(WayBack::Closed) => false,
+        // The binding got its version before the class had windows.
+        None => {
+            let groups = &context.picture.groups;
+            let index = groups.by_name(&has.snapshot).map(|(index, _)| index);
+            let earlier = groups
+                .iter()
+                .filter(|(at, _)| index.is_some_and(|it| **at < it));
+            earlier.last().and_then(|(_, group)| group.hash()) == Some(&context.latest.hash)
+                && has.overrides == latest.overrides
+        }
+    }
+}
+
+/// How a cluster counts with the version that it has.
+fn readiness(cluster: &ClusterPlan<'_>) -> Readiness {
+    let Some(stored) = cluster.stored else {
+        return Readiness::InProgress;
+    };
+    // A binding with an outdated status may still be serving, so its removal counts against the budget.
+    if lag(stored.binding) > 1 && cluster.state() == BindingState::Unscheduled {
+        return Readiness::Unreachable;
+    }
+    let reported = kept::readiness(stored.binding, stored.served.readiness);
+    match Readiness::of(reported, stored.reports_diff()) {
+        // A cluster that has only drifted probably still serves traffic. Unlike a failed one, it must wait for its turn.
+        Readiness::Failed => match ready::only_drifted(stored.binding) {
+            Some(0) => Readiness::Drifted,
+            Some(_) => Readiness::InProgress,
+            None => Readiness::Failed,
+        },
+        readiness => readiness,
+    }
+}
+
+fn within_budget(context: &Context<'_>, turns: &[Turn<'_, '_>]) -> RollingPlan {
+    let count =
+        |counts: &dyn Fn(&Turn<'_, '_>) -> bool| turns.iter().filter(|it| counts(it)).count();
+    let with_role = |role| count(&|turn| turn.cluster.role == role);
+    let counted = turns.iter().filter(|it| !it.cluster.role.is_set_aside());
+    let bindings = Vec::from_iter(counted.map(Turn::view));
+    let policy = context.picture.policy();
+    // The target of PickAll is the number of these bindings, which already leaves out the absent ones.
+    let absent = match policy.and_then(|it| it.placement_type) {
+        None | Some(PlacementType::PickAll) => 0,
+        Some(PlacementType::PickN | PlacementType::PickFixed) => with_role(Role::Absent),
+    };
+    // A cluster whose first version waits for a gate must not use up the budget of the others, unless it replaces one.
+    let gated = count(&|turn| turn.waits == Waits::ForGate && turn.cluster.given().is_none());
+    let uncounted = absent + gated.saturating_sub(with_role(Role::Deselected));
+    let strategy = context.picture.strategy();
+    let config = strategy.and_then(|strategy| strategy.rolling_update.as_ref());
+    let view = RollingView {
+        bindings: &bindings,
+        target: (target_count(policy, &bindings) + with_role(Role::Extra))
+            .saturating_sub(uncounted),
+        max_unavailable: config.and_then(|config| config.max_unavailable.as_ref()),
+        max_surge: config.and_then(|config| config.max_surge.as_ref()),
+    };
+    plan_rolling(&view, context.picture.now)
+}

@@ -1,0 +1,306 @@
+//! The update runs of a placement: the next step of each, and what it changes in bindings.
+
+mod exceptions;
+mod facts;
+mod gates;
+mod planner;
+mod replacements;
+mod superseded;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use kube_core::{Resource, ResourceExt};
+use windlass_api::labels;
+use windlass_api::run::{ApprovalRequestSpec, UpdateRunStatus};
+use windlass_api::scoped::{ApprovalRequest, Scope, UpdateRun};
+use windlass_rollout::run::{self, Ask, Init, RunPlan, holder, is_initialized, is_over, refuse};
+use windlass_status::assignment::{Assignment, OverrideSnapshots};
+use windlass_status::runs::clusters_in;
+
+use self::facts::is_final;
+pub use self::facts::{
+    RunFacts, ended, first_unmet_condition, grace, is_initialized_by, members, named_index, unfit,
+    unfulfilled, unknown_strategy, unresolved, wants_latest,
+};
+use self::gates::GatedRun;
+pub(crate) use self::planner::RunPlanner;
+pub(crate) use self::planner::run_binding;
+use super::cluster::{Clusters, Origin, Role, RunOrigin};
+use super::context::Context;
+use super::draft::Draft;
+use super::gates::auto_run_record::Admission;
+use super::open::OpenRun;
+use super::output::{Missing, RunStep, RunsPlan, sooner};
+use super::picture::Picture;
+use crate::overrides::pinned;
+use crate::selection::error::SelectError;
+
+/// Why a copy of an automatic run doesn't start.
+const STRAY: &str = "the run has the label windlass.dev/auto-run, but is not the placement's current automatic run; it \
+    may come from a backup. To roll out its version, create a run without that label";
+
+impl RunStep {
+    /// A step that only changes the status.
+    fn status(run: &Arc<UpdateRun>, status: UpdateRunStatus) -> Self {
+        let plan = RunPlan {
+            status,
+            ..RunPlan::default()
+        };
+        Self {
+            run: Arc::clone(run),
+            plan,
+            taken_over_by: None,
+        }
+    }
+}
+
+/// Takes the next step of each update run.
+pub(super) fn advance<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
+    let (picture, latest) = (context.picture, context.latest);
+    if picture.runs.is_empty() {
+        return;
+    }
+    let plan =
+        |facts: RunFacts<'_>| steps(&RunPlanner::new(context, &facts).with_holds(&draft.clusters));
+    draft.runs = match &picture.unselected {
+        None => plan(RunFacts::decided(
+            picture,
+            &draft.schedule,
+            context.policy_snapshot,
+            latest,
+        )),
+        Some(why) => {
+            RunFacts::undecided(picture, why, latest).map_or_else(|| hold(picture, why), plan)
+        }
+    };
+    for step in &draft.runs.steps {
+        follow(context, step, &mut draft.clusters);
+        let is_rolling = step.run.metadata.name == draft.runs.rolling;
+        if let Some(gated) = GatedRun::of(context, &step.run).filter(|_| is_rolling) {
+            draft.gates.checks = gated.missing_checks(&step.plan.status);
+            draft.gates.report.measuring = gated.measuring(&step.plan.status);
+            GatedRun::note_waits(&step.plan.status, &mut draft.clusters);
+        }
+    }
+    if draft.runs.needs_current {
+        draft.missing.get_or_insert(Missing::Current);
+    }
+}
+
+/// Updates and removes the clusters that a run's step names.
+fn follow(context: &Context<'_>, step: &RunStep, clusters: &mut Clusters<'_>) {
+    if step.plan.moves.is_empty() && step.plan.remove.is_empty() {
+        return;
+    }
+    let stored = clusters
+        .iter_mut()
+        .filter_map(|it| Some((it.stored?.name, it)));
+    let mut by_binding: HashMap<&str, _> = stored.collect();
+    for name in &step.plan.remove {
+        if let Some(cluster) = by_binding.get_mut(&**name) {
+            cluster.role = Role::Removed;
+        }
+    }
+    let mut recorded = pinned::of_run(&step.run);
+    for change in &step.plan.moves {
+        let Some(cluster) = by_binding.get_mut(&*change.binding) else {
+            continue;
+        };
+        let labels = recorded.remove(&cluster.name);
+        let run = RunOrigin {
+            uid: step.run.uid().unwrap_or_default(),
+            is_rollback: step.plan.status.rollback_status.is_some(),
+            labels: labels.unwrap_or_else(|| context.labels(&cluster.name).clone()),
+        };
+        let to = &change.target;
+        let overrides =
+            OverrideSnapshots::new(to.cluster_overrides.as_deref(), to.overrides.as_deref());
+        let assignment = Assignment::new(&to.snapshot, overrides, Some(&to.apply));
+        let version =
+            context
+                .versions
+                .with_labels(&cluster.name, assignment, cluster.labels_in(&run));
+        cluster.give(version, Origin::Run(run));
+    }
+}
+
+/// The next step of every run of a placement: new runs are initialized, then runs that were taken over end, then the
+/// others continue.
+pub(crate) fn steps(planner: &RunPlanner<'_>) -> RunsPlan {
+    let picture = planner.facts.picture;
+    let mut plan = RunsPlan::default();
+    if planner.facts.may_begin {
+        initialize(planner, &mut plan);
+    }
+    let now_open = after(picture, &plan);
+    let refs: Vec<&UpdateRun> = now_open.iter().map(|run| &**run).collect();
+    let yields = run::superseded(&refs);
+    let by = |run: &UpdateRun| {
+        let mut known = yields.iter();
+        let found = known.find(|(name, _)| run.metadata.name.as_deref() == Some(name));
+        found.map(|(_, by)| *by)
+    };
+    // A run that has just been initialized continues once its status is written.
+    let running = picture.runs.iter();
+    let running = running.filter(|open| is_initialized(&open.run) && !open.is_stuck);
+    let (last, first): (Vec<_>, Vec<_>) = running.partition(|open| by(&open.run).is_none());
+    for open in first {
+        let successor = by(&open.run);
+        plan.continues = true;
+        plan.steps.push(RunStep {
+            run: Arc::clone(&open.run),
+            plan: planner.advance(&open.run, &open.requests, successor),
+            taken_over_by: successor.map(str::to_owned),
+        });
+    }
+    let must_yield = |open: &OpenRun| open.is_stuck && by(&open.run).is_some();
+    // A run that takes over waits until the superseded run has ended.
+    if !picture.runs.iter().any(must_yield) {
+        for open in last {
+            let decided = planner.advance(&open.run, &open.requests, None);
+            plan.wake_at = sooner(plan.wake_at, decided.wake_at);
+            plan.continues |= has_next_step(planner, open, &decided);
+            plan.steps.push(RunStep {
+                run: Arc::clone(&open.run),
+                plan: decided,
+                taken_over_by: None,
+            });
+        }
+    }
+    plan.rolling = rolling(picture, &plan);
+    plan
+}
+
+/// Whether work remains after a step in which only the run's status changes. The end of a run releases snapshots,
+/// and may let another run start.
+fn has_next_step(planner: &RunPlanner<'_>, open: &OpenRun, step: &RunPlan) -> bool {
+    if open.run.status.as_ref() == Some(&step.status) {
+        return false;
+    }
+    let mut run = UpdateRun::clone(&open.run);
+    run.status = Some(step.status.clone());
+    is_over(&run) || planner.advance(&run, &open.requests, None) != *step
+}
+
+/// The plan for runs whose placement has never been scheduled: they wait, and report why.
+#[must_use]
+pub fn hold(picture: &Picture, why: &SelectError) -> RunsPlan {
+    let mut plan = RunsPlan::default();
+    if is_final(why) {
+        let open = picture.runs.iter().filter(|open| !open.is_stuck);
+        let held = open.map(|open| {
+            let status = run::hold(&open.run, &why.to_string(), picture.now);
+            RunStep::status(&open.run, status)
+        });
+        plan.steps = held.collect();
+    }
+    plan.rolling = rolling(picture, &plan);
+    plan
+}
+
+fn initialize(planner: &RunPlanner<'_>, plan: &mut RunsPlan) {
+    let picture = planner.facts.picture;
+    let new = picture.runs.iter();
+    for open in new.filter(|open| !is_initialized(&open.run) && !open.is_stuck) {
+        let overrides = open.overrides.as_ref().unwrap_or(&picture.overrides);
+        let strategy = planner
+            .shared_strategy(&open.run)
+            .or(open.strategy.as_ref());
+        let initialized = match planner.context.auto_runs.admission(picture, &open.run) {
+            Admission::Next(_) => continue,
+            Admission::Stray => Init::Status(Box::new(refuse(&open.run, STRAY, picture.now))),
+            Admission::Admitted => planner.initialize(&open.run, strategy, overrides),
+        };
+        let is_latest = wants_latest(&open.run);
+        match &initialized {
+            Init::Waits(_) => {
+                let end = grace(&open.run).filter(|end| *end > picture.now);
+                plan.wake_at = sooner(plan.wake_at, end);
+                if is_latest && picture.is_current == Some(false) {
+                    // The watch catches up in a moment, but its event may not trigger a reconcile.
+                    plan.wake_at = Some(picture.now);
+                }
+            }
+            Init::Status(status) => {
+                plan.continues |= open.run.status.as_ref() != Some(&**status);
+                plan.needs_current |=
+                    is_latest && picture.is_current.is_none() && is_initialized_by(status);
+            }
+        }
+        let step = RunStep::status(&open.run, initialized.into_status());
+        plan.steps.push(step);
+    }
+}
+
+/// The runs that are unfinished after the steps of a plan.
+fn after(picture: &Picture, plan: &RunsPlan) -> Vec<Arc<UpdateRun>> {
+    let mut runs: Vec<Arc<UpdateRun>> = picture.runs.iter().map(|open| open.run.clone()).collect();
+    for step in &plan.steps {
+        let is_it = |run: &&mut Arc<UpdateRun>| run.metadata.name == step.run.metadata.name;
+        if step.run.status.as_ref() != Some(&step.plan.status)
+            && let Some(run) = runs.iter_mut().find(is_it)
+        {
+            Arc::make_mut(run).status = Some(step.plan.status.clone());
+        }
+    }
+    runs.retain(|run| !is_over(run));
+    runs
+}
+
+fn rolling(picture: &Picture, plan: &RunsPlan) -> Option<String> {
+    let open = after(picture, plan);
+    let refs: Vec<&UpdateRun> = open.iter().map(|run| &**run).collect();
+    holder(&refs).map(ResourceExt::name_any)
+}
+
+/// An approval request belongs to its run, and is deleted with it.
+pub fn request(run: &UpdateRun, ask: &Ask) -> ApprovalRequest {
+    let name = run.name_any();
+    let mut request = ApprovalRequest::new(
+        &ask.name,
+        ApprovalRequestSpec {
+            parent_stage_rollout: name.clone(),
+            target_stage: ask.stage.clone(),
+        },
+    )
+    .within(run.metadata.namespace.as_deref().unwrap_or_default());
+    let task = if ask.before {
+        "beforeStage"
+    } else {
+        "afterStage"
+    };
+    let known = [
+        (labels::TARGET_RUN, name.as_str()),
+        (labels::TARGET_STAGE, &ask.stage),
+        (labels::TASK_TYPE, task),
+        (labels::IS_LATEST_APPROVAL, "true"),
+    ];
+    let pair = |(key, value): (&str, &str)| (key.to_owned(), value.to_owned());
+    request.metadata.labels = Some(known.into_iter().map(pair).collect());
+    let scope = Scope::of(run);
+    request.metadata.owner_references = Some(vec![OwnerReference {
+        api_version: UpdateRun::api_version(&scope).into_owned(),
+        kind: UpdateRun::kind(&scope).into_owned(),
+        name,
+        uid: run.uid().unwrap_or_default(),
+        ..OwnerReference::default()
+    }]);
+    request
+}
+
+/// The run with the cluster labels that it will roll out, if this step initializes it and they must be written. That
+/// write comes before the status.
+#[must_use]
+pub fn with_labels(picture: &Picture, step: &RunStep) -> Option<UpdateRun> {
+    if is_initialized(&step.run) || !is_initialized_by(&step.plan.status) {
+        return None;
+    }
+    let mut runs = picture.runs.iter();
+    let open = runs.find(|open| open.run.metadata.uid == step.run.metadata.uid)?;
+    let overrides = open.overrides.as_ref().unwrap_or(&picture.overrides);
+    let clusters = clusters_in(&step.plan.status);
+    let labels = overrides.relevant_labels(clusters.map(|cluster| &*cluster.cluster_name));
+    pinned::on_run(&step.run, labels)
+}

@@ -1,0 +1,237 @@
+//! The facts that the update runs of a placement need.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use jiff::{SignedDuration, Timestamp};
+use kube_core::ResourceExt;
+use windlass_api::conditions::{RunCondition, Stage, Status};
+use windlass_api::member::MemberCluster;
+use windlass_api::placement::RolloutStrategyType;
+use windlass_api::run::{MembershipChanges, UpdateRunStatus};
+use windlass_api::scoped::{Binding, Placement, UpdateRun, UpdateStrategy};
+use windlass_api::{Condition, names};
+use windlass_rollout::run::{Member, is_initialized};
+use windlass_scheduler::Schedule;
+use windlass_status::defaults::rollout_type;
+use windlass_status::freshness::Freshness;
+use windlass_status::{freshness, runs};
+
+use crate::overrides::resolved::Resolved;
+use crate::planner::bindings::{on, staying};
+use crate::planner::picture::Picture;
+use crate::planner::policy;
+use crate::removal::selected;
+use crate::selection::error::SelectError;
+use crate::snapshots::LatestSnapshot;
+
+/// The facts for the runs of a placement.
+pub struct RunFacts<'a> {
+    /// Everything that is known about the placement.
+    pub picture: &'a Picture,
+    /// Whether the clusters that the placement selects are known.
+    pub is_settled: bool,
+    /// The selected clusters. While they are not known, the clusters that have a binding.
+    pub selected: BTreeSet<&'a str>,
+    /// Why the policy is not fulfilled, if it is not.
+    pub unfulfilled: Option<&'a str>,
+    /// Why the latest snapshot may be outdated. While this is set, no run starts with that snapshot.
+    pub outdated: Option<String>,
+    /// Whether runs can start. They can't if the selection will be known in a moment.
+    pub may_begin: bool,
+    /// Index of the latest policy snapshot.
+    pub policy_index: String,
+    /// The latest resource snapshot.
+    pub latest: &'a LatestSnapshot,
+}
+
+impl<'a> RunFacts<'a> {
+    /// The facts for a scheduled placement. `policy_snapshot` names the latest policy snapshot.
+    #[must_use]
+    pub fn decided(
+        picture: &'a Picture,
+        schedule: &'a Schedule,
+        policy_snapshot: &str,
+        latest: &'a LatestSnapshot,
+    ) -> Self {
+        let index = names::snapshot_index(&picture.key().name, policy_snapshot);
+        let chosen = schedule.selected.iter();
+        Self {
+            picture,
+            is_settled: true,
+            selected: chosen.map(|decision| &*decision.cluster_name).collect(),
+            unfulfilled: (!schedule.fulfilled).then_some(schedule.message.as_str()),
+            outdated: outdated(picture),
+            may_begin: true,
+            policy_index: index.map(|index| index.to_string()).unwrap_or_default(),
+            latest,
+        }
+    }
+
+    /// For a placement whose selection is unknown: content and clusters of its runs are fixed, so stopping a run,
+    /// approving it or rolling it back does not depend on a broken selector. None if nothing was decided before.
+    #[must_use]
+    pub fn undecided(
+        picture: &'a Picture,
+        why: &SelectError,
+        latest: &'a LatestSnapshot,
+    ) -> Option<Self> {
+        let policy_index = policy::latest_index(&picture.policies)?;
+        let members = staying(&picture.clusters);
+        let chosen =
+            selected(&picture.bindings).filter(|b| members.contains(&b.spec.target_cluster));
+        (!latest.name.is_empty()).then(|| Self {
+            picture,
+            is_settled: false,
+            selected: chosen.map(|b| b.spec.target_cluster.as_str()).collect(),
+            unfulfilled: None,
+            outdated: Some(format!("can't determine what the placement selects: {why}")),
+            may_begin: is_final(why),
+            policy_index: policy_index.to_string(),
+            latest,
+        })
+    }
+
+    /// Index of the snapshot that a run rolls out, if that exists.
+    #[must_use]
+    pub fn index_for(&self, run: &UpdateRun) -> Option<u64> {
+        match named_index(run) {
+            None => (!self.latest.name.is_empty()).then_some(self.latest.index),
+            Some(text) => text
+                .parse()
+                .ok()
+                .filter(|index| self.indexes().contains(index)),
+        }
+    }
+
+    /// Indexes of the snapshots that exist when the runs are written. The same plan may create the latest one.
+    pub(super) fn indexes(&self) -> Vec<u64> {
+        let mut known = self.picture.groups.complete();
+        if !self.latest.name.is_empty() && !known.contains(&self.latest.index) {
+            known.push(self.latest.index);
+        }
+        known
+    }
+}
+
+/// Why no run can start with the latest snapshot.
+fn outdated(picture: &Picture) -> Option<String> {
+    if let Some(why) = &picture.refused {
+        Some(format!("the selected resources can't be stored: {why}"))
+    } else if picture.snapshot_waits {
+        Some("Waiting for a snapshot of the selected resources".to_owned())
+    } else if picture.is_current == Some(false) {
+        let why = "Waiting for the hub to see the latest version of the selected resources";
+        Some(why.to_owned())
+    } else {
+        None
+    }
+}
+
+/// Whether the selection error needs a user's action. Otherwise the selection will be known soon.
+pub(super) fn is_final(why: &SelectError) -> bool {
+    !matches!(why, SelectError::Pending(_) | SelectError::Unwritten(_))
+}
+
+/// The snapshot index in a run's spec; none: the run rolls out the latest snapshot.
+#[must_use]
+pub fn named_index(run: &UpdateRun) -> Option<&str> {
+    let index = run.spec.resource_snapshot_index.as_deref();
+    index.filter(|index| !index.is_empty())
+}
+
+/// Whether a run rolls out the latest snapshot.
+#[must_use]
+pub fn wants_latest(run: &UpdateRun) -> bool {
+    named_index(run).is_none()
+}
+
+/// How long after its creation a run waits for the objects that it refers to.
+const GRACE: SignedDuration = SignedDuration::from_secs(10);
+
+/// Why a placement can't have update runs.
+pub fn unfit(placement: &Placement) -> Option<String> {
+    let name = placement.name_any();
+    match rollout_type(placement.spec.strategy.as_ref()) {
+        RolloutStrategyType::External => None,
+        RolloutStrategyType::RollingUpdate => Some(format!(
+            "placement {name} does not have strategy type External, so the hub rolls it out itself"
+        )),
+    }
+}
+
+/// What a run must wait for: versions of overrides that have no snapshot yet.
+pub fn unresolved(
+    overrides: &Resolved,
+    selected: &BTreeSet<&str>,
+    bindings: &[Arc<Binding>],
+) -> Option<String> {
+    let waits = selected.iter().any(|cluster| overrides.waits(&on(cluster)));
+    waits.then(|| {
+        let notes = overrides.notes(bindings).join("; ");
+        format!("Waiting for the snapshots of overrides: {notes}")
+    })
+}
+
+/// The status of a run that ends now, for that reason.
+pub fn ended(run: &UpdateRun, why: &str, now: Timestamp) -> UpdateRunStatus {
+    if is_initialized(run) {
+        windlass_rollout::run::fail(run, why, now)
+    } else {
+        windlass_rollout::run::refuse(run, why, now)
+    }
+}
+
+/// Whether a status says that the run is initialized.
+#[must_use]
+pub fn is_initialized_by(status: &UpdateRunStatus) -> bool {
+    runs::is(&status.conditions, RunCondition::Initialized)
+}
+
+/// Until when a run waits for the objects that it refers to, which the same `kubectl apply` may still create.
+pub fn grace(run: &UpdateRun) -> Option<Timestamp> {
+    let created = run.metadata.creation_timestamp.as_ref()?.0;
+    created.checked_add(GRACE).ok()
+}
+
+/// Why a run waits for its strategy, if it may still be created.
+#[must_use]
+pub fn unknown_strategy(
+    run: &UpdateRun,
+    strategy: Option<&UpdateStrategy>,
+    now: Timestamp,
+) -> Option<String> {
+    let is_early = grace(run).is_some_and(|end| end > now);
+    (strategy.is_none() && is_early).then(|| {
+        let name = &run.spec.staged_rollout_strategy_name;
+        format!("Waiting for strategy {name}, which does not exist yet")
+    })
+}
+
+/// The policy may be fulfilled in a moment. Only a strict run ends because of it, as KubeFleet's runs do.
+pub fn unfulfilled(run: &UpdateRun, facts: &RunFacts<'_>) -> Option<String> {
+    let why = facts.unfulfilled?;
+    let is_strict = run.spec.membership_changes == Some(MembershipChanges::Fail);
+    (!is_strict).then(|| format!("Waiting for the placement's policy to be fulfilled: {why}"))
+}
+
+/// The clusters that exist and are not leaving.
+pub fn members(clusters: &[Arc<MemberCluster>]) -> Vec<Member<'_>> {
+    let staying = clusters
+        .iter()
+        .filter(|cluster| cluster.metadata.deletion_timestamp.is_none());
+    staying
+        .map(|cluster| Member {
+            name: cluster.metadata.name.as_deref().unwrap_or_default(),
+            labels: cluster.labels(),
+        })
+        .collect()
+}
+
+/// The first condition about the current version that is not True.
+pub fn first_unmet_condition(binding: &Binding, fresh: Freshness) -> Option<&Condition> {
+    let stages = Stage::APPLY.into_iter().chain([Stage::DiffReported]);
+    stages
+        .filter_map(|stage| freshness::condition(binding, fresh, stage))
+        .find(|condition| condition.status != Status::True.as_str())
+}

@@ -1,0 +1,213 @@
+//! Gives [`windlass_rollout::run`] its view of a placement.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use kube_core::ResourceExt;
+use windlass_api::placement::ApplyStrategy;
+use windlass_api::scoped::{ApprovalRequest, Scope, UpdateRun, UpdateStrategy};
+use windlass_rollout::run::{
+    Init, InitView, Member, RunBinding, RunPlan, RunView, Snapshot, advance_with, init,
+};
+use windlass_status::freshness::Freshness;
+use windlass_status::health_rules;
+use windlass_status::processing::reachable_since;
+use windlass_status::ready::Readiness;
+
+use super::facts::{
+    RunFacts, first_unmet_condition, members, unfit, unfulfilled, unknown_strategy, unresolved,
+    wants_latest,
+};
+use super::gates::GatedRun;
+use super::{exceptions, replacements};
+use crate::overrides::resolved::Resolved;
+use crate::planner::bindings::{apply_strategy, on};
+use crate::planner::cluster::Clusters;
+use crate::planner::context::Context;
+use crate::planner::gates::auto_run_record::is_catch_up;
+use crate::planner::gates::hold::Hold;
+use crate::planner::output::sooner;
+use crate::planner::protection::would_hold;
+use crate::planner::stored::StoredBinding;
+use crate::planner::succeeded::Succeeded;
+use crate::record::UPDATE_RUN;
+
+/// The bindings and clusters of a placement, in the form that its runs need.
+pub(crate) struct RunPlanner<'a> {
+    pub(super) context: &'a Context<'a>,
+    pub(super) facts: &'a RunFacts<'a>,
+    bindings: Vec<RunBinding<'a>>,
+    members: Vec<Member<'a>>,
+    apply: ApplyStrategy,
+    /// Deselected clusters that protection keeps.
+    protected: BTreeSet<&'a str>,
+    /// What single clusters wait for before they get a version.
+    awaited: BTreeMap<&'a str, String>,
+}
+
+impl<'a> RunPlanner<'a> {
+    pub fn new(context: &'a Context<'a>, facts: &'a RunFacts<'a>) -> Self {
+        let (picture, stored) = (context.picture, context.stored.iter());
+        let protected = stored.clone().filter(|it| {
+            would_hold(&picture.placement, it.binding) && !facts.selected.contains(it.cluster)
+        });
+        let mut members = members(&picture.clusters);
+        replacements::relabel(picture, &mut members);
+        Self {
+            context,
+            facts,
+            bindings: stored.map(|it| run_binding(context, it)).collect(),
+            members,
+            apply: apply_strategy(picture.strategy()),
+            protected: protected.map(|it| it.cluster).collect(),
+            awaited: BTreeMap::new(),
+        }
+    }
+
+    /// Lets runs wait for what holds back single clusters.
+    pub(super) fn with_holds(mut self, clusters: &Clusters<'a>) -> Self {
+        for cluster in clusters.iter() {
+            let awaited = cluster.holds.iter().find_map(Hold::awaited);
+            let awaited = cluster.stored.zip(awaited);
+            self.awaited
+                .extend(awaited.map(|(stored, what)| (stored.cluster, what.to_owned())));
+        }
+        self
+    }
+
+    /// The ClusterStagedUpdateStrategy of the class, if a namespaced run names it. It comes before a tenant's own.
+    pub(super) fn shared_strategy(&self, run: &UpdateRun) -> Option<&'a UpdateStrategy> {
+        self.context.gates.strategy.as_deref().filter(|strategy| {
+            Scope::of(*strategy) != Scope::of(run)
+                && strategy.name_any() == run.spec.staged_rollout_strategy_name
+        })
+    }
+
+    /// The version of a catch-up run, and the clusters that it updates; none for any other run.
+    fn catch_up(&self, run: &UpdateRun) -> Option<(Succeeded<'a>, BTreeSet<&'a str>)> {
+        let succeeded = is_catch_up(run)
+            .then(|| Succeeded::of(self.context))?
+            .filter(|it| Some(it.version.index) == self.facts.index_for(run))?;
+        let lagging = succeeded.lagging().map(|it| it.cluster);
+        let lagging = lagging
+            .filter(|it| self.facts.selected.contains(it))
+            .collect();
+        Some((succeeded, lagging))
+    }
+
+    /// Initializes a run, or says what it waits for. `overrides` apply to the snapshot that it rolls out.
+    #[must_use]
+    pub fn initialize(
+        &self,
+        run: &UpdateRun,
+        strategy: Option<&UpdateStrategy>,
+        overrides: &Resolved,
+    ) -> Init {
+        let (facts, picture) = (self.facts, self.facts.picture);
+        let catch_up = self.catch_up(run);
+        let is_outdated = is_catch_up(run) && catch_up.is_none();
+        let outdated = is_outdated.then_some("this is no longer the last version that succeeded");
+        let unfit =
+            unfit(&picture.placement).or_else(|| overrides.lost().or(outdated).map(str::to_owned));
+        let selected = catch_up.as_ref().map_or(&facts.selected, |(_, some)| some);
+        let known = facts.indexes();
+        let index = facts.index_for(run);
+        let waits = facts
+            .outdated
+            .as_ref()
+            .filter(|_| wants_latest(run) || !facts.is_settled)
+            .cloned()
+            .or_else(|| unresolved(overrides, &facts.selected, &picture.bindings))
+            .or_else(|| unknown_strategy(run, strategy, picture.now))
+            .or_else(|| unfulfilled(run, facts));
+        // The run must not list protected clusters for removal, nor selected ones that it leaves out.
+        let mut bindings = self.bindings.clone();
+        bindings.retain(|binding| {
+            let cluster = &*binding.spec.target_cluster;
+            !self.protected.contains(cluster)
+                && selected.contains(cluster) == facts.selected.contains(cluster)
+        });
+        let earlier_apply = catch_up.as_ref().map(|(succeeded, _)| succeeded.apply());
+        let view = InitView {
+            run,
+            unfit: unfit.as_deref(),
+            waits: waits.as_deref(),
+            strategy: strategy.map(|strategy| &strategy.spec),
+            apply_strategy: earlier_apply.as_ref().unwrap_or(&self.apply),
+            policy_index: &facts.policy_index,
+            unfulfilled: facts.unfulfilled,
+            snapshot: index.map_or(Snapshot::Missing(&known), Snapshot::Found),
+            members: &self.members,
+            selected,
+            bindings: &bindings,
+            overrides: &|cluster| {
+                let lists = match &catch_up {
+                    Some((succeeded, _)) => succeeded.lists(&on(cluster)),
+                    None => overrides.lists(&on(cluster)),
+                };
+                (lists.cluster, lists.namespaced)
+            },
+        };
+        init(&view, picture.now)
+    }
+
+    /// The next step of a run.
+    #[must_use]
+    pub fn advance(
+        &self,
+        run: &UpdateRun,
+        requests: &[Arc<ApprovalRequest>],
+        superseded_by: Option<&str>,
+    ) -> RunPlan {
+        let requests: Vec<&ApprovalRequest> = requests.iter().map(|request| &**request).collect();
+        let unfit = unfit(&self.facts.picture.placement);
+        let view = RunView {
+            run,
+            bindings: &self.bindings,
+            requests: &requests,
+            members: &self.members,
+            selected: &self.facts.selected,
+            is_settled: self.facts.is_settled,
+            policy_index: &self.facts.policy_index,
+            apply_strategy: &self.apply,
+            unfit: unfit.as_deref(),
+            superseded_by,
+        };
+        let mut exceptions = exceptions::of(self.context, run);
+        exceptions.protected.clone_from(&self.protected);
+        let mut wake_at = None;
+        if let Some((gated, status)) = GatedRun::of(self.context, run).zip(run.status.as_ref()) {
+            (exceptions.gates, wake_at) = gated.gates(status);
+            exceptions.gates.clusters.clone_from(&self.awaited);
+        }
+        let mut plan = advance_with(&view, &exceptions, self.facts.picture.now);
+        plan.wake_at = sooner(plan.wake_at, wake_at);
+        plan
+    }
+}
+
+/// A binding in the form that runs need.
+pub(crate) fn run_binding<'a>(context: &Context<'_>, stored: &StoredBinding<'a>) -> RunBinding<'a> {
+    let is_unknown = context.picture.is_unknown(stored.cluster);
+    // A hub that has just started has no connections yet. The clusters' last written status still applies.
+    let unheard = is_unknown
+        && context
+            .member(stored.cluster)
+            .and_then(reachable_since)
+            .is_some();
+    let (binding, fresh) = (stored.binding, Freshness::of(stored.binding, stored.digest));
+    RunBinding {
+        name: stored.name,
+        spec: &binding.spec,
+        deleting: stored.is_deleting(),
+        moved_by: UPDATE_RUN.text(binding),
+        unheard,
+        readiness: match is_unknown {
+            true if !unheard => Readiness::Unreachable,
+            false if stored.is_reported() => stored.last_report(context.picture),
+            _ => Readiness::InProgress,
+        },
+        why: first_unmet_condition(binding, fresh)
+            .map(|it| health_rules::failure_behind(binding, it)),
+    }
+}

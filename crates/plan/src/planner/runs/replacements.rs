@@ -1,0 +1,113 @@
+//! What an update run needs to know about clusters that have failed over.
+
+use std::collections::BTreeMap;
+
+use kube_core::ResourceExt;
+use windlass_api::moves::MoveReason;
+use windlass_api::names::master_snapshot;
+use windlass_api::run::{ClusterStatus, ClusterVersion};
+use windlass_api::scoped::{Binding, UpdateRun};
+use windlass_rollout::run::{Exceptions, Member};
+use windlass_status::assignment::OverrideSnapshots;
+use windlass_status::runs::{clusters, index_used};
+
+use crate::overrides::resolved::Lists;
+use crate::planner::context::Context;
+use crate::planner::picture::Picture;
+use crate::planner::slots;
+use crate::planner::stand_in::Translation;
+use crate::record::replacement_of;
+
+/// Gives a replacement the labels of its home, so that it is in the same stage. It keeps its own labels if it has come
+/// for good, or if both copies are in service.
+pub(super) fn relabel<'a>(picture: &'a Picture, members: &mut [Member<'a>]) {
+    for (home, copies) in slots::shared(picture) {
+        let found = members.iter().find(|it| it.name == home);
+        let Some(labels) = found.map(|it| it.labels) else {
+            continue;
+        };
+        let mut serving = copies.iter().filter(|it| slots::is_in_service(it));
+        let is_home_serving = serving.any(|it| it.spec.target_cluster == home);
+        for copy in copies {
+            let reason = replacement_of(copy).map(|it| it.reason);
+            let keeps_own = reason == Some(MoveReason::Rebalance)
+                || is_home_serving && slots::is_in_service(copy);
+            let member = members
+                .iter_mut()
+                .find(|it| it.name == copy.spec.target_cluster);
+            if let Some(member) = member.filter(|_| !keeps_own) {
+                member.labels = labels;
+            }
+        }
+    }
+}
+
+/// Adds the clusters that are replaced, and their replacements.
+pub(super) fn note<'a>(context: &Context<'a>, run: &UpdateRun, exceptions: &mut Exceptions<'a>) {
+    let picture = context.picture;
+    let snapshot =
+        index_used(run).map(|index| master_snapshot(&picture.placement.name_any(), index));
+    let replaced = slots::replaced(picture);
+    exceptions.replaced.extend(replaced.keys());
+    let replacements = replaced.values().map(|it| (&*it.spec.target_cluster, *it));
+    for (name, replacement) in replacements.collect::<BTreeMap<_, _>>() {
+        let has_version = Some(&replacement.spec.resource_snapshot_name) == snapshot.as_ref();
+        if has_version {
+            exceptions.updated.insert(name);
+        }
+        let lost = clusters(run).filter_map(|old| {
+            let (lost, by) = replaced.get_key_value(&*old.cluster_name)?;
+            (by.spec.target_cluster == name).then_some((*lost, old))
+        });
+        // After several failovers, the cluster that the run has updated knows the way back.
+        let lost = lost.max_by_key(|(_, old)| old.previous.is_some());
+        if let Some((lost, old)) = lost.filter(|_| clusters(run).all(|it| it.cluster_name != name))
+        {
+            let entry = entry(context, run, old, replacement, has_version);
+            exceptions.replacements.insert(lost, entry);
+        }
+    }
+}
+
+/// The entry of a replacement in a run. If it has taken the run's version from the old cluster, its rollback also
+/// follows from that cluster.
+fn entry(
+    context: &Context<'_>,
+    run: &UpdateRun,
+    old: &ClusterStatus,
+    replacement: &Binding,
+    has_version: bool,
+) -> ClusterStatus {
+    let translation = Translation {
+        context,
+        source: &old.cluster_name,
+        target: &replacement.spec.target_cluster,
+    };
+    let previous = old
+        .previous
+        .as_ref()
+        .filter(|_| has_version)
+        .map(|previous| {
+            let earlier = clusters(run).filter_map(|it| it.previous.as_ref());
+            let earlier = earlier.flat_map(|it| OverrideSnapshots::from(it).keys());
+            let lists = translation.or_current(previous.into(), earlier);
+            ClusterVersion {
+                cluster_resource_override_snapshots: lists.cluster,
+                resource_override_snapshots: lists.namespaced,
+                ..previous.clone()
+            }
+        });
+    let lists = if previous.is_some() {
+        Lists::of(&replacement.spec)
+    } else {
+        let others = clusters(run).flat_map(|it| OverrideSnapshots::from(it).keys());
+        translation.or_current(old.into(), others)
+    };
+    ClusterStatus {
+        cluster_name: replacement.spec.target_cluster.clone(),
+        cluster_resource_override_snapshots: lists.cluster,
+        resource_override_snapshots: lists.namespaced,
+        previous,
+        ..ClusterStatus::default()
+    }
+}

@@ -1,0 +1,296 @@
+//! The step that selects clusters. The scheduler sees one copy of each slot, and the others share its fate.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use kube_core::ResourceExt;
+use windlass_api::binding::BindingState;
+use windlass_api::collections::{CollectMap, StableSort};
+use windlass_api::placement::{PlacementPolicy, PlacementType};
+use windlass_api::scoped::Binding;
+use windlass_api::snapshot::ClusterDecision;
+use windlass_scheduler::{
+    ClusterView, ExistingBinding, Schedule, SchedulingView, may_become_eligible, schedule,
+};
+
+use super::cluster::{ClusterPlan, Clusters, Role};
+use super::context::Context;
+use super::draft::Draft;
+use super::picture::Picture;
+use super::{homecoming, retention, slots};
+use crate::record::{FAILED_OVER, replacement_of};
+
+/// If it is unknown what the placement selects, its clusters keep what they run. Only the bindings of leaving clusters
+/// are deleted. Otherwise anybody who can edit the placement could stop a cluster from leaving.
+pub(super) fn assign_roles<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
+    if context.picture.unselected.is_none() {
+        draft.schedule = select(context.whole, context.policy_snapshot);
+        if let Some(others) = context.others {
+            others.complete(&mut draft.schedule);
+        }
+        return follow_schedule(context, &draft.schedule.selected, &mut draft.clusters);
+    }
+    for cluster in draft.clusters.iter_mut() {
+        if cluster.stays() && context.is_leaving(&cluster.name) {
+            cluster.role = Role::Removed;
+        }
+    }
+}
+
+/// Gives each cluster the role that the scheduler's decisions imply.
+pub(crate) fn follow_schedule(
+    context: &Context<'_>,
+    selected: &[ClusterDecision],
+    clusters: &mut Clusters<'_>,
+) {
+    let decisions: BTreeMap<&str, _> = selected
+        .iter()
+        .map(|it| (&*it.cluster_name, it))
+        .collect_map();
+    for duplicate in clusters.split().1 {
+        duplicate.role = Role::Removed;
+    }
+    for cluster in clusters.iter_mut().filter(|it| it.role != Role::Removed) {
+        let Some(stored) = cluster.stored else {
+            continue;
+        };
+        let (spec, record) = (&stored.binding.spec, &mut cluster.record);
+        let was_deselected = spec.state == BindingState::Unscheduled;
+        cluster.role = match decisions.get(stored.cluster) {
+            None if stored.is_deleting() && context.keeps_replicas(stored) => Role::Draining,
+            _ if stored.is_deleting() => Role::Undecided,
+            Some(&decision) => {
+                let is_outdated = spec.scheduling_policy_snapshot_name != context.policy_snapshot;
+                cluster.decision = is_outdated.then(|| decision.clone());
+                if was_deselected {
+                    (record.previous_state, record.evicted) = (None, None);
+                }
+                Role::Selected
+            }
+            None if context.is_leaving(stored.cluster) || stored.version.is_none() => Role::Removed,
+            None => {
+                record.forget_moves();
+                if !was_deselected {
+                    record.previous_state = Some(spec.state.clone());
+                }
+                match context.keeps_replicas(stored) {
+                    true => Role::Draining,
+                    false => Role::Deselected,
+                }
+            }
+        };
+    }
+    for (name, decision) in decisions {
+        if clusters.get_mut(name).is_none()
+            && let Some(cluster) = ClusterPlan::new(context, decision.clone())
+        {
+            clusters.add(cluster);
+        }
+    }
+}
+
+/// The clusters that the scheduler passes over because of a temporary problem. The placement may select them later.
+#[must_use]
+pub fn ineligible(picture: &Picture) -> BTreeSet<String> {
+    let paused = clusters(picture).filter(|cluster| may_become_eligible(cluster, picture.now));
+    paused.map(|cluster| cluster.name.to_owned()).collect()
+}
+
+/// The clusters of a picture, with their latest heartbeats.
+pub(super) fn clusters(picture: &Picture) -> impl Iterator<Item = ClusterView<'_>> {
+    picture.clusters.iter().map(|cluster| {
+        let mut cluster = ClusterView::of(cluster);
+        let last_heartbeat = picture.heartbeats.get(cluster.name).copied();
+        cluster.membership.last_heartbeat = cluster.membership.last_heartbeat.max(last_heartbeat);
+        cluster
+    })
+}
+
+/// Keeps the scheduler from choosing a cluster. It still counts for topology domains and property scores.
+pub(super) const fn exclude(cluster: &mut ClusterView<'_>) {
+    cluster.membership.joined = false;
+}
+
+/// A cluster that the placement has. With `is_fixed`, the scheduler keeps it; otherwise it only wins ties.
+pub(super) const fn holding(cluster: &str, is_fixed: bool) -> ExistingBinding<'_> {
+    ExistingBinding {
+        cluster,
+        state: BindingState::Bound,
+        deleting: false,
+        current_policy: is_fixed,
+        score: None,
+    }
+}
+
+/// Schedules with this policy instead of the placement's.
+pub(super) fn schedule_with(
+    picture: &Picture,
+    policy: Option<&PlacementPolicy>,
+    clusters: &[ClusterView<'_>],
+    existing: &[ExistingBinding<'_>],
+) -> Schedule {
+    let view = SchedulingView {
+        policy,
+        namespace: picture.placement.metadata.namespace.as_deref(),
+        clusters,
+        existing,
+    };
+    schedule(&view, picture.now)
+}
+
+/// Selects the clusters. `policy_snapshot` names the latest policy snapshot.
+#[must_use]
+pub fn select(whole: &Picture, policy_snapshot: &str) -> Schedule {
+    let picture = &*retention::active(whole);
+    // A binding may refer to a policy snapshot that does not exist, for example after a restore. That alone is no
+    // reason to select another cluster. In normal operation the hub keeps every policy snapshot that a binding refers
+    // to.
+    let is_current = |binding: &Binding| {
+        let name = &binding.spec.scheduling_policy_snapshot_name;
+        let mut known = picture.policies.iter();
+        name == policy_snapshot || !name.is_empty() && known.all(|it| it.name_any() != *name)
+    };
+    let mut clusters: Vec<ClusterView<'_>> = clusters(picture).collect();
+    let followers = followers(picture, &clusters, &is_current);
+    // The policy may reject the copies of an app with volumes, but no better cluster displaces them.
+    let fixed = followers.iter().filter(|it| it.has_volumes);
+    let fixed: BTreeSet<&str> = fixed.map(|it| it.leader).collect();
+    let hidden: BTreeSet<&str> = followers.iter().map(Follower::cluster).collect();
+    let mut existing: Vec<ExistingBinding<'_>> = picture
+        .bindings
+        .iter()
+        .map(|binding| ExistingBinding {
+            cluster: &binding.spec.target_cluster,
+            state: state(binding),
+            deleting: binding.metadata.deletion_timestamp.is_some(),
+            current_policy: is_current(binding) || fixed.contains(&*binding.spec.target_cluster),
+            score: binding.spec.cluster_decision.cluster_score,
+        })
+        .chain(lost(picture, policy_snapshot))
+        .collect();
+    existing.retain(|binding| !hidden.contains(binding.cluster));
+    let is_hidden = |cluster: &&mut ClusterView<'_>| hidden.contains(cluster.name);
+    clusters.iter_mut().filter(is_hidden).for_each(exclude);
+    let mut schedule = homecoming::schedule(whole, &existing, |existing| {
+        schedule_with(picture, picture.policy(), &clusters, existing)
+    });
+    if !followers.is_empty() {
+        let unselected = &mut schedule.unselected;
+        unselected.retain(|it| !hidden.contains(it.cluster_name.as_str()));
+        follow(&mut schedule.selected, &followers);
+    }
+    schedule
+}
+
+/// The state that the scheduler sees. If N decreases, it drops Scheduled bindings first.
+fn state(binding: &Binding) -> BindingState {
+    match &binding.spec.state {
+        BindingState::Bound if FAILED_OVER.is_set(binding) => BindingState::Scheduled,
+        BindingState::Unscheduled if slots::is_copy(binding) => BindingState::Bound,
+        other => other.clone(),
+    }
+}
+
+/// A copy that is selected as long as another copy of its slot is.
+struct Follower<'a> {
+    binding: &'a Binding,
+    leader: &'a str,
+    has_volumes: bool,
+}
+
+impl<'a> Follower<'a> {
+    fn cluster(&self) -> &'a str {
+        &self.binding.spec.target_cluster
+    }
+}
+
+/// All copies but one of each slot. A copy that leaves, or that a changed policy rejects, is not among them, so the
+/// scheduler drops it.
+fn followers<'a>(
+    picture: &'a Picture,
+    clusters: &[ClusterView<'_>],
+    is_current: &dyn Fn(&Binding) -> bool,
+) -> Vec<Follower<'a>> {
+    let slots = slots::shared(picture);
+    if slots.is_empty() {
+        return Vec::new();
+    }
+    let copies = slots.values().flatten();
+    let copies: Vec<_> = copies
+        .map(|it| holding(&it.spec.target_cluster, is_current(it)))
+        .collect();
+    let names: BTreeSet<&str> = copies.iter().map(|it| it.cluster).collect();
+    let own = clusters.iter().filter(|it| names.contains(it.name));
+    let mut all = picture.policy().cloned().unwrap_or_default();
+    all.placement_type = Some(PlacementType::PickAll);
+    let own: Vec<_> = own.copied().collect();
+    let fitting = schedule_with(picture, Some(&all), &own, &copies).selected;
+    let fitting: BTreeSet<&str> = fitting.iter().map(|it| &*it.cluster_name).collect();
+    let best = match copies.iter().all(|it| it.current_policy) {
+        true => Vec::new(),
+        false => schedule_with(picture, picture.policy(), clusters, &copies).selected,
+    };
+    let mut found = Vec::new();
+    for mut copies in slots.into_values() {
+        let has_volumes = copies
+            .iter()
+            .filter_map(|it| replacement_of(it))
+            .any(|it| it.has_volumes);
+        copies.retain(|it| fitting.contains(&*it.spec.target_cluster));
+        // Under a changed policy, a slot competes with its best copy.
+        let is_best = |copy: &Binding| {
+            best.iter()
+                .any(|it| it.cluster_name == copy.spec.target_cluster)
+        };
+        if let Some(leader) = copies
+            .iter()
+            .min_by_key(|it| (!is_best(it), !slots::is_in_service(it)))
+        {
+            let leader = leader.spec.target_cluster.as_str();
+            let others = copies.iter().filter(|it| it.spec.target_cluster != leader);
+            found.extend(others.map(|binding| Follower {
+                binding,
+                leader,
+                has_volumes,
+            }));
+        }
+    }
+    found
+}
+
+fn follow(selected: &mut Vec<ClusterDecision>, followers: &[Follower<'_>]) {
+    let chosen: BTreeSet<String> = selected.iter().map(|it| it.cluster_name.clone()).collect();
+    for follower in followers.iter().filter(|it| chosen.contains(it.leader)) {
+        selected.push(ClusterDecision {
+            cluster_name: follower.cluster().to_owned(),
+            selected: true,
+            ..follower.binding.spec.cluster_decision.clone()
+        });
+    }
+    selected.stable_sort_by(|a, b| a.cluster_name.cmp(&b.cluster_name));
+}
+
+/// Clusters that the policy has selected but that no longer have a binding, although nobody gave them up: somebody
+/// deleted the binding by mistake. The placement still runs there, so the scheduler prefers these clusters to others
+/// with the same score.
+fn lost<'a>(
+    picture: &'a Picture,
+    policy_snapshot: &str,
+) -> impl Iterator<Item = ExistingBinding<'a>> {
+    let counts = |binding: &&Arc<Binding>| {
+        binding.metadata.deletion_timestamp.is_none()
+            || binding.spec.state == BindingState::Unscheduled
+    };
+    let bindings = picture.bindings.iter().filter(counts);
+    let known: BTreeSet<&str> = bindings.map(|b| &*b.spec.target_cluster).collect();
+    let policy = picture.policies.iter();
+    let policy = policy.filter(move |policy| policy.name_any() == policy_snapshot);
+    let decisions = policy.flat_map(|policy| {
+        let status = policy.status.as_ref();
+        status.and_then(|status| status.cluster_decisions.as_deref())
+    });
+    let chosen = decisions.flatten().filter(|decision| decision.selected);
+    chosen
+        .filter(move |decision| !known.contains(&*decision.cluster_name))
+        .map(|decision| holding(&decision.cluster_name, false))
+}

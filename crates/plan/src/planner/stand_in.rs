@@ -1,0 +1,142 @@
+//! The version that one copy of a slot takes from another: the same resource snapshot, with the overrides for its own
+//! cluster in the versions that were last rolled out.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use windlass_api::ObjectKey;
+use windlass_api::placement::NamespacedName;
+use windlass_render::Cluster;
+use windlass_status::assignment::OverrideSnapshots;
+
+use super::context::Context;
+use super::stored::StoredBinding;
+use super::version::Version;
+use crate::overrides::resolved::Lists;
+use crate::owner::{named_by, parent_of_named};
+
+/// The version of `source` for another cluster; none if it has no version, or its snapshot is lost. If that cluster
+/// `has` a version, the overrides that concern only that cluster stay as they are.
+pub(super) fn version_for(
+    context: &Context<'_>,
+    source: &StoredBinding<'_>,
+    cluster: &str,
+    has: Option<&Version>,
+) -> Option<Version> {
+    let mut version = source.version.as_ref()?.assignment();
+    let (_, group) = context.picture.groups.by_name(version.snapshot)?;
+    let translation = Translation {
+        context,
+        source: source.cluster,
+        target: cluster,
+    };
+    let lists = match has {
+        Some(has) => translation.lists(version.overrides, has.overrides.keys()),
+        None => translation.or_current(version.overrides, rolled_out(context)),
+    };
+    version.overrides = lists.as_snapshots();
+    group
+        .is_complete()
+        .then(|| context.versions.on(cluster, version))
+}
+
+/// Whether a copy has been given the version of `source`, with its overrides.
+pub(super) fn follows(
+    context: &Context<'_>,
+    copy: &StoredBinding<'_>,
+    source: &StoredBinding<'_>,
+) -> bool {
+    let (Some(has), Some(other)) = (&copy.version, &source.version) else {
+        return copy.version == source.version;
+    };
+    let wanted = version_for(context, source, copy.cluster, Some(has));
+    wanted.map_or(has.snapshot == other.snapshot, |it| has.matches(&it))
+}
+
+/// Whether a copy has been given the version that is on the hub now.
+pub(super) fn has_latest(context: &Context<'_>, copy: &StoredBinding<'_>) -> bool {
+    let latest = context.versions.latest(&copy.binding.spec);
+    copy.version.as_ref().is_some_and(|it| it.matches(&latest))
+}
+
+/// The override snapshots that have reached a cluster. The current ones may still wait for a run or a window.
+fn rolled_out(context: &Context<'_>) -> Vec<ObjectKey> {
+    let bound = context.selected().flat_map(|it| named_by(&it.binding.spec));
+    let mut bound = Vec::from_iter(bound.collect::<BTreeSet<_>>());
+    // During a rollout, the oldest version is the one that has passed all stages.
+    bound.sort_unstable_by_key(|key| (key.name.len(), key.name.clone()));
+    let namespace = context.picture.placement.metadata.namespace.as_ref();
+    // A tenant can edit the record of the last success, so it never decides about an administrator's overrides.
+    let succeeded = context.gates.succeeded_overrides.keys();
+    let succeeded = succeeded.filter(|key| namespace.is_none_or(|it| *it == key.namespace));
+    succeeded.cloned().chain(bound).collect()
+}
+
+/// Translates the override snapshots of one cluster for another.
+pub(super) struct Translation<'a> {
+    pub context: &'a Context<'a>,
+    pub source: &'a str,
+    pub target: &'a str,
+}
+
+impl Translation<'_> {
+    /// As [`Self::lists`], with the current snapshot of each override that `others` lacks.
+    pub fn or_current(
+        &self,
+        named: OverrideSnapshots<'_>,
+        others: impl IntoIterator<Item = ObjectKey>,
+    ) -> Lists {
+        let current = self.context.picture.overrides.current().iter();
+        self.lists(
+            named,
+            others
+                .into_iter()
+                .chain(current.map(|it| it.key()))
+                .collect(),
+        )
+    }
+
+    /// For each override, the first row applies:
+    ///
+    /// | the override | version |
+    /// |---|---|
+    /// | is in `named` | that one |
+    /// | has a rule for the source, so it has not reached the source's version | none |
+    /// | is in `others` | the first one there |
+    fn lists(&self, named: OverrideSnapshots<'_>, others: Vec<ObjectKey>) -> Lists {
+        let mut chosen: BTreeMap<Option<ObjectKey>, Option<ObjectKey>> = BTreeMap::new();
+        for key in named.keys() {
+            chosen.insert(parent_of_named(&key), Some(key));
+        }
+        for key in others {
+            let entry = chosen.entry(parent_of_named(&key));
+            entry.or_insert_with(|| (self.matches(&key, self.source) != Some(true)).then_some(key));
+        }
+        let mut lists = Lists::default();
+        for key in chosen.into_values().flatten() {
+            if self.matches(&key, self.target) == Some(false) {
+                continue;
+            }
+            let ObjectKey { namespace, name } = key;
+            if namespace.is_empty() {
+                lists.cluster.get_or_insert_default().push(name);
+            } else {
+                let namespaced = lists.namespaced.get_or_insert_default();
+                namespaced.push(NamespacedName { name, namespace });
+            }
+        }
+        lists
+    }
+
+    /// Whether an override snapshot has a rule for a cluster; none if the snapshot is not known.
+    fn matches(&self, key: &ObjectKey, name: &str) -> Option<bool> {
+        let (context, labels) = (self.context, self.context.labels(name));
+        let succeeded = || context.gates.succeeded_overrides.get(key).cloned();
+        let known = context.picture.overrides.version(key.clone()).ok();
+        Some(
+            known
+                .or_else(succeeded)?
+                .as_override()
+                .matches(Cluster { name, labels }),
+        )
+    }
+}

@@ -1,0 +1,576 @@
+//! The status of a placement: aggregated from its bindings, and written only if it changed and not too often
+//! (docs/development/design.md#size-of-a-status).
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use kube_core::ResourceExt;
+use windlass_aggregator::{
+    Aggregate, AggregateView, BindingView, Budget, Mode, Scheduling, SnapshotView, StatusForm,
+    aggregate_with, bindings_by_cluster, reachable,
+};
+use windlass_api::binding::BindingState;
+use windlass_api::conditions::{SCHEDULED, Status};
+use windlass_api::placement::{PlacementStatus, ResourceIdentifier};
+use windlass_api::scoped::{Binding, Placement, Scope};
+use windlass_api::snapshot::ClusterDecision;
+use windlass_api::text;
+use windlass_scheduler::with_short_reason;
+use windlass_status::conditions::{NewCondition, find, remove, set};
+use windlass_status::defaults::rollout_type;
+use windlass_status::digest::Digest;
+use windlass_status::freshness::Freshness;
+use windlass_status::transitions::{
+    DELETION_NOT_REQUESTED, DELETION_PROTECTED, placement_deletion_held,
+};
+
+use super::bindings::{Digests, behind};
+use super::gates::report::Report;
+use super::output::PlacementPlan;
+use super::picture::{Picture, Writes};
+use super::policy::{decided_generation, verdict};
+use super::protection::{held_clusters, is_protected};
+use super::{readiness, replicas, retention, slots};
+use crate::binding_status::running;
+use crate::cluster::is_push;
+use crate::identifier::identifier;
+use crate::removal::is_selected;
+use crate::report_back::{self, ReportBackMode};
+use crate::selection::error::SelectError;
+use crate::selection::held::some_of;
+use crate::snapshots::LatestSnapshot;
+
+/// Maximum write rate for the status of one placement, in bytes per second.
+const RATE: u64 = 256 * 1024;
+/// The longest time for which a status is delayed.
+const LONGEST: Duration = Duration::from_secs(10);
+/// How many clusters a note names.
+const LEFT_NAMED: usize = 5;
+
+/// A status, which may be incomplete.
+pub(super) struct StatusDraft {
+    pub(super) status: PlacementStatus,
+    /// Name of a snapshot whose content the status shows, and that is missing in the picture.
+    pub(super) missing: Option<String>,
+}
+
+/// Snapshots whose content the next status probably shows. Reading them first saves a second plan.
+#[must_use]
+pub fn contents_shown(picture: &Picture) -> BTreeSet<String> {
+    let is_pending = matches!(picture.unselected, Some(SelectError::Pending(_)));
+    let latest = picture.groups.newest();
+    let Some(latest) = latest.filter(|_| !picture.status_waits && !is_pending) else {
+        return BTreeSet::new();
+    };
+    let shared = shared_snapshot(picture, None, &latest).map(str::to_owned);
+    let is_stored = picture.snapshot_waits || picture.unselected.is_some();
+    shared
+        .into_iter()
+        .chain(is_stored.then_some(latest.name))
+        .collect()
+}
+
+/// Under External, the snapshot that all selected clusters use, unless it is the latest.
+fn shared_snapshot<'a>(
+    picture: &'a Picture,
+    policy: Option<&str>,
+    latest: &LatestSnapshot,
+) -> Option<&'a str> {
+    if !picture.is_external() {
+        return None;
+    }
+    let names = snapshots_in_use(&picture.bindings, policy);
+    let only = names.first().copied().filter(|_| names.len() == 1);
+    only.filter(|name| !name.is_empty() && *name != latest.name)
+}
+
+/// The status after a decision, from the bindings in the picture.
+#[must_use]
+pub(super) fn decided(picture: &Picture, plan: &PlacementPlan, gates: &Report) -> StatusDraft {
+    let (schedule, latest) = (&plan.schedule, &plan.latest);
+    let mut contents = Contents::of(picture);
+    let resources = match picture.snapshot_waits {
+        true => contents.get(&latest.name).unwrap_or_default(),
+        false => {
+            let manifests = picture.manifests.iter();
+            manifests.map(|manifest| identifier(manifest)).collect()
+        }
+    };
+    let others = contents.shared(Some(&plan.policy.latest), latest);
+    let selected = schedule.selected.iter().map(|one| shown(picture, one));
+    let mut decisions: Vec<_> = selected.chain(schedule.shown().iter().cloned()).collect();
+    slots::add_roles(&picture.bindings, &mut decisions);
+    replicas::add_counts(&picture.bindings, &mut decisions);
+    let mut message = vec![schedule.message.clone()];
+    message.extend(notes(picture));
+    message.extend(schedule.trouble.iter().cloned());
+    message.extend(picture.overrides.notes(&picture.bindings));
+    let refused = picture.refused.as_ref();
+    message.extend(refused.map(|why| format!("{} stays in use: {why}", latest.name)));
+    let outcome = Outcome {
+        scheduling: Scheduling::Decided {
+            fulfilled: schedule.fulfilled,
+            reason: verdict(schedule).1.as_str(),
+            message: &message.join("; "),
+        },
+        in_force: None,
+        decisions: &decisions,
+        policy_snapshot: Some(&plan.policy.latest),
+        held: &plan.bindings.held,
+        latest,
+        resources: &resources,
+        others: &others,
+        status_form: picture.status_form,
+        run: plan.runs.rolling.as_deref(),
+    };
+    let mut status = roll_up(picture, &outcome).status;
+    set_reported_back(picture, &mut status);
+    set_deletion_held(picture, &mut status);
+    set_retained(picture, gates, &mut status);
+    readiness::report(picture, plan, gates, &mut status);
+    StatusDraft {
+        status,
+        missing: contents.missing,
+    }
+}
+
+/// The decision for a selected cluster, as its entry shows it.
+fn shown(picture: &Picture, decision: &ClusterDecision) -> ClusterDecision {
+    match picture.status_form {
+        StatusForm::KubeFleet => decision.clone(),
+        StatusForm::Observed(_) => with_short_reason(decision),
+    }
+}
+
+/// The status while nothing can be decided: why, and the state of what runs, according to the last decision.
+#[must_use]
+pub(super) fn undecided(
+    picture: &Picture,
+    scheduling: Scheduling<'_>,
+    plan: &PlacementPlan,
+    gates: &Report,
+) -> StatusDraft {
+    let (placement, latest) = (&picture.placement, &plan.latest);
+    let generation = decided_generation(&picture.policies);
+    let Some(generation) = generation.filter(|_| !latest.name.is_empty()) else {
+        let mut status = standing(placement, scheduling, picture.status_form, picture.now);
+        set_retained(picture, gates, &mut status);
+        readiness::report(picture, plan, gates, &mut status);
+        return StatusDraft {
+            status,
+            missing: None,
+        };
+    };
+    let mut contents = Contents::of(picture);
+    // If the snapshot's content is unavailable, keep the resources from the previous status.
+    let resources = contents.get(&latest.name);
+    let resources = resources.unwrap_or_else(|| selected_before(placement).to_vec());
+    let others = contents.shared(None, latest);
+    let strategy = picture.strategy();
+    let known = (placement.metadata.generation == Some(generation)).then_some(strategy);
+    let held = match picture.is_external() {
+        false => behind(&picture.bindings, latest, &picture.overrides, known),
+        true => BTreeSet::new(),
+    };
+    let outcome = Outcome {
+        scheduling,
+        in_force: Some(generation),
+        decisions: &decisions_of(picture),
+        policy_snapshot: None,
+        held: &held,
+        latest,
+        resources: &resources,
+        others: &others,
+        status_form: picture.status_form,
+        run: plan.runs.rolling.as_deref(),
+    };
+    let mut status = roll_up(picture, &outcome).status;
+    set_reported_back(picture, &mut status);
+    // Without a selection, the hub can't tell whether objects are still held, so it never clears the condition.
+    if picture.kept.is_some() {
+        set_deletion_held(picture, &mut status);
+    }
+    set_retained(picture, gates, &mut status);
+    readiness::report(picture, plan, gates, &mut status);
+    StatusDraft {
+        status,
+        missing: contents.missing,
+    }
+}
+
+/// The contents of snapshots that a status shows.
+struct Contents<'a> {
+    picture: &'a Picture,
+    missing: Option<String>,
+}
+
+impl<'a> Contents<'a> {
+    const fn of(picture: &'a Picture) -> Self {
+        Self {
+            picture,
+            missing: None,
+        }
+    }
+
+    /// The objects in a snapshot; none if it does not exist, or is missing in the picture.
+    fn get(&mut self, snapshot: &str) -> Option<Vec<ResourceIdentifier>> {
+        let known = self.picture.contents.get(snapshot);
+        if known.is_none() {
+            self.missing = Some(snapshot.to_owned());
+        }
+        Some(known?.as_ref()?.identifiers())
+    }
+
+    /// Under External, all selected clusters may share a snapshot that is not the latest. The status then shows its
+    /// content.
+    fn shared(
+        &mut self,
+        policy: Option<&str>,
+        latest: &LatestSnapshot,
+    ) -> HashMap<String, Vec<ResourceIdentifier>> {
+        let name = shared_snapshot(self.picture, policy, latest);
+        let content = name.and_then(|name| Some((name.to_owned(), self.get(name)?)));
+        content.into_iter().collect()
+    }
+}
+
+/// The inputs of a status that are not in the picture.
+#[derive(Clone, Copy)]
+pub struct Outcome<'a> {
+    /// The result of scheduling.
+    pub scheduling: Scheduling<'a>,
+    /// While scheduling is incomplete: the generation of the decisions that still apply, if any.
+    pub in_force: Option<i64>,
+    /// The scheduler's decisions for selected and unselected clusters.
+    pub decisions: &'a [ClusterDecision],
+    /// Name of the latest policy snapshot; if none, the bindings of all policy snapshots count.
+    pub policy_snapshot: Option<&'a str>,
+    /// Names of the bindings that are held back.
+    pub held: &'a BTreeSet<String>,
+    /// The latest snapshot.
+    pub latest: &'a LatestSnapshot,
+    /// The resources in the latest snapshot.
+    pub resources: &'a [ResourceIdentifier],
+    /// The resources in other snapshots that all clusters may share.
+    pub others: &'a HashMap<String, Vec<ResourceIdentifier>>,
+    /// The form of the status under strategy External while clusters have different versions.
+    pub status_form: StatusForm,
+    /// Name of the update run that rolls out at present, if one does.
+    pub run: Option<&'a str>,
+}
+
+/// Aggregates the bindings into the placement's status.
+#[must_use]
+pub fn roll_up(picture: &Picture, outcome: &Outcome<'_>) -> Aggregate {
+    let spec = &picture.placement.spec;
+    let mut digests = Digests::default();
+    let facts = |binding: &Arc<Binding>| {
+        let desired = digests.of(binding, &picture.groups, outcome.latest, &picture.overrides);
+        (desired, index_of((picture, outcome), binding, desired))
+    };
+    let facts: Vec<_> = picture.bindings.iter().map(facts).collect();
+    let views = picture
+        .bindings
+        .iter()
+        .zip(&facts)
+        .map(|(binding, (desired, index))| BindingView {
+            binding,
+            desired_digest: *desired,
+            snapshot_index: index.as_deref(),
+            current_policy: outcome
+                .policy_snapshot
+                .is_none_or(|latest| binding.spec.scheduling_policy_snapshot_name == latest),
+            held_back: outcome.held.contains(&binding.name_any()),
+            unreachable: picture.unreachable.contains(&binding.spec.target_cluster),
+        });
+    let bindings: BTreeMap<&str, BindingView<'_>> = bindings_by_cluster(views);
+    let index = outcome.latest.index.to_string();
+    let latest = SnapshotView {
+        name: &outcome.latest.name,
+        index: &index,
+        resources: outcome.resources,
+    };
+    let resources_of = |name: &str| -> Option<&[ResourceIdentifier]> {
+        if name == outcome.latest.name {
+            return Some(outcome.resources);
+        }
+        outcome.others.get(name).map(Vec::as_slice)
+    };
+    let view = AggregateView {
+        scope: Scope::of(&*picture.placement),
+        generation: picture.placement.metadata.generation.unwrap_or_default(),
+        strategy: rollout_type(spec.strategy.as_ref()),
+        mode: mode((picture, outcome)),
+        policy: spec.policy.as_ref(),
+        previous: picture.placement.status.as_ref(),
+        scheduling: outcome.scheduling,
+        in_force: outcome.in_force,
+        decisions: outcome.decisions,
+        bindings: &bindings,
+        latest: (!outcome.latest.name.is_empty()).then_some(latest),
+        resources_of: &resources_of,
+        status_form: outcome.status_form,
+        run: outcome.run,
+        budget: Budget::for_clusters(bindings.keys().copied(), size_of_rest(&picture.placement)),
+    };
+    let unreachable = match outcome.status_form {
+        StatusForm::Observed(_) => reachable::unreachable(&picture.clusters),
+        StatusForm::KubeFleet => BTreeMap::new(),
+    };
+    aggregate_with(&view, &unreachable, picture.now)
+}
+
+/// The mode (apply or report differences) that the status reports. An undecided new generation does not change it,
+/// because the bindings have not changed.
+fn mode((picture, outcome): (&Picture, &Outcome<'_>)) -> Mode {
+    let wanted = picture.placement.spec.strategy.as_ref();
+    let wanted = wanted.and_then(|strategy| strategy.apply_strategy.as_ref());
+    let generation = picture.placement.metadata.generation;
+    if outcome.in_force.is_none() || outcome.in_force == generation {
+        return Mode::of(wanted);
+    }
+    let bound = picture
+        .bindings
+        .iter()
+        .find_map(|b| b.spec.apply_strategy.as_ref());
+    Mode::of(bound.or(wanted))
+}
+
+/// The index that a cluster's entry shows: the one that it runs, or in KubeFleet's form the one that it should run.
+fn index_of(
+    (picture, outcome): (&Picture, &Outcome<'_>),
+    binding: &Binding,
+    desired: Option<Digest>,
+) -> Option<String> {
+    if outcome.status_form != StatusForm::KubeFleet {
+        let index = running::index(
+            &picture.placement.name_any(),
+            binding,
+            Freshness::of(binding, desired),
+        );
+        let index = index.filter(|_| !running::is_ambiguous(binding, &picture.groups));
+        return index.map(|index| index.to_string());
+    }
+    let snapshot = binding.spec.resource_snapshot_name.as_str();
+    if snapshot == outcome.latest.name && !snapshot.is_empty() {
+        return Some(outcome.latest.index.to_string());
+    }
+    picture
+        .groups
+        .by_name(snapshot)
+        .map(|(index, _)| index.to_string())
+}
+
+/// Size of the object without its status, in bytes of JSON.
+fn size_of_rest(placement: &Placement) -> usize {
+    let spec = serde_json::to_vec(&placement.spec).map_or(0, |text| text.len());
+    let metadata = serde_json::to_vec(&placement.metadata).map_or(0, |text| text.len());
+    spec + metadata
+}
+
+/// How long to wait before the next write after a status of that size.
+#[must_use]
+pub fn pause_after(size: usize) -> Duration {
+    Duration::from_micros(size as u64 * 1_000_000 / RATE).min(LONGEST)
+}
+
+/// Reports whether the statuses have been copied to where the reportBackStrategy wants them.
+fn set_reported_back(picture: &Picture, status: &mut PlacementStatus) {
+    let placement = &picture.placement;
+    let type_ = report_back::condition_type(placement);
+    let list = status.conditions.get_or_insert_default();
+    let pushed = match report_back::mode_of(placement) {
+        ReportBackMode::InWorks => pushed(picture),
+        _ => Vec::new(),
+    };
+    match report_back::of_placement(placement, &picture.bindings, &pushed) {
+        None => list.retain(|condition| condition.type_ != type_),
+        Some(reported) => {
+            let condition = reported.condition(type_, placement.metadata.generation);
+            set(list, condition, picture.now);
+        }
+    }
+}
+
+/// The selected clusters in push mode.
+fn pushed(picture: &Picture) -> Vec<&str> {
+    let in_push_mode = picture.clusters.iter().filter(|cluster| is_push(cluster));
+    let in_push_mode: BTreeSet<&str> = in_push_mode
+        .filter_map(|cluster| cluster.metadata.name.as_deref())
+        .collect();
+    let bound = picture.bindings.iter();
+    bound
+        .filter(|binding| binding.spec.state == BindingState::Bound)
+        .map(|binding| binding.spec.target_cluster.as_str())
+        .filter(|cluster| in_push_mode.contains(cluster))
+        .collect()
+}
+
+/// Sets the condition that reports objects that are kept on the clusters, if there are any.
+fn set_deletion_held(picture: &Picture, status: &mut PlacementStatus) {
+    let type_ = placement_deletion_held(Scope::of(&*picture.placement));
+    let list = status.conditions.get_or_insert_default();
+    let clusters = held_clusters(&picture.placement, &picture.bindings);
+    let held = picture.kept.iter().cloned().chain(clusters);
+    match held.reduce(|objects, clusters| format!("{objects}; {clusters}")) {
+        None => drop(remove(list, type_)),
+        Some(message) => {
+            let condition = NewCondition {
+                type_,
+                status: Status::True,
+                reason: match is_protected(&picture.placement) {
+                    true => DELETION_PROTECTED,
+                    false => DELETION_NOT_REQUESTED,
+                },
+                message,
+                observed_generation: picture.placement.metadata.generation,
+            };
+            set(list, condition, picture.now);
+        }
+    }
+}
+
+fn set_retained(picture: &Picture, gates: &Report, status: &mut PlacementStatus) {
+    let (message, list) = (
+        gates.retained.clone(),
+        status.conditions.get_or_insert_default(),
+    );
+    retention::report(&picture.placement, message, list, picture.now);
+}
+
+/// The status of a placement for which only scheduling was decided.
+#[must_use]
+pub fn standing(
+    placement: &Arc<Placement>,
+    scheduling: Scheduling<'_>,
+    status_form: StatusForm,
+    now: Timestamp,
+) -> PlacementStatus {
+    let outcome = Outcome {
+        scheduling,
+        in_force: None,
+        decisions: &[],
+        policy_snapshot: None,
+        held: &BTreeSet::new(),
+        latest: &LatestSnapshot::default(),
+        resources: &[],
+        others: &HashMap::new(),
+        status_form,
+        run: None,
+    };
+    roll_up(&Picture::of(Arc::clone(placement), now), &outcome).status
+}
+
+/// Whether a binding belongs to a selected cluster: selected by the current policy, or by any policy if none is
+/// given.
+fn counts(binding: &Binding, policy: Option<&str>) -> bool {
+    is_selected(binding)
+        && policy.is_none_or(|policy| binding.spec.scheduling_policy_snapshot_name == policy)
+}
+
+/// The current decisions according to the bindings, with the last reported reasons.
+fn decisions_of(picture: &Picture) -> Vec<ClusterDecision> {
+    let entries = picture
+        .placement
+        .status
+        .iter()
+        .flat_map(|status| status.placement_statuses.iter().flatten());
+    let reported: HashMap<&str, &str> = entries
+        .filter_map(|entry| {
+            let conditions = entry.conditions.as_deref().unwrap_or_default();
+            let scheduled = find(conditions, SCHEDULED)?;
+            Some((entry.cluster_name.as_deref()?, scheduled.message.as_str()))
+        })
+        .collect();
+    let decision = |binding: &Arc<Binding>| {
+        let cluster = &binding.spec.target_cluster;
+        let mut decision = shown(picture, &binding.spec.cluster_decision);
+        decision.cluster_name.clone_from(cluster);
+        decision.selected = true;
+        if let Some(reason) = reported.get(cluster.as_str()) {
+            (*reason).clone_into(&mut decision.reason);
+        }
+        decision
+    };
+    let counted = picture
+        .bindings
+        .iter()
+        .filter(|binding| counts(binding, None));
+    counted.map(decision).collect()
+}
+
+/// The snapshots that the bindings of currently selected clusters use.
+fn snapshots_in_use<'a>(bindings: &'a [Arc<Binding>], policy: Option<&str>) -> BTreeSet<&'a str> {
+    bindings
+        .iter()
+        .filter(|binding| counts(binding, policy))
+        .map(|binding| {
+            let status = binding.status.as_ref();
+            let runs = status.and_then(|status| status.observed_resource_snapshot_name.as_deref());
+            runs.unwrap_or(&binding.spec.resource_snapshot_name)
+        })
+        .collect()
+}
+
+/// Messages that accompany the result of scheduling: selectors that match nothing; bindings that could not be
+/// written; under External, changed labels that wait for a run, and clusters that keep their resources although they
+/// are no longer selected.
+fn notes(picture: &Picture) -> Vec<String> {
+    let mut notes = picture.idle.clone();
+    notes.extend(picture.idle_ignore_rules());
+    notes.extend(super::removals::notes(picture));
+    if let Writes::Rejected(why) = &picture.writes {
+        notes.push(format!("can't write a binding: {why}"));
+    }
+    if picture.is_external() {
+        let overrides = &picture.overrides;
+        let relabelled = picture.bindings.iter().filter(|binding| {
+            is_selected(binding) && overrides.effect_of(binding) != overrides.effect(&binding.spec)
+        });
+        let relabelled = BTreeSet::from_iter(relabelled.map(|it| it.spec.target_cluster.as_str()));
+        if !relabelled.is_empty() {
+            notes.push(format!(
+                "the labels of {} have changed; overrides use the earlier labels there until the next update run",
+                some_of(relabelled.into_iter())
+            ));
+        }
+        let left: BTreeSet<String> = picture
+            .bindings
+            .iter()
+            .filter(|b| b.spec.state == BindingState::Unscheduled)
+            .filter(|b| b.metadata.deletion_timestamp.is_none())
+            .map(|b| {
+                format!(
+                    "{} ({} {})",
+                    b.spec.target_cluster,
+                    b.kind_text(),
+                    b.name_any()
+                )
+            })
+            .collect();
+        if !left.is_empty() {
+            notes.push(format!(
+                "clusters that are no longer selected keep their resources until you delete their bindings, which \
+                 deletes the resources and their data: {}",
+                 text::some_of(left, LEFT_NAMED)
+            ));
+        }
+    }
+    notes
+}
+
+/// The selected resources according to the status.
+#[must_use]
+pub fn selected_before(placement: &Placement) -> &[ResourceIdentifier] {
+    placement
+        .status
+        .as_ref()
+        .and_then(|status| status.selected_resources.as_deref())
+        .unwrap_or_default()
+}
+
+#[cfg(test)]
+#[path = "status_test.rs"]
+mod tests;

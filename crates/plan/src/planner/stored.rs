@@ -1,0 +1,147 @@
+//! A binding as it is stored, and what its cluster reports. A plan reads each binding once, into this form.
+
+use std::sync::Arc;
+
+use jiff::SignedDuration;
+use windlass_api::division::Share;
+use windlass_api::scoped::{Binding, UpdateRun};
+use windlass_status::assignment::Assignment;
+use windlass_status::digest::Digest;
+use windlass_status::freshness::lag;
+use windlass_status::ready::{Facts, Readiness, classify};
+
+use super::picture::Picture;
+use super::version::{Version, Versions};
+use crate::binding_status::refused;
+use crate::record::{BindingRecord, PinnedLabels};
+use crate::shares;
+
+pub(crate) struct StoredBinding<'a> {
+    pub binding: &'a Arc<Binding>,
+    pub name: &'a str,
+    pub cluster: &'a str,
+    pub record: BindingRecord,
+    /// The version that the cluster was given; none until its first rollout.
+    pub version: Option<Version>,
+    /// The digest that a current status refers to: of that version, and of the cluster's counts.
+    pub digest: Option<Digest>,
+    pub served: Served<'a>,
+    /// The last version that was available on the cluster. That may be the current one.
+    pub last_available: Option<Version>,
+}
+
+/// What a cluster serves, according to its last report.
+#[derive(Clone, Copy)]
+pub(crate) struct Served<'a> {
+    /// Name of the resource snapshot that it runs. That is an earlier one until the given version has arrived.
+    pub snapshot: Option<&'a str>,
+    /// How far it is with the version and the counts that it was given.
+    pub readiness: Readiness,
+}
+
+impl Served<'_> {
+    /// Stands in for a report that doesn't count.
+    pub const UNKNOWN: Self = Self {
+        snapshot: None,
+        readiness: Readiness::InProgress,
+    };
+
+    /// The replicas of its share that the other clusters may rely on. Those that a move adds must be available first.
+    pub fn replicas(self, share: &Share) -> u32 {
+        let before = share.from.filter(|_| self.readiness != Readiness::Ready);
+        before.map_or(share.count, |before| before.min(share.count))
+    }
+}
+
+impl<'a> StoredBinding<'a> {
+    pub fn of(picture: &Picture, versions: &Versions<'_>, binding: &'a Arc<Binding>) -> Self {
+        let (record, version) = (BindingRecord::of(binding), versions.of_binding(binding));
+        let content = version.as_ref().and_then(|version| version.content);
+        let digest = content.map(|content| shares::extend(content, record.replicas.as_ref()));
+        let status = binding.status.as_ref();
+        let mut stored = Self {
+            binding,
+            name: binding.metadata.name.as_deref().unwrap_or_default(),
+            cluster: &binding.spec.target_cluster,
+            record,
+            version,
+            digest,
+            served: Served {
+                snapshot: status.and_then(|it| it.observed_resource_snapshot_name.as_deref()),
+                readiness: picture.classify(binding, digest),
+            },
+            last_available: None,
+        };
+        let earlier = stored.record.last_available.as_ref();
+        stored.last_available = match stored.has_proven_version(picture) {
+            true => stored.version.clone(),
+            false => earlier.and_then(|it| versions.of_record(stored.cluster, it)),
+        };
+        stored
+    }
+
+    /// Whether the last report shows that the given version works. A cluster that has fallen silent since is no
+    /// evidence against it, and one that runs no replica is none for it.
+    fn has_proven_version(&self, picture: &Picture) -> bool {
+        let readiness = match self.served.readiness {
+            Readiness::Unreachable => self.last_report(picture),
+            readiness => readiness,
+        };
+        matches!(readiness, Readiness::Ready | Readiness::ReadyAt(_))
+            && self.is_reported()
+            && !self.reports_diff()
+            && !self.lacks_replicas()
+    }
+
+    /// The readiness in the last report, without a period for objects that can't be tracked.
+    pub fn last_report(&self, picture: &Picture) -> Readiness {
+        let facts = Facts {
+            binding: self.binding,
+            desired_digest: self.digest,
+            unreachable: false,
+            unavailable_period: SignedDuration::ZERO,
+        };
+        classify(&facts, picture.now)
+    }
+
+    /// Whether the status is about the last change of the spec. If that goes A → B → A, an old report about A is not.
+    pub fn is_reported(&self) -> bool {
+        lag(self.binding) == 0
+    }
+
+    pub fn is_deleting(&self) -> bool {
+        self.binding.metadata.deletion_timestamp.is_some()
+    }
+
+    pub fn reports_diff(&self) -> bool {
+        Assignment::of(&self.binding.spec).apply.reports_diff()
+    }
+
+    /// Whether it has no replica of a divided workload.
+    pub fn lacks_replicas(&self) -> bool {
+        let shares = self.record.shares();
+        shares.is_some_and(|it| it.workloads.values().any(|share| share.count == 0))
+    }
+
+    pub fn is_moved_by(&self, run: &UpdateRun) -> bool {
+        self.record.update_run == run.metadata.uid
+    }
+
+    /// The labels that its overrides see instead of the current ones.
+    pub fn pinned_labels(&self) -> Option<&PinnedLabels> {
+        let pinned = self.record.cluster_labels.as_ref();
+        pinned.filter(|it| it.are_for(Assignment::of(&self.binding.spec)))
+    }
+
+    /// Whether the given version has failed before it reached the cluster, which still runs the one before it.
+    pub fn still_runs_previous(&self) -> bool {
+        let runs = self.served.snapshot;
+        // If only overrides changed, the snapshot name is the same, so only a version that can't be built counts.
+        let has_failed = match runs == Some(&self.binding.spec.resource_snapshot_name) {
+            true => refused::is_refused(self.binding),
+            false => refused::why(self.binding).is_some(),
+        };
+        let previous = self.record.previous_version.as_ref();
+        has_failed && previous.is_some_and(|it| it.resource_snapshot_name.as_deref() == runs)
+    }
+}

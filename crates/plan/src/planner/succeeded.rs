@@ -1,0 +1,118 @@
+//! The last version that succeeded, and the clusters that lack it.
+
+use kube_core::ResourceExt;
+use windlass_api::binding::BindingSpec;
+use windlass_api::collections::StableSort;
+use windlass_api::names;
+use windlass_api::placement::ApplyStrategy;
+use windlass_status::assignment::Assignment;
+use windlass_status::defaults::EffectiveApply;
+
+use super::context::Context;
+use super::gates::auto_run_record::RecordedVersion;
+use super::slots;
+use super::stored::StoredBinding;
+use super::version::Version;
+use crate::overrides::resolved::{Lists, Resolved};
+use crate::overrides::version::Version as OverrideVersion;
+use crate::owner::parent_of_named;
+
+/// The last version that succeeded.
+pub(super) struct Succeeded<'a> {
+    context: &'a Context<'a>,
+    pub version: &'a RecordedVersion,
+    /// Name of its resource snapshot.
+    pub snapshot: String,
+    /// Its overrides in order; none if it is the latest version.
+    overrides: Option<Vec<OverrideVersion>>,
+    /// The labels of the clusters. The picture's overrides lack them if no override applies at present.
+    labels: Resolved,
+}
+
+impl<'a> Succeeded<'a> {
+    /// None if no version has succeeded, or its snapshot is lost.
+    pub fn of(context: &'a Context<'a>) -> Option<Self> {
+        let (picture, version) = (context.picture, context.auto_runs.succeeded()?);
+        let is_latest = *version == RecordedVersion::latest(picture, context.latest);
+        Some(Self {
+            context,
+            version,
+            snapshot: version.snapshot(picture)?,
+            labels: Resolved::default().within(picture.key(), picture.clusters.clone()),
+            overrides: (!is_latest).then(|| earlier_overrides(context, version)),
+        })
+    }
+
+    /// Its apply strategy, with the defaults filled in.
+    pub fn apply(&self) -> ApplyStrategy {
+        EffectiveApply::of(self.version.apply.as_ref()).written()
+    }
+
+    /// The override snapshots for a cluster.
+    pub fn lists(&self, spec: &BindingSpec) -> Lists {
+        match &self.overrides {
+            None => self.context.picture.overrides.lists(spec),
+            Some(earlier) => self.labels.lists_of(earlier, &spec.target_cluster),
+        }
+    }
+
+    /// The version for a cluster.
+    pub fn on(&self, spec: &BindingSpec) -> Version {
+        let lists = self.lists(spec);
+        let assignment = Assignment::new(
+            &self.snapshot,
+            lists.as_snapshots(),
+            self.version.apply.as_ref(),
+        );
+        self.context.versions.on(&spec.target_cluster, assignment)
+    }
+
+    /// The clusters that have another version, and that a catch-up run updates. A cluster that a later run has
+    /// updated and left behind is not among them, because it must not go back unless somebody asks for that.
+    pub fn lagging(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
+        let picture = self.context.picture;
+        // Runs skip a cluster that has failed over. It catches up on its way back.
+        let (replaced, name) = (slots::replaced(picture), picture.placement.name_any());
+        self.context.selected().filter(move |stored| {
+            if replaced.contains_key(stored.cluster) || slots::is_absent(picture, stored.binding) {
+                return false;
+            }
+            let spec = &stored.binding.spec;
+            let Some(index) = names::master_snapshot_index(&name, &spec.resource_snapshot_name)
+            else {
+                return false;
+            };
+            if self.overrides.is_none() {
+                return !self.context.is_up_to_date(stored);
+            }
+            index < self.version.index
+                || index == self.version.index
+                    && stored.record.update_run.is_none()
+                    && Lists::of(spec) != self.lists(spec)
+        })
+    }
+}
+
+/// The overrides of an earlier version. If no cluster used a snapshot, it may be gone, and the override's current one
+/// applies. A tenant can edit the record, so it never decides about an administrator's overrides.
+fn earlier_overrides(context: &Context<'_>, version: &RecordedVersion) -> Vec<OverrideVersion> {
+    let (current, namespace) = (
+        context.picture.overrides.current(),
+        context.picture.key().namespace,
+    );
+    let is_recorded = |of: &str| namespace.is_empty() || namespace == of;
+    let keys = version
+        .override_keys()
+        .filter(|key| is_recorded(&key.namespace));
+    let recorded = keys.filter_map(|key| {
+        let parent = parent_of_named(&key);
+        let newer = || current.iter().find(|it| Some(it.parent()) == parent);
+        context.gates.succeeded_overrides.get(&key).or_else(newer)
+    });
+    let others = current
+        .iter()
+        .filter(|it| !is_recorded(&it.key().namespace));
+    let mut all: Vec<OverrideVersion> = recorded.chain(others).cloned().collect();
+    all.stable_sort_by_key(OverrideVersion::precedence);
+    all
+}

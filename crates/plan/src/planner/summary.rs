@@ -1,0 +1,93 @@
+//! The input of a rollout's summary, from a picture.
+
+use std::collections::{BTreeSet, HashSet};
+use std::sync::Arc;
+
+use kube_core::ResourceExt;
+use windlass_aggregator::summary::{Report, Summary, summarize};
+use windlass_aggregator::{Mode, reachable};
+use windlass_api::conditions::RunCondition;
+use windlass_api::run::ClusterStatus;
+use windlass_api::scoped::{Binding, UpdateRun};
+use windlass_status::defaults::rollout_type;
+use windlass_status::runs;
+
+use super::bindings::{Digests, behind};
+use super::picture::Picture;
+use crate::removal::selected;
+use crate::snapshots::LatestSnapshot;
+
+/// The selected clusters that lack the latest snapshot or overrides. `held` names the bindings for which a rolling
+/// update has no room yet.
+pub(super) fn outdated<'a>(
+    picture: &'a Picture,
+    latest: &LatestSnapshot,
+    held: &BTreeSet<String>,
+) -> HashSet<&'a str> {
+    let lack_overrides = match picture.is_external() {
+        true => &behind(&picture.bindings, latest, &picture.overrides, None),
+        false => held,
+    };
+    let outdated = selected(&picture.bindings).filter(|binding| {
+        binding.spec.resource_snapshot_name != latest.name
+            || lack_overrides.contains(&binding.name_any())
+    });
+    outdated
+        .map(|binding| binding.spec.target_cluster.as_str())
+        .collect()
+}
+
+/// Summarizes the selected clusters.
+pub(super) fn of(picture: &Picture, latest: &LatestSnapshot, outdated: &HashSet<&str>) -> Summary {
+    of_bindings(picture, latest, selected(&picture.bindings), outdated)
+}
+
+/// What blocks the clusters that a run is updating or rolling back.
+pub(super) fn blocked_in(
+    picture: &Picture,
+    latest: &LatestSnapshot,
+    run: &UpdateRun,
+) -> Option<String> {
+    let status = run.status.as_ref()?;
+    let stages = status
+        .rollback_status
+        .as_ref()
+        .or(status.stages_status.as_ref())?;
+    let clusters = stages.iter().flat_map(|stage| &stage.clusters);
+    let names: HashSet<&str> = clusters
+        .filter(|cluster| is_in_progress(cluster))
+        .map(|cluster| cluster.cluster_name.as_str())
+        .collect();
+    let bindings =
+        selected(&picture.bindings).filter(|binding| names.contains(&*binding.spec.target_cluster));
+    of_bindings(picture, latest, bindings, &HashSet::new()).blocked_by_any()
+}
+
+pub(super) fn is_in_progress(cluster: &ClusterStatus) -> bool {
+    runs::is(&cluster.conditions, RunCondition::Started)
+        && !runs::is(&cluster.conditions, RunCondition::Skipped)
+        && runs::find(&cluster.conditions, RunCondition::Succeeded).is_none()
+}
+
+fn of_bindings<'a>(
+    picture: &Picture,
+    latest: &LatestSnapshot,
+    bindings: impl Iterator<Item = &'a Arc<Binding>>,
+    outdated: &HashSet<&str>,
+) -> Summary {
+    let unreachable = reachable::unreachable(&picture.clusters);
+    let mut digests = Digests::default();
+    let clusters = bindings.map(|binding| {
+        let name = binding.spec.target_cluster.as_str();
+        let desired = digests.of(binding, &picture.groups, latest, &picture.overrides);
+        let since = unreachable.get(name).copied();
+        (
+            name,
+            Report::of(binding, desired).progress(!outdated.contains(name), since),
+        )
+    });
+    let apply = picture
+        .strategy()
+        .and_then(|all| all.apply_strategy.as_ref());
+    summarize(Mode::of(apply), rollout_type(picture.strategy()), clusters)
+}

@@ -1,0 +1,15 @@
+//! Failover, the way back and rebalancing. Numbers name the bug reports of Karmada that a test is about.
+#![allow(
+    clippy::needless_pass_by_value,
+    reason = "the helpers take JSON literals"
+)]
+
+mod failover;
+mod properties;
+mod rebalance;
+mod replicas;
+mod retention;
+mod runs;
+mod versions;
+mod way_back;
+mod world;

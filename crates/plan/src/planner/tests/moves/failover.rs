@@ -1,0 +1,379 @@
+//! When a replacement is added, where, and with which version.
+
+use kube_core::ResourceExt;
+use serde_json::json;
+use windlass_api::binding::BindingState;
+use windlass_api::moves::{LOST, REPLACES};
+
+use super::super::overrides::{cro, rule};
+use super::world::{AFTER, World, claim, frozen, parse, pick, pick_among, selector};
+use crate::planner::other_clusters::OtherClusters;
+
+#[test]
+fn replacement_is_added_after_the_delay_and_the_old_copy_stays_bound() {
+    let mut world = World::running(1, json!({}));
+    world.expect("e0", "True NotNeeded");
+    world.set_health("e", false);
+    world.pass(AFTER - 1);
+    world.expect("e0", "True Waiting");
+    assert!(world.asked.contains("e"));
+    world.pass(1);
+    world.expect("d0 e0", "True Moving");
+    assert_eq!(world.binding("d").annotations()[REPLACES], "e");
+    world.converge();
+    // Silence proves nothing, however long it lasts (#5150).
+    world.pass(1_000_000);
+    world.expect("d0 e0", "True FailedOver");
+    assert_eq!(world.binding("e").spec.state, BindingState::Bound);
+    assert_eq!(
+        world.steps,
+        ["Started Failover e>d", "Finished Failover e>d"]
+    );
+}
+
+#[test]
+fn entry_of_each_cluster_names_its_part_in_the_move() {
+    let world = World::failed_over(1, json!({}));
+    let status = json!(world.picture.placement.status);
+    let entries = status["placementStatuses"].as_array().unwrap().iter();
+    let messages: Vec<_> = entries.map(|it| &it["conditions"][0]["message"]).collect();
+    let failed_over = format!("Picked by policy; failed over at {}", world.picture.now);
+    assert_eq!(
+        messages,
+        [
+            "Picked by policy; replaces cluster e (reason Failover)",
+            &failed_over
+        ]
+    );
+}
+
+#[test]
+fn plan_wakes_when_the_delay_ends() {
+    let mut world = World::running(1, json!({"after": "90s"}));
+    world.set_health("e", false);
+    let wake_at = world.plan().1.wake_at.unwrap();
+    assert_eq!(wake_at.duration_since(world.picture.now).as_secs(), 90);
+}
+
+/// opendatahub-io/ai-edge PR 170: an OCM cluster on a bad link drops out of its placements.
+#[test]
+fn nothing_moves_without_failover_in_the_class() {
+    let mut world = World::new(json!({"policy": pick(1)}), json!({}));
+    world.converge();
+    world.lose("e");
+    world.expect("e0", "");
+    assert!(world.asked.is_empty());
+}
+
+/// PR 7426: a short outage is no failure, and several don't add up.
+#[test]
+fn outages_shorter_than_the_delay_move_nothing() {
+    let mut world = World::running(1, json!({}));
+    for _ in 0..10 {
+        world.set_health("e", false);
+        world.pass(AFTER - 1);
+        world.set_health("e", true);
+        world.pass(1);
+    }
+    world.expect("e0", "True NotNeeded");
+    assert!(world.steps.is_empty());
+}
+
+/// #5150
+#[test]
+fn undivided_pick_all_and_pick_fixed_keep_everything_and_say_why() {
+    let fixed = json!({"placementType": "PickFixed", "clusterNames": ["d", "e"]});
+    for (policy, copies) in [(fixed, "d0 e0"), (json!({}), "a0 b0 c0 d0 e0")] {
+        let mut world = World::new(json!({"policy": policy}), json!({"failover": {}}));
+        world.converge();
+        world.lose("e");
+        world.expect(copies, "False NotApplicable");
+        world.recover("e");
+        world.expect(copies, "True NotNeeded");
+    }
+}
+
+/// #7455, #6925, #6951
+#[test]
+fn without_a_candidate_only_the_condition_changes() {
+    let mut world = World::new(
+        json!({"policy": pick_among(1, &["c", "d", "e"])}),
+        json!({"failover": {}}),
+    );
+    world.converge();
+    let before = world.picture.bindings.clone();
+    world.cluster("d").spec.taints = Some(vec![parse(json!({"key": "k", "effect": "NoSchedule"}))]);
+    // The scheduler alone would still accept a cluster that has only just become unhealthy.
+    world.set_health("e", false);
+    world.pass(AFTER - 1);
+    world.set_health("c", false);
+    world.pass(1);
+    world.expect("e0", "False NoCandidate");
+    world.says("c (it is not healthy)");
+    assert_eq!(world.picture.bindings, before);
+    world.set_health("c", true);
+    world.settle();
+    world.expect("c0 e0", "True Moving");
+}
+
+#[test]
+fn replacement_follows_the_topology_spread_without_the_lost_cluster() {
+    let mut policy = pick(2);
+    policy["topologySpreadConstraints"] = json!([{"topologyKey": "zone", "maxSkew": 1}]);
+    let mut world = World::new(json!({"policy": policy}), json!({"failover": {}}));
+    for (name, zone) in [("a", "x"), ("b", "y"), ("c", "y"), ("d", "y"), ("e", "x")] {
+        world
+            .cluster(name)
+            .labels_mut()
+            .insert("zone".to_owned(), zone.to_owned());
+    }
+    world.converge();
+    world.lose("e");
+    world.expect("a0 d0 e0", "True Moving");
+}
+
+#[test]
+fn each_lost_cluster_gets_one_replacement_whatever_max_surge_says() {
+    let strategy = json!({"rollingUpdate": {"maxSurge": 0}});
+    let mut world = World::new(
+        json!({"policy": pick(2), "strategy": strategy}),
+        json!({"failover": {}}),
+    );
+    world.converge();
+    world.set_health("d", false);
+    world.lose("e");
+    world.expect("b0 c0 d0 e0", "True Moving");
+}
+
+#[test]
+fn replacement_that_fails_is_replaced_too() {
+    let mut world = World::failed_over(1, json!({}));
+    world.lose("d");
+    world.converge();
+    world.expect("c0 d0 e0", "True FailedOver");
+    assert_eq!(
+        world.steps,
+        ["Started Failover d>c", "Finished Failover d>c"]
+    );
+    world.recover("d");
+    world.expect("c0 e0", "True FailedOver");
+    world.recover("e");
+    world.expect("e0", "True NotNeeded");
+}
+
+#[test]
+fn brake_stops_failovers_unless_a_cluster_is_declared_lost() {
+    let mut world = World::running(1, json!({}));
+    world.set_health("a", false);
+    world.set_health("b", false);
+    world.lose("e");
+    world.expect("e0", "False FleetUnhealthy");
+    world.says("3 of 5 clusters are unhealthy");
+    world
+        .cluster("e")
+        .annotations_mut()
+        .insert(LOST.to_owned(), "true".to_owned());
+    world.settle();
+    world.expect("d0 e0", "True Moving");
+}
+
+#[test]
+fn permission_from_before_the_hub_started_does_not_count() {
+    let mut world = World::running(1, json!({}));
+    world.set_health("e", false);
+    world.pass(10);
+    world.gates.brake.since = Some(world.picture.now);
+    world.pass(AFTER);
+    world.expect("e0", "True Waiting");
+    assert!(world.asked.contains("e"));
+}
+
+/// #4605
+#[test]
+fn volumes_move_only_with_consent_and_then_both_copies_stay() {
+    for mode in ["Return", "Stay"] {
+        let mut world = World::running(1, json!({}));
+        world.select(claim());
+        world.converge();
+        world.lose("e");
+        world.expect("e1", "False HasVolumes");
+        world.set_class(json!({"failover": {"allowVolumes": true, "onReturn": mode}}));
+        world.converge();
+        world.expect("d1 e1", "True FailedOver");
+        // The claim's data may outlast the version that has created it.
+        world.edit();
+        world.recover("e");
+        world.expect("d2 e2", "False HasVolumes");
+    }
+}
+
+#[test]
+fn volumes_of_the_lost_version_count_although_the_hub_has_none() {
+    let mut world = World::running(1, json!({}));
+    world.select(claim());
+    world.converge();
+    world.set_health("e", false);
+    world.edit();
+    world.pass(AFTER);
+    world.expect("e2", "False HasVolumes");
+}
+
+#[test]
+fn replacement_gets_the_lost_version_during_a_freeze_and_nothing_is_removed() {
+    let mut world = World::running(1, json!({}));
+    world.set_class(frozen());
+    world.edit();
+    world.lose("e");
+    world.converge();
+    world.expect("d0 e0", "True FailedOver");
+    world.recover("e");
+    world.expect("d0 e0", "True Waiting");
+    world.set_class(json!({"failover": {}}));
+    world.converge();
+    world.expect("e1", "True NotNeeded");
+}
+
+#[test]
+fn replacement_keeps_its_first_version_until_that_is_available_or_a_newer_one_exists() {
+    for (is_fixed, expected) in [(false, "d0"), (true, "d2")] {
+        let mut world = World::running(1, json!({}));
+        world.set_class(frozen());
+        world.edit();
+        world.lose("e");
+        world.set_class(json!({"failover": {}}));
+        world.pass(1);
+        if is_fixed {
+            world.edit();
+        }
+        world.settle();
+        assert_eq!(world.copies(), format!("{expected} e0"));
+    }
+}
+
+#[test]
+fn replaced_cluster_no_longer_uses_max_unavailable() {
+    let mut world = World::failed_over(2, json!({}));
+    world.edit();
+    world.settle();
+    assert_eq!(world.copies(), "c1 d0 e0");
+    world.converge();
+    assert_eq!(world.copies(), "c1 d1 e0");
+    // It catches up before its replacement is removed.
+    world.recover("e");
+    world.expect("d1 e1", "True NotNeeded");
+}
+
+#[test]
+fn broken_class_or_report_diff_moves_nothing_and_says_why() {
+    let mut world = World::failed_over(1, json!({}));
+    world.set_class(json!({"failover": {"after": "soon"}}));
+    world.recover("e");
+    world.expect("d0 e0", "False Blocked");
+    world.says("spec.failover.after \"soon\" is not a duration");
+
+    let strategy = json!({"applyStrategy": {"type": "ReportDiff"}});
+    let mut world = World::new(
+        json!({"policy": pick(1), "strategy": strategy}),
+        json!({"failover": {}}),
+    );
+    world.converge();
+    world.lose("e");
+    world.expect("e0", "False NotApplicable");
+}
+
+#[test]
+fn changed_policy_counts_the_copies_of_a_slot_as_one() {
+    for (policy, expected) in [
+        (pick(3), "b0 c0 d0 e0"),
+        (pick_among(2, &["a", "c", "d", "e"]), "c0 d0 e0"),
+        (pick_among(2, &["a", "c", "d"]), "c0 d0"),
+        (pick_among(2, &["a", "d", "e"]), "a0 d0 e0"),
+        (pick(0), ""),
+    ] {
+        let mut world = World::failed_over(2, json!({}));
+        world.set_policy(policy.clone());
+        world.converge();
+        assert_eq!(world.copies(), expected, "{policy}");
+    }
+}
+
+#[test]
+fn replacement_stays_for_good_when_the_lost_cluster_leaves() {
+    let mut world = World::failed_over(1, json!({}));
+    world.picture.clusters.retain(|it| it.name_any() != "e");
+    world.settle();
+    world.expect("d0", "True NotNeeded");
+    assert!(!world.binding("d").annotations().contains_key(REPLACES));
+}
+
+#[test]
+fn hub_reads_the_whole_fleet_only_while_a_slot_has_no_healthy_copy() {
+    let needs_fleet = |world: &mut World| {
+        let (plan, _) = world.plan();
+        OtherClusters::of(&world.picture, &plan, &[].into()).is_none()
+    };
+    let mut world = World::running(1, json!({}));
+    assert!(!needs_fleet(&mut world));
+    world.set_health("e", false);
+    assert!(needs_fleet(&mut world));
+    world.pass(AFTER);
+    assert!(!needs_fleet(&mut world));
+}
+
+#[test]
+fn better_cluster_displaces_a_slot_only_if_it_beats_all_copies_and_they_have_no_volumes() {
+    for (best, has_volumes, expected) in [
+        (&["a", "e"][..], false, "d e"),
+        (&["a"], true, "d e"),
+        (&["a"], false, "a"),
+    ] {
+        let mut world = World::running(
+            1,
+            json!({"allowVolumes": true, "onReturn": "Stay", "returnAfter": "1h"}),
+        );
+        if has_volumes {
+            world.select(claim());
+            world.converge();
+        }
+        world.lose("e");
+        world.converge();
+        world.recover("e");
+        let mut policy = pick(1);
+        policy["affinity"] = json!({"clusterAffinity": {"preferredDuringSchedulingIgnoredDuringExecution":
+            [{"weight": 10, "preference": {"labelSelector": selector(best)}}]}});
+        world.set_policy(policy);
+        world.converge();
+        assert_eq!(
+            world.copies().replace(char::is_numeric, ""),
+            expected,
+            "{best:?}"
+        );
+    }
+}
+
+#[test]
+fn replacement_does_not_get_an_override_that_a_freeze_holds_back() {
+    let mut world = World::running(2, json!({}));
+    let version = |name: &str| cro(name, &[rule(&["c", "d"], name)]);
+    world.set_overrides(&[version("region-0")]);
+    world.converge();
+    world.set_class(frozen());
+    world.set_overrides(&[version("region-1")]);
+    world.lose("e");
+    let named = world
+        .binding("c")
+        .spec
+        .cluster_resource_override_snapshots
+        .clone();
+    assert_eq!(named.unwrap(), ["region-0"]);
+}
+
+/// #6925
+#[test]
+fn condition_stays_and_says_why_when_a_mistake_elsewhere_in_the_class_turns_failover_off() {
+    let mut world = World::running(1, json!({}));
+    world.set_class(json!({"failover": {}, "replicas": {"clusters": [{"min": 3, "max": 2}]}}));
+    world.lose("e");
+    world.expect("e0", "False Blocked");
+    world.says("min 3 is more than max 2");
+}

@@ -1,0 +1,447 @@
+//! A hub and its clusters as one picture. The tests decide when clusters fail and when their copies are available.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use jiff::{SignedDuration, Timestamp};
+use kube_core::ResourceExt;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use windlass_api::binding::BindingState;
+use windlass_api::member::MemberCluster;
+use windlass_api::moves::REBALANCE;
+use windlass_api::scoped::{Binding, UpdateRun};
+use windlass_api::{ObjectKey, Time};
+use windlass_gates::Class;
+use windlass_render::data::only_retains;
+use windlass_render::manifest::Manifest;
+use windlass_rollout::run::is_over;
+use windlass_status::digest::Digest;
+
+use crate::brake::Brake;
+use crate::content::{Content, hashes_of};
+use crate::overrides::resolved::Resolved;
+use crate::overrides::version::Version;
+use crate::placement::plan::{Missing, PlacementPlan, plan_gated};
+use crate::planner::bindings::digest_of;
+use crate::planner::forecast::add_snapshots;
+use crate::planner::gates::{GatePlan, Gates};
+use crate::planner::open::OpenRun;
+use crate::planner::picture::Picture;
+
+const START: Timestamp = Timestamp::constant(1_750_000_000, 0);
+/// The defaults of `after` and `returnAfter`, in seconds.
+pub const AFTER: i64 = 300;
+pub const RETURN_AFTER: i64 = 600;
+
+pub fn parse<T: DeserializeOwned>(value: Value) -> T {
+    serde_json::from_value(value).unwrap()
+}
+
+fn condition(type_: &str, is_true: bool, at: Timestamp) -> Value {
+    let status = if is_true { "True" } else { "False" };
+    json!({"type": type_, "status": status, "reason": "R", "message": "", "lastTransitionTime": at})
+}
+
+pub struct World {
+    pub picture: Picture,
+    pub gates: Gates,
+    /// The steps so far, such as `Started Failover e>d`.
+    pub steps: Vec<String>,
+    /// The update runs that have ended.
+    pub ended: Vec<Arc<UpdateRun>>,
+    /// Clusters whose heartbeats the hub misses, although they still count as healthy.
+    pub silent: BTreeSet<String>,
+    /// The unhealthy clusters for which the last plan wants a permission.
+    pub asked: BTreeSet<String>,
+    overrides: Vec<Version>,
+    /// The objects of each version, by the hash of its snapshot.
+    versions: Vec<(String, Vec<Arc<Manifest>>)>,
+}
+
+impl World {
+    /// The clusters `a` to `e`, and a placement with this spec. On a tie, PickN chooses the last names.
+    pub fn new(spec: Value, class: Value) -> Self {
+        let mut placement = json!({"metadata": {"name": "web", "uid": "u", "generation": 1,
+            "annotations": {"windlass.dev/class": "c"}}, "spec": spec});
+        placement["spec"]["resourceSelectors"] = json!([]);
+        let mut world = Self {
+            picture: Picture::of(Arc::new(parse(placement)), START),
+            gates: Gates::default(),
+            steps: Vec::new(),
+            ended: Vec::new(),
+            silent: BTreeSet::new(),
+            asked: BTreeSet::new(),
+            overrides: Vec::new(),
+            versions: Vec::new(),
+        };
+        for name in ["a", "b", "c", "d", "e"] {
+            let cluster = json!({"metadata": {"name": name, "labels": {"name": name}},
+                "spec": {"identity": {"kind": "User", "name": "x"}}});
+            world.picture.clusters.push(Arc::new(parse(cluster)));
+            world.set_health(name, true);
+        }
+        world.set_class(class);
+        world.select(json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "v0"}}));
+        world.picture.now += SignedDuration::from_hours(1);
+        world
+    }
+
+    /// A PickN placement that is available, with these failover settings.
+    pub fn running(number: u32, failover: Value) -> Self {
+        let mut world = Self::new(
+            json!({"policy": pick(number)}),
+            json!({"failover": failover}),
+        );
+        world.converge();
+        world
+    }
+
+    /// As [`Self::running`], after `e` has failed over to an available replacement.
+    pub fn failed_over(number: u32, failover: Value) -> Self {
+        let mut world = Self::running(number, failover);
+        world.lose("e");
+        world.converge();
+        world.steps.clear();
+        world
+    }
+
+    pub fn set_class(&mut self, spec: Value) {
+        let class = parse(json!({"metadata": {"name": "c"}, "spec": spec}));
+        self.gates.class = Some(Class::new(Arc::new(class)).map(Arc::new));
+    }
+
+    pub fn set_policy(&mut self, policy: Value) {
+        let placement = Arc::make_mut(&mut self.picture.placement);
+        placement.spec.policy = Some(parse(policy));
+        placement.metadata.generation = placement.metadata.generation.map(|it| it + 1);
+    }
+
+    pub fn annotate(&mut self, key: &str, value: &str) {
+        let annotations = Arc::make_mut(&mut self.picture.placement).annotations_mut();
+        annotations.insert(key.to_owned(), value.to_owned());
+    }
+
+    pub fn set_budget(&mut self, spec: Option<Value>) {
+        let budget = spec.map(|spec| parse(json!({"metadata": {"name": "web"}, "spec": spec})));
+        self.picture.evictions.budget = budget.map(Arc::new);
+    }
+
+    /// Makes one object the next version.
+    pub fn select(&mut self, object: Value) {
+        self.picture.hash = Digest::of_json(&object);
+        self.picture.manifests = vec![Arc::new(Manifest::of_snapshot(object))];
+        let version = (
+            self.picture.hash.to_string(),
+            self.picture.manifests.clone(),
+        );
+        self.versions.push(version);
+    }
+
+    pub fn edit(&mut self) {
+        let name = format!("v{}", self.versions.len());
+        self.select(json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}}));
+    }
+
+    /// Sets the current versions of the overrides. Earlier ones stay known.
+    pub fn set_overrides(&mut self, current: &[Version]) {
+        self.overrides.extend_from_slice(current);
+        let (key, clusters) = (ObjectKey::cluster("web"), self.picture.clusters.clone());
+        let known = self.overrides.clone();
+        self.picture.overrides = Resolved::new(key, current.to_vec(), known, clusters, Vec::new());
+    }
+
+    pub fn cluster(&mut self, name: &str) -> &mut MemberCluster {
+        let mut clusters = self.picture.clusters.iter_mut();
+        Arc::make_mut(clusters.find(|it| it.name_any() == name).unwrap())
+    }
+
+    /// Changes a cluster's health. An unhealthy one gets its permission to fail over at once.
+    pub fn set_health(&mut self, name: &str, is_healthy: bool) {
+        let now = self.picture.now;
+        let own = [
+            condition("Joined", true, START),
+            condition("Healthy", is_healthy, now),
+        ];
+        let mut all = own.to_vec();
+        all.extend((!is_healthy).then(|| condition("FailoverAllowed", true, now)));
+        let agent = json!({"type": "MemberAgent", "lastReceivedHeartbeat": now, "conditions": own});
+        self.cluster(name).status = Some(parse(json!({"conditions": all, "agentStatus": [agent]})));
+        match is_healthy {
+            true => self.picture.unreachable.remove(name),
+            false => self.picture.unreachable.insert(name.to_owned()),
+        };
+        let since = self.gates.brake.since;
+        self.gates.brake = Brake::of(&self.picture.clusters);
+        self.gates.brake.since = since;
+    }
+
+    /// Lets a cluster be unhealthy for the default of `after`.
+    pub fn lose(&mut self, name: &str) {
+        self.set_health(name, false);
+        self.pass(AFTER);
+    }
+
+    /// Lets a cluster be healthy for the default of `returnAfter`, and makes all copies available.
+    pub fn recover(&mut self, name: &str) {
+        self.set_health(name, true);
+        self.converge();
+        self.pass(RETURN_AFTER);
+        self.converge();
+    }
+
+    pub fn pass(&mut self, seconds: i64) {
+        self.settle();
+        self.picture.now += SignedDuration::from_secs(seconds);
+        self.settle();
+    }
+
+    /// One plan, with the contents and heartbeats that it needs.
+    pub fn plan(&mut self) -> (PlacementPlan, GatePlan) {
+        let picture = &mut self.picture;
+        let names = picture.clusters.iter().map(|it| it.name_any());
+        let heard =
+            names.filter(|it| !picture.unreachable.contains(it) && !self.silent.contains(it));
+        let heard: Vec<_> = heard.map(|name| (name, picture.now)).collect();
+        picture.heartbeats.extend(heard);
+        picture.is_current = Some(true);
+        picture.contents.clear();
+        loop {
+            let (plan, gated) = plan_gated(&self.picture, None, &self.gates);
+            let Some(Missing::Content(name)) = plan.missing.clone() else {
+                return (plan, gated);
+            };
+            self.load(&name);
+        }
+    }
+
+    pub fn load(&mut self, name: &str) {
+        let content = self.picture.groups.by_name(name).map(|(index, group)| {
+            let mut versions = self.versions.iter();
+            let (hash, manifests) = versions.find(|it| Some(&*it.0) == group.hash()).unwrap();
+            Arc::new(Content {
+                placement: self.picture.key(),
+                name: name.to_owned(),
+                index,
+                hash: hash.clone(),
+                hashes: hashes_of(&[]),
+                manifests: manifests.clone().into(),
+                selected: Vec::new(),
+                problems: Vec::new(),
+            })
+        });
+        self.picture.contents.insert(name.to_owned(), content);
+    }
+
+    /// Carries out one plan. `is_written` says for each write of a binding whether it succeeds. Returns whether the
+    /// plan has writes.
+    pub fn step(&mut self, is_written: &mut dyn FnMut() -> bool) -> bool {
+        let (mut plan, gated) = self.plan();
+        let now = self.picture.now;
+        let mut has_writes = !plan.bindings.is_empty() || gated.moves.ends_rebalance;
+        for snapshot in plan.snapshots.iter_mut().flat_map(|it| &mut it.create) {
+            snapshot.metadata.creation_timestamp = Some(Time(now));
+        }
+        add_snapshots(&mut self.picture, &plan);
+        for step in &plan.runs.steps {
+            let mut runs = self.picture.runs.iter_mut();
+            let open = runs
+                .find(|it| it.run.metadata.name == step.run.metadata.name)
+                .unwrap();
+            has_writes |= open.run.status.as_ref() != Some(&step.plan.status);
+            Arc::make_mut(&mut open.run).status = Some(step.plan.status.clone());
+        }
+        let ended = self.picture.runs.extract_if(.., |it| is_over(&it.run));
+        self.ended.extend(ended.map(|it| it.run));
+        let bindings = &mut plan.bindings;
+        bindings.create.retain(|_| is_written());
+        bindings.replace.retain(|_| is_written());
+        for binding in bindings
+            .delete
+            .extract_if(.., |_| !is_written())
+            .collect::<Vec<_>>()
+        {
+            // The hub stops after the first of the two writes of a deletion.
+            let mut marked = Binding::clone(&binding);
+            marked.spec.state = BindingState::Unscheduled;
+            bindings.replace.push(marked);
+        }
+        for binding in &mut bindings.create {
+            binding.metadata.creation_timestamp = Some(Time(now));
+            binding.metadata.uid = Some(format!("{} {now}", binding.name_any()));
+        }
+        self.picture.bindings = bindings.after(&self.picture.bindings, now);
+        self.picture
+            .bindings
+            .retain(|it| it.metadata.deletion_timestamp.is_none() || only_retains(it));
+        let placement = Arc::make_mut(&mut self.picture.placement);
+        placement.status = plan.status;
+        if gated.moves.ends_rebalance {
+            placement.annotations_mut().remove(REBALANCE);
+        }
+        for step in gated.moves.steps {
+            assert!(step.binding.starts_with("web-"), "{step:?}");
+            let to = step.to.unwrap_or_default();
+            self.steps.push(format!(
+                "{:?} {} {}>{to}",
+                step.phase, step.reason, step.from
+            ));
+        }
+        self.asked = gated.moves.unhealthy;
+        has_writes
+    }
+
+    /// Plans until nothing is left to write.
+    pub fn settle(&mut self) {
+        let is_quiet = (0..30).any(|_| !self.step(&mut || true));
+        assert!(is_quiet, "no end of writes: {}", self.copies());
+    }
+
+    /// Reports that a cluster's copy is available. Returns whether that is new.
+    pub fn report(&mut self, cluster: &str) -> bool {
+        let picture = &mut self.picture;
+        let latest = picture.groups.newest().unwrap_or_default();
+        let mut bindings = picture.bindings.iter_mut();
+        let binding = bindings.find(|it| it.spec.target_cluster == cluster);
+        let Some(binding) = binding.filter(|it| !it.spec.resource_snapshot_name.is_empty()) else {
+            return false;
+        };
+        let digest = digest_of(binding, &picture.groups, &latest, &picture.overrides);
+        let conditions = [
+            "RolloutStarted",
+            "Overridden",
+            "WorkSynchronized",
+            "Applied",
+            "Available",
+        ]
+        .map(|type_| {
+            let mut condition = condition(type_, true, START);
+            condition["observedGeneration"] = json!(binding.metadata.generation);
+            condition
+        });
+        let status = parse(
+            json!({"conditions": conditions, "observedDigest": digest.map(|it| it.to_string()),
+            "observedResourceSnapshotName": binding.spec.resource_snapshot_name}),
+        );
+        Arc::make_mut(binding).status.replace(status).as_ref() != binding.status.as_ref()
+    }
+
+    /// Makes the copies on all healthy clusters available, until nothing changes.
+    pub fn converge(&mut self) {
+        let is_quiet = (0..30).any(|_| {
+            self.settle();
+            let mut names: Vec<_> = self
+                .picture
+                .clusters
+                .iter()
+                .map(|it| it.name_any())
+                .collect();
+            names.retain(|name| !self.picture.unreachable.contains(name));
+            names.iter().filter(|name| self.report(name)).count() == 0
+        });
+        assert!(is_quiet, "no end of changes: {}", self.copies());
+    }
+
+    /// Creates a run of the latest version. Each stage is a list of clusters, which it updates one by one.
+    pub fn start_run(&mut self, stages: &[&[&str]], spec: Value) {
+        let name = format!("run-{}", self.ended.len());
+        let mut run =
+            json!({"metadata": {"name": name, "uid": name, "generation": 1}, "spec": spec});
+        for (key, value) in [
+            ("placementName", "web"),
+            ("stagedRolloutStrategyName", "s"),
+            ("state", "Run"),
+        ] {
+            run["spec"][key] = json!(value);
+        }
+        let stages = stages
+            .iter()
+            .enumerate()
+            .map(|(at, names)| json!({"name": format!("s{at}"), "labelSelector": selector(names)}));
+        let strategy =
+            json!({"metadata": {"name": "s"}, "spec": {"stages": stages.collect::<Vec<_>>()}});
+        self.picture.runs.push(OpenRun {
+            run: Arc::new(parse(run)),
+            requests: Vec::new(),
+            strategy: Some(parse(strategy)),
+            overrides: None,
+            is_stuck: false,
+        });
+        self.settle();
+    }
+
+    pub fn binding(&self, cluster: &str) -> &Binding {
+        let mut bindings = self.picture.bindings.iter();
+        bindings
+            .find(|it| it.spec.target_cluster == cluster)
+            .unwrap()
+    }
+
+    /// Each cluster that has a binding, with the index of its snapshot, such as `d1 e0`.
+    pub fn copies(&self) -> String {
+        let copies = self.picture.bindings.iter().map(|binding| {
+            let name = &binding.spec.resource_snapshot_name;
+            let index = self
+                .picture
+                .groups
+                .by_name(name)
+                .map(|(index, _)| index.to_string());
+            format!(
+                "{}{}",
+                binding.spec.target_cluster,
+                index.as_deref().unwrap_or("-")
+            )
+        });
+        Vec::from_iter(copies.collect::<BTreeSet<_>>()).join(" ")
+    }
+
+    /// The status and reason of a condition, and its message.
+    pub fn condition(&self, type_: &str) -> (String, String) {
+        let status = self.picture.placement.status.as_ref().unwrap();
+        let found = status
+            .conditions
+            .iter()
+            .flatten()
+            .find(|it| it.type_ == type_);
+        let found = found.map(|it| (format!("{} {}", it.status, it.reason), it.message.clone()));
+        found.unwrap_or_default()
+    }
+
+    /// Checks the copies, and the status and reason of the condition Failover.
+    #[track_caller]
+    pub fn expect(&self, copies: &str, state: &str) {
+        let (found, message) = self.condition("Failover");
+        assert_eq!((&*self.copies(), &*found), (copies, state), "{message}");
+    }
+
+    #[track_caller]
+    pub fn says(&self, part: &str) {
+        let messages = ["Failover", "Rebalance"].map(|it| self.condition(it).1);
+        assert!(messages.iter().any(|it| it.contains(part)), "{messages:?}");
+    }
+}
+
+pub fn pick(number: u32) -> Value {
+    json!({"placementType": "PickN", "numberOfClusters": number})
+}
+
+pub fn selector(names: &[&str]) -> Value {
+    json!({"matchExpressions": [{"key": "name", "operator": "In", "values": names}]})
+}
+
+/// A PickN policy that requires one of these clusters.
+pub fn pick_among(number: u32, names: &[&str]) -> Value {
+    let mut policy = pick(number);
+    policy["affinity"] = json!({"clusterAffinity": {"requiredDuringSchedulingIgnoredDuringExecution":
+        {"clusterSelectorTerms": [{"labelSelector": selector(names)}]}}});
+    policy
+}
+
+pub fn claim() -> Value {
+    json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"}})
+}
+
+/// A class with failover, and a window that allows no update.
+pub fn frozen() -> Value {
+    json!({"failover": {}, "windows": [{"kind": "Deny", "end": "2100-01-01"}]})
+}

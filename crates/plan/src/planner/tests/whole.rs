@@ -1,0 +1,119 @@
+//! One plan covers snapshots, runs, bindings and the status, so its later parts must take its earlier writes into
+//! account.
+
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use crate::placement::plan::{Missing, PlacementPlan, plan};
+use crate::planner::open::OpenRun;
+use crate::planner::picture::{Picture, Writes};
+use crate::planner::runs::is_initialized_by;
+use crate::selection::error::SelectError;
+use crate::snapshots::{Groups, meta_of};
+
+const NOW: Timestamp = Timestamp::constant(1_750_000_000, 0);
+
+fn parse<T: DeserializeOwned>(value: Value) -> T {
+    serde_json::from_value(value).unwrap()
+}
+
+/// A new placement, and one healthy cluster.
+fn picture(strategy: &str) -> Picture {
+    let conditions = ["Joined", "Healthy"].map(|type_| {
+        json!({"type": type_, "status": "True", "reason": "R", "message": "", "lastTransitionTime": NOW})
+    });
+    let cluster = json!({"metadata": {"name": "east"}, "spec": {"identity": {"kind": "User", "name": "x"}},
+        "status": {"agentStatus": [{"type": "MemberAgent", "lastReceivedHeartbeat": NOW, "conditions": conditions}]}});
+    let placement = json!({"metadata": {"name": "web", "uid": "u", "generation": 1},
+        "spec": {"resourceSelectors": [], "strategy": {"type": strategy}}});
+    Picture {
+        clusters: vec![Arc::new(parse(cluster))],
+        ..Picture::of(Arc::new(parse(placement)), NOW)
+    }
+}
+
+/// Like [`picture`], under strategy External and with a new run.
+fn with_run(index: Option<&str>) -> Picture {
+    let run = json!({"metadata": {"name": "first", "uid": "r", "generation": 1}, "spec": {"placementName": "web",
+        "resourceSnapshotIndex": index, "stagedRolloutStrategyName": "all", "state": "Run"}});
+    let strategy = json!({"metadata": {"name": "all"}, "spec": {"stages": [{"name": "all", "labelSelector": {}}]}});
+    let mut picture = picture("External");
+    picture.runs.push(OpenRun {
+        run: Arc::new(parse(run)),
+        requests: Vec::new(),
+        strategy: Some(parse(strategy)),
+        overrides: None,
+        is_stuck: false,
+    });
+    picture
+}
+
+fn starts(plan: &PlacementPlan) -> bool {
+    is_initialized_by(&plan.runs.steps[0].plan.status)
+}
+
+#[test]
+fn a_run_can_name_the_snapshot_that_the_same_plan_creates() {
+    for (index, expected) in [("0", true), ("1", false)] {
+        let plan = plan(&with_run(Some(index)));
+        assert_eq!((starts(&plan), plan.missing), (expected, None), "{index}");
+    }
+}
+
+#[test]
+fn run_starts_only_if_the_latest_snapshot_is_current() {
+    let mut picture = with_run(None);
+    assert_eq!(plan(&picture).missing, Some(Missing::Current));
+    for is_current in [true, false] {
+        picture.is_current = Some(is_current);
+        let plan = plan(&picture);
+        assert_eq!((starts(&plan), plan.missing), (is_current, None));
+    }
+}
+
+#[test]
+fn run_requeues_only_if_it_has_a_next_step() {
+    let mut picture = with_run(Some("0"));
+    for (step, continues) in [
+        ("it is initialized", true),
+        ("it waits for its binding", false),
+    ] {
+        let runs = plan(&picture).runs;
+        let status = Some(runs.steps[0].plan.status.clone());
+        assert_ne!(picture.runs[0].run.status, status, "{step}");
+        assert_eq!(runs.continues, continues, "{step}");
+        Arc::make_mut(&mut picture.runs[0].run).status = status;
+    }
+}
+
+#[test]
+fn the_status_counts_new_bindings_unless_their_writes_fail() {
+    let mut picture = picture("RollingUpdate");
+    let first = plan(&picture);
+    assert_eq!(first.bindings.create.len(), 1);
+    picture.writes = Writes::Failed;
+    assert_ne!(plan(&picture).status, first.status);
+    // After all writes, the next reconcile finds the same status.
+    let snapshots = first.snapshots.unwrap().create.into_iter();
+    let snapshots: Vec<_> = snapshots
+        .map(|new| Arc::new(meta_of(new.metadata)))
+        .collect();
+    picture.groups = Groups::of(&snapshots);
+    picture.policies.extend(first.policy.create.map(Arc::new));
+    picture.bindings = first.bindings.after(&[], NOW);
+    assert_eq!(plan(&picture).status, first.status);
+}
+
+#[test]
+fn unknown_selection_changes_only_bindings_of_leaving_clusters() {
+    let mut picture = picture("RollingUpdate");
+    picture.bindings = plan(&picture).bindings.after(&[], NOW);
+    picture.unselected = Some(SelectError::User("no such kind".to_owned()));
+    let held = plan(&picture);
+    assert!(held.snapshots.is_none() && held.policy.create.is_none() && held.bindings.is_empty());
+    picture.clusters.clear();
+    assert_eq!(plan(&picture).bindings.delete, picture.bindings);
+}

@@ -1,0 +1,126 @@
+//! The one type for what a cluster gets. Bindings, update runs and records store versions in several forms, and the
+//! planner reads each of them into a [`Version`].
+
+use std::cell::RefCell;
+
+use windlass_api::binding::BindingSpec;
+use windlass_api::run::ClusterVersion;
+use windlass_api::scoped::Binding;
+use windlass_status::assignment::Assignment;
+use windlass_status::defaults::EffectiveApply;
+use windlass_status::digest::Digest;
+
+use super::bindings::Digests;
+use super::picture::Picture;
+use crate::effect::Effect;
+use crate::overrides::resolved::Lists;
+use crate::record::Labels;
+use crate::snapshots::LatestSnapshot;
+
+/// A version of a placement on one cluster. Equal versions also have the same names; see [`Self::has_content_of`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Version {
+    /// Name of the resource snapshot.
+    pub snapshot: String,
+    pub overrides: Lists,
+    pub apply: EffectiveApply,
+    /// The effect of the overrides on the cluster; none without overrides.
+    pub effect: Option<Effect>,
+    /// Digest of the resources, the effect and the apply strategy; none if the snapshot is lost. Scaling divided
+    /// replicas does not change it.
+    pub content: Option<Digest>,
+}
+
+impl Version {
+    pub fn assignment(&self) -> Assignment<'_> {
+        let mut assignment = Assignment::new(&self.snapshot, self.overrides.as_snapshots(), None);
+        assignment.apply = self.apply;
+        assignment
+    }
+
+    /// Whether a cluster gets the same objects in the same way, whatever the snapshots are called.
+    pub fn has_content_of(&self, other: &Self) -> bool {
+        self.content.is_some() && self.content == other.content
+    }
+
+    /// As [`Self::has_content_of`], but a changed label that waits for its rollout makes no difference.
+    pub fn matches(&self, other: &Self) -> bool {
+        self.has_content_of(other) || self.assignment() == other.assignment()
+    }
+
+    /// The stored form. It omits the default apply strategy.
+    pub fn to_record(&self) -> ClusterVersion {
+        self.assignment().to_record(&Default::default())
+    }
+}
+
+/// Builds the versions of a placement.
+pub(crate) struct Versions<'a> {
+    picture: &'a Picture,
+    latest: &'a LatestSnapshot,
+    digests: RefCell<Digests>,
+}
+
+impl<'a> Versions<'a> {
+    pub fn new(picture: &'a Picture, latest: &'a LatestSnapshot) -> Self {
+        Self {
+            picture,
+            latest,
+            digests: RefCell::default(),
+        }
+    }
+
+    /// The version that a binding asks for; none until its first rollout.
+    pub fn of_binding(&self, binding: &Binding) -> Option<Version> {
+        let assignment =
+            Some(Assignment::of(&binding.spec)).filter(|it| !it.snapshot.is_empty())?;
+        Some(self.with_effect(assignment, self.picture.overrides.effect_of(binding)))
+    }
+
+    /// The inverse of [`Version::to_record`].
+    pub fn of_record(&self, cluster: &str, record: &ClusterVersion) -> Option<Version> {
+        Some(self.on(
+            cluster,
+            Assignment::from_record(record, &Default::default())?,
+        ))
+    }
+
+    /// The version that is on the hub now, for the cluster of a binding.
+    pub fn latest(&self, spec: &BindingSpec) -> Version {
+        self.with_current_settings(&self.latest.name, spec)
+    }
+
+    /// As [`Self::latest`], with the resources of another snapshot.
+    pub fn with_current_settings(&self, snapshot: &str, spec: &BindingSpec) -> Version {
+        let lists = self.picture.overrides.lists(spec);
+        let assignment = Assignment::new(snapshot, lists.as_snapshots(), self.picture.apply());
+        self.on(&spec.target_cluster, assignment)
+    }
+
+    /// The version whose overrides see the current labels of a cluster.
+    pub fn on(&self, cluster: &str, assignment: Assignment<'_>) -> Version {
+        self.with_labels(cluster, assignment, self.picture.overrides.labels(cluster))
+    }
+
+    pub fn with_labels(
+        &self,
+        cluster: &str,
+        assignment: Assignment<'_>,
+        labels: &Labels,
+    ) -> Version {
+        let overrides = &self.picture.overrides;
+        let effect = overrides.effect_on(cluster, assignment.overrides, labels);
+        self.with_effect(assignment, effect)
+    }
+
+    fn with_effect(&self, assignment: Assignment<'_>, effect: Option<Effect>) -> Version {
+        let mut digests = self.digests.borrow_mut();
+        Version {
+            snapshot: assignment.snapshot.to_owned(),
+            overrides: assignment.overrides.into(),
+            apply: assignment.apply,
+            effect,
+            content: digests.content(assignment, effect, &self.picture.groups, self.latest),
+        }
+    }
+}

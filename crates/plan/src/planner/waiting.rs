@@ -1,0 +1,145 @@
+//! What the deletion of a placement waits for.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use windlass_api::collections::CollectMap;
+use windlass_api::conditions::{REMOVAL_IN_PROGRESS, Stage, Status, placement_deleting};
+use windlass_api::scoped::{Binding, Placement, Scope};
+use windlass_api::{Condition, labels, text};
+use windlass_status::conditions::{NewCondition, find};
+use windlass_status::transitions::{DELETION_IN_PROGRESS, DELETION_PROTECTED};
+
+use super::protection::is_protected;
+use crate::removal;
+
+/// How many clusters are named in the message.
+const NAMED: usize = 5;
+
+/// The wait reason of a cluster that has not reported anything yet.
+const REMOVING: &str = "removing";
+
+/// Why the deletion of a protected placement does not continue.
+fn held(placement: &Placement, bindings: &[Arc<Binding>]) -> String {
+    let clusters = text::count(bindings.len(), "cluster");
+    if removal::abandons(placement) {
+        return format!(
+            "Protected: the placed resources stay on {clusters}. To finish the deletion, remove the annotation {}. \
+             The resources then keep running without a placement",
+            labels::DELETION_PROTECTION
+        );
+    }
+    format!(
+        "Protected: the placed resources stay on {clusters}. To delete them there, with any data in them, remove \
+         the annotation {}. To keep them running without a placement, first set \
+         spec.strategy.deleteStrategy.propagationPolicy to Abandon",
+        labels::DELETION_PROTECTION
+    )
+}
+
+/// The condition that reports what the deletion of a placement waits for.
+pub fn waiting(placement: &Placement, bindings: &[Arc<Binding>]) -> NewCondition<'static> {
+    let condition = |reason, message| NewCondition {
+        type_: placement_deleting(Scope::of(placement)),
+        status: Status::True,
+        reason,
+        message,
+        observed_generation: placement.metadata.generation,
+    };
+    if is_protected(placement) {
+        return condition(DELETION_PROTECTED, held(placement, bindings));
+    }
+    let waits: BTreeMap<&str, &str> = bindings
+        .iter()
+        .map(|binding| {
+            (
+                binding.spec.target_cluster.as_str(),
+                wait_reason(binding).unwrap_or(REMOVING),
+            )
+        })
+        .collect_map();
+    let named = waits
+        .iter()
+        .map(|(cluster, reason)| format!("{cluster} ({reason})"));
+    let what = if removal::abandons(placement) {
+        "release"
+    } else {
+        "remove"
+    };
+    let message = format!(
+        "Waiting for {} to {what} the placed resources: {}",
+        text::count(waits.len(), "cluster"),
+        text::some_of(named, NAMED)
+    );
+    let reason = if bindings.iter().all(|binding| is_routine(binding)) {
+        DELETION_IN_PROGRESS
+    } else {
+        "WaitingForClusters"
+    };
+    condition(reason, message)
+}
+
+/// Whether a removal is progressing normally: the deletion of the objects was requested, and nothing blocks it.
+fn is_routine(binding: &Binding) -> bool {
+    removal(binding).is_none_or(|condition| condition.reason == REMOVAL_IN_PROGRESS)
+}
+
+/// What the removal of a binding waits for.
+pub fn wait_reason(binding: &Binding) -> Option<&str> {
+    removal(binding).map(|condition| condition.message.as_str())
+}
+
+fn removal(binding: &Binding) -> Option<&Condition> {
+    let list = binding.status.as_ref()?.conditions.as_deref()?;
+    find(list, Stage::WorkSynchronized.as_str()).filter(|condition| condition.status == "False")
+}
+
+#[cfg(test)]
+mod tests {
+    use kube_core::ResourceExt;
+
+    use super::*;
+    use crate::binding_status::refused::filled;
+    use crate::binding_status::report::RemovalWait;
+
+    #[test]
+    fn deleting_condition_explains_that_the_placement_is_protected() {
+        let mut placement = Placement::new("web", Default::default());
+        let bindings = [Arc::new(Binding::new("web-east", Default::default()))];
+        assert_eq!(waiting(&placement, &bindings).reason, DELETION_IN_PROGRESS);
+        let protection = (labels::DELETION_PROTECTION.to_owned(), "true".to_owned());
+        placement.annotations_mut().extend([protection]);
+        let reported = waiting(&placement, &bindings);
+        assert_eq!(reported.reason, DELETION_PROTECTED);
+        for part in ["1 cluster", labels::DELETION_PROTECTION, "Abandon"] {
+            assert!(reported.message.contains(part), "{}", reported.message);
+        }
+    }
+
+    /// The routine and the blocked removal have the same message, so only the reason can distinguish them.
+    #[test]
+    fn deleting_reason_distinguishes_blocked_from_routine_removals() {
+        let waits = |wait: fn(String) -> RemovalWait| {
+            let mut binding = Binding::new("web-east", Default::default());
+            let now = jiff::Timestamp::UNIX_EPOCH;
+            let status = filled(&binding, None, now, |report| {
+                report.removing(wait("Namespace web".to_owned()));
+            });
+            binding.status = Some(status);
+            Arc::new(binding)
+        };
+        let unreported = || Arc::new(Binding::new("web-west", Default::default()));
+        let (routine, blocked) = (waits(RemovalWait::Routine), waits(RemovalWait::Blocked));
+        let placement = Placement::new("web", Default::default());
+        for (bindings, expected) in [
+            (vec![unreported()], DELETION_IN_PROGRESS),
+            (
+                vec![Arc::clone(&routine), unreported()],
+                DELETION_IN_PROGRESS,
+            ),
+            (vec![routine, blocked], "WaitingForClusters"),
+        ] {
+            assert_eq!(waiting(&placement, &bindings).reason, expected);
+        }
+    }
+}

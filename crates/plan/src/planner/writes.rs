@@ -1,0 +1,227 @@
+//! Turns the values of the clusters into the writes of bindings. No step follows, and nothing else gives a binding its
+//! version. A binding that gets its version at once is created with it, which saves a write.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use windlass_api::binding::BindingSpec;
+use windlass_api::scoped::Binding;
+use windlass_api::{finalizers, labels};
+use windlass_status::assignment::Assignment;
+use windlass_status::ready::Readiness;
+
+use super::bindings::{BindingPlan, apply_strategy, on};
+use super::cluster::{ClusterPlan, Origin, Role, RunOrigin, Update};
+use super::context::Context;
+use super::draft::Draft;
+use super::gates::hold::{Change, Hold};
+use super::protection::is_protected;
+use super::stored::StoredBinding;
+use crate::overrides::copies;
+use crate::record::{Abandon, BindingRecord, PinnedLabels, WayBack};
+use crate::removal::wants_abandon;
+
+/// The bindings to create, replace and delete.
+pub(crate) fn bindings(context: &Context<'_>, draft: &Draft<'_>) -> BindingPlan {
+    let mut plan = BindingPlan::default();
+    for cluster in draft.clusters.iter() {
+        if cluster.waits_for.contains(&Hold::Turn) {
+            plan.held.insert(cluster.binding_name.clone());
+        }
+        match (cluster.stored, cluster.role) {
+            (Some(stored), _) if stored.is_deleting() => {}
+            (Some(stored), Role::Removed) => plan.delete.push(Arc::clone(stored.binding)),
+            (Some(stored), _) => plan
+                .replace
+                .extend(Next::of(context, cluster).replacing(stored)),
+            (None, Role::Removed) => {}
+            (None, _) => plan.create.push(Next::of(context, cluster).created()),
+        }
+    }
+    plan.wake_at = match draft.continues && !plan.is_empty() {
+        true => Some(context.picture.now),
+        false => draft.wake_at,
+    };
+    plan
+}
+
+/// The spec and the record of a binding after a plan.
+struct Next<'a> {
+    context: &'a Context<'a>,
+    cluster: &'a ClusterPlan<'a>,
+    spec: BindingSpec,
+    record: BindingRecord,
+}
+
+impl<'a> Next<'a> {
+    fn of(context: &'a Context<'a>, cluster: &'a ClusterPlan<'a>) -> Self {
+        let picture = context.picture;
+        let new = || BindingSpec {
+            apply_strategy: Some(apply_strategy(picture.strategy())),
+            ..on(&cluster.name)
+        };
+        let mut next = Self {
+            context,
+            cluster,
+            spec: cluster
+                .stored
+                .map_or_else(new, |it| it.binding.spec.clone()),
+            record: cluster.record.clone(),
+        };
+        next.spec.state = cluster.state();
+        if let Some(decision) = &cluster.decision {
+            next.spec.scheduling_policy_snapshot_name = context.policy_snapshot.to_owned();
+            next.spec.cluster_decision = decision.clone();
+        }
+        if let Some(update) = &cluster.update {
+            next.assign(update);
+        }
+        let is_decided = cluster.role != Role::Undecided;
+        if is_decided {
+            next.record.delete_strategy = wants_abandon(picture.strategy()).then_some(Abandon);
+        }
+        if is_decided && picture.is_external() {
+            next.pin_labels();
+        }
+        if is_decided || cluster.update.is_some() {
+            next.copy_overrides();
+        }
+        next
+    }
+
+    /// Gives the binding a version, and records where it came from.
+    fn assign(&mut self, update: &Update) {
+        let (version, stored) = (&update.version, self.cluster.stored);
+        let has_apply = Assignment::of(&self.spec).apply == version.apply;
+        let apply = self.spec.apply_strategy.take().filter(|_| has_apply);
+        version.assignment().write_to(&mut self.spec);
+        // KubeFleet's hub writes fewer defaults. Rewriting a strategy with the same meaning would apply everything again.
+        if apply.is_some() {
+            self.spec.apply_strategy = apply;
+        }
+        let is_new = !self
+            .cluster
+            .had()
+            .is_some_and(|it| it.has_content_of(version));
+        if let Some(last) = stored.and_then(|it| it.last_available.as_ref())
+            && is_new
+        {
+            self.record.last_available = Some(last.to_record());
+        }
+        let is_rolling = !self.context.picture.is_external();
+        self.record.overrides_may = version.effect.filter(|_| is_rolling);
+        self.record.cluster_labels = None;
+        match &update.origin {
+            Origin::RollingUpdate(_) if self.context.gates.is_empty() => {
+                self.record.way_back = None
+            }
+            // If only the names of the snapshots change, the cluster keeps the version that it can return to.
+            Origin::RollingUpdate(_) if !is_new => {}
+            Origin::RollingUpdate(change) => self.note_way_back(*change),
+            Origin::Run(run) => self.note_run(run),
+            Origin::Inherited => self.record.update_run = None,
+        }
+    }
+
+    fn note_way_back(&mut self, change: Change) {
+        let is_available = |it: &&StoredBinding<'_>| {
+            matches!(
+                it.served.readiness,
+                Readiness::Ready | Readiness::ReadyAt(_)
+            )
+        };
+        let way_back = match self.cluster.had() {
+            Some(had) if change != Change::Revert => {
+                let available = self.cluster.stored.filter(is_available);
+                available.and(had.content).map(WayBack::To)
+            }
+            // Without a record, the snapshot before a first version would count as a return.
+            _ => Some(WayBack::Closed),
+        };
+        self.record.way_back = way_back.or(self.record.way_back);
+    }
+
+    /// Records a run, and what its rollback needs.
+    fn note_run(&mut self, run: &RunOrigin) {
+        let Some(stored) = self.cluster.stored else {
+            return;
+        };
+        let pinned = stored.pinned_labels();
+        let old = pinned.map(|it| &it.labels);
+        let before = if run.is_rollback {
+            None
+        } else if stored.still_runs_previous() {
+            pinned.and_then(|it| it.before.as_ref()).or(old)
+        } else {
+            let apply = self.spec.apply_strategy.clone().unwrap_or_default();
+            let ran = Assignment::of(&stored.binding.spec).to_record(&apply);
+            self.record.previous_version = Some(ran);
+            old
+        };
+        let (version, labels) = (Assignment::of(&self.spec), self.cluster.labels_in(run));
+        self.record.cluster_labels = PinnedLabels::new(version, labels.clone(), before.cloned());
+        self.record.overrides_may = None;
+        self.record.update_run = Some(run.uid.clone());
+    }
+
+    /// Under strategy External, pins the labels of a binding that has no record of them. Its effect stays the same.
+    fn pin_labels(&mut self) {
+        let overrides = &self.context.picture.overrides;
+        // The placement had strategy RollingUpdate, and a changed label was waiting for its turn. The old labels are
+        // unknown, so the recorded permission keeps it waiting. If the spec has changed instead, another tool has rolled
+        // it out.
+        let granted = self.record.overrides_may;
+        let is_reported = self.cluster.stored.is_some_and(StoredBinding::is_reported);
+        if granted.is_some() && granted != overrides.effect(&self.spec) && is_reported {
+            return;
+        }
+        self.record.overrides_may = None;
+        let (version, pinned) = (Assignment::of(&self.spec), &mut self.record.cluster_labels);
+        if !pinned.as_ref().is_some_and(|it| it.are_for(version)) {
+            let labels = overrides.labels(&self.cluster.name).clone();
+            *pinned = PinnedLabels::new(version, labels, None);
+        }
+    }
+
+    /// Copies the overrides of a protected placement. Without protection, a copy stays while the binding names it,
+    /// because the original may be gone.
+    fn copy_overrides(&mut self) {
+        let picture = self.context.picture;
+        let is_protected = is_protected(&picture.placement);
+        let copied = self.record.override_copies.take().unwrap_or_default();
+        if picture.placement.metadata.namespace.is_none() && (is_protected || !copied.is_empty()) {
+            let named = picture.overrides.versions(&self.spec).into_iter().flatten();
+            let kept =
+                named.filter(|it| is_protected || copies::find(&copied, &it.key()).is_some());
+            self.record.override_copies = copies::of(kept);
+        }
+    }
+
+    fn created(self) -> Binding {
+        let key = self.context.picture.key();
+        let mut binding =
+            Binding::new(&self.cluster.binding_name, self.spec).within(&key.namespace);
+        let parent = (labels::PARENT_PLACEMENT.to_owned(), key.name);
+        binding.metadata.labels = Some(BTreeMap::from([parent]));
+        finalizers::add(&mut binding, labels::WORK_FINALIZER);
+        self.record
+            .write_changes(&BindingRecord::default(), &mut binding);
+        binding
+    }
+
+    /// None if the stored binding is up to date.
+    fn replacing(self, stored: &StoredBinding<'_>) -> Option<Binding> {
+        let lacks_finalizer = self.cluster.role != Role::Undecided
+            && !finalizers::has(&**stored.binding, labels::WORK_FINALIZER);
+        if self.spec == stored.binding.spec && self.record == stored.record && !lacks_finalizer {
+            return None;
+        }
+        let mut binding = Binding::clone(stored.binding);
+        binding.spec = self.spec;
+        self.record.write_changes(&stored.record, &mut binding);
+        if lacks_finalizer {
+            finalizers::add(&mut binding, labels::WORK_FINALIZER);
+        }
+        Some(binding)
+    }
+}

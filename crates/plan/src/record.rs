@@ -1,0 +1,186 @@
+//! What the hub records on a binding besides its spec (docs/reference/records.md#placements).
+//!
+//! The table below is the schema: each row has a key, a type and an annotation. No other code reads or writes these
+//! annotations. `values` has the stored form of each type, and says what a value means that can't be read.
+//!
+//! Delivery reports what holds data in another annotation, which belongs to [`windlass_render::data::DataRecord`].
+
+#[cfg(test)]
+mod tests;
+mod values;
+
+use std::marker::PhantomData;
+
+use jiff::Timestamp;
+use kube_core::ResourceExt;
+use windlass_api::binding::BindingState;
+use windlass_api::moves::{MoveReason, Replacement};
+use windlass_api::run::ClusterVersion;
+use windlass_api::scoped::Binding;
+use windlass_api::{division, labels, moves};
+
+pub use self::values::{
+    Abandon, CopiedOverride, Counts, Evicted, Labels, PinnedLabels, Unreadable, Value, WayBack,
+};
+use crate::effect::Effect;
+
+/// Declares a [`Key`] for each row, and [`BindingRecord`] with a field for each.
+macro_rules! schema {
+    ($($(#[$doc:meta])* $key:ident, $field:ident: $type:ty = $annotation:expr;)*) => {
+        $($(#[$doc])* pub const $key: Key<$type> = Key { annotation: $annotation, value: PhantomData };)*
+
+        /// The annotations of all keys.
+        #[cfg(test)]
+        const ANNOTATIONS: &[&str] = &[$($key.annotation),*];
+
+        /// The whole record of a binding.
+        #[derive(Clone, Debug, Default, PartialEq)]
+        pub(crate) struct BindingRecord {
+            $($(#[$doc])* pub $field: Option<$type>,)*
+        }
+
+        impl BindingRecord {
+            pub fn of(binding: &Binding) -> Self {
+                let mut record = Self { $($field: $key.get(binding),)* };
+                record.replacement = replacement_of(binding);
+                record
+            }
+
+            /// Writes only the fields that differ from `stored`, so that the others keep their text.
+            pub fn write_changes(&self, stored: &Self, binding: &mut Binding) {
+                $(if self.$field != stored.$field {
+                    $key.set(binding, self.$field.as_ref());
+                })*
+            }
+        }
+    };
+}
+
+schema! {
+    /// In a rolling update: the effect that its overrides may have. Other labels on its cluster wait for their turn.
+    OVERRIDES_MAY, overrides_may: Effect = labels::OVERRIDES_MAY;
+    /// Under strategy External: the labels that its overrides see until the next run.
+    CLUSTER_LABELS, cluster_labels: PinnedLabels = "windlass.dev/cluster-labels";
+    /// Under protection: its ResourceOverride snapshots, which are deleted with their Namespace.
+    OVERRIDE_COPIES, override_copies: Vec<CopiedOverride> = "windlass.dev/override-copies";
+    /// UID of the last update run that has changed it.
+    UPDATE_RUN, update_run: String = labels::MOVED_BY_RUN;
+    /// The version that its cluster ran before that run.
+    PREVIOUS_VERSION, previous_version: ClusterVersion = "windlass.dev/previous-version";
+    /// The last version before the current one that was available on its cluster.
+    LAST_AVAILABLE, last_available: ClusterVersion = "windlass.dev/last-available";
+    /// In a rolling update with gates: the version that it can return to outside a window.
+    WAY_BACK, way_back: WayBack = "windlass.dev/previous-digest";
+    /// The kept version that the hub may replace, from `windlass recover --accept hub`.
+    REPLACE_VERSION, replace_version: String = labels::REPLACE_VERSION;
+
+    /// With windows: the resource snapshot of the evicted or deleted binding that it follows.
+    LOST_SNAPSHOT, lost_snapshot: String = "windlass.dev/replaces-snapshot";
+    /// UID of that binding, so that no other one follows it.
+    LOST_UID, lost_uid: String = "windlass.dev/replaces-uid";
+
+    /// The home of its slot, if a move has added it.
+    REPLACES, replaces: String = moves::REPLACES;
+    /// That move. In a [`BindingRecord`], it is set if and only if `replaces` is.
+    REPLACEMENT, replacement: Replacement = moves::REPLACEMENT;
+    /// Since when other clusters do its work.
+    FAILED_OVER, failed_over: Timestamp = moves::FAILED_OVER;
+    /// A move removes it, and the copy on this cluster stays.
+    MOVES_TO, moves_to: String = moves::MOVES_TO;
+    /// Why its divided replicas are moving to the other clusters, or back.
+    MOVING_REPLICAS, moving_replicas: MoveReason = moves::MOVING_REPLICAS;
+
+    /// Its share of each divided workload.
+    REPLICAS, replicas: Counts = division::REPLICAS;
+    /// The eviction that waits until other clusters have its replicas.
+    EVICTING, evicting: String = division::EVICTING;
+
+    /// An eviction deletes it.
+    EVICTED, evicted: Evicted = labels::EVICTED;
+    /// Its state before it was deselected. KubeFleet reads this.
+    PREVIOUS_STATE, previous_state: BindingState = labels::PREVIOUS_BINDING_STATE;
+    /// Its objects stay if it is deleted after its placement.
+    DELETE_STRATEGY, delete_strategy: Abandon = labels::DELETE_STRATEGY;
+}
+
+/// One field of the record, for code that doesn't need the others.
+pub struct Key<T> {
+    pub annotation: &'static str,
+    value: PhantomData<T>,
+}
+
+impl<T: Value> Key<T> {
+    #[must_use]
+    pub fn get(&self, binding: &Binding) -> Option<T> {
+        T::parse(self.text(binding)?)
+    }
+
+    /// The stored form of the value.
+    #[must_use]
+    pub fn text<'a>(&self, binding: &'a Binding) -> Option<&'a str> {
+        binding
+            .annotations()
+            .get(self.annotation)
+            .map(String::as_str)
+    }
+
+    #[must_use]
+    pub fn is_set(&self, binding: &Binding) -> bool {
+        self.text(binding).is_some()
+    }
+
+    /// Whether two states of a binding have different values.
+    #[must_use]
+    pub fn differs(&self, old: &Binding, new: &Binding) -> bool {
+        self.text(old) != self.text(new)
+    }
+
+    /// Sets or removes the value.
+    pub fn set(&self, binding: &mut Binding, value: Option<&T>) {
+        if let Some(value) = value {
+            let annotations = binding.annotations_mut();
+            annotations.insert(self.annotation.to_owned(), value.text());
+        } else if let Some(annotations) = &mut binding.metadata.annotations {
+            annotations.remove(self.annotation);
+        }
+    }
+}
+
+/// The move that has added a binding. If that is unknown, the copy counts as one that has served.
+pub(crate) fn replacement_of(binding: &Binding) -> Option<Replacement> {
+    let served = || {
+        let mut replacement = Replacement::new(MoveReason::Failover);
+        replacement.was_available = true;
+        replacement
+    };
+    let replacement = || REPLACEMENT.get(binding).unwrap_or_else(served);
+    REPLACES.is_set(binding).then(replacement)
+}
+
+/// A binding's shares. Those that can't be read count as missing, so that the hub writes them again.
+#[must_use]
+pub fn shares_of(binding: &Binding) -> Option<division::Shares> {
+    REPLICAS.get(binding)?.ok()
+}
+
+impl BindingRecord {
+    /// As [`shares_of`].
+    pub fn shares(&self) -> Option<&division::Shares> {
+        self.replicas.as_ref()?.as_ref().ok()
+    }
+
+    /// Whether the copy does the work of its slot, and no move or eviction is about to end that.
+    pub const fn is_in_service(&self) -> bool {
+        self.failed_over.is_none() && self.moves_to.is_none() && self.evicting.is_none()
+    }
+
+    /// Whether a move or an eviction concerns the copy.
+    pub const fn is_moving(&self) -> bool {
+        self.replaces.is_some() || self.moving_replicas.is_some() || !self.is_in_service()
+    }
+
+    pub fn forget_moves(&mut self) {
+        (self.replaces, self.replacement) = (None, None);
+        (self.failed_over, self.moves_to, self.moving_replicas) = (None, None, None);
+    }
+}

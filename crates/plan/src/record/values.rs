@@ -1,0 +1,236 @@
+//! The types in a binding's record, and their stored forms.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use windlass_api::binding::BindingState;
+use windlass_api::division::Shares;
+use windlass_api::labels;
+use windlass_api::moves::{MoveReason, Replacement};
+use windlass_api::overrides::ResourceOverrideSnapshotSpec;
+use windlass_api::run::ClusterVersion;
+use windlass_status::assignment::Assignment;
+use windlass_status::digest::Digest;
+
+use crate::effect::Effect;
+
+/// Stands for an effect or a version that doesn't exist.
+const NONE: &str = "none";
+
+/// A type that an annotation can store.
+pub trait Value: Sized {
+    /// None if the text can't be read, and it is safe to ignore it.
+    fn parse(text: &str) -> Option<Self>;
+    fn text(&self) -> String;
+}
+
+macro_rules! stored_as_json {
+    ($($type:ty),*) => {$(
+        impl Value for $type {
+            fn parse(text: &str) -> Option<Self> {
+                serde_json::from_str(text).ok()
+            }
+
+            fn text(&self) -> String {
+                json!(self).to_string()
+            }
+        }
+    )*};
+}
+stored_as_json!(
+    ClusterVersion,
+    PinnedLabels,
+    Replacement,
+    Vec<CopiedOverride>
+);
+
+impl Value for String {
+    fn parse(text: &str) -> Option<Self> {
+        Some(text.to_owned())
+    }
+
+    fn text(&self) -> String {
+        self.clone()
+    }
+}
+
+/// That something has happened counts even if its time can't be read.
+impl Value for Timestamp {
+    fn parse(text: &str) -> Option<Self> {
+        Some(text.parse().unwrap_or_default())
+    }
+
+    fn text(&self) -> String {
+        format!("{self:.0}")
+    }
+}
+
+impl Value for MoveReason {
+    fn parse(text: &str) -> Option<Self> {
+        Self::parse(text)
+    }
+
+    fn text(&self) -> String {
+        self.to_string()
+    }
+}
+
+impl Value for BindingState {
+    fn parse(text: &str) -> Option<Self> {
+        serde_json::from_value(text.into()).ok()
+    }
+
+    fn text(&self) -> String {
+        self.as_str().to_owned()
+    }
+}
+
+impl Value for Effect {
+    fn parse(text: &str) -> Option<Self> {
+        match text {
+            NONE => Some(Self::Nothing),
+            digest => digest.parse().ok().map(Self::Something),
+        }
+    }
+
+    fn text(&self) -> String {
+        match self {
+            Self::Nothing => NONE.to_owned(),
+            Self::Something(digest) => digest.to_string(),
+        }
+    }
+}
+
+/// The version that a cluster can return to outside a window.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WayBack {
+    /// The content of the last version that was available before the current one.
+    To(Digest),
+    /// The current version is the first one, or is itself a return.
+    Closed,
+}
+
+impl Value for WayBack {
+    fn parse(text: &str) -> Option<Self> {
+        Some(text.parse().map_or(Self::Closed, Self::To))
+    }
+
+    fn text(&self) -> String {
+        match self {
+            Self::To(digest) => digest.to_string(),
+            Self::Closed => NONE.to_owned(),
+        }
+    }
+}
+
+/// Whether a cluster had taints when it was evicted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Evicted {
+    Tainted,
+    Untainted,
+}
+
+impl Value for Evicted {
+    fn parse(text: &str) -> Option<Self> {
+        Some(match text {
+            "Untainted" => Self::Untainted,
+            _ => Self::Tainted,
+        })
+    }
+
+    fn text(&self) -> String {
+        match self {
+            Self::Tainted => "Tainted",
+            Self::Untainted => "Untainted",
+        }
+        .to_owned()
+    }
+}
+
+/// The only delete strategy that needs a record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Abandon;
+
+impl Value for Abandon {
+    fn parse(text: &str) -> Option<Self> {
+        (text == labels::ABANDON).then_some(Self)
+    }
+
+    fn text(&self) -> String {
+        labels::ABANDON.to_owned()
+    }
+}
+
+/// A binding's shares. Unreadable ones can't be ignored, because the cluster would then run the total.
+pub type Counts = Result<Shares, Unreadable>;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Unreadable {
+    pub text: String,
+    pub why: String,
+}
+
+impl Value for Counts {
+    fn parse(text: &str) -> Option<Self> {
+        Some(serde_json::from_str(text).map_err(|error| Unreadable {
+            text: text.to_owned(),
+            why: error.to_string(),
+        }))
+    }
+
+    fn text(&self) -> String {
+        match self {
+            Ok(shares) => serde_json::to_string(shares).unwrap_or_default(),
+            Err(unreadable) => unreadable.text.clone(),
+        }
+    }
+}
+
+/// The labels of a cluster.
+pub type Labels = BTreeMap<String, String>;
+
+/// The labels that the overrides of a version see.
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
+pub struct PinnedLabels {
+    /// Identifies the snapshots that the binding named. If another tool changes them, that is a rollout, too, and these
+    /// labels no longer count.
+    version: String,
+    pub labels: Labels,
+    /// The labels before the last run, for its rollback.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub before: Option<Labels>,
+}
+
+impl PinnedLabels {
+    /// None if nothing can depend on the labels.
+    #[must_use]
+    pub fn new(version: Assignment<'_>, labels: Labels, before: Option<Labels>) -> Option<Self> {
+        (version.overrides.keys().next().is_some() || before.is_some()).then(|| Self {
+            version: Self::name_of(version),
+            labels,
+            before,
+        })
+    }
+
+    #[must_use]
+    pub fn are_for(&self, version: Assignment<'_>) -> bool {
+        self.version == Self::name_of(version)
+    }
+
+    fn name_of(version: Assignment<'_>) -> String {
+        let overrides = Vec::from_iter(version.overrides.keys().map(|key| key.to_string()));
+        let mut text = Digest::of_json(&json!([version.snapshot, overrides])).to_string();
+        text.truncate(8);
+        text
+    }
+}
+
+/// A copy of a ResourceOverride snapshot.
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq)]
+pub struct CopiedOverride {
+    pub namespace: String,
+    pub name: String,
+    pub spec: ResourceOverrideSnapshotSpec,
+}
