@@ -40,6 +40,7 @@ mod override_admission;
 mod overrides;
 mod own_agent;
 mod protect;
+mod public_api;
 mod pulled;
 mod rebalance;
 mod recover;
@@ -89,6 +90,7 @@ fn main() -> std::process::ExitCode {
         overrides::tests(),
         own_agent::tests(),
         protect::tests(),
+        public_api::tests(),
         pulled::tests(),
         rebalance::tests(),
         recover::tests(),
