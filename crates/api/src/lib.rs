@@ -24,6 +24,7 @@ mod cel;
 pub mod class;
 #[doc(hidden)]
 pub mod collections;
+mod compat;
 pub mod conditions;
 pub mod crd;
 pub mod division;
@@ -50,6 +51,7 @@ pub mod text;
 mod words;
 pub mod work;
 
+pub use compat::root::*;
 pub use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, LabelSelector, Time};
 pub use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 pub use key::ObjectKey;
@@ -66,6 +68,3 @@ pub const SERVED_VERSIONS: [&str; 2] = ["v1", "v1beta1"];
 pub const SERVED_VERSIONS_OF_OVERRIDES: [&str; 3] = ["v1", "v1alpha1", "v1beta1"];
 /// Served versions of the cluster-scoped kinds of update runs. Many existing manifests still use `v1alpha1`.
 pub const SERVED_VERSIONS_OF_RUNS: [&str; 3] = SERVED_VERSIONS_OF_OVERRIDES;
-/// Served versions of evictions and disruption budgets before `v1` was added.
-#[deprecated(note = "they are served in the versions of SERVED_VERSIONS_OF_OVERRIDES")]
-pub const SERVED_VERSIONS_OF_EVICTIONS: [&str; 2] = ["v1alpha1", "v1beta1"];

@@ -206,13 +206,6 @@ impl Discovery {
         self.generation.load(Ordering::Acquire)
     }
 
-    /// The former name of [`Self::generation`].
-    #[deprecated(note = "use `generation`")]
-    #[must_use]
-    pub fn news(&self) -> u64 {
-        self.generation()
-    }
-
     /// Clears the cached kinds. The next lookup asks the server.
     pub fn invalidate(&self) {
         // Increment first, so that the response to an earlier request no longer counts as complete.

@@ -3,7 +3,7 @@
 //! | module | purpose |
 //! |---|---|
 //! | [`step`] | decides what to do next; pure |
-//! | [`gate`] | lets writes pass while this process holds the lease |
+//! | [`gate`](crate::gate) | lets writes pass while this process holds the lease |
 //! | [`lead`] | a process that takes part, or is the leader without an election |
 //! | [`unused`] | marks an old lease that a running process does not use |
 //! | this one | reads and writes the lease as decided by [`step`] |
@@ -32,9 +32,10 @@ use self::step::{Contender, Failed, LeaseState, Step, Timing, step};
 use crate::cache::{Cache, CacheOptions, Change};
 use crate::clock::{self, Instant};
 use crate::error::ApiError;
-pub use crate::gate;
 use crate::gate::Gate;
 use crate::writer::Writer;
+
+pub use crate::compat::lease::*;
 
 /// The role of a contender.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -29,6 +29,7 @@ mod apply_body;
 pub mod cache;
 pub mod client;
 pub mod clock;
+mod compat;
 pub mod discovery;
 pub mod error;
 pub mod events;

@@ -6,7 +6,6 @@
 
 use std::future::Future;
 use std::net::SocketAddr;
-use std::path::Path;
 use std::time::Duration;
 
 use kube::Client;
@@ -108,27 +107,10 @@ pub struct Setup {
 }
 
 impl Setup {
-    /// Connects. Without a path, [`kubeconfig::find`] chooses the cluster.
+    /// Connects to the cluster that the files name.
     ///
     /// # Errors
     /// The kubeconfig is not usable.
-    pub async fn connect(
-        identity: Identity,
-        path: Option<&Path>,
-        connection: ConnectOptions,
-    ) -> Result<Self, ProcessError> {
-        Self::connect_to(
-            identity,
-            &kubeconfig::Files::of_process(path, None),
-            connection,
-        )
-        .await
-    }
-
-    /// As [`Self::connect`], with a choice of context.
-    ///
-    /// # Errors
-    /// As [`Self::connect`].
     pub async fn connect_to(
         identity: Identity,
         files: &kubeconfig::Files,

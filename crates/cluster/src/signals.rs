@@ -4,6 +4,8 @@ use std::future::Future;
 
 use tokio::signal::unix::{SignalKind, signal};
 
+pub use crate::compat::signals::*;
+
 /// Completes when the process gets SIGTERM or SIGINT. It handles both signals from now on.
 ///
 /// # Errors
@@ -18,13 +20,4 @@ pub fn shutdown_signal() -> std::io::Result<impl Future<Output = ()> + Send> {
             _ = interrupt.recv() => {}
         }
     })
-}
-
-/// The former name of [`shutdown_signal`].
-///
-/// # Errors
-/// The signals can't be handled.
-#[deprecated(note = "use `shutdown_signal`")]
-pub fn told_to_end() -> std::io::Result<impl Future<Output = ()> + Send> {
-    shutdown_signal()
 }

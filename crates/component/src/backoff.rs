@@ -6,15 +6,14 @@ use windlass_api::backoff;
 
 use crate::status::Reason;
 
+pub use crate::compat::backoff::*;
+
 /// The backoff state of one component.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Backoff {
     activity: Option<Reason>,
     calls: u32,
 }
-
-/// The former name of [`Backoff`], kept for compatibility.
-pub use self::Backoff as Ladder;
 
 impl Backoff {
     /// Returns the next delay. A different `activity` resets the backoff, and so does `restart`.

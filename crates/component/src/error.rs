@@ -51,13 +51,6 @@ impl Error {
         !matches!(self, Self::Failed(_))
     }
 
-    /// The former name of [`Self::is_transient`].
-    #[deprecated(note = "use `is_transient`")]
-    #[must_use]
-    pub fn passes(&self) -> bool {
-        self.is_transient()
-    }
-
     /// Prefixes the message with the operation that failed.
     #[must_use]
     pub fn context(self, what: &str) -> Self {

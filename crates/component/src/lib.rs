@@ -28,6 +28,7 @@
 //! The modules from [`digest`] to [`ready`] are pure.
 
 pub mod backoff;
+mod compat;
 pub mod component;
 pub mod controller;
 pub mod decision;
@@ -48,12 +49,8 @@ pub mod reference;
 pub mod state;
 pub mod status;
 
+pub use compat::root::*;
 pub use component::{Component, Context, Generator, Hook, Moment, Settings};
 pub use controller::{Controller, ControllerError};
 pub use error::Error;
 pub use status::ComponentStatus;
-
-/// The former name of [`backoff`], kept for compatibility.
-pub use self::backoff as ladder;
-/// The former name of [`decision`], kept for compatibility.
-pub use self::decision as look;

@@ -5,6 +5,8 @@ use kube::core::ObjectMeta;
 use windlass_api::ObjectKey;
 use windlass_status::Digest;
 
+pub use crate::compat::owner::*;
+
 /// A component as the owner of objects: `<cluster>/<namespace>/<name>`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Owner {
@@ -23,9 +25,6 @@ pub enum OwnedBy {
     /// The object has no owner.
     Nobodys,
 }
-
-/// The former name of [`OwnedBy`], kept for compatibility.
-pub use self::OwnedBy as Whose;
 
 impl Owner {
     /// Creates the owner identity of a component. `cluster` is the UID of the component's cluster. Two clusters can
@@ -89,13 +88,6 @@ impl Owner {
                 })
             }
         }
-    }
-
-    /// The former name of [`Self::owned_by`].
-    #[deprecated(note = "use `owned_by`")]
-    #[must_use]
-    pub fn whose(&self, meta: &ObjectMeta) -> OwnedBy {
-        self.owned_by(meta)
     }
 }
 

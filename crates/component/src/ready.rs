@@ -7,6 +7,8 @@ use windlass_member::manifest::ManifestId;
 use windlass_member::object::as_json;
 use windlass_status::kstatus::{self, Status};
 
+pub use crate::compat::ready::*;
+
 /// The readiness of an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Readiness {
@@ -17,9 +19,6 @@ pub struct Readiness {
     /// Why the object is not ready.
     pub message: String,
 }
-
-/// The former name of [`Readiness`], kept for compatibility.
-pub use self::Readiness as Stand;
 
 /// Computes the readiness of an object.
 ///
@@ -75,26 +74,12 @@ pub fn readiness(id: &ManifestId, live: &DynamicObject, now: Timestamp) -> Readi
     }
 }
 
-/// The former name of [`readiness`].
-#[deprecated(note = "use `readiness`")]
-#[must_use]
-pub fn stand(id: &ManifestId, live: &DynamicObject, now: Timestamp) -> Readiness {
-    readiness(id, live, now)
-}
-
 /// Whether the readiness differs between two versions of an object.
 #[must_use]
 pub fn readiness_changed(id: &ManifestId, old: &DynamicObject, new: &DynamicObject) -> bool {
     // Only the rule for Pods depends on the time, and polling checks an unschedulable Pod again anyway.
     let now = Timestamp::UNIX_EPOCH;
     readiness(id, old, now) != readiness(id, new, now)
-}
-
-/// The former name of [`readiness_changed`].
-#[deprecated(note = "use `readiness_changed`")]
-#[must_use]
-pub fn stands_otherwise(id: &ManifestId, old: &DynamicObject, new: &DynamicObject) -> bool {
-    readiness_changed(id, old, new)
 }
 
 #[cfg(test)]

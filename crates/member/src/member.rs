@@ -9,7 +9,6 @@ use windlass_cluster::clock::Instant;
 use windlass_cluster::{ApiError, Gate};
 use windlass_render::availability::HealthRules;
 use windlass_render::cause::Diagnoses;
-use windlass_render::deletion::Cause;
 use windlass_render::manifest::ManifestId;
 use windlass_render::parent::{Parent, whose};
 use windlass_render::revision::{Kept, Known, Record, Revision};
@@ -22,11 +21,11 @@ use crate::join::install::Rights;
 use crate::pass::deliver::Pass;
 use crate::pass::outcome::{Desired, Outcome};
 use crate::pass::preview::{ObjectPreview, Previewer, Question};
-use crate::removal::demand::{Alone, Demand};
+use crate::removal::demand::Demand;
 use crate::removal::regroup::{Regrouper, Share};
 use crate::removal::release::{self, Promised};
 use crate::removal::remove_work::WorkRemover;
-use crate::removal::remover::{Removal, RemovalStep, Remover};
+use crate::removal::remover::{RemovalStep, Remover};
 use crate::watch::placed::Wake;
 use crate::watch::watchers::Watchers;
 
@@ -180,25 +179,9 @@ impl Member {
         Box::pin(self.claimant.remove_rights()).await
     }
 
-    /// Brings the cluster to the desired state. This is level-triggered: call it whenever something may have changed.
-    pub async fn deliver(&self, desired: &Desired) -> Outcome {
-        let result = self.pass(desired, None, None).run().await;
-        // No known versions are passed, so the delivery can't stop at an unknown version.
-        result.unwrap_or_else(|Kept { record, .. }| {
-            let why = format!("the cluster runs an unknown version: {record}");
-            Outcome::unsupported(why, None)
-        })
-    }
-
-    /// As [`Self::deliver`], unless the cluster runs a version of the placement that the caller does not know.
-    ///
-    /// # Errors
-    /// The version that is kept, and why.
-    pub async fn deliver_known(&self, desired: &Desired, known: &Known) -> Result<Outcome, Kept> {
-        self.pass(desired, Some(known), None).run().await
-    }
-
-    /// As [`Self::deliver_known`], for one of several placements. Objects that another one wants are handed over.
+    /// Brings the cluster to the desired state of one of several placements, unless it runs a version that the caller
+    /// does not know. Objects that another placement wants are handed over. This is level-triggered: call it whenever
+    /// something may have changed.
     ///
     /// # Errors
     /// The version that is kept, and why.
@@ -239,41 +222,8 @@ impl Member {
         Box::pin(previewer.listed_objects()).await
     }
 
-    /// Takes the next step of removing a Work. Every step is safe to repeat.
-    pub async fn remove(&self, work: &str, placement: &ObjectKey, mode: RemovalMode) -> Removal {
-        self.remove_own(work, placement, None, mode).await
-    }
-
-    /// As [`Self::remove`], for the placement with that UID, if it is known. Objects of another placement with the
-    /// same name are not deleted.
-    pub async fn remove_own(
-        &self,
-        work: &str,
-        placement: &ObjectKey,
-        uid: Option<&str>,
-        mode: RemovalMode,
-    ) -> Removal {
-        let step = self.remove_step(work, placement, uid, mode);
-        step.await.removal
-    }
-
-    /// As [`Self::remove_own`]. Also reports whether the removal makes progress.
-    pub async fn remove_step(
-        &self,
-        work: &str,
-        placement: &ObjectKey,
-        uid: Option<&str>,
-        mode: RemovalMode,
-    ) -> RemovalStep {
-        let cause = match mode {
-            RemovalMode::Purge => Cause::Purged,
-            _ => Cause::PlacementDeleted,
-        };
-        let demand = Alone::demand(placement, cause, false);
-        self.remove_among(work, uid, mode, &*demand).await
-    }
-
-    /// As [`Self::remove_step`], for one of several placements. Objects that another one wants are handed over.
+    /// Takes the next step of removing a Work. Every step is safe to repeat. Objects that another placement wants are
+    /// handed over. If `uid` is known, objects of another placement with the same name are not deleted.
     pub async fn remove_among(
         &self,
         work: &str,
@@ -328,7 +278,7 @@ impl Member {
         self.regrouper(parent, namespace).absorb(into, others).await
     }
 
-    fn pass<'a>(
+    pub(crate) fn pass<'a>(
         &'a self,
         desired: &'a Desired,
         known: Option<&'a Known>,

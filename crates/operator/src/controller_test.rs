@@ -1,7 +1,7 @@
 use prometheus::Registry;
 use prometheus::proto::MetricFamily;
 use serde_json::json;
-use windlass_cluster::lease::gate::Gate;
+use windlass_cluster::gate::Gate;
 use windlass_cluster::lease::step::Timing;
 
 use super::*;

@@ -11,6 +11,7 @@
 //! | `controller` | one reconcile |
 //! | [`run()`] | the process |
 
+mod compat;
 mod controller;
 pub mod evaluate;
 pub mod events;

@@ -23,6 +23,8 @@ use serde_json::{Map, Value, json};
 use windlass_api::runtime::{self, Runtime, RuntimeSpec, ServiceType};
 use windlass_status::Digest;
 
+pub use crate::compat::objects::*;
+
 /// Label on every object that the operator creates. Its watches select on this label.
 pub const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
 /// Value of [`MANAGED_BY`].
@@ -128,12 +130,6 @@ pub enum Variables {
 
 /// Returns the objects of a Runtime, in apply order. The list is empty if the Runtime has no name, namespace or UID. A
 /// Runtime from the API server has all three.
-#[must_use]
-pub fn objects(runtime: &Runtime, deadline: Deadline) -> Vec<Owned> {
-    objects_with(runtime, deadline, Variables::All)
-}
-
-/// Like [`objects()`], with a choice of variables.
 #[must_use]
 pub fn objects_with(runtime: &Runtime, deadline: Deadline, variables: Variables) -> Vec<Owned> {
     let Some(parent) = Parent::new(runtime, variables) else {

@@ -32,6 +32,8 @@ use windlass_member::object::{annotation, as_json};
 use crate::extras;
 use crate::objects::{APPLIED, Deadline, Kind, MANAGED_BY, OPERATOR, Variables, objects_with};
 
+pub use crate::compat::owned::*;
+
 /// The action for one object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Decision {
@@ -169,13 +171,6 @@ fn content(kind: Kind, wanted: &Manifest, live: &DynamicObject) -> Content {
 #[must_use]
 pub fn first_difference(kind: Kind, wanted: &Manifest, live: &DynamicObject) -> Option<String> {
     missing_or_changed(wanted, live).or_else(|| surplus(kind, wanted, live))
-}
-
-/// The former name of [`first_difference`].
-#[deprecated(note = "use `first_difference`")]
-#[must_use]
-pub fn astray(kind: Kind, wanted: &Manifest, live: &DynamicObject) -> Option<String> {
-    first_difference(kind, wanted, live)
 }
 
 /// Selects the environment variables of a Runtime's Pods. Pods from an earlier operator version keep their variables

@@ -22,15 +22,6 @@ pub enum Type {
 }
 
 impl Type {
-    /// The types that every status has.
-    pub const STANDING: [Self; 5] = [
-        Self::ConfigurationValid,
-        Self::Progressing,
-        Self::Available,
-        Self::Ready,
-        Self::Degraded,
-    ];
-
     /// The string in the API.
     #[must_use]
     pub const fn as_str(self) -> &'static str {

@@ -14,6 +14,7 @@
 pub mod added;
 pub mod availability;
 pub mod cause;
+mod compat;
 pub mod confine;
 #[doc(hidden)]
 pub mod data;

@@ -13,6 +13,8 @@ use windlass_status::conditions::{NewCondition, status};
 use crate::availability::Availability;
 use crate::manifest::{ManifestId, Problem};
 
+pub use crate::compat::report::*;
+
 /// The maximum number of failed objects in a binding's status.
 const LIMIT: usize = 100;
 
@@ -40,10 +42,6 @@ pub struct Summary<'a> {
     /// Objects with problems, sorted.
     pub failed: Vec<Failure<'a>>,
 }
-
-/// The former name of [`Summary`].
-#[deprecated(note = "use `Summary`")]
-pub type Told<'a> = Summary<'a>;
 
 /// An object that is not applied or not available.
 pub struct Failure<'a> {

@@ -17,6 +17,7 @@
 //! placement with topology spread.
 
 mod affinity;
+mod compat;
 mod context;
 mod decision;
 pub mod division;
@@ -31,6 +32,7 @@ mod spread;
 mod taint;
 mod view;
 
+pub use compat::root::*;
 pub use decision::{MAX_DECISIONS, MAX_UNSELECTED, Schedule};
 pub use eligibility::{HEARTBEAT_TOLERANCE, UNHEALTHY_TOLERANCE, may_become_eligible};
 pub use reason::with_short_reason;
@@ -40,4 +42,3 @@ pub use view::{
     ClusterView, ExistingBinding, Health, Membership, NAMESPACES_COLLECTED, Namespaces,
     SchedulingView,
 };
-pub use windlass_api::quantity;

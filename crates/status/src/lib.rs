@@ -6,6 +6,7 @@
 pub mod addon_transitions;
 pub mod assignment;
 pub mod clock;
+mod compat;
 pub mod conditions;
 pub mod defaults;
 pub mod digest;

@@ -29,6 +29,8 @@ use crate::conditions::{self, NewCondition};
 use crate::digest::Digest;
 use crate::duration;
 
+pub use crate::compat::processing::*;
+
 /// The state of the connection to a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Contact {
@@ -142,12 +144,6 @@ pub fn apply_timeout(status: &mut BindingStatus, facts: &Facts<'_>) -> Wake {
     status.processing_since = clock.since.map(Time);
     status.processing_digest = clock.digest;
     clock.wake
-}
-
-/// The former name of [`apply_timeout`].
-#[deprecated(note = "use `apply_timeout`")]
-pub fn tell(status: &mut BindingStatus, facts: &Facts<'_>) -> Wake {
-    apply_timeout(status, facts)
 }
 
 /// The clock in a written status.

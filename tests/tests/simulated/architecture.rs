@@ -202,8 +202,11 @@ fn inherent_impls(text: &str) -> BTreeSet<String> {
 /// A call of a method that another file adds needs no import, so the test for cycles would miss it.
 fn engine_types_have_their_methods_in_one_file() {
     let source = root().join("crates/member/src");
+    let mut files = product_sources(&source);
+    // The product doesn't call the methods that it adds.
+    files.retain(|file| *file != source.join("compat.rs"));
     let mut checked = 0;
-    for file in product_sources(&source) {
+    for file in files {
         let text = std::fs::read_to_string(&file).unwrap();
         let words = modules::tokens(&text);
         for name in inherent_impls(&text) {

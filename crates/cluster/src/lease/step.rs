@@ -154,12 +154,6 @@ impl LeaseState {
         self.pause = None;
     }
 
-    /// The former name of [`Self::observe`].
-    #[deprecated(note = "use `observe`")]
-    pub fn looked(&mut self, lease: Option<Lease>, at: Instant) {
-        self.observe(lease, at);
-    }
-
     /// Records a successful write of ours, which returned `lease`. `sent` is a time before the request was sent.
     pub fn wrote(&mut self, lease: Lease, sent: Instant) {
         self.see(&lease, sent);
@@ -187,12 +181,6 @@ impl LeaseState {
     /// The lease has changed, so the last read may be outdated.
     pub fn invalidate(&mut self) {
         self.observed_at = None;
-    }
-
-    /// The former name of [`Self::invalidate`].
-    #[deprecated(note = "use `invalidate`")]
-    pub fn news(&mut self) {
-        self.invalidate();
     }
 
     /// Until when this process can act as the leader, unless the lease is renewed; none if it never was the leader.

@@ -15,7 +15,7 @@ use kube::Client;
 use serde_json::{Value, json};
 use windlass_cluster::Writer;
 use windlass_cluster::clock;
-use windlass_cluster::lease::gate::NOT_LEADER;
+use windlass_cluster::gate::NOT_LEADER;
 use windlass_cluster::lease::step::{Contender, Timing};
 use windlass_cluster::lease::{Election, Leadership};
 

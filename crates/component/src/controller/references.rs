@@ -204,13 +204,6 @@ impl ReferenceWatches {
         cache.is_synced() && cache.failure().is_none()
     }
 
-    /// The former name of [`Self::is_healthy`].
-    #[deprecated(note = "use `is_healthy`")]
-    #[must_use]
-    pub fn tells(&self, kind: Kind) -> bool {
-        self.is_healthy(kind)
-    }
-
     /// Returns the objects that a component names and that don't exist, in the order given. The component is queued
     /// when that changes.
     ///

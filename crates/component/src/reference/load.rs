@@ -26,6 +26,8 @@ use crate::reference::{
     Reference, Referrer, SECRET, SECRET_KEY, SecretKeyReference, SecretReference,
 };
 
+pub use crate::compat::load::*;
+
 /// Shorter values are not redacted, because they could be ordinary words.
 const SHORTEST_SECRET: usize = 4;
 /// Shorter lines of a multi-line value are not redacted on their own.
@@ -34,9 +36,6 @@ const SHORTEST_LINE: usize = 12;
 const HIDDEN: &str = "…";
 /// Maximum number of references in a spec.
 pub const MAX_REFERENCES: usize = 1000;
-/// The former name of [`MAX_REFERENCES`].
-#[deprecated(note = "use `MAX_REFERENCES`")]
-pub const MOST: usize = MAX_REFERENCES;
 
 type Strings = BTreeMap<String, String>;
 type Bytes = BTreeMap<String, ByteString>;
@@ -106,21 +105,6 @@ impl<R: Reference> Load for Loader<R> {
 ///
 /// # Errors
 /// Returns the first missing reference with its path, or the server's error.
-pub async fn load(
-    found: &[Found],
-    loaders: &Loaders,
-    reader: &Writer,
-    namespace: &str,
-    is_deleting: bool,
-) -> Result<Loaded, Error> {
-    let referrer = Referrer::new(namespace, None);
-    load_for(found, loaders, reader, referrer, is_deleting).await
-}
-
-/// Like [`load`], with access to the component.
-///
-/// # Errors
-/// See [`load`].
 pub async fn load_for(
     found: &[Found],
     loaders: &Loaders,

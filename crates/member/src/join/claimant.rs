@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use tokio::sync::OnceCell;
 use windlass_api::names::SERVICE_ACCOUNT;
 use windlass_api::work::AppliedWork;
-use windlass_cluster::lease::gate::NOT_LEADER;
+use windlass_cluster::gate::NOT_LEADER;
 use windlass_cluster::{ApiError, clock, version};
 use windlass_render::manifest::ManifestId;
 

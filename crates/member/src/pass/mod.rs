@@ -16,7 +16,6 @@ pub mod preview;
 mod prune;
 mod record;
 mod replace_jobs;
-pub mod report;
 mod report_only;
 mod resolve;
 mod share;

@@ -41,6 +41,8 @@
 //! Callers mark and compare their objects in their own ways, and word refusals themselves. With `whenToApply:
 //! IfNotDrifted`, the hub reports drift instead of restoring an object that exists.
 
+pub use crate::compat::decision::*;
+
 /// Who owns an object, according to its marks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ownership {
@@ -164,10 +166,6 @@ pub enum DesiredState {
     /// The object is no longer desired.
     Absent(Removal, Inside),
 }
-
-/// The former name of [`DesiredState`].
-#[deprecated(note = "use `DesiredState`")]
-pub type Wish = DesiredState;
 
 /// What happens to an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -23,6 +23,8 @@ pub use windlass_status::managed_fields::{Fields, unite, without};
 
 use crate::rules::marks::{BEFORE_FIRST_APPLY, annotation, test_unchanged};
 
+pub use crate::compat::ownership::*;
+
 /// The patch that prepares an object for an apply: it moves the ownership of fields, and removes owners that no
 /// longer exist. None if there is nothing to do. `live` has its managedFields.
 #[must_use]
@@ -37,17 +39,7 @@ pub fn migration(
 
 /// As [`migration`], for an existing object that is taken over. Other managers lose the manifest's fields, so that a
 /// field is deleted when it is removed from the manifest. Fields that the manifest never had stay as they are.
-#[must_use]
-pub fn takeover_fields(
-    live: &DynamicObject,
-    field_manager: &str,
-    dead_owners: &BTreeSet<String>,
-    manifest: &Value,
-) -> Option<json_patch::Patch> {
-    takeover_fields_except(live, field_manager, dead_owners, manifest, &BTreeSet::new())
-}
-
-/// As [`takeover_fields`], but the `ignored` managers keep all their fields.
+/// The `ignored` managers keep all their fields.
 pub(crate) fn takeover_fields_except(
     live: &DynamicObject,
     field_manager: &str,
@@ -131,18 +123,6 @@ pub fn force_replace(
     let mut steps: Vec<Value> = entries.iter().map(|all| managed_fields(all)).collect();
     steps.push(json!({"op": "replace", "path": path, "value": value}));
     patch(live, steps)
-}
-
-/// The former name of [`force_replace`].
-#[deprecated(note = "use `force_replace`")]
-#[must_use]
-pub fn anew(
-    live: &DynamicObject,
-    field_manager: &str,
-    path: &str,
-    value: &Value,
-) -> Option<json_patch::Patch> {
-    force_replace(live, field_manager, path, value)
 }
 
 /// A patch that moves the hub's applied fields to the given API version. None if they already have that version. `live`

@@ -209,12 +209,6 @@ impl Memory {
         (backoff.until > now).then(|| (backoff.until - now, backoff.count))
     }
 
-    /// The former name of [`Self::revert_backoff`].
-    #[deprecated(note = "use `revert_backoff`")]
-    pub fn quarrel(&self, id: &ManifestId, now: Instant) -> Option<(Duration, u32)> {
-        self.revert_backoff(id, now)
-    }
-
     /// Records a failure of a Work. Returns how long the Work must wait before it retries the object.
     pub fn failed(
         &self,

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
 use windlass_api::collections::CollectMap;
+use windlass_api::quantity;
 use windlass_api::runtime::{PullPolicy, Resources, RuntimeSpec, Toleration};
-use windlass_member::quantity;
 
 use super::{CONFIG_CHECKSUM, CONTAINER, Deadline, Parent, Variables};
 

@@ -1,7 +1,8 @@
 //! Finds import cycles between modules by scanning the source text of a crate.
 //!
 //! Sibling modules must have an order: each, with its submodules, may import only from earlier siblings. A parent and
-//! its children may import each other. Re-exports are followed to their source. Test code is ignored.
+//! its children may import each other. Re-exports are followed to their source. Test code is ignored, and so
+//! is `compat`, which modules name only to export its items at their released paths.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -42,6 +43,9 @@ pub fn imports(source: &Path) -> BTreeMap<Module, BTreeMap<String, BTreeSet<Stri
         for to in used.used.iter().map(|path| resolve(path, &names, 8)) {
             let common = from.iter().zip(&to).take_while(|(a, b)| a == b).count();
             if let (Some(one), Some(other)) = (from.get(common), to.get(common)) {
+                if common == 0 && [one, other].iter().any(|name| *name == "compat") {
+                    continue;
+                }
                 let siblings = edges.entry(from[..common].to_vec()).or_default();
                 let of_one = siblings.entry(one.clone()).or_default();
                 of_one.insert(other.clone());
@@ -268,7 +272,7 @@ fn cycle((parent, edges): (&Module, &BTreeMap<String, BTreeSet<String>>)) -> Opt
 pub fn cycles_through_reexports_and_submodules_are_found() {
     let folder = std::env::temp_dir().join(format!("modules-{}", std::process::id()));
     type Files<'a> = &'a [(&'a str, &'a str)];
-    let cases: [(&str, Files<'_>, usize); 5] = [
+    let cases: [(&str, Files<'_>, usize); 6] = [
         (
             "none",
             &[("a.rs", "use super::b::B;"), ("b.rs", "// crate::a")],
@@ -299,6 +303,14 @@ pub fn cycles_through_reexports_and_submodules_are_found() {
                 ("b.rs", "use crate::a::x::X;"),
             ],
             1,
+        ),
+        (
+            "of released paths",
+            &[
+                ("a.rs", "pub use crate::compat::a::*;"),
+                ("compat.rs", "use crate::a::A;"),
+            ],
+            0,
         ),
         (
             "of tests",
