@@ -69,12 +69,8 @@ pub struct Counts {
 /// The observedGeneration of unchanged conditions shows that they are about an older generation. This also applies to
 /// the conditions of the current state while the selectors are not usable: only Scheduled is about the current
 /// generation. Conditions of types that the roll-up does not use always stay.
-#[must_use]
-pub fn aggregate(view: &AggregateView<'_>, now: Timestamp) -> Aggregate {
-    aggregate_with(view, &Unreachable::new(), now)
-}
-
-/// As [`aggregate`], and marks the entries of unreachable clusters. That does not change the roll-up.
+///
+/// The entries of unreachable clusters are marked. That does not change the roll-up.
 #[must_use]
 pub fn aggregate_with(
     view: &AggregateView<'_>,

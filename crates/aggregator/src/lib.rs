@@ -20,6 +20,7 @@
 mod aggregate;
 mod budget;
 mod cluster;
+mod compat;
 pub mod reachable;
 pub mod readiness;
 mod rollup;
@@ -28,8 +29,9 @@ pub mod summary;
 mod view;
 mod words;
 
-pub use aggregate::{Aggregate, Counts, aggregate, aggregate_with, omitted_clusters, order};
+pub use aggregate::{Aggregate, Counts, aggregate_with, omitted_clusters, order};
 pub use cluster::is_change_pending;
+pub use compat::root::*;
 pub use short::unlisted_objects;
 pub use view::{
     AggregateView, BindingView, Budget, DEFAULT_BUDGET, ExternalUnset, Mode, Scheduling,

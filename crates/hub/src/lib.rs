@@ -10,6 +10,7 @@ pub mod addons;
 mod awaited;
 pub mod caches;
 mod checks;
+mod compat;
 pub(crate) mod confirmed;
 pub mod contents;
 mod decisions;
@@ -41,11 +42,7 @@ pub mod triggers;
 mod worker;
 pub mod world;
 
-// These modules have moved. The re-exports keep their old paths working.
-pub use caches::{evictions, overrides, runs as update_runs, scoped};
-pub use windlass_plan::works::names as works;
-pub use windlass_plan::{cluster_change as matters, removal, render, report_back};
-
+pub use compat::root::*;
 pub use run::{FIELD_MANAGER, HubError, HubOptions, run, run_in_context};
 pub use windlass_aggregator::{ExternalUnset, StatusForm};
 pub use windlass_cluster::lease::step::Timing;

@@ -3,8 +3,8 @@
 
 use serde_json::{Map as Object, Value};
 use windlass_api::collections::CollectMap;
+use windlass_api::quantity::nanos;
 use windlass_member::manifest::ManifestId;
-use windlass_member::quantity::nanos;
 use windlass_member::schema::Schema;
 
 use crate::types::{Field, Map, Scalar, Type};

@@ -2,8 +2,8 @@
 //! Pod ([`crate::pods`]).
 
 use serde_json::{Value, json};
+use windlass_api::quantity::nanos;
 use windlass_cluster::clock;
-use windlass_member::quantity::nanos;
 
 use crate::conditions::{condition, since};
 use crate::kinds::{Kind, Lookup, text};

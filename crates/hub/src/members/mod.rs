@@ -19,7 +19,6 @@ pub mod profile;
 pub mod profiles;
 pub mod pull;
 pub mod status;
-pub mod usage;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
@@ -51,6 +50,8 @@ use crate::heartbeat::{KnownSince, batched};
 use crate::observe::{Skipped, skipped};
 use crate::worker::{Next, work};
 use crate::world::World;
+
+pub use crate::compat::members::*;
 
 /// Timeout of one probe.
 const PROBE_LIMIT: Duration = Duration::from_secs(10);

@@ -8,12 +8,11 @@ use kube::config::Kubeconfig;
 use windlass_api::conditions::Status;
 use windlass_api::member::{AgentStatus, Leaving, MemberCluster, MemberClusterStatus};
 use windlass_api::{Condition, Time};
+use windlass_member::properties::usage::{self, Usage};
 pub use windlass_member::properties::{CA_DATA, COLLECTED, ENTRYPOINT, NODE_COUNT, VERSION};
 use windlass_member::properties::{Custom, collected, set_value};
 use windlass_plan::cluster::MEMBER_AGENT;
 use windlass_status::conditions::{NewCondition, find, set};
-
-use super::usage::Usage;
 
 /// How long a hub can be off, or how old its backup can be, and still reach its members.
 const MONTH: SignedDuration = SignedDuration::from_hours(30 * 24);
@@ -341,7 +340,7 @@ fn usage(next: &mut MemberClusterStatus, facts: &Facts, now: Timestamp) {
         Some(old) => {
             old.capacity != fresh.capacity
                 || old.allocatable != fresh.allocatable
-                || super::usage::moved(old.available.as_ref(), &usage.available())
+                || usage::moved(old.available.as_ref(), &usage.available())
         }
     };
     if moved {

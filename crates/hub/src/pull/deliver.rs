@@ -1,6 +1,5 @@
 //! Writes Works, and reads their reports.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -82,23 +81,6 @@ impl Pull {
     }
 
     /// Writes the missing or outdated Works, and returns the state of the delivery. `key` identifies the binding.
-    ///
-    /// # Errors
-    /// Errors of the hub's API server.
-    #[deprecated(
-        note = "this deletes dropped objects without asking other placements; run a hub instead"
-    )]
-    pub async fn deliver(
-        &self,
-        key: &ObjectKey,
-        cluster: &str,
-        desired: &DesiredWorks,
-        report_diff: bool,
-    ) -> Result<Delivered, ApiError> {
-        self.write(key, cluster, desired, report_diff).await
-    }
-
-    /// Writes the missing or outdated Works, and returns the state of the delivery. `key` identifies the binding.
     pub(crate) async fn deliver_vetted(
         &self,
         key: &ObjectKey,
@@ -114,7 +96,7 @@ impl Pull {
         .await
     }
 
-    async fn write(
+    pub(crate) async fn write(
         &self,
         key: &ObjectKey,
         cluster: &str,
@@ -233,7 +215,7 @@ impl Pull {
         Ok(())
     }
 
-    async fn delete(&self, work: &WorkMeta) -> Result<(), ApiError> {
+    pub(crate) async fn delete(&self, work: &WorkMeta) -> Result<(), ApiError> {
         self.writer.delete(work).await?;
         self.caches.works.observe_deleted(work);
         Ok(())
@@ -269,35 +251,6 @@ impl Pull {
             })
             .collect();
         read(&seen, report_diff)
-    }
-
-    /// Deletes the Works of a placement for a cluster. If their objects are removed, too, it omits Works that were
-    /// written for another placement of the same name, if the UID is known. Returns the names of those that the agent
-    /// has not released yet.
-    ///
-    /// # Errors
-    /// Errors of the hub's API server.
-    #[deprecated(note = "this deletes objects without asking other placements; run a hub instead")]
-    pub async fn remove(
-        &self,
-        key: &ObjectKey,
-        cluster: &str,
-        (placement, uid): (&ObjectKey, Option<&str>),
-        what: Removing,
-    ) -> Result<BTreeSet<String>, ApiError> {
-        self.written.remove(key);
-        let works = self.ending(cluster, (placement, uid), what);
-        for work in works {
-            match what {
-                Removing::Content if work.metadata.deletion_timestamp.is_none() => {
-                    self.delete(&work).await?;
-                }
-                Removing::Content => {}
-                Removing::WorkOnly => abandon(&self.writer, &self.caches, &work).await?,
-            }
-        }
-        let left = self.ending(cluster, (placement, uid), what);
-        Ok(left.iter().map(|work| work.name_any()).collect())
     }
 
     /// The Works that a removal concerns. If their objects are removed, too, it omits those that were written for

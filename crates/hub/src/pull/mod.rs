@@ -12,4 +12,4 @@ pub(crate) mod left;
 pub(crate) mod orders;
 pub(crate) mod withheld;
 
-pub use crate::caches::works::PullCaches;
+pub use crate::compat::pull::*;

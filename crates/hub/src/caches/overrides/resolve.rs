@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use windlass_api::ObjectKey;
-use windlass_api::binding::BindingSpec;
 use windlass_api::member::MemberCluster;
 use windlass_api::overrides::{ClusterResourceOverride, ResourceOverride};
 use windlass_api::scoped::Binding;
@@ -143,20 +142,6 @@ impl Overrides {
         } else {
             of::<ResourceOverride>(self, snapshot)
         }
-    }
-
-    /// The versions that a binding refers to, in order. A missing one is reported in its place.
-    #[must_use]
-    pub fn versions_of(&self, spec: &BindingSpec) -> Vec<Result<Version, Missing>> {
-        let version = |key: ObjectKey| self.version(&key).ok_or_else(|| self.missing(key));
-        named_by(spec).into_iter().map(version).collect()
-    }
-
-    /// Like [`Self::versions_of`], but uses the binding's own copies of deleted snapshots.
-    #[must_use]
-    pub fn versions_for(&self, binding: &Binding) -> Vec<Result<Version, Missing>> {
-        let keys = named_by(&binding.spec).into_iter();
-        keys.map(|key| self.version_for(binding, key)).collect()
     }
 
     /// The version in an override snapshot, or the binding's own copy if the snapshot was deleted.

@@ -19,12 +19,12 @@ use windlass_api::conditions::Status;
 use windlass_api::member::{AgentStatus, MemberCluster, MemberClusterStatus, ResourceUsage};
 use windlass_api::pull::InternalMemberClusterStatus;
 use windlass_api::{Condition, Time, labels};
+use windlass_member::properties::usage::{moved, thousandths};
 use windlass_member::properties::{CUSTOM_VALID, Properties};
 use windlass_plan::works::agent::AgentKind;
 use windlass_status::conditions::{NewCondition, find, is_true, remove, set, status};
 
 use crate::members::status::{agent_in, agent_mut, condition_setter, conditions_of};
-use crate::members::usage::{moved, thousandths};
 
 /// Types of the cluster's own conditions. An agent's report does not replace these, except that the Windlass
 /// agent knows about its credentials.
