@@ -77,7 +77,7 @@ pub async fn fetch(
     let (bytes, shown) = match &place {
         Place::Url(url) => (by_url(&http, source, url, limits).await?, http::shown(url)),
         Place::Registry(url, name, reference) => (
-            by_manifest(&http, source, (url, name, reference), limits).await?,
+            by_manifest(&http, source, url, name, reference, limits).await?,
             format!("{name} {reference} at {}", http::shown(url)),
         ),
     };
@@ -126,7 +126,9 @@ async fn by_url(
 async fn by_manifest(
     http: &Http,
     source: &Source,
-    (url, name, reference): (&Url, &str, &str),
+    url: &Url,
+    name: &str,
+    reference: &str,
     limits: &Limits,
 ) -> Result<Vec<u8>, Failure> {
     let credentials = source

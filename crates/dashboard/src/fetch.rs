@@ -37,7 +37,8 @@ use crate::model::placement::unhealthy;
 pub async fn content(
     client: &Client,
     placement: &ObjectKey,
-    (index, group): (u64, &Group),
+    index: u64,
+    group: &Group,
     filter: &ApiFilter,
 ) -> Result<Content, Problem> {
     let api: Api<Snapshot> = api_in(client.clone(), &placement.namespace);
@@ -82,14 +83,14 @@ impl Delivery {
     pub async fn desired(&self) -> Result<(u64, Arc<[Arc<Manifest>]>), Problem> {
         let spec = &self.binding.spec;
         let group = self.groups.by_name(&spec.resource_snapshot_name);
-        let group = group.ok_or_else(|| {
+        let (index, group) = group.ok_or_else(|| {
             Problem::Absent(match spec.resource_snapshot_name.as_str() {
                 "" => "The rollout has not reached this cluster yet.".to_owned(),
                 name => format!("Resource snapshot {name} does not exist."),
             })
         })?;
         let placement = ObjectKey::of(&*self.placement);
-        let content = content(&self.client, &placement, group, &self.filter).await?;
+        let content = content(&self.client, &placement, index, group, &self.filter).await?;
         let mut overrides = BTreeMap::new();
         for key in named_by(spec) {
             let version = self.override_version(&key).await;

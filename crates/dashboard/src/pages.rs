@@ -289,8 +289,8 @@ async fn of_diff(
     let version = hash((from.hash(), to.hash()));
     let client = reader.viewer.client.clone();
     let draw = async move {
-        let before = fetch::content(&client, &key, (indexes[0], &from), &filter).await?;
-        let after = fetch::content(&client, &key, (indexes[1], &to), &filter).await?;
+        let before = fetch::content(&client, &key, indexes[0], &from, &filter).await?;
+        let after = fetch::content(&client, &key, indexes[1], &to, &filter).await?;
         let draw = move || {
             let changes = versions::changes(&before.manifests, &after.manifests);
             html::object::changes(&key, indexes, &changes)

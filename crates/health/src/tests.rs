@@ -15,11 +15,7 @@ fn compile(rules: Value) -> Result<Rules, String> {
 }
 
 /// The result for an object of a type, with these other top-level fields.
-fn assess(
-    rules: &Rules,
-    (api_version, kind): (&str, &str),
-    fields: &Value,
-) -> Option<Availability> {
+fn assess(rules: &Rules, api_version: &str, kind: &str, fields: &Value) -> Option<Availability> {
     let mut object = fields.clone();
     object["metadata"]["name"] = json!("a");
     // As in a list, the live object has no type.
@@ -31,7 +27,7 @@ fn assess(
 /// The result of a rule for all kinds of the core group.
 fn verdict(rule: &Value, fields: &Value) -> Availability {
     let rules = compile(json!([rule])).unwrap_or_else(|why| panic!("{rule}: {why}"));
-    assess(&rules, ("v1", "Thing"), fields).unwrap()
+    assess(&rules, "v1", "Thing", fields).unwrap()
 }
 
 /// Why an object is not available according to the expression; empty if it is available.

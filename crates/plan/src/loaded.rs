@@ -77,7 +77,8 @@ impl<'a> LoadedAssignment<'a> {
     pub fn manifests(&self, confinement: &Confinement) -> Result<Arc<[Arc<Manifest>]>, Refusal> {
         let overridden = |manifests: &Arc<[Arc<Manifest>]>| {
             render::overridden(
-                (self.content, manifests),
+                self.content,
+                manifests,
                 &self.overrides,
                 self.cluster,
                 &self.labels,

@@ -165,13 +165,20 @@ pub fn manifests(
     labels: &BTreeMap<String, String>,
     confinement: &Confinement,
 ) -> Result<Arc<[Arc<Manifest>]>, Refusal> {
-    let content = (content, &content.manifests);
-    overridden(content, versions, cluster, labels, confinement)
+    overridden(
+        content,
+        &content.manifests,
+        versions,
+        cluster,
+        labels,
+        confinement,
+    )
 }
 
 /// As [`manifests`], with other manifests in place of the content's own.
 pub(crate) fn overridden(
-    (content, manifests): (&Content, &Arc<[Arc<Manifest>]>),
+    content: &Content,
+    manifests: &Arc<[Arc<Manifest>]>,
     versions: &[Result<Version, Missing>],
     cluster: &str,
     labels: &BTreeMap<String, String>,

@@ -116,7 +116,8 @@ fn open_all(
         });
         unpack(
             &envelope,
-            (source, object),
+            source,
+            object,
             refuses,
             reorder,
             &mut seen,
@@ -148,7 +149,8 @@ pub fn envelopes<'a>(selected: impl Iterator<Item = &'a Value>) -> usize {
 
 fn unpack(
     envelope: &Arc<EnvelopeIdentifier>,
-    (source, mut object): (usize, Value),
+    source: usize,
+    mut object: Value,
     refuses: &dyn Fn(&Value) -> Option<String>,
     reorder: Reorder,
     seen: &mut HashMap<String, String>,

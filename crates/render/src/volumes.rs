@@ -108,7 +108,7 @@ impl Candidate<'_> {
     pub fn takes(&self, volume: &Volume) -> bool {
         let owners = volume.owners.iter().map(|owner| &owner.id);
         let mut ids = std::iter::once(&volume.id).chain(owners);
-        let is_inside = is_container(self.id) && ids.any(|id| contains((self.id, self.object), id));
+        let is_inside = is_container(self.id) && ids.any(|id| contains(self.id, self.object, id));
         is_inside || volume.uid == self.uid || volume.owners.iter().any(|it| it.uid == self.uid)
     }
 

@@ -51,26 +51,37 @@ impl Schedule {
     pub(crate) fn new(
         mut selected: Vec<ClusterDecision>,
         unselected: Vec<ClusterDecision>,
-        outcome: (bool, String),
+        fulfilment: Fulfilment,
     ) -> Self {
         selected.stable_sort_by(|a, b| a.cluster_name.cmp(&b.cluster_name));
-        let (fulfilled, message) = outcome;
         Schedule {
             selected,
             unselected,
-            fulfilled,
-            message,
+            fulfilled: fulfilment.is_fulfilled,
+            message: fulfilment.message,
             wake_at: None,
             trouble: Vec::new(),
         }
     }
 }
 
-/// Whether enough clusters were found, with the message.
-pub(crate) fn outcome(found: usize, wanted: usize) -> (bool, String) {
-    if found == wanted {
-        (true, reason::fulfilled(found))
-    } else {
-        (false, reason::unfulfilled(found, wanted))
+/// Whether a policy has all the clusters that it asks for, and the message that says so.
+pub(crate) struct Fulfilment {
+    pub is_fulfilled: bool,
+    pub message: String,
+}
+
+impl Fulfilment {
+    pub fn of(found: usize, wanted: usize) -> Self {
+        let is_fulfilled = found == wanted;
+        let message = if is_fulfilled {
+            reason::fulfilled(found)
+        } else {
+            reason::unfulfilled(found, wanted)
+        };
+        Self {
+            is_fulfilled,
+            message,
+        }
     }
 }

@@ -9,7 +9,7 @@ use windlass_api::snapshot::ClusterDecision;
 
 use crate::affinity::Preferred;
 use crate::context::{Context, Fit};
-use crate::decision::{Schedule, outcome};
+use crate::decision::{Fulfilment, Schedule};
 use crate::eligibility::after;
 use crate::pool::{Candidate, Pool, Rank};
 use crate::reason;
@@ -56,14 +56,17 @@ pub(crate) fn pick_n(context: &Context<'_>) -> Schedule {
 
     let (mut unselected, wake_at) = leftovers(pool, &spread, &mut filtered);
     unselected.append(&mut filtered);
-    let outcome = match number {
-        Some(wanted) => outcome(selected.len(), wanted),
-        None => (false, reason::number_missing(selected.len())),
+    let fulfilment = match number {
+        Some(wanted) => Fulfilment::of(selected.len(), wanted),
+        None => Fulfilment {
+            is_fulfilled: false,
+            message: reason::number_missing(selected.len()),
+        },
     };
     Schedule {
         wake_at,
         trouble: preferred.errors,
-        ..Schedule::new(selected, unselected, outcome)
+        ..Schedule::new(selected, unselected, fulfilment)
     }
 }
 

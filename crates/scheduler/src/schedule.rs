@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use windlass_api::placement::PlacementType;
 
 use crate::context::{Context, Fit};
-use crate::decision::{Schedule, outcome};
+use crate::decision::{Fulfilment, Schedule};
 use crate::pick_n;
 use crate::reason;
 use crate::view::SchedulingView;
@@ -48,7 +48,7 @@ fn pick_all(context: &Context<'_>) -> Schedule {
         }
     }
     let found = selected.len();
-    Schedule::new(selected, unselected, (true, reason::fulfilled(found)))
+    Schedule::new(selected, unselected, Fulfilment::of(found, found))
 }
 
 /// The named clusters that exist and are eligible, or already have the placement. Taints and affinity don't matter.
@@ -78,6 +78,6 @@ fn pick_fixed(context: &Context<'_>) -> Schedule {
         }
     }
     ineligible.append(&mut missing);
-    let outcome = outcome(selected.len(), names.len());
-    Schedule::new(selected, ineligible, outcome)
+    let fulfilment = Fulfilment::of(selected.len(), names.len());
+    Schedule::new(selected, ineligible, fulfilment)
 }

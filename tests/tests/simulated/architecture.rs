@@ -1,6 +1,7 @@
 //! The invariants of docs/development/architecture.md that a compiler doesn't check.
 
 mod modules;
+mod tuples;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -48,6 +49,8 @@ pub(crate) fn tests() -> Vec<Group> {
         select_check_detects_a_missing_biased_keyword,
         no_message_has_a_plural_suffix_in_parentheses,
         modules::cycles_through_reexports_and_submodules_are_found,
+        tuples::only_released_functions_have_tuples_as_parameters,
+        tuples::tuple_parameters_are_found_and_other_tuples_are_not,
     };
     vec![list.build()]
 }

@@ -54,7 +54,7 @@ pub(super) fn all(inputs: &Inputs<'_>, failures: i32) -> Vec<Condition> {
     let reconciling = if stalled.is_some() {
         None
     } else {
-        reconciling(inputs, failures, (ready, &why_ready), synced.as_ref())
+        reconciling(inputs, failures, ready, &why_ready, synced.as_ref())
     };
     if inputs.suspended && ready == Status::False {
         why_ready.message += &format!(" ({NOT_READ})");
@@ -145,7 +145,8 @@ fn ready(inputs: &Inputs<'_>, stalled: Option<&Why>, synced: Option<&Condition>)
 fn reconciling(
     inputs: &Inputs<'_>,
     failures: i32,
-    (ready, why_ready): (Status, &Why),
+    ready: Status,
+    why_ready: &Why,
     synced: Option<&Condition>,
 ) -> Option<Why> {
     if matches!(inputs.internal, Internal::NotReady { .. }) {

@@ -69,7 +69,7 @@ mod tests {
     use super::*;
 
     /// A run that took a cluster from one index to another.
-    fn run((from, to): (u64, u64), succeeded: &str, origin: &str) -> UpdateRun {
+    fn run(from: u64, to: u64, succeeded: &str, origin: &str) -> UpdateRun {
         let previous = json!({ "resourceSnapshotName": format!("web-{from}-snapshot") });
         serde_json::from_value(json!({
             "metadata": { "name": "r", "labels": { AUTO_RUN: origin } },
@@ -88,24 +88,20 @@ mod tests {
     fn an_index_is_unproven_if_only_failed_runs_introduced_it() {
         let placement = json!({ "metadata": { "annotations": { CLASS: "c" } }, "spec": { "resourceSelectors": [] } });
         let placement: Placement = serde_json::from_value(placement).unwrap();
-        let failed = |indexes| run(indexes, "False", "version");
+        let failed = |from, to| run(from, to, "False", "version");
         for (what, runs, expected) in [
-            ("a failed version", vec![failed((0, 1))], vec![1]),
-            (
-                "a good version",
-                vec![run((0, 1), "True", "version")],
-                vec![],
-            ),
+            ("a failed version", vec![failed(0, 1)], vec![1]),
+            ("a good version", vec![run(0, 1, "True", "version")], vec![]),
             (
                 "a second try",
-                vec![failed((0, 1)), run((0, 1), "True", "version")],
+                vec![failed(0, 1), run(0, 1, "True", "version")],
                 vec![],
             ),
-            ("a failed change of overrides", vec![failed((1, 1))], vec![]),
-            ("a failed rollback", vec![failed((2, 1))], vec![]),
+            ("a failed change of overrides", vec![failed(1, 1)], vec![]),
+            ("a failed rollback", vec![failed(2, 1)], vec![]),
             (
                 "a failed catch-up",
-                vec![run((0, 1), "False", "catch-up")],
+                vec![run(0, 1, "False", "catch-up")],
                 vec![],
             ),
         ] {

@@ -72,7 +72,7 @@ fn the_deepest_accepted_expressions_fit_a_small_stack() {
                 let current = format!("{}a{}", before.repeat(depth), after.repeat(depth));
                 let rules = compile(json!([{"current": current}]));
                 rules
-                    .map(|it| assess(&it, ("v1", "Thing"), &json!({"a": [1]})))
+                    .map(|it| assess(&it, "v1", "Thing", &json!({"a": [1]})))
                     .err()
             });
             let refusal = refusal.unwrap_or_default();
@@ -136,7 +136,7 @@ proptest! {
         tokens in prop::collection::vec(prop::sample::select(&TOKENS[..]), 1..8),
     ) {
         match compile(json!([{"current": tokens.concat()}])) {
-            Ok(rules) => prop_assert_ne!(assess(&rules, ("v1", "Thing"), &json!({"a": [1]})), None),
+            Ok(rules) => prop_assert_ne!(assess(&rules, "v1", "Thing", &json!({"a": [1]})), None),
             Err(why) => prop_assert!(why.contains("line "), "{}", why),
         }
     }

@@ -114,7 +114,8 @@ fn a_rule_for_a_kind_wins_over_the_rule_for_its_group() {
         (("b.io/v1", "Secret"), None),
         (("v1", "Service"), None),
     ] {
-        let found = assess(&rules, type_, &json!({}));
+        let (api_version, kind) = type_;
+        let found = assess(&rules, api_version, kind, &json!({}));
         assert_eq!(
             found.map(|it| it == Availability::Available),
             expected,

@@ -314,7 +314,9 @@ impl Observer {
         &self,
         placement: Option<&Placement>,
         binding: &Binding,
-        (id, uid, cause): (&ManifestId, &str, deletion::Cause),
+        id: &ManifestId,
+        uid: &str,
+        cause: deletion::Cause,
     ) {
         let cluster = &binding.spec.target_cluster;
         if id.kind != "PersistentVolumeClaim" {

@@ -52,7 +52,7 @@ impl Resources {
                     Some(namespace) => {
                         let api: Api<DynamicObject> =
                             Api::namespaced_with(client.clone(), namespace, &resource);
-                        is_list_seen(&api, &cache, (namespace, &names)).await?
+                        is_list_seen(&api, &cache, namespace, &names).await?
                     }
                     None => {
                         let api = Api::all_with(client.clone(), &resource);
@@ -71,7 +71,8 @@ impl Resources {
 async fn is_list_seen(
     api: &Api<DynamicObject>,
     cache: &Cache<Meta>,
-    (namespace, names): (&str, &BTreeSet<&str>),
+    namespace: &str,
+    names: &BTreeSet<&str>,
 ) -> Result<bool, ApiError> {
     let mut listed_names = BTreeSet::new();
     let mut page = ListParams::default().limit(PAGE);

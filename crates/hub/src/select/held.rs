@@ -209,7 +209,7 @@ impl Resources {
         };
         let result = match latest {
             Some(group) if !basis.is_protected => {
-                self.hold(placement, (group, &stored), &watched, found)
+                self.hold(placement, group, &stored, &watched, found)
                     .await?
             }
             _ => Protected::of(found, &stored),
@@ -269,7 +269,8 @@ impl Resources {
     async fn hold(
         &self,
         placement: &Placement,
-        (group, stored): (&Group, &[Arc<Manifest>]),
+        group: &Group,
+        stored: &[Arc<Manifest>],
         watched: &Watched,
         found: Arc<Selection>,
     ) -> Result<Protected, ApiError> {
@@ -289,7 +290,7 @@ impl Resources {
             let why = match verdict {
                 Verdict::Stays(why) => Some(why),
                 Verdict::AskDefinition => self
-                    .went_with_definition((&key, group), &object.id, watched, &mut asked)
+                    .went_with_definition(&key, group, &object.id, watched, &mut asked)
                     .await?
                     .then_some(Why::Definition),
                 _ => None,
@@ -311,7 +312,8 @@ impl Resources {
     /// Whether an object was deleted together with its CRD. `asked` caches the API server's answers by CRD name.
     async fn went_with_definition(
         &self,
-        (placement, group): (&ObjectKey, &Group),
+        placement: &ObjectKey,
+        group: &Group,
         id: &ManifestId,
         watched: &Watched,
         asked: &mut HashMap<String, Definition>,

@@ -75,7 +75,7 @@ impl<'a> Survey<'a> {
         if let Some(reach) = reach {
             let _turn = self.turn.lock().await;
             for volume in all.iter_mut().filter(|it| !candidate.takes(it)) {
-                trace(self.connection, (volume, reach), &self.owners, |_| false).await?;
+                trace(self.connection, volume, reach, &self.owners, |_| false).await?;
             }
         }
         let others = all.iter().filter(|it| it.uid != uid && candidate.takes(it));
@@ -178,7 +178,8 @@ pub(crate) enum Reach {
 /// The cluster did not answer.
 pub(crate) async fn trace(
     connection: &Connection,
-    (volume, reach): (&mut Volume, Reach),
+    volume: &mut Volume,
+    reach: Reach,
     known: &KnownOwners,
     is_last: impl Fn(&str) -> bool,
 ) -> Result<(), ApiError> {

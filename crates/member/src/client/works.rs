@@ -141,7 +141,8 @@ impl Works {
         &self,
         known: Option<AppliedWork>,
         parent: &Parent,
-        (name, namespace): (&str, &str),
+        name: &str,
+        namespace: &str,
     ) -> Result<AppliedWork, ApiError> {
         if let Some(work) = known {
             if whose(&work).is_none() || parent.rival == Some(Rival::Loses) {

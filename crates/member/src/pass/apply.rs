@@ -140,7 +140,7 @@ impl WaveApplier<'_> {
                 if is_immutable(error.message()) =>
             {
                 let taken = Survey::new(self.connection).taken(item.id(), live).await?;
-                let permit = recreation(item, (live, taken.volumes), self.facts).await;
+                let permit = recreation(item, live, taken.volumes, self.facts).await;
                 Err(match (permit, taken.claims.first()) {
                     (Some(permit), _) => self.delete_former(&application, &permit, error).await,
                     (None, Some((claim, _))) => Refusal::Answer(ApiError::Rejected(format!(
@@ -187,7 +187,8 @@ impl WaveApplier<'_> {
 /// this one was applied. Jobs have their own rules ([`crate::pass::replace_jobs`]).
 async fn recreation(
     item: &Item<'_>,
-    (live, volumes): (&DynamicObject, Volumes),
+    live: &DynamicObject,
+    volumes: Volumes,
     facts: &Facts,
 ) -> Option<Permit> {
     let (entry, demand) = (facts.inventory.get(item.id())?, &facts.demand);
@@ -197,7 +198,7 @@ async fn recreation(
         && *applied != source.uid
         && demand.is_replaced(item.id(), applied).await;
     let cause = is_replaced.then_some(Cause::Replaced);
-    match item.replacement_verdict(live, facts, (cause, volumes), false) {
+    match item.replacement_verdict(live, facts, cause, volumes, false) {
         Verdict::Delete(permit) => Some(permit),
         _ => None,
     }

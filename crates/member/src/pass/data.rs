@@ -81,7 +81,7 @@ pub(crate) async fn holdings(
     let known = connection.known_owners();
     for volume in &mut volumes {
         // The decision about a deletion asks again, so an owner that can't be read now is only missing in the status.
-        drop(trace(connection, (volume, reach), known, |uid| uids.contains(uid)).await);
+        drop(trace(connection, volume, reach, known, |uid| uids.contains(uid)).await);
         volume.has_unknown_owners = false;
     }
     let is_of_another = |volume: &Volume| {

@@ -153,7 +153,7 @@ impl Comparer<'_> {
                         id,
                         live: &live,
                     };
-                    dry_run(subject, (item, &manifest), force).await
+                    dry_run(subject, item, &manifest, force).await
                 }
             };
             let (hub, rejection) = match answer {
@@ -237,7 +237,8 @@ impl Comparer<'_> {
 /// Returns the object that an apply would produce.
 async fn dry_run(
     subject: Subject<'_>,
-    (item, manifest): (&Item<'_>, &Manifest),
+    item: &Item<'_>,
+    manifest: &Manifest,
     force: bool,
 ) -> Result<Value, ApiError> {
     let live = subject.live;
@@ -271,7 +272,7 @@ async fn without_stamps(
             live: &live,
             touched,
         };
-        unstamped(Schema::of(subject.id), ("", ""), &answer, versions)
+        unstamped(Schema::of(subject.id), "", "", &answer, versions)
     };
     // Most responses have no field that a webhook could have added, so they need no second dry run.
     if without(None) == answer {

@@ -235,7 +235,8 @@ impl Item<'_> {
         &self,
         live: &DynamicObject,
         facts: &Facts,
-        (cause, volumes): (Option<Cause>, Volumes),
+        cause: Option<Cause>,
+        volumes: Volumes,
         has_dependents: bool,
     ) -> Verdict {
         let (object, demand) = (as_json(live), &facts.demand);

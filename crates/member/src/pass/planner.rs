@@ -379,13 +379,8 @@ impl Planner<'_> {
             .differences()
             .map(|fields| fields.summary())
             .unwrap_or_default();
-        let problem = takeover::problem(
-            why,
-            (item.id(), &paths),
-            live,
-            &existing.dead,
-            existing.apply,
-        );
+        let problem =
+            takeover::problem(why, item.id(), &paths, live, &existing.dead, existing.apply);
         if existing.ownership != Ownership::Rivals {
             item.listed_as = Some(DiffKind::Diff);
             item.is_unmarked = true;

@@ -71,7 +71,7 @@ pub(crate) async fn prune(
     if facts.is_taken {
         facts.inherited = surplus.extract_if(.., is_retained).count();
     }
-    let (successor, again) = successor(remover, watchers, (items, &surplus), facts);
+    let (successor, again) = successor(remover, watchers, items, &surplus, facts);
     let again = again.or((facts.inherited > 0).then_some(WAIT));
     let task = Task {
         work: &facts.work,
@@ -113,7 +113,8 @@ fn cached(
 fn successor(
     remover: &Remover<'_>,
     watchers: &Watchers,
-    (items, surplus): (&[Item<'_>], &[AppliedResourceMeta]),
+    items: &[Item<'_>],
+    surplus: &[AppliedResourceMeta],
     facts: &Facts,
 ) -> (Successor, Option<Duration>) {
     let workloads = || items.iter().filter(|item| is_workload(item.id()));
@@ -182,7 +183,7 @@ fn name_obstacle(watches: &Watches, item: &mut Item<'_>, left: &[AppliedResource
         .filter(|old| old.kind == new.kind && old.group == new.group);
     let mut advice = same_kind.filter_map(|old| {
         let live = watches.get(kind, &old)?;
-        obstacle(&problem.message, new, (&old, &live))
+        obstacle(&problem.message, new, &old, &live)
     });
     if let Some(advice) = advice.next() {
         problem.message = format!("{}; {advice}", problem.message);
@@ -222,7 +223,8 @@ fn rollout(items: &[Item<'_>]) -> Rollout {
 fn obstacle(
     refusal: &str,
     new: &ManifestId,
-    (old, live): (&ManifestId, &DynamicObject),
+    old: &ManifestId,
+    live: &DynamicObject,
 ) -> Option<String> {
     let ports = live.data["spec"]["ports"].as_array().into_iter().flatten();
     let mut ports = ports.filter_map(|port| port["nodePort"].as_i64());
@@ -303,7 +305,8 @@ mod tests {
             let advice = obstacle(
                 &refusal,
                 &new,
-                (&old, &serde_json::from_value(object).unwrap()),
+                &old,
+                &serde_json::from_value(object).unwrap(),
             );
             assert_eq!(advice.is_some(), expected.is_some(), "{refusal}");
             assert!(

@@ -116,12 +116,13 @@ impl JobReplacer<'_> {
             return Ok(Step::Apply);
         }
         let taken = Survey::new(self.connection).taken(item.id(), live).await?;
-        let cause = (Some(Cause::Replaced), taken.volumes);
-        let permit = match item.replacement_verdict(live, self.facts, cause, is_running) {
-            Verdict::Delete(permit) => Some(permit),
-            Verdict::Hold(Hold::Dependents) => None,
-            _ => return Ok(Step::Apply),
-        };
+        let cause = Some(Cause::Replaced);
+        let permit =
+            match item.replacement_verdict(live, self.facts, cause, taken.volumes, is_running) {
+                Verdict::Delete(permit) => Some(permit),
+                Verdict::Hold(Hold::Dependents) => None,
+                _ => return Ok(Step::Apply),
+            };
         match self.template_of_successor(kind, item, object).await {
             Ok(new) if new == template(&live.data) => return Ok(Step::Apply),
             Ok(_) => {}

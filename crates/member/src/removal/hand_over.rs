@@ -47,7 +47,8 @@ impl HandOver<'_> {
     pub async fn run(
         &self,
         from: &AppliedWork,
-        (heir, demand): (&ObjectKey, &dyn Demand),
+        heir: &ObjectKey,
+        demand: &dyn Demand,
         objects: &[Bequest<'_>],
     ) -> Result<Vec<Result<bool, ApiError>>, ApiError> {
         let not_now = || Ok(objects.iter().map(|_| Ok(false)).collect());
@@ -68,9 +69,9 @@ impl HandOver<'_> {
             let known = self.works.find(&name).await?;
             let work = self
                 .works
-                .own_or_create(known, &parent, (&name, namespace))
+                .own_or_create(known, &parent, &name, namespace)
                 .await?;
-            self.list_bequests(work, (heir, namespace), objects).await
+            self.list_bequests(work, heir, namespace, objects).await
         };
         let to = match listed.await {
             Ok(Some(work)) => work,
@@ -93,7 +94,8 @@ impl HandOver<'_> {
     async fn list_bequests(
         &self,
         work: AppliedWork,
-        (heir, namespace): (&ObjectKey, &str),
+        heir: &ObjectKey,
+        namespace: &str,
         objects: &[Bequest<'_>],
     ) -> Result<Option<AppliedWork>, ApiError> {
         if work.metadata.deletion_timestamp.is_some()

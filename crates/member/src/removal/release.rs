@@ -102,7 +102,7 @@ pub(crate) async fn ensure_work(
         Box::pin(release_all(remover, work, Fate::Left)).await?;
         known = works.read(name).await?;
     }
-    works.own_or_create(known, parent, (name, namespace)).await
+    works.own_or_create(known, parent, name, namespace).await
 }
 
 /// Releases all objects of an AppliedWork, and deletes it. Safe to repeat. Returns the objects that stay.

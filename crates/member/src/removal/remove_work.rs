@@ -39,7 +39,7 @@ impl WorkRemover<'_> {
     ) -> RemovalStep {
         let work_lock = self.works.lock(work);
         let held = work_lock.lock().await;
-        let result = self.remove_all(work, (demand, uid), mode).await;
+        let result = self.remove_all(work, demand, uid, mode).await;
         if result.is_ok() {
             self.connection.note_contact();
         }
@@ -56,7 +56,8 @@ impl WorkRemover<'_> {
     async fn remove_all(
         &self,
         name: &str,
-        (demand, uid): (&dyn Demand, Option<&str>),
+        demand: &dyn Demand,
+        uid: Option<&str>,
         mode: RemovalMode,
     ) -> Result<RemovalStep, ApiError> {
         // Removals are rare and must be certain, so the inventory is read again.

@@ -220,7 +220,7 @@ impl Remover<'_> {
         }
         for (stage, batch) in stages {
             for (id, state) in Box::pin(self.run_stage(step, batch)).await {
-                let need = self.note(step, (id, stage), state)?;
+                let need = self.note(step, id, stage, state)?;
                 step.barrier.raise(stage, need);
             }
         }
@@ -250,7 +250,7 @@ impl Remover<'_> {
                 Ok(Ok(object)) => {
                     let mut lingering = removed.lingering.iter();
                     let holds_one = is_container(&id)
-                        && lingering.any(|inner| contains((&id, &object.live.data), inner));
+                        && lingering.any(|inner| contains(&id, &object.live.data, inner));
                     found.push(Found {
                         has_dependents: has_dependents(&id),
                         serves_retained: holds_one || barrier.holds_for_retained(&id),
@@ -281,7 +281,8 @@ impl Remover<'_> {
     fn note(
         &self,
         step: &mut Step<'_>,
-        (id, stage): (ManifestId, Stage),
+        id: ManifestId,
+        stage: Stage,
         state: Result<ObjectState, ApiError>,
     ) -> Result<Need, ApiError> {
         let removed = &mut step.removed;
@@ -323,11 +324,11 @@ impl Remover<'_> {
                 Need::Everything
             }
             ObjectState::Blocked(what, delay) => {
-                let left = self.back_off(&id, (&what, delay), step.task);
-                self.note_blocked(removed, id, (what, delay), left)
+                let left = self.back_off(&id, &what, delay, step.task);
+                self.note_blocked(removed, id, what, delay, left)
             }
             ObjectState::BackingOff(what, delay, left) => {
-                self.note_blocked(removed, id, (what, delay), left)
+                self.note_blocked(removed, id, what, delay, left)
             }
             ObjectState::Held(hold) => self.note_held(removed, id, &hold),
             ObjectState::Retained(retained, need) => {
@@ -361,7 +362,8 @@ impl Remover<'_> {
         &self,
         removed: &mut Removed,
         id: ManifestId,
-        (what, delay): (String, Delay),
+        what: String,
+        delay: Delay,
         left: Duration,
     ) -> Need {
         if delay.waits_for == Wait::Retention {
@@ -404,7 +406,7 @@ impl Remover<'_> {
     }
 
     /// Records that an object can't be removed now. Returns the delay before the next attempt.
-    fn back_off(&self, id: &ManifestId, (why, delay): (&str, Delay), task: Task<'_>) -> Duration {
+    fn back_off(&self, id: &ManifestId, why: &str, delay: Delay, task: Task<'_>) -> Duration {
         let problem = Problem {
             reason: ManifestReason::Failed,
             message: why.to_owned(),

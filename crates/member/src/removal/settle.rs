@@ -133,7 +133,7 @@ impl Settler<'_> {
     ) {
         let demand = self.task.fate.demand();
         for ((heir, objects), demand) in bequests.iter().zip(demand.iter().cycle()) {
-            let handed = self.hand_over.run(self.task.work, (heir, *demand), objects);
+            let handed = self.hand_over.run(self.task.work, heir, *demand, objects);
             let results = Box::pin(handed).await;
             let results = results.unwrap_or_else(|error| vec![Err(error); objects.len()]);
             for (object, result) in objects.iter().zip(results) {

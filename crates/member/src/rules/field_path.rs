@@ -125,7 +125,7 @@ pub(crate) fn copy(
     let Some((step, rest)) = path.split_first() else {
         return manifest.clone_from(live);
     };
-    let positions = positions(schema, parent, (step, rest.first()), manifest, live);
+    let positions = positions(schema, parent, step, rest.first(), manifest, live);
     match (&mut *manifest, step) {
         (Value::Null, _) => {
             let empty = if live.is_array() {
@@ -162,7 +162,8 @@ pub(crate) fn copy(
 fn positions(
     schema: Schema<'_>,
     parent: &str,
-    (step, next): (&Step, Option<&Step>),
+    step: &Step,
+    next: Option<&Step>,
     manifest: &Value,
     live: &Value,
 ) -> (Option<usize>, Option<usize>) {

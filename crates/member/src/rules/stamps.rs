@@ -29,7 +29,8 @@ impl<'a> Versions<'a> {
 /// Resets fields that webhooks set on every write to their live values. `parent` and `field` end the value's path.
 pub(crate) fn unstamped(
     schema: Schema<'_>,
-    (parent, field): (&str, &str),
+    parent: &str,
+    field: &str,
     answer: &Value,
     versions: Versions<'_>,
 ) -> Value {
@@ -42,7 +43,7 @@ pub(crate) fn unstamped(
         _ if answer == live || touched == Some(live) => answer.clone(),
         Value::Object(fields) if live.is_object() || !manifest.is_null() => {
             let fields = fields.iter().filter_map(|(name, value)| {
-                let kept = unstamped(schema, (field, name), value, versions.part(|of| &of[name]));
+                let kept = unstamped(schema, field, name, value, versions.part(|of| &of[name]));
                 (value.is_null() || !kept.is_null()).then(|| (name.clone(), kept))
             });
             Value::Object(fields.collect_map())
@@ -51,7 +52,7 @@ pub(crate) fn unstamped(
             let keys = schema.keys(field, items);
             let items = items.iter().enumerate().map(|(index, item)| {
                 let versions = versions.part(|list| twin(list, keys, index, item));
-                unstamped(schema, (field, ""), item, versions)
+                unstamped(schema, field, "", item, versions)
             });
             items.filter(|item| !item.is_null()).collect()
         }
@@ -103,7 +104,7 @@ mod tests {
                 touched: Some(&touched),
             };
             assert_eq!(
-                unstamped(Schema::of(&id), ("", ""), &answer, versions),
+                unstamped(Schema::of(&id), "", "", &answer, versions),
                 expected,
                 "{live}"
             );

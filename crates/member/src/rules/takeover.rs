@@ -49,8 +49,8 @@ pub fn check(
     let content = || path.as_ref().map_or(Content::Equal, |_| Content::Changed);
     match decide(found, DesiredState::Present(policy(apply)), content) {
         Action::Refuse(why) => {
-            let object = (&manifest.id, path.as_deref().unwrap_or_default());
-            Err(problem(why, object, live, dead_owners, apply))
+            let paths = path.as_deref().unwrap_or_default();
+            Err(problem(why, &manifest.id, paths, live, dead_owners, apply))
         }
         _ => Ok(()),
     }
@@ -81,7 +81,8 @@ pub(crate) fn policy(apply: EffectiveApply) -> Policy {
 /// Explains why an object is not taken over, and what to do. `paths` says where it differs.
 pub(crate) fn problem(
     why: Refusal,
-    (id, paths): (&ManifestId, &str),
+    id: &ManifestId,
+    paths: &str,
     live: &DynamicObject,
     dead_owners: &BTreeSet<String>,
     apply: EffectiveApply,

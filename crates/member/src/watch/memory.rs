@@ -80,14 +80,15 @@ fn id_digest(id: &ManifestId) -> Digest {
     Digest::of_bytes(format!("{parts:?}").as_bytes())
 }
 
-fn state_digest((uid, version): (String, String)) -> Digest {
+fn state_digest(uid: &str, version: &str) -> Digest {
     Digest::of_bytes([uid, version].join("\n").as_bytes())
 }
 
 impl Memory {
     /// Whether an object is unchanged since the last apply.
     pub fn is_clean(&self, id: &ManifestId, state: &(String, String)) -> bool {
-        self.lock().clean.get(&id_digest(id)) == Some(&state_digest(state.clone()))
+        let (uid, version) = state;
+        self.lock().clean.get(&id_digest(id)) == Some(&state_digest(uid, version))
     }
 
     /// The last comparison of an object for a Work, if it had the same inputs.
@@ -198,7 +199,10 @@ impl Memory {
         {
             memory.deleted_jobs.remove(&id);
         }
-        memory.clean.insert(id_digest(&id), state_digest(state));
+        let (uid, version) = state;
+        memory
+            .clean
+            .insert(id_digest(&id), state_digest(&uid, &version));
     }
 
     /// Returns the delay before an external change is reverted, and the number of reverts in a row. `None` means that

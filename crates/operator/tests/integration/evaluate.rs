@@ -26,10 +26,10 @@ fn runtime(replicas: i32) -> Runtime {
     .unwrap()
 }
 
-/// `seen` is the generation and the observed generation, and `asked` the desired replicas. `counts` has the total,
-/// updated, ready and available Pods.
+/// `asked` is the desired replicas. `counts` has the total, updated, ready and available Pods.
 fn deployment(
-    seen: (i64, i64),
+    generation: i64,
+    observed: i64,
     asked: i32,
     counts: [i32; 4],
     conditions: &[(&str, &str, &str)],
@@ -40,10 +40,10 @@ fn deployment(
         .collect();
     let [all, updated, ready, available] = counts;
     serde_json::from_value(json!({
-        "metadata": {"name": "chat", "generation": seen.0},
+        "metadata": {"name": "chat", "generation": generation},
         "spec": {"replicas": asked, "selector": {}, "template": {"spec": {"containers": [
             {"name": "runtime", "image": "example.com/chat:v1"}]}}},
-        "status": {"observedGeneration": seen.1, "replicas": all, "updatedReplicas": updated,
+        "status": {"observedGeneration": observed, "replicas": all, "updatedReplicas": updated,
             "readyReplicas": ready, "availableReplicas": available, "conditions": conditions},
     }))
     .unwrap()
@@ -212,8 +212,14 @@ fn parse(text: &str) -> Option<Deployment> {
         }
     }
     let counts = [numbers[3], numbers[4], numbers[5], numbers[6]];
-    let seen = (i64::from(numbers[0]), i64::from(numbers[1]));
-    Some(deployment(seen, numbers[2], counts, &conditions))
+    let (generation, observed) = (i64::from(numbers[0]), i64::from(numbers[1]));
+    Some(deployment(
+        generation,
+        observed,
+        numbers[2],
+        counts,
+        &conditions,
+    ))
 }
 
 #[test]
@@ -266,7 +272,7 @@ fn deleted_runtime_gets_no_status_in_any_state() {
 #[test]
 fn terminating_deployment_counts_as_missing() {
     let runtime = runtime(3);
-    let mut going = deployment((2, 2), 3, [3, 3, 3, 3], &[DONE]);
+    let mut going = deployment(2, 2, 3, [3, 3, 3, 3], &[DONE]);
     going.metadata.deletion_timestamp = Some(windlass_status::conditions::time(at(5)));
     let view = View {
         runtime: &runtime,
@@ -280,7 +286,7 @@ fn terminating_deployment_counts_as_missing() {
 #[test]
 fn status_reports_replicas_image_and_endpoint() {
     let runtime = runtime(3);
-    let full = deployment((2, 2), 3, [4, 1, 3, 2], &[GOING]);
+    let full = deployment(2, 2, 3, [4, 1, 3, 2], &[GOING]);
     let view = View {
         runtime: &runtime,
         pass: &Pass::Applied,
@@ -334,7 +340,7 @@ fn status_reports_replicas_image_and_endpoint() {
 #[test]
 fn ready_message_reports_a_paused_deployment() {
     let runtime = runtime(3);
-    let mut paused = deployment((2, 2), 3, [3, 3, 3, 3], &[PAUSED]);
+    let mut paused = deployment(2, 2, 3, [3, 3, 3, 3], &[PAUSED]);
     paused.spec.as_mut().unwrap().paused = Some(true);
     let view = View {
         runtime: &runtime,
@@ -422,7 +428,7 @@ fn deployments() -> impl Strategy<Value = Option<Deployment>> {
     let counts = proptest::array::uniform4(0..4_i32);
     let some = (1..4_i64, 0..4_i64, 0..4_i32, counts, conditions).prop_map(
         |(generation, seen, asked, counts, conditions)| {
-            deployment((generation, seen), asked, counts, &conditions)
+            deployment(generation, seen, asked, counts, &conditions)
         },
     );
     proptest::option::weighted(0.9, some)

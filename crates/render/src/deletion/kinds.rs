@@ -27,7 +27,7 @@ pub fn is_container(id: &ManifestId) -> bool {
 /// Whether an object is in this Namespace, or is an instance of this CustomResourceDefinition.
 #[doc(hidden)]
 #[must_use]
-pub fn contains((container, object): (&ManifestId, &Value), id: &ManifestId) -> bool {
+pub fn contains(container: &ManifestId, object: &Value, id: &ManifestId) -> bool {
     let spec = &object["spec"];
     match container.kind.as_str() {
         "Namespace" => id.namespace.as_ref() == Some(&container.name),

@@ -362,7 +362,8 @@ fn resource_placements_and_envelopes_reject_outside_and_rbac_objects() {
                     WEB,
                     Scope::Cluster,
                     privileged,
-                    (&object, Some(envelope)),
+                    &object,
+                    Some(envelope),
                     &[],
                 )
             };

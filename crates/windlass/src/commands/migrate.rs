@@ -258,13 +258,13 @@ async fn start_push(
 ) -> Result<Writer, Failure> {
     let name = &args.name;
     let rules = join::rights(&args.rights)?;
-    let mut candidate = Candidate::check(hub, (name, Some(cluster)), member, args.replace).await?;
-    installed::check_for_push(hub, &mut candidate, cluster, (args.take_over, args.replace)).await?;
+    let mut candidate = Candidate::check(hub, name, Some(cluster), member, args.replace).await?;
+    installed::check_for_push(hub, &mut candidate, cluster, args.take_over, args.replace).await?;
     let address = args.address.resolve(hub, name, &candidate).await?;
     // Annotate first: the hub deletes the credentials of a pull cluster that is not migrating.
     mark(hub, args, None).await?;
     let mut joining = Joining::of(hub, &args.hub.files(), name, args.take_over).await?;
-    let made = join::make_credentials(hub, name, (&candidate, &address), &rules, &mut joining);
+    let made = join::make_credentials(hub, name, &candidate, &address, &rules, &mut joining);
     let made = made.await?;
     let stored = register::store(hub, &made.secret).await;
     made.finish(hub, name, &joining, stored).await?;

@@ -106,8 +106,14 @@ impl Which {
             "{COMMAND} {action} {name} --cluster {cluster}{}",
             suggest::flags()
         );
-        let flags = (&self.connection, &self.members);
-        members(hub, flags, Some(cluster), &command).await
+        members(
+            hub,
+            &self.connection,
+            &self.members,
+            Some(cluster),
+            &command,
+        )
+        .await
     }
 
     /// Finds the chosen orphan in the results for its cluster.
@@ -145,7 +151,8 @@ impl Which {
 /// Reads the member clusters. If the command is about one cluster, it must be readable, or the error repeats `command`.
 async fn members(
     hub: &Writer,
-    (connection, access): (&Connection, &MemberAccess),
+    connection: &Connection,
+    access: &MemberAccess,
     cluster: Option<&str>,
     command: &str,
 ) -> Result<Arc<Members>, Failure> {
@@ -204,8 +211,8 @@ async fn list(args: List) -> Result<(), Failure> {
     let hub = args.connection.writer(FIELD_MANAGER).await?;
     let only = args.cluster.as_deref();
     let command = |cluster: &str| format!("{COMMAND} --cluster {cluster}{}", suggest::flags());
-    let flags = (&args.connection, &args.members);
-    let members = members(&hub, flags, only, &command(only.unwrap_or_default())).await?;
+    let retry = command(only.unwrap_or_default());
+    let members = members(&hub, &args.connection, &args.members, only, &retry).await?;
     let found = find(&hub, Arc::clone(&members), only).await?;
     let lacking: Vec<&str> = found.without_credentials.iter().map(|it| &**it).collect();
     let mut text = text(&found);

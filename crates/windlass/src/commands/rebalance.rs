@@ -101,7 +101,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let requested = text::count(request.moves.len(), "move");
     args.say(&format!("requested {requested}"));
     let mut message = None;
-    let followed = args.follow(client, &key, (&request, outdated), &mut message);
+    let followed = args.follow(client, &key, &request, outdated, &mut message);
     let end = tokio::time::timeout(args.timeout, followed).await;
     let end = end.unwrap_or(Ok(End::TimedOut))?;
     let moves = progress(client, &key, &request.moves).await?;
@@ -155,7 +155,8 @@ impl Args {
         &self,
         client: &Client,
         key: &ObjectKey,
-        (request, outdated): (&Rebalance, Option<Condition>),
+        request: &Rebalance,
+        outdated: Option<Condition>,
         message: &mut Option<String>,
     ) -> Result<End, Failure> {
         let (notifier, mut changes) = watch::channel(());

@@ -138,10 +138,16 @@ pub async fn run(args: Args) -> Result<(), Failure> {
             .as_ref()
             .is_none_or(|name| kept.cluster() == name)
     });
-    let kept = (&all[..], &everywhere[..]);
     if !bindings.unreadable.is_empty() {
         if args.accept.is_none() && !(all.is_empty() && args.output.is_text()) {
-            show(&args, hub.client(), kept, &args.selection.filter()?).await?;
+            show(
+                &args,
+                hub.client(),
+                &all,
+                &everywhere,
+                &args.selection.filter()?,
+            )
+            .await?;
         }
         objects::warn_unreadable(&bindings.unreadable);
         return Err("the clusters of bindings that can't be read may keep a version, too; nothing was changed".into());
@@ -152,7 +158,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     }
     let filter = args.selection.filter()?;
     match args.accept {
-        None => show(&args, hub.client(), kept, &filter).await,
+        None => show(&args, hub.client(), &all, &everywhere, &filter).await,
         Some(Accept::Hub) => {
             accept::hub_version(&hub, &all, args.cluster.is_some(), args.timeout).await
         }
@@ -172,7 +178,8 @@ pub async fn run(args: Args) -> Result<(), Failure> {
 async fn show(
     args: &Args,
     hub: &kube::Client,
-    (all, everywhere): (&[Kept], &[Kept]),
+    all: &[Kept],
+    everywhere: &[Kept],
     filter: &ApiFilter,
 ) -> Result<(), Failure> {
     let (command, own) = (args.command(), args.credentials()?);

@@ -189,7 +189,7 @@ async fn of_addons(client: &Client, args: &Args) -> Result<(), Failure> {
     let entry = |addon| Entry::of(ApiResource::erase::<Addon>(&()), "name", addon);
     let unreadable: Vec<_> = found.unreadable.iter().map(entry).collect();
     let table = addon::texts(&found.objects, now())?;
-    print_list(args.output, (&table, ""), &views, names, &unreadable)
+    print_list(args.output, &table, "", &views, names, &unreadable)
 }
 
 async fn of_all(client: &Client, args: &Args) -> Result<(), Failure> {
@@ -213,7 +213,8 @@ async fn of_all(client: &Client, args: &Args) -> Result<(), Failure> {
         .collect();
     print_list(
         args.output,
-        (&of_placements(list, args.output.is_wide(), now()), &notes),
+        &of_placements(list, args.output.is_wide(), now()),
+        &notes,
         &views,
         list.iter().map(placement::name),
         &Entry::scoped::<Placement>("placement", &found.unreadable),

@@ -133,12 +133,13 @@ pub async fn join_with(
     member: Option<&Files>,
 ) -> Result<(), Failure> {
     let hub = &connect::hub(hub_files.clone(), FIELD_MANAGER).await?;
-    join_on(args, (hub, hub_files), member.map(Access::Files)).await
+    join_on(args, hub, hub_files, member.map(Access::Files)).await
 }
 
 async fn join_on(
     args: &Args,
-    (hub, hub_files): (&Writer, &Files),
+    hub: &Writer,
+    hub_files: &Files,
     member: Option<Access<'_>>,
 ) -> Result<(), Failure> {
     let name = &args.name;
@@ -146,7 +147,7 @@ async fn join_on(
     let known = super::cluster(hub, name).await?;
     let known = known.as_ref();
     if let Some(member) = member.filter(|_| !args.pull) {
-        return Box::pin(join_push(args, (hub, hub_files), known, member)).await;
+        return Box::pin(join_push(args, hub, hub_files, known, member)).await;
     }
     let request = Request {
         hub,
@@ -165,7 +166,8 @@ async fn join_on(
 
 async fn join_push(
     args: &Args,
-    (hub, hub_files): (&Writer, &Files),
+    hub: &Writer,
+    hub_files: &Files,
     known: Option<&MemberCluster>,
     member: Access<'_>,
 ) -> Result<(), Failure> {
@@ -174,20 +176,20 @@ async fn join_push(
     let mut joining = Joining::of(hub, hub_files, name, args.take_over).await?;
     joining.verbosity = args.verbosity();
     let rules = rights(&args.rights)?;
-    let candidate = Candidate::check(hub, (name, known), member, args.replace).await?;
+    let candidate = Candidate::check(hub, name, known, member, args.replace).await?;
     // A cluster that changes its mode has both an agent and the hub's account.
     let migrates = known.is_some_and(|it| it.annotations().contains_key(labels::MIGRATE_TO));
     let has_agent =
         !migrates && installed::is_left_over(hub, &candidate.member, name, args.take_over).await?;
     let former = register::former(hub, args, known, Some(&candidate.uid)).await?;
     let address = args.address.resolve(hub, name, &candidate).await?;
-    let made = make_credentials(hub, name, (&candidate, &address), &rules, &mut joining).await?;
+    let made = make_credentials(hub, name, &candidate, &address, &rules, &mut joining).await?;
     let registered = async {
         if has_agent {
             installed::uninstall(&candidate.member).await?;
             joining.print_line(&format!("{name}: its earlier agent is uninstalled"));
         }
-        register::register(hub, args, (&candidate, &made.secret), former.as_ref()).await
+        register::register(hub, args, &candidate, &made.secret, former.as_ref()).await
     };
     made.finish(hub, name, &joining, registered.await).await?;
     if let Some(former) = former {
@@ -252,7 +254,7 @@ impl Credentials {
         if let Err(failure) = stored {
             let undone = self
                 .account
-                .undo_unless_used(hub, (name, &self.secret), joining, failure);
+                .undo_unless_used(hub, name, &self.secret, joining, failure);
             return Err(undone.await);
         }
         joining.print_line(&self.line);
@@ -264,14 +266,15 @@ impl Credentials {
 pub async fn make_credentials(
     hub: &Writer,
     name: &str,
-    (candidate, address): (&Candidate, &Address),
+    candidate: &Candidate,
+    address: &Address,
     rules: &Value,
     joining: &mut Joining,
 ) -> Result<Credentials, Failure> {
     may_join(&candidate.member, joining).await?;
     address.warn_if_loopback(hub).await;
     let account = Account::find(&candidate.member).await?;
-    match grant(hub, name, (candidate, address), rules, joining).await {
+    match grant(hub, name, candidate, address, rules, joining).await {
         Ok((secret, line)) => Ok(Credentials {
             secret,
             line,
@@ -285,7 +288,8 @@ pub async fn make_credentials(
 async fn grant(
     hub: &Writer,
     name: &str,
-    (candidate, address): (&Candidate, &Address),
+    candidate: &Candidate,
+    address: &Address,
     rules: &Value,
     joining: &mut Joining,
 ) -> Result<(Secret, String), Failure> {

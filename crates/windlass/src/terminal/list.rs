@@ -74,7 +74,8 @@ enum Item<'a, V> {
 /// Prints a list with its unreadable objects. `table` shows the `views`, and `notes` follow it.
 pub fn print_list<V: Serialize>(
     output: Output,
-    (table, notes): (&str, &str),
+    table: &str,
+    notes: &str,
     views: &[V],
     names: impl Iterator<Item = String>,
     unreadable: &[Entry],

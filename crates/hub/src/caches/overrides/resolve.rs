@@ -38,7 +38,7 @@ impl Overrides {
         clusters: &[Arc<MemberCluster>],
     ) -> Resolved {
         let seen = self.seen(placement, objects);
-        self.resolved(placement, (seen.made, seen.pending), bindings, clusters)
+        self.resolved(placement, seen, bindings, clusters)
     }
 
     /// Like [`Self::resolve`], as if every current version had a snapshot. Also returns the overrides that have none
@@ -53,9 +53,9 @@ impl Overrides {
     ) -> (Resolved, Vec<String>) {
         let mut seen = self.seen(placement, objects);
         let pending = seen.pending.iter().map(Pending::of).collect();
-        let due = seen.pending.into_iter().map(|pending| pending.version);
+        let due = seen.pending.drain(..).map(|pending| pending.version);
         seen.made.extend(due);
-        let resolved = self.resolved(placement, (seen.made, Vec::new()), bindings, clusters);
+        let resolved = self.resolved(placement, seen, bindings, clusters);
         (resolved, pending)
     }
 
@@ -74,7 +74,7 @@ impl Overrides {
     fn resolved(
         &self,
         placement: &ObjectKey,
-        (current, pending): (Vec<Version>, Vec<Pending>),
+        seen: Seen,
         bindings: &[Arc<Binding>],
         clusters: &[Arc<MemberCluster>],
     ) -> Resolved {
@@ -82,7 +82,7 @@ impl Overrides {
             .iter()
             .flat_map(|binding| named_by(&binding.spec))
             .collect();
-        if current.is_empty() && named.is_empty() && pending.is_empty() {
+        if seen.made.is_empty() && named.is_empty() && seen.pending.is_empty() {
             return Resolved::default();
         }
         let named = named.iter().filter_map(|key| {
@@ -91,10 +91,10 @@ impl Overrides {
         });
         Resolved::new(
             placement.clone(),
-            current,
+            seen.made,
             named,
             clusters.to_vec(),
-            pending,
+            seen.pending,
         )
     }
 

@@ -55,8 +55,8 @@ async fn gather(
 ) -> Result<(), ApiError> {
     let mut workloads = workloads.to_vec();
     workloads.retain(|workload| evidence.needs(source, workload));
-    for scope in scopes(source, &workloads) {
-        match list(client, source, scope, evidence).await {
+    for (namespace, labels) in scopes(source, &workloads) {
+        match list(client, source, namespace, labels, evidence).await {
             Err(kube::Error::Api(status)) if status.code == 403 => {
                 evidence.deny(source);
                 break;
@@ -86,7 +86,8 @@ fn scopes<'a>(source: Source, workloads: &[&'a Workload]) -> BTreeSet<Scope<'a>>
 async fn list(
     client: &Client,
     source: Source,
-    (namespace, labels): Scope<'_>,
+    namespace: &str,
+    labels: &str,
     evidence: &mut Evidence,
 ) -> kube::Result<()> {
     let group = match source {

@@ -24,7 +24,8 @@ impl Resolved {
     pub(crate) fn restore(
         &mut self,
         cluster: &str,
-        (lists, labels): (Lists, Option<Labels>),
+        lists: Lists,
+        labels: Option<Labels>,
         find: &dyn Fn(&ObjectKey) -> Option<Version>,
     ) {
         for key in lists.keys() {

@@ -110,7 +110,7 @@ pub fn render_in(
     object: &Value,
     sources: &[Source],
 ) -> Result<Rendered, Vec<RenderError>> {
-    render_part(placement, scope, allowed, (object, None), sources)
+    render_part(placement, scope, allowed, object, None, sources)
 }
 
 /// Renders one object, optionally as the content of an envelope.
@@ -118,7 +118,8 @@ pub fn render_part(
     placement: PlacementKey<'_>,
     scope: Scope<'_>,
     allowed: &str,
-    (object, envelope): (&Value, Option<&EnvelopeIdentifier>),
+    object: &Value,
+    envelope: Option<&EnvelopeIdentifier>,
     sources: &[Source],
 ) -> Result<Rendered, Vec<RenderError>> {
     let overrides: Vec<_> = sources.iter().map(Source::view).collect();

@@ -33,7 +33,7 @@ fn of_object(cluster: &str, object: &ObjectPreview) -> String {
     }
     let [before, after] = versions(id, member, hub);
     let diff = TextDiff::from_lines(&before, &after);
-    header((cluster, "live"), id) + &diff.unified_diff().to_string()
+    header(cluster, "live", id) + &diff.unified_diff().to_string()
 }
 
 /// Formats the differences from a status. It lists only the differing fields, so each gets one line.
@@ -50,7 +50,7 @@ fn of_report(cluster: &str, id: &ManifestId, fields: &[PatchDetail]) -> String {
     );
     // Redacted or truncated values may look equal, so a text diff would drop them.
     let range = |text: &str| format!("{},{}", usize::from(!text.is_empty()), text.lines().count());
-    let mut text = header((cluster, "reported"), id)
+    let mut text = header(cluster, "reported", id)
         + &format!("@@ -{} +{} @@\n", range(&before), range(&after));
     for (sign, side) in [("-", &before), ("+", &after)] {
         text.extend(side.lines().flat_map(|line| [sign, line, "\n"]));
@@ -59,7 +59,7 @@ fn of_report(cluster: &str, id: &ManifestId, fields: &[PatchDetail]) -> String {
 }
 
 /// Names an object as `kubectl diff` does.
-fn header((cluster, source): (&str, &str), id: &ManifestId) -> String {
+fn header(cluster: &str, source: &str, id: &ManifestId) -> String {
     let namespace = id.namespace.as_deref().unwrap_or_default();
     let name = line(&[&id.group, &id.version, &id.kind, namespace, &id.name].join("."));
     let name = name.trim_start_matches('.');

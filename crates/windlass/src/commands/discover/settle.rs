@@ -22,7 +22,7 @@ use super::outcome::{Outcome, State};
 use super::settings::{DISCOVERED_FROM, Mode, Settings};
 use super::source::Source;
 use crate::fleet::join::identity::Connected;
-use crate::fleet::join::unattended::{self, Flags};
+use crate::fleet::join::unattended::{self, Annotation, Flags};
 use crate::terminal::stdio;
 
 /// The reasons of outcomes that have changed something, or would.
@@ -178,7 +178,7 @@ impl Discoverer {
                 }
                 Step::Join(name) => {
                     let is_new = cluster.is_none();
-                    return self.join(subject, (&name, is_new), memory, settled).await;
+                    return self.join(subject, &name, is_new, memory, settled).await;
                 }
                 Step::Record(new) => {
                     if writes {
@@ -286,7 +286,8 @@ impl Discoverer {
     async fn join(
         &self,
         subject: Subject<'_>,
-        (name, is_new): (&str, bool),
+        name: &str,
+        is_new: bool,
         memory: &mut Memory,
         settled: &mut Settled,
     ) -> Result<(), ApiError> {
@@ -350,7 +351,10 @@ impl Discoverer {
         if settings.mode != Mode::DryRun {
             let value = |key: &String| (key.clone(), source.labels.get(key).cloned());
             let labels = settings.labels.iter().map(value).collect();
-            let mark = (DISCOVERED_FROM, settings.mark(&source.key));
+            let mark = Annotation {
+                key: DISCOVERED_FROM,
+                value: settings.mark(&source.key),
+            };
             let joined = self.flags.join(&hub.writer, name, connected, labels, mark);
             joined.await?;
         }

@@ -63,7 +63,7 @@ pub async fn run(which: &Which, yes: bool) -> Result<(), Failure> {
         wake: Arc::new(move |_: &str, _: Duration| notifier.notify_one()),
         concurrency: CONCURRENCY,
     });
-    let result = remove(&member, (orphan, &heirs), &changed, until).await;
+    let result = remove(&member, orphan, &heirs, &changed, until).await;
     member.stop();
     result?;
     delete_bindings(&hub, orphan).await?;
@@ -145,7 +145,8 @@ fn confirm() -> Result<bool, Failure> {
 
 async fn remove(
     member: &Member,
-    (orphan, heirs): (&Orphan, &Successors),
+    orphan: &Orphan,
+    heirs: &Successors,
     changed: &Notify,
     until: Instant,
 ) -> Result<(), Failure> {

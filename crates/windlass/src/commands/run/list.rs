@@ -42,7 +42,8 @@ pub async fn run(
         let views: Vec<view::View> = found.objects.iter().map(view::of).collect();
         return print_list(
             output,
-            (&text::list(&views, output.is_wide(), clock::now()), ""),
+            &text::list(&views, output.is_wide(), clock::now()),
+            "",
             &views,
             views.iter().map(text::name),
             &Entry::scoped::<UpdateRun>("run", &found.unreadable),

@@ -46,7 +46,8 @@ pub async fn follow(
     let name = &target.placement.name;
     let placement = wait::watch_one("placement", placements, name, wait::notify(&notifier));
     let followed = until_ended(
-        (&cache, &placement),
+        &cache,
+        &placement,
         checks,
         target,
         changes,
@@ -64,7 +65,8 @@ pub async fn follow(
 }
 
 async fn until_ended(
-    (cache, placements): (&Cache<UpdateRun>, &Cache<Placement>),
+    cache: &Cache<UpdateRun>,
+    placements: &Cache<Placement>,
     mut checks: checks::Watch,
     target: &Target,
     changes: watch::Receiver<()>,

@@ -51,7 +51,8 @@ impl Account {
     pub async fn undo_unless_used(
         &self,
         hub: &Writer,
-        (name, secret): (&str, &Secret),
+        name: &str,
+        secret: &Secret,
         joining: &Joining,
         failure: Failure,
     ) -> Failure {

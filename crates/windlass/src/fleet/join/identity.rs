@@ -83,7 +83,8 @@ impl Candidate {
     /// Connects to a cluster and checks its identity. `known`: the MemberCluster of that name, if it exists.
     pub async fn check(
         hub: &Writer,
-        (name, known): (&str, Option<&MemberCluster>),
+        name: &str,
+        known: Option<&MemberCluster>,
         access: impl Into<Access<'_>>,
         replace: bool,
     ) -> Result<Self, Failure> {

@@ -22,7 +22,13 @@ pub struct Marks {
     #[arg(long = "taint", env = "WINDLASS_TAINT", value_name = "KEY[=VALUE]", value_delimiter = ',', value_parser = taint)]
     taints: Vec<Edit>,
     #[arg(skip)]
-    annotation: Option<(&'static str, String)>,
+    annotation: Option<Annotation>,
+}
+
+/// An annotation that says who has joined a cluster.
+pub struct Annotation {
+    pub key: &'static str,
+    pub value: String,
 }
 
 /// A key with its new value. `None` removes the key.
@@ -54,11 +60,7 @@ impl Marks {
     }
 
     /// Adds labels and an annotation. A label without a value is removed.
-    pub fn with(
-        &self,
-        labels: Vec<(String, Option<String>)>,
-        annotation: (&'static str, String),
-    ) -> Self {
+    pub fn with(&self, labels: Vec<(String, Option<String>)>, annotation: Annotation) -> Self {
         let added = labels.into_iter().map(|(key, value)| Edit { key, value });
         Self {
             labels: self.labels.iter().cloned().chain(added).collect(),
@@ -68,7 +70,7 @@ impl Marks {
     }
 
     pub fn apply(&self, cluster: &mut MemberCluster) {
-        if let Some((key, value)) = &self.annotation {
+        if let Some(Annotation { key, value }) = &self.annotation {
             cluster
                 .annotations_mut()
                 .insert((*key).to_owned(), value.clone());

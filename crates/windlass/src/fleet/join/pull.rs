@@ -205,7 +205,7 @@ impl<'a> Setup<'a> {
         let rules = manifests::rules(super::rights(request.rights)?);
         let candidate = match request.member {
             Some(member) => {
-                Some(Candidate::check(hub, (name, request.known), member, request.replace).await?)
+                Some(Candidate::check(hub, name, request.known, member, request.replace).await?)
             }
             None => None,
         };
@@ -514,10 +514,10 @@ pub(super) async fn join(args: &Args, request: Request<'_>) -> Result<(), Failur
         ));
         return Ok(());
     };
-    let member = (&target.candidate.member, target.earlier.is_some());
+    let (member, had_agent) = (&target.candidate.member, target.earlier.is_some());
     let server = &setup.address.endpoint.server;
     arrival
-        .wait(&setup.request, member, server, args.timeout)
+        .wait(&setup.request, member, had_agent, server, args.timeout)
         .await
 }
 

@@ -56,7 +56,8 @@ pub async fn former(
 pub async fn register(
     hub: &Writer,
     args: &Args,
-    (candidate, secret): (&Candidate, &Secret),
+    candidate: &Candidate,
+    secret: &Secret,
     former: Option<&Former>,
 ) -> Result<(), Failure> {
     let edit = |cluster: &mut MemberCluster| {

@@ -14,7 +14,7 @@ use windlass_member::claim::{self, Claim};
 use super::address::{self, AddressFlags};
 use super::identity::{Access, Connected};
 use super::marks::Marks;
-pub use super::marks::label_key;
+pub use super::marks::{Annotation, label_key};
 use super::pull::{self, AgentFlags};
 use super::{Args, join_on, rights};
 use crate::exit::Exit;
@@ -96,10 +96,10 @@ impl Flags {
         name: &str,
         member: &Connected,
         labels: Vec<(String, Option<String>)>,
-        (key, mark): (&'static str, String),
+        mark: Annotation,
     ) -> Result<(), Failure> {
         let known = fleet::cluster(hub, name).await?;
-        if known.is_some_and(|known| known.annotations().get(key) != Some(&mark)) {
+        if known.is_some_and(|known| known.annotations().get(mark.key) != Some(&mark.value)) {
             return Err("another cluster has just taken the name".into());
         }
         let args = Args {
@@ -110,7 +110,7 @@ impl Flags {
             rights: self.rights.clone(),
             take_over: false,
             replace: false,
-            marks: self.marks.with(labels, (key, mark)),
+            marks: self.marks.with(labels, mark),
             heartbeat_period_seconds: None,
             quiet: true,
             verbose: false,
@@ -126,7 +126,7 @@ impl Flags {
             },
         };
         let member = Some(Access::Connected(member));
-        join_on(&args, (hub, &self.hub_files()), member).await
+        join_on(&args, hub, &self.hub_files(), member).await
     }
 }
 

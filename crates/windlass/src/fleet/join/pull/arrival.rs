@@ -56,7 +56,8 @@ impl Arrival {
     pub(super) async fn wait(
         &self,
         request: &Request<'_>,
-        (member, had_agent): (&Writer, bool),
+        member: &Writer,
+        had_agent: bool,
         server: &str,
         timeout: Duration,
     ) -> Result<(), Failure> {

@@ -124,7 +124,8 @@ pub async fn check_for_push(
     hub: &Writer,
     candidate: &mut Candidate,
     known: &MemberCluster,
-    (take_over, replace): (bool, bool),
+    take_over: bool,
+    replace: bool,
 ) -> Result<(), Failure> {
     let name = known.name_any();
     let has_agent = is_left_over(hub, &candidate.member, &name, take_over).await?;

@@ -108,11 +108,10 @@ pub(super) async fn check(
 
 async fn missing(server: &Writer, needs: &[Need]) -> Vec<String> {
     let mut missing = Vec::new();
-    for need in needs {
-        let (_, resource, namespace, verbs) = *need;
+    for &(group, resource, namespace, verbs) in needs {
         let reviews: Vec<_> = verbs
             .iter()
-            .map(|verb| is_denied(server, need, verb))
+            .map(|verb| is_denied(server, group, resource, namespace, verb))
             .collect();
         let answers = verbs.iter().zip(join_all(reviews).await);
         let denied: Vec<&str> = answers
@@ -129,7 +128,13 @@ async fn missing(server: &Writer, needs: &[Need]) -> Vec<String> {
 }
 
 /// If the review fails, the right counts as granted.
-async fn is_denied(server: &Writer, (group, resource, namespace, _): &Need, verb: &str) -> bool {
+async fn is_denied(
+    server: &Writer,
+    group: &str,
+    resource: &str,
+    namespace: &str,
+    verb: &str,
+) -> bool {
     let (resource, subresource) = resource.split_once('/').unwrap_or((resource, ""));
     let some = |text: &str| (!text.is_empty()).then(|| text.to_owned());
     let review = SelfSubjectAccessReview {
