@@ -353,10 +353,13 @@ impl Delivery {
         if self.pull.has_reported(&key) {
             let placement = self.world.placements.get(demand.placement());
             for it in &report.deleted_claims {
-                let claim = (&it.id, it.uid.as_str(), it.cause);
-                self.world
-                    .observer
-                    .claim_deleted(placement.as_deref(), binding, claim);
+                self.world.observer.claim_deleted(
+                    placement.as_deref(),
+                    binding,
+                    &it.id,
+                    &it.uid,
+                    it.cause,
+                );
             }
         }
         Ok(Heard::Report(Box::new(report), again))

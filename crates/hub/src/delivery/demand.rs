@@ -212,9 +212,8 @@ impl Demand for FleetDemand {
         let world = &self.delivery.world;
         let placement = world.placements.get(&self.placement);
         for (id, uid) in permit.claims() {
-            let claim = (id, uid, permit.cause());
             let observer = &world.observer;
-            observer.claim_deleted(placement.as_deref(), &self.binding, claim);
+            observer.claim_deleted(placement.as_deref(), &self.binding, id, uid, permit.cause());
         }
     }
 

@@ -322,7 +322,7 @@ pub fn overrides_for(
             if history.scope == Scope::Namespaced {
                 lists.cluster = overrides.lists(&binding.spec).cluster;
             }
-            overrides.restore(cluster, (lists, ran.labels.clone()), find);
+            overrides.restore(cluster, lists, ran.labels.clone(), find);
         }
     }
     overrides

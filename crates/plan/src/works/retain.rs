@@ -273,7 +273,7 @@ pub fn contents<'a>(
 /// Whether an object is in this Namespace, or is an instance of this CustomResourceDefinition.
 #[must_use]
 pub fn contains(container: &Manifest, id: &ManifestId) -> bool {
-    deletion::contains((&container.id, &container.object), id)
+    deletion::contains(&container.id, &container.object, id)
 }
 
 /// What an agent would delete with an object, as far as manifests show it. A declared claim counts as bound. `others`
