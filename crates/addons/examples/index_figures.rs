@@ -18,11 +18,11 @@ use windlass_addons::{Source, catalogue::InUse};
 use windlass_api::addon::RepositorySpec;
 use windlass_cluster::clock;
 
-type Outcome = Result<(), Box<dyn Error>>;
+type Fallible = Result<(), Box<dyn Error>>;
 
 const MEBIBYTE: u64 = 1024 * 1024;
 
-fn main() -> Outcome {
+fn main() -> Fallible {
     let args: Vec<String> = std::env::args().skip(1).collect();
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
     match args.as_slice() {
@@ -36,7 +36,7 @@ fn main() -> Outcome {
     }
 }
 
-fn table(sizes: &[&str]) -> Outcome {
+fn table(sizes: &[&str]) -> Fallible {
     println!(
         "| MiB | kept of each chart | charts | versions | omitted | seconds | peak growth, MiB |"
     );
@@ -51,7 +51,7 @@ fn table(sizes: &[&str]) -> Outcome {
     Ok(())
 }
 
-fn row(size: &str, path: &PathBuf) -> Outcome {
+fn row(size: &str, path: &PathBuf) -> Fallible {
     let mut server = Server::start(size, path)?;
     let url = server.url()?;
     for kept in ["250", "1"] {
@@ -94,7 +94,7 @@ impl Drop for Server {
     }
 }
 
-async fn measure(url: &str, max_versions: i32) -> Outcome {
+async fn measure(url: &str, max_versions: i32) -> Fallible {
     clock::install_crypto();
     let spec = RepositorySpec {
         url: url.to_owned(),
@@ -132,7 +132,7 @@ fn peak() -> Result<u64, Box<dyn Error>> {
     Ok(number.ok_or("no VmHWM")?.parse()?)
 }
 
-fn serve(mebibytes: u64, path: &Path) -> Outcome {
+fn serve(mebibytes: u64, path: &Path) -> Fallible {
     write_index(mebibytes * MEBIBYTE, path)?;
     let listener = TcpListener::bind("127.0.0.1:0")?;
     println!("http://{}", listener.local_addr()?);
@@ -143,7 +143,7 @@ fn serve(mebibytes: u64, path: &Path) -> Outcome {
     Ok(())
 }
 
-fn answer(mut connection: TcpStream, path: &Path) -> Outcome {
+fn answer(mut connection: TcpStream, path: &Path) -> Fallible {
     let mut request = BufReader::new(connection.try_clone()?);
     let mut line = String::new();
     while request.read_line(&mut line)? > 2 {
@@ -162,7 +162,7 @@ fn answer(mut connection: TcpStream, path: &Path) -> Outcome {
 }
 
 /// Writes charts with 120 realistic versions each, until the file has `size` bytes.
-fn write_index(size: u64, path: &Path) -> Outcome {
+fn write_index(size: u64, path: &Path) -> Fallible {
     let mut file = BufWriter::new(File::create(path)?);
     let mut written = 0;
     let mut put = |text: &str| {

@@ -164,30 +164,30 @@ pub struct Renderer {
     scratch: PathBuf,
     limits: Limits,
     permits: Semaphore,
-    known: Mutex<Option<Known>>,
+    known: Mutex<Option<HelmVersionCheck>>,
 }
 
 /// The cached version check of a Helm binary.
 #[derive(Clone, Debug)]
-struct Known {
+struct HelmVersionCheck {
     path: PathBuf,
     file: File,
-    answer: Answer,
+    answer: VersionAnswer,
 }
 
 #[derive(Clone, Debug)]
-enum Answer {
+enum VersionAnswer {
     Version(String),
     /// The error, and the time of the check.
     Unusable(RenderError, Instant),
 }
 
-impl Known {
+impl HelmVersionCheck {
     /// Whether the cached result is still valid for this binary at `now`.
     fn holds(&self, path: &Path, file: File, now: Instant) -> bool {
         let is_fresh = match &self.answer {
-            Answer::Version(_) => true,
-            Answer::Unusable(_, at) => now.saturating_duration_since(*at) < RECHECK_AFTER,
+            VersionAnswer::Version(_) => true,
+            VersionAnswer::Unusable(_, at) => now.saturating_duration_since(*at) < RECHECK_AFTER,
         };
         self.path == path && self.file == file && is_fresh
     }
@@ -278,16 +278,16 @@ impl Renderer {
         let answer = match held {
             Some(held) => held.answer,
             None => match self.ask(&path).await {
-                Ok(version) => Answer::Version(version),
+                Ok(version) => VersionAnswer::Version(version),
                 Err(error) if error.fault == RenderFault::HelmFailed => return Err(error),
-                Err(error) => Answer::Unusable(error, clock::monotonic()),
+                Err(error) => VersionAnswer::Unusable(error, clock::monotonic()),
             },
         };
         let detected = match &answer {
-            Answer::Version(version) => Ok(version.clone()),
-            Answer::Unusable(error, _) => Err(error.clone()),
+            VersionAnswer::Version(version) => Ok(version.clone()),
+            VersionAnswer::Unusable(error, _) => Err(error.clone()),
         };
-        *known = Some(Known {
+        *known = Some(HelmVersionCheck {
             path: path.clone(),
             file,
             answer,

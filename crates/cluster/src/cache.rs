@@ -42,8 +42,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::error::ApiError;
-use content::Content;
-use object::{Kind, Object, trim_metadata, typed};
+use content::SharedStore;
+use object::{Object, ObjectCodec, trim_metadata, typed};
 pub use set::CacheSet;
 pub use slot::Similar;
 use slot::{Codec, Slot};
@@ -119,7 +119,7 @@ impl<K> Default for CacheOptions<K> {
     }
 }
 
-impl<K> Kind for CacheOptions<K>
+impl<K> ObjectCodec for CacheOptions<K>
 where
     K: Resource + DeserializeOwned + Send + Sync + 'static,
 {
@@ -146,7 +146,7 @@ where
 
 /// The objects of one watch, by key and by index. Clones share the cache.
 pub struct Cache<K> {
-    content: Arc<Content>,
+    content: Arc<SharedStore>,
     trim: Option<fn(&mut K)>,
 }
 
@@ -230,7 +230,7 @@ where
         }
         Self {
             trim: options.trim,
-            content: Content::new(name, Arc::new(options), indexes, codec),
+            content: SharedStore::new(name, Arc::new(options), indexes, codec),
         }
     }
 
@@ -370,7 +370,7 @@ where
     /// Use this only for objects that the watch covers: nothing would ever remove another one.
     pub fn observe(&self, object: K) {
         let object = trimmed(object, self.trim);
-        self.content.put(object, store::Source::Own);
+        self.content.put(object, store::ObjectOrigin::Own);
     }
 
     /// Records one of our deletions; `object` is its last state. An object with finalizers still exists, so it stays

@@ -22,7 +22,7 @@ use windlass_api::collections::StableSort;
 
 use crate::clock::{self, Instant};
 use crate::error::ApiError;
-use crate::exchange::{Failure, decode, exchange};
+use crate::exchange::{ExchangeFailure, decode, exchange};
 
 /// Minimum time between two lookups of the same kind, whether it exists or not.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -67,11 +67,11 @@ pub struct Discovery {
     fetch: Arc<Mutex<Asked>>,
 }
 
-type Known = HashMap<GroupVersionKind, KnownKind>;
+type KnownKinds = HashMap<GroupVersionKind, KnownKind>;
 
 /// Returns another server's copy if it has the same kinds. Most members of a fleet do.
-fn shared(known: Known) -> Arc<Known> {
-    static RECENT: parking_lot::Mutex<Vec<Weak<Known>>> = parking_lot::Mutex::new(Vec::new());
+fn shared(known: KnownKinds) -> Arc<KnownKinds> {
+    static RECENT: parking_lot::Mutex<Vec<Weak<KnownKinds>>> = parking_lot::Mutex::new(Vec::new());
     let mut recent = RECENT.lock();
     let mut others = recent.iter().filter_map(Weak::upgrade);
     others.find(|other| **other == known).unwrap_or_else(|| {
@@ -84,7 +84,7 @@ fn shared(known: Known) -> Arc<Known> {
 
 #[derive(Clone, Default)]
 struct Kinds {
-    known: Arc<Known>,
+    known: Arc<KnownKinds>,
     /// Group versions whose aggregated API server does not respond to discovery.
     silent: Vec<GroupVersion>,
     /// Whether everything was fetched, and no other kind was found since.
@@ -97,7 +97,7 @@ struct Kinds {
 #[derive(Default)]
 struct Asked {
     all: Option<(Instant, Result<(), ApiError>)>,
-    versions: HashMap<(String, String), (Instant, Answer)>,
+    versions: HashMap<(String, String), (Instant, GroupVersionKinds)>,
 }
 
 /// Decodes only the `kind` field of a response.
@@ -108,7 +108,7 @@ struct Typed {
 }
 
 /// The kinds of one group version.
-type Answer = Result<Vec<KnownKind>, ApiError>;
+type GroupVersionKinds = Result<Vec<KnownKind>, ApiError>;
 
 impl Kinds {
     fn all(&self) -> AllKinds {
@@ -305,7 +305,12 @@ impl Discovery {
         })
     }
 
-    async fn fetch_version(&self, asked: &mut Asked, group: &str, version: &str) -> Answer {
+    async fn fetch_version(
+        &self,
+        asked: &mut Asked,
+        group: &str,
+        version: &str,
+    ) -> GroupVersionKinds {
         let now = clock::monotonic();
         asked
             .versions
@@ -356,7 +361,7 @@ impl Discovery {
             .body(Vec::new())
             .map_err(|error| ApiError::Rejected(error.to_string()))?;
         let answer = exchange(&self.client, request, REQUEST_TIMEOUT).await;
-        answer.map_err(Failure::into_error)
+        answer.map_err(ExchangeFailure::into_error)
     }
 }
 
@@ -404,7 +409,7 @@ fn gvk(resource: &ApiResource) -> GroupVersionKind {
 }
 
 /// If there are two resources of one kind, the one that can be watched is the main one.
-fn insert(known: &mut Known, kind: KnownKind) {
+fn insert(known: &mut KnownKinds, kind: KnownKind) {
     let key = gvk(&kind.resource);
     if kind.watchable || !known.contains_key(&key) {
         known.insert(key, kind);

@@ -19,7 +19,7 @@ pub(crate) const LONGEST_HINT: Duration = Duration::from_secs(300);
 
 /// How a request failed.
 #[derive(Debug)]
-pub(crate) enum Failure {
+pub(crate) enum ExchangeFailure {
     /// Nothing was sent.
     Unsent(ApiError),
     /// The server rejected the request, and changed nothing.
@@ -28,7 +28,7 @@ pub(crate) enum Failure {
     Lost(ApiError),
 }
 
-impl Failure {
+impl ExchangeFailure {
     /// Converts the failure to an error. Use this only for requests that are safe to repeat.
     pub(crate) fn into_error(self) -> ApiError {
         match self {
@@ -43,30 +43,30 @@ pub(crate) async fn exchange(
     client: &Client,
     request: Request<Vec<u8>>,
     limit: Duration,
-) -> Result<String, Failure> {
+) -> Result<String, ExchangeFailure> {
     tokio::time::timeout(limit, answer(client, request))
         .await
         .unwrap_or_else(|_| {
-            Err(Failure::Lost(ApiError::transient(format!(
+            Err(ExchangeFailure::Lost(ApiError::transient(format!(
                 "no answer within {limit:?}"
             ))))
         })
 }
 
-async fn answer(client: &Client, request: Request<Vec<u8>>) -> Result<String, Failure> {
-    let lost = |error| Failure::Lost(ApiError::from_kube(error));
+async fn answer(client: &Client, request: Request<Vec<u8>>) -> Result<String, ExchangeFailure> {
+    let lost = |error| ExchangeFailure::Lost(ApiError::from_kube(error));
     let response = client
         .send(request.map(Body::from))
         .await
         .map_err(|error| match ApiError::from_kube(error) {
-            refused @ ApiError::Rejected(_) => Failure::Unsent(refused),
-            other => Failure::Lost(other),
+            refused @ ApiError::Rejected(_) => ExchangeFailure::Unsent(refused),
+            other => ExchangeFailure::Lost(other),
         })?;
     let (head, body) = response.into_parts();
     let bytes = body.collect_bytes().await.map_err(lost)?;
     if head.status.is_success() {
         return String::from_utf8(bytes.into()).map_err(|error| {
-            Failure::Lost(ApiError::transient(format!(
+            ExchangeFailure::Lost(ApiError::transient(format!(
                 "the answer is not UTF-8 text: {error}"
             )))
         });
@@ -76,9 +76,9 @@ async fn answer(client: &Client, request: Request<Vec<u8>>) -> Result<String, Fa
     status.code = head.status.as_u16();
     let hint = retry_after(&head.headers);
     Err(if outcome_unknown(&status) {
-        Failure::Lost(ApiError::from_status(&status).hinted(hint))
+        ExchangeFailure::Lost(ApiError::from_status(&status).hinted(hint))
     } else {
-        Failure::Refused(Box::new(status), hint)
+        ExchangeFailure::Refused(Box::new(status), hint)
     })
 }
 

@@ -15,7 +15,7 @@ use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::error::ApiError;
-use crate::exchange::Failure;
+use crate::exchange::ExchangeFailure;
 use crate::testing;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,8 +74,8 @@ fn counts(path: &str) -> bool {
 /// Sends a write, unless a failpoint changes that.
 pub(crate) async fn pass<T>(
     path: &str,
-    write: impl Future<Output = Result<T, Failure>>,
-) -> Result<T, Failure> {
+    write: impl Future<Output = Result<T, ExchangeFailure>>,
+) -> Result<T, ExchangeFailure> {
     let Some((mode, choice)) = CHOSEN.filter(|_| counts(path)) else {
         return write.await;
     };
@@ -94,7 +94,7 @@ pub(crate) async fn pass<T>(
     }
     // A rejection is returned as it is. The answer to a successful write is lost.
     answer.and_then(|_| {
-        Err(Failure::Lost(ApiError::transient(
+        Err(ExchangeFailure::Lost(ApiError::transient(
             "failpoint: the answer is lost",
         )))
     })

@@ -17,7 +17,7 @@ use tokio::sync::Notify;
 
 use crate::clock::{self, Instant};
 use crate::error::ApiError;
-use crate::exchange::Failure;
+use crate::exchange::ExchangeFailure;
 use crate::timing::Timing;
 
 /// The error of a write while the gate is closed.
@@ -113,15 +113,15 @@ impl Gate {
     /// Lets a request pass or rejects it. Cancels it if the lease ends before the answer.
     pub(crate) async fn pass<T>(
         &self,
-        request: impl Future<Output = Result<T, Failure>>,
-    ) -> Result<T, Failure> {
+        request: impl Future<Output = Result<T, ExchangeFailure>>,
+    ) -> Result<T, ExchangeFailure> {
         let Some(inner) = &self.inner else {
             return request.await;
         };
         // The request is counted before the check, so that `drained` misses none.
         let _running = Running::begin(inner);
         if !self.is_open() {
-            return Err(Failure::Unsent(ApiError::transient(NOT_LEADER)));
+            return Err(ExchangeFailure::Unsent(ApiError::transient(NOT_LEADER)));
         }
         let mut request = pin!(request);
         let mut alarm = pin!(clock::sleep_until(inner.ends()));
@@ -131,7 +131,7 @@ impl Gate {
                 if !inner.holds_for(inner.timing.lease()) {
                     let cut =
                         format!("{NOT_LEADER} any more: the lease ended before the answer arrived");
-                    return Poll::Ready(Err(Failure::Lost(ApiError::transient(cut))));
+                    return Poll::Ready(Err(ExchangeFailure::Lost(ApiError::transient(cut))));
                 }
                 if let Poll::Ready(answer) = request.poll_unpin(context) {
                     return Poll::Ready(answer);
@@ -195,13 +195,13 @@ mod tests {
     }
 
     /// A request that is answered after that many seconds.
-    async fn request(seconds: u64) -> Result<u64, Failure> {
+    async fn request(seconds: u64) -> Result<u64, ExchangeFailure> {
         clock::sleep(secs(seconds)).await;
         Ok(seconds)
     }
 
-    fn refused(result: &Result<u64, Failure>) -> bool {
-        matches!(result, Err(Failure::Unsent(error)) if error.is_outage() && error.message() == NOT_LEADER)
+    fn refused(result: &Result<u64, ExchangeFailure>) -> bool {
+        matches!(result, Err(ExchangeFailure::Unsent(error)) if error.is_outage() && error.message() == NOT_LEADER)
     }
 
     #[tokio::test(start_paused = true)]
@@ -236,7 +236,9 @@ mod tests {
         gate.renewed(began);
         clock::sleep(secs(6)).await;
         let cut = gate.pass(request(60)).await;
-        assert!(matches!(&cut, Err(Failure::Lost(error)) if error.message().contains(NOT_LEADER)));
+        assert!(
+            matches!(&cut, Err(ExchangeFailure::Lost(error)) if error.message().contains(NOT_LEADER))
+        );
         assert_eq!(clock::monotonic() - began, secs(10));
 
         gate.renewed(clock::monotonic());

@@ -51,7 +51,7 @@ impl<T> std::panic::UnwindSafe for Queue<T> {}
 impl<T> std::panic::RefUnwindSafe for Queue<T> {}
 
 struct Shared<T> {
-    state: Mutex<State<T>>,
+    state: Mutex<Lanes<T>>,
     wake: Notify,
 }
 
@@ -61,7 +61,7 @@ enum Lane {
     Initial,
 }
 
-struct State<T> {
+struct Lanes<T> {
     live: VecDeque<T>,
     /// This may contain keys that have moved to the other lane since. `waiting` is authoritative.
     initial: VecDeque<T>,
@@ -126,7 +126,7 @@ impl<T: Clone + Eq + Hash> Queue<T> {
     /// An empty queue.
     #[must_use]
     pub fn new() -> Self {
-        let state = State {
+        let state = Lanes {
             live: VecDeque::new(),
             initial: VecDeque::new(),
             waiting: HashMap::new(),
@@ -288,12 +288,12 @@ impl<T: Clone + Eq + Hash> Queue<T> {
         self.shared.wake.notify_one();
     }
 
-    fn lock(&self) -> MutexGuard<'_, State<T>> {
+    fn lock(&self) -> MutexGuard<'_, Lanes<T>> {
         self.shared.state.lock()
     }
 }
 
-impl<T: Clone + Eq + Hash> State<T> {
+impl<T: Clone + Eq + Hash> Lanes<T> {
     /// When the next delayed key is due, unless a worker wakes up by then.
     fn missing_alarm(&self) -> Option<Instant> {
         let ((due, _), _) = self.delayed.first_key_value()?;

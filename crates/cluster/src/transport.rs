@@ -65,7 +65,7 @@ pub struct Transport<S> {
 }
 
 /// The future response of a [`Transport`].
-type Answer<B> = Pin<Box<dyn Future<Output = Result<Response<B>, BoxError>> + Send>>;
+type ResponseFuture<B> = Pin<Box<dyn Future<Output = Result<Response<B>, BoxError>> + Send>>;
 
 impl<S, A, B> Service<Request<A>> for Transport<S>
 where
@@ -75,13 +75,13 @@ where
 {
     type Response = Response<B>;
     type Error = BoxError;
-    type Future = Answer<B>;
+    type Future = ResponseFuture<B>;
 
     fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), BoxError>> {
         self.inner.poll_ready(context).map_err(Into::into)
     }
 
-    fn call(&mut self, request: Request<A>) -> Answer<B> {
+    fn call(&mut self, request: Request<A>) -> ResponseFuture<B> {
         let (method, query) = (request.method(), request.uri().query().unwrap_or_default());
         if self.with.read_only && method != Method::GET && !is_dry_run(method, query) {
             let text = format!(

@@ -40,7 +40,7 @@ use windlass_api::finalizers;
 use self::body::Body;
 use crate::apply_body::escaped;
 use crate::error::ApiError;
-use crate::exchange::{Failure, decode};
+use crate::exchange::{ExchangeFailure, decode};
 use crate::gate::Gate;
 use crate::kind_of::KindOf;
 
@@ -314,7 +314,7 @@ impl Writer {
         );
         let body = Body::of(object, kind)?;
         let answer = self.send(Method::POST, &url, JSON, body.text).await;
-        answer.map(drop).map_err(Failure::into_error)
+        answer.map(drop).map_err(ExchangeFailure::into_error)
     }
 
     /// Replaces an object of any kind that was read before.
@@ -398,7 +398,7 @@ impl Writer {
         let path = format!("{url}?{query}");
         let body = escaped(&body.to_string());
         let answer = self.send(Method::PATCH, &path, APPLY, body).await;
-        decode(&answer.map_err(Failure::into_error)?)
+        decode(&answer.map_err(ExchangeFailure::into_error)?)
     }
 
     /// Sends a JSON patch. Its first operation should test the state on which the others depend.
@@ -461,7 +461,7 @@ impl Writer {
             serde_json::to_string(patch).map_err(|error| ApiError::Rejected(error.to_string()))?;
         let answer = self.send(Method::PATCH, &path, JSON_PATCH, body).await;
         let text = answer.map_err(|failure| match failure {
-            Failure::Refused(status, _) if does_not_fit(&status) => {
+            ExchangeFailure::Refused(status, _) if does_not_fit(&status) => {
                 ApiError::Conflict("the patch does not match the current object".to_owned())
             }
             other => other.into_error(),

@@ -39,7 +39,7 @@ pub(crate) struct Request {
 
 /// Where an object is, and who it belongs to.
 #[derive(Clone, Copy)]
-pub(crate) struct Target<'a> {
+pub(crate) struct ObjectAddress<'a> {
     pub kind: &'a ApiResource,
     pub id: &'a ManifestId,
     /// The name under which failures are remembered.
@@ -66,7 +66,7 @@ impl Live {
 }
 
 /// What happened to an object.
-pub(crate) enum Step {
+pub(crate) enum ObjectChange {
     /// The object is up to date.
     Kept(Arc<DynamicObject>),
     /// The object is being deleted, and can be created afterwards.
@@ -106,7 +106,10 @@ impl ObjectWriter {
     }
 
     /// Reads an object from the server.
-    pub async fn read(&self, Target { kind, id, .. }: Target<'_>) -> Result<Live, ApiError> {
+    pub async fn read(
+        &self,
+        ObjectAddress { kind, id, .. }: ObjectAddress<'_>,
+    ) -> Result<Live, ApiError> {
         let found = self
             .writer
             .get_dyn(kind, id.namespace.as_deref(), &id.name)
@@ -117,13 +120,13 @@ impl ObjectWriter {
     /// Takes the next step. A cached object that needs nothing costs no request.
     ///
     /// # Errors
-    /// The object can't be read. A failed write is a part of [`Step::Sent`].
+    /// The object can't be read. A failed write is a part of [`ObjectChange::Sent`].
     pub async fn apply(
         &self,
-        target: Target<'_>,
+        target: ObjectAddress<'_>,
         desired: &dyn Desired,
         mut live: Live,
-    ) -> Result<Step, ApiError> {
+    ) -> Result<ObjectChange, ApiError> {
         let need_of = |live: &Live| desired.need(live.object().map(Arc::as_ref));
         let mut need = need_of(&live);
         let acts = matches!(need, Need::Change { .. } | Need::Again | Need::Refused(_));
@@ -133,22 +136,22 @@ impl ObjectWriter {
         }
         let before = live.object().cloned();
         let reverts = match (&need, &before) {
-            (Need::Refused(why), _) => return Ok(Step::Refused(why.clone())),
-            (Need::Wait, _) => return Ok(Step::Terminating),
+            (Need::Refused(why), _) => return Ok(ObjectChange::Refused(why.clone())),
+            (Need::Wait, _) => return Ok(ObjectChange::Terminating),
             (_, None) | (Need::Create, _) => desired.was_deleted(),
-            (Need::Nothing, Some(live)) => return Ok(Step::Kept(Arc::clone(live))),
-            (Need::Delete, _) => return Ok(Step::Recreate),
+            (Need::Nothing, Some(live)) => return Ok(ObjectChange::Kept(Arc::clone(live))),
+            (Need::Delete, _) => return Ok(ObjectChange::Recreate),
             (Need::Again, _) => false,
             (Need::Change { put_back }, _) => *put_back,
         };
         if reverts
             && let Some((left, _)) = self.memory.revert_backoff(target.id, clock::monotonic())
         {
-            return Ok(Step::Backoff(left));
+            return Ok(ObjectChange::Backoff(left));
         }
         let request = match desired.request(before.as_deref()) {
             Ok(request) => request,
-            Err(why) => return Ok(Step::Refused(why)),
+            Err(why) => return Ok(ObjectChange::Refused(why)),
         };
         let answer = self
             .send(target, desired, &request, before.as_deref())
@@ -159,7 +162,7 @@ impl ObjectWriter {
             self.memory
                 .applied(target.owner, target.id, state_of(after), reverted, now);
         }
-        Ok(Step::Sent(Box::new(Sent {
+        Ok(ObjectChange::Sent(Box::new(Sent {
             need,
             before,
             answer,
@@ -168,7 +171,7 @@ impl ObjectWriter {
 
     async fn send(
         &self,
-        Target { kind, id, .. }: Target<'_>,
+        ObjectAddress { kind, id, .. }: ObjectAddress<'_>,
         desired: &dyn Desired,
         Request { object, migration }: &Request,
         live: Option<&DynamicObject>,

@@ -23,7 +23,7 @@ use windlass_member::ownership;
 
 pub use self::watches::{OwnedKind, OwnedWatches, Selector};
 use crate::decision::Need;
-use crate::object::{Desired, Live, ObjectWriter, Request, Step, Target};
+use crate::object::{Desired, Live, ObjectAddress, ObjectChange, ObjectWriter, Request};
 
 /// The name under which mutations by the cluster are remembered.
 const MUTATED: &str = "mutated";
@@ -139,7 +139,7 @@ impl OwnedObjects {
 
     async fn apply_one(&self, one: &dyn OwnedObject) -> Result<(), Obstacle> {
         let (kind, id) = (&one.kind(), &one.manifest().id);
-        let target = Target {
+        let target = ObjectAddress {
             kind,
             id,
             owner: MUTATED,
@@ -164,7 +164,7 @@ impl OwnedObjects {
 
     async fn step(
         &self,
-        target: Target<'_>,
+        target: ObjectAddress<'_>,
         one: &dyn OwnedObject,
         live: Live,
     ) -> Result<(), Obstacle> {
@@ -180,18 +180,18 @@ impl OwnedObjects {
         };
         let step = self.objects.apply(target, &desired, live).await;
         let sent = match step.map_err(Obstacle::Failed)? {
-            Step::Kept(_) => return Ok(()),
-            Step::Terminating => return Err(Obstacle::Terminating),
-            Step::Refused(why) => return Err(Obstacle::Refused(why)),
-            Step::Backoff(left) => return Err(Obstacle::Backoff(left)),
-            Step::Recreate => {
+            ObjectChange::Kept(_) => return Ok(()),
+            ObjectChange::Terminating => return Err(Obstacle::Terminating),
+            ObjectChange::Refused(why) => return Err(Obstacle::Refused(why)),
+            ObjectChange::Backoff(left) => return Err(Obstacle::Backoff(left)),
+            ObjectChange::Recreate => {
                 let why = format!(
                     "{} can't be changed: delete it, and the operator recreates it",
                     target.id
                 );
                 return Err(Obstacle::Refused(why));
             }
-            Step::Sent(sent) => sent,
+            ObjectChange::Sent(sent) => sent,
         };
         let after = sent.answer.map_err(|refusal| {
             Obstacle::Failed(match refusal {

@@ -12,7 +12,7 @@ const BOUNDARIES: [&str; 5] = ["<tr", "</tbody", "<li", "<section", "<pre"];
 /// One instruction for building the next version of a page.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
-pub enum Step<'a> {
+pub enum Instruction<'a> {
     /// Reuses the previous version's parts in this half-open range of indexes.
     Keep(usize, usize),
     New(&'a str),
@@ -24,7 +24,7 @@ pub struct Sent(Vec<u64>);
 
 impl Sent {
     /// Returns the steps that build this version of the page. `None` if the browser already has it.
-    pub fn update<'a>(&mut self, html: &'a str) -> Option<Vec<Step<'a>>> {
+    pub fn update<'a>(&mut self, html: &'a str) -> Option<Vec<Instruction<'a>>> {
         let parts = parts(html);
         let hashes: Vec<u64> = parts.iter().map(hash).collect();
         if hashes == self.0 {
@@ -34,9 +34,9 @@ impl Sent {
         let mut steps = Vec::new();
         for (part, hash) in parts.into_iter().zip(&hashes) {
             match (steps.last_mut(), known.get(hash)) {
-                (Some(Step::Keep(_, end)), _) if self.0.get(*end) == Some(hash) => *end += 1,
-                (_, Some(at)) => steps.push(Step::Keep(*at, at + 1)),
-                (_, None) => steps.push(Step::New(part)),
+                (Some(Instruction::Keep(_, end)), _) if self.0.get(*end) == Some(hash) => *end += 1,
+                (_, Some(at)) => steps.push(Instruction::Keep(*at, at + 1)),
+                (_, None) => steps.push(Instruction::New(part)),
             }
         }
         self.0 = hashes;
@@ -92,8 +92,8 @@ mod tests {
             for html in versions.into_iter().map(table) {
                 if let Some(steps) = sent.update(&html) {
                     browser = steps.into_iter().flat_map(|step| match step {
-                        Step::Keep(from, to) => browser[from..to].to_vec(),
-                        Step::New(part) => vec![part.to_owned()],
+                        Instruction::Keep(from, to) => browser[from..to].to_vec(),
+                        Instruction::New(part) => vec![part.to_owned()],
                     }).collect();
                 }
                 prop_assert_eq!(browser.concat(), html);

@@ -116,13 +116,13 @@ impl<K: Watched> Collection for &(dyn Fn(Client) -> Api<K> + Sync) {
 
 /// The URL and selector of a feed. All users who can list it get the same answer from the API server.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Source {
+pub struct FeedSource {
     pub url: String,
     /// The watch's field selector, if any.
     pub fields: Option<String>,
 }
 
-impl Source {
+impl FeedSource {
     /// The plural of the kind.
     pub fn resource(&self) -> String {
         self.url.rsplit('/').next().unwrap_or_default().to_owned()
@@ -145,7 +145,7 @@ struct Feed {
 }
 
 pub struct Feeds {
-    running: Mutex<HashMap<Source, Feed>>,
+    running: Mutex<HashMap<FeedSource, Feed>>,
     versions: AtomicU64,
     began: Instant,
 }
@@ -161,7 +161,7 @@ impl Feeds {
     }
 
     /// Whether a feed exists, and its watch works.
-    pub fn works(&self, source: &Source) -> bool {
+    pub fn works(&self, source: &FeedSource) -> bool {
         let running = self.running.lock();
         let cache = running.get(source).map(|feed| &feed.cache);
         cache.is_some_and(|cache| cache.is_synced() && cache.failure().is_none())
@@ -170,7 +170,7 @@ impl Feeds {
     /// Subscribes to a feed, and starts the feed if necessary.
     pub fn subscribe(
         self: &Arc<Self>,
-        source: &Source,
+        source: &FeedSource,
         collection: &dyn Collection,
         viewer: &Viewer,
     ) -> Subscription {
@@ -190,7 +190,7 @@ impl Feeds {
         }
     }
 
-    fn start(self: &Arc<Self>, source: &Source, collection: &dyn Collection) -> Feed {
+    fn start(self: &Arc<Self>, source: &FeedSource, collection: &dyn Collection) -> Feed {
         let (clients, subscribers) = watch::channel(Vec::new());
         let service = tower::service_fn(move |request| send(request, subscribers.clone()));
         let changed = Arc::new(Notify::new());
@@ -217,7 +217,7 @@ impl Feeds {
 
     async fn run(
         self: Arc<Self>,
-        source: Source,
+        source: FeedSource,
         cache: Arc<dyn AnyCache>,
         changed: Arc<Notify>,
         version: watch::Sender<u64>,
@@ -248,7 +248,7 @@ impl Feeds {
     }
 
     /// Removes the feed once no page uses it.
-    async fn abandoned(&self, source: &Source, version: &watch::Sender<u64>) {
+    async fn abandoned(&self, source: &FeedSource, version: &watch::Sender<u64>) {
         loop {
             version.closed().await;
             let clients = self

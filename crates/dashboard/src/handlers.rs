@@ -19,7 +19,7 @@ use windlass_hub::ApiFilter;
 
 use crate::guard::{self, Refusal};
 use crate::html::layout::{ASSETS, Frame, User};
-use crate::html::{Content, forms, preview, problem};
+use crate::html::{PageContent, forms, preview, problem};
 use crate::live::{Renderer, signed_out};
 use crate::model::notice::Problem;
 use crate::route::{Action, Fields, Page, Route};
@@ -164,7 +164,7 @@ impl Visit {
     }
 
     /// Builds the response for a page. If `version` is set, the page receives live updates.
-    fn answer(&self, content: &Content, version: Option<u64>) -> Response {
+    fn answer(&self, content: &PageContent, version: Option<u64>) -> Response {
         let can_sign_out = self.viewer.credentials == Credentials::Cookie;
         let frame = Frame {
             route: Some(&self.route),
@@ -177,7 +177,7 @@ impl Visit {
         respond(&frame, content)
     }
 
-    fn answer_or_explain(&self, content: Result<Content, Problem>) -> Response {
+    fn answer_or_explain(&self, content: Result<PageContent, Problem>) -> Response {
         let content = content.unwrap_or_else(|problem| problem::page(&self.route, &problem));
         self.answer(&content, None)
     }
@@ -190,11 +190,11 @@ const fn rejected(credentials: Credentials) -> &'static str {
     }
 }
 
-fn anonymous(content: &Content) -> Response {
+fn anonymous(content: &PageContent) -> Response {
     respond(&Frame::default(), content)
 }
 
-fn respond(frame: &Frame<'_>, content: &Content) -> Response {
+fn respond(frame: &Frame<'_>, content: &PageContent) -> Response {
     let page = frame.around(content, clock::precise_now());
     (content.status, Html(page.0)).into_response()
 }
@@ -300,7 +300,7 @@ async fn act(
     Ok(run)
 }
 
-async fn preview(app: &App, visit: &Visit, body: Body) -> Result<Content, Problem> {
+async fn preview(app: &App, visit: &Visit, body: Body) -> Result<PageContent, Problem> {
     let viewer = &visit.viewer;
     let fields = form(body, LARGEST_MANIFEST, &viewer.form_token).await?;
     let manifest = fields.get("manifest").trim_start_matches('\u{feff}');

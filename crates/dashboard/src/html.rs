@@ -18,7 +18,7 @@ use maud::Markup;
 
 /// The content of a page's `main` element.
 #[derive(Clone)]
-pub struct Content {
+pub struct PageContent {
     pub status: StatusCode,
     title: String,
     pub body: Markup,
@@ -33,7 +33,7 @@ pub enum Lifetime {
     UntilRetried,
 }
 
-impl Content {
+impl PageContent {
     fn new(title: impl Into<String>, body: Markup) -> Self {
         Self {
             status: StatusCode::OK,

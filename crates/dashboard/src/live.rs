@@ -17,7 +17,7 @@ use windlass_hub::ApiFilter;
 
 use crate::delta::{Sent, hash};
 use crate::feed::Feeds;
-use crate::html::{Content, Lifetime, problem};
+use crate::html::{Lifetime, PageContent, problem};
 use crate::model::notice::Problem;
 use crate::pages::{self, Draw};
 use crate::reader::Reader;
@@ -39,7 +39,7 @@ const MAX_RETRIES: u32 = 5;
 /// The version number of a page whose request has failed. It makes the page's stream render the page again.
 const OUTDATED: u64 = 0;
 
-type Drawing = Arc<OnceCell<Content>>;
+type Drawing = Arc<OnceCell<PageContent>>;
 
 pub struct Renderer {
     pub filter: ApiFilter,
@@ -71,7 +71,7 @@ impl Renderer {
     }
 
     /// Renders a page, and returns it with its version.
-    pub async fn page(&self, route: &Route, viewer: Arc<Viewer>) -> (Content, u64) {
+    pub async fn page(&self, route: &Route, viewer: Arc<Viewer>) -> (PageContent, u64) {
         let mut reader = Reader::new(Arc::clone(&self.feeds), viewer);
         let read = self.read(route, &mut reader).await;
         let version = read.version;
@@ -140,7 +140,7 @@ impl Renderer {
         }
     }
 
-    async fn draw(&self, route: &Route, read: Read, reader: &Reader) -> Content {
+    async fn draw(&self, route: &Route, read: Read, reader: &Reader) -> PageContent {
         let content = match read.draw {
             Ok(Draw::Shared(draw)) => Ok(self.shared(read.version, draw).await),
             Ok(Draw::Private(_, draw)) => self.job(draw).await,
@@ -150,7 +150,11 @@ impl Renderer {
         problem::with_notices(reader.notices(), content)
     }
 
-    async fn shared(&self, version: u64, draw: Box<dyn FnOnce() -> Content + Send>) -> Content {
+    async fn shared(
+        &self,
+        version: u64,
+        draw: Box<dyn FnOnce() -> PageContent + Send>,
+    ) -> PageContent {
         let drawing = {
             let mut recent = self.recent.lock();
             let known = recent.iter().find(|(known, _)| *known == version);
@@ -236,7 +240,7 @@ impl OpenPage {
         }
     }
 
-    async fn draw(&mut self, read: Read) -> Content {
+    async fn draw(&mut self, read: Read) -> PageContent {
         let (began, version) = (clock::monotonic(), read.version);
         let content = self.renderer.draw(&self.route, read, &self.reader).await;
         let now = clock::monotonic();

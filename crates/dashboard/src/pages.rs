@@ -26,7 +26,7 @@ use windlass_views::run::may_have_checks;
 use crate::delta::hash;
 use crate::feed::{BY_PARENT, Watched};
 use crate::fetch::{self, Delivery};
-use crate::html::{self, Content};
+use crate::html::{self, PageContent};
 use crate::model::notice::Problem;
 use crate::model::placement::{ClusterContext, Placed, unhealthy};
 use crate::model::{addons, events, fleet, object, run, scheduling, versions};
@@ -36,12 +36,12 @@ use crate::route::{Page, Route, Tab};
 /// How to draw a page.
 pub enum Draw {
     /// The page depends only on feeds, so viewers with the same feeds share it.
-    Shared(Box<dyn FnOnce() -> Content + Send>),
+    Shared(Box<dyn FnOnce() -> PageContent + Send>),
     /// The page sends requests with the viewer's credentials. They are repeated only when this version number changes.
-    Private(u64, BoxFuture<'static, Result<Content, Problem>>),
+    Private(u64, BoxFuture<'static, Result<PageContent, Problem>>),
 }
 
-fn shared(draw: impl FnOnce() -> Content + Send + 'static) -> Result<Draw, Problem> {
+fn shared(draw: impl FnOnce() -> PageContent + Send + 'static) -> Result<Draw, Problem> {
     Ok(Draw::Shared(Box::new(draw)))
 }
 
@@ -346,7 +346,7 @@ async fn draw_objects(
     delivery: Delivery,
     id: Option<ManifestId>,
     route: Route,
-) -> Result<Content, Problem> {
+) -> Result<PageContent, Problem> {
     let (index, manifests) = delivery.desired().await?;
     let (binding, cluster) = (&delivery.binding, delivery.cluster.as_deref().ok());
     let place = object::DeployedVersion::of(&delivery.placement, binding, cluster, index);

@@ -25,7 +25,7 @@ use windlass_hub::FIELD_MANAGER;
 use windlass_hub::caches::scoped::{Scoped, api_in};
 
 use crate::delta::hash;
-use crate::feed::{AnyCache, BY_PARENT, Collection, Feeds, Source, Subscription, Watched};
+use crate::feed::{AnyCache, BY_PARENT, Collection, FeedSource, Feeds, Subscription, Watched};
 use crate::model::notice::{Notice, Problem, cause};
 use crate::viewer::{Credentials, Viewer};
 
@@ -49,7 +49,7 @@ type ApiFor<'a, K> = &'a (dyn Fn(Client) -> Api<K> + Sync);
 pub struct Reader {
     pub viewer: Arc<Viewer>,
     feeds: Arc<Feeds>,
-    checks: HashMap<Source, Check>,
+    checks: HashMap<FeedSource, Check>,
     pass: Pass,
 }
 
@@ -248,9 +248,9 @@ impl Reader {
         }
     }
 
-    fn source(&self, collection: &dyn Collection, fields: Option<String>) -> Source {
+    fn source(&self, collection: &dyn Collection, fields: Option<String>) -> FeedSource {
         let url = collection.url(self.viewer.client.clone());
-        Source { url, fields }
+        FeedSource { url, fields }
     }
 
     async fn watch<K: Watched>(
@@ -267,7 +267,7 @@ impl Reader {
 
     async fn watch_any(
         &mut self,
-        source: &Source,
+        source: &FeedSource,
         collection: &dyn Collection,
     ) -> Result<Arc<dyn AnyCache>, Problem> {
         let resource = source.resource();
@@ -297,7 +297,7 @@ impl Reader {
 
     async fn check(
         &self,
-        source: &Source,
+        source: &FeedSource,
         collection: &dyn Collection,
         previous: Option<Check>,
     ) -> Check {
@@ -393,7 +393,7 @@ impl Check {
 }
 
 /// The cheapest request that needs the same permission as the feed's list.
-async fn list_one(client: &Client, source: &Source) -> Result<(), ApiError> {
+async fn list_one(client: &Client, source: &FeedSource) -> Result<(), ApiError> {
     let params = ListParams {
         field_selector: source.fields.clone(),
         ..ListParams::default().limit(1)

@@ -14,7 +14,7 @@ use crate::cost::{Budget, Fault, as_optional};
 use crate::functions::{self, key_of, optional};
 use crate::tree::{Access, Loop, Node};
 
-type Outcome<T = Value> = Result<T, Fault>;
+type Evaluated<T = Value> = Result<T, Fault>;
 
 /// The evaluation of a rule for one object.
 pub(crate) struct Evaluation<'a> {
@@ -37,14 +37,14 @@ impl<'a> Evaluation<'a> {
         }
     }
 
-    pub fn is_true(&mut self, node: &'a Node) -> Outcome<bool> {
+    pub fn is_true(&mut self, node: &'a Node) -> Evaluated<bool> {
         match self.value(node)? {
             Value::Bool(value) => Ok(value),
             _ => Err(Fault::NotBoolean),
         }
     }
 
-    fn value(&mut self, node: &'a Node) -> Outcome {
+    fn value(&mut self, node: &'a Node) -> Evaluated {
         self.budget.spend(1)?;
         match node {
             Node::Literal(value) => Ok(value.clone()),
@@ -69,13 +69,13 @@ impl<'a> Evaluation<'a> {
             },
             Node::Call(name, args) => {
                 let args = args.iter().map(|arg| self.value(arg));
-                let args = args.collect::<Outcome<Vec<_>>>()?;
+                let args = args.collect::<Evaluated<Vec<_>>>()?;
                 functions::call(name, &args, &mut self.budget)
             }
         }
     }
 
-    fn root(&mut self, name: &'a str) -> Outcome {
+    fn root(&mut self, name: &'a str) -> Evaluated {
         if let Some(known) = self.roots.get(name) {
             return Ok(known.clone());
         }
@@ -94,7 +94,7 @@ impl<'a> Evaluation<'a> {
         Ok(value)
     }
 
-    fn get(&mut self, node: &Node, [container, key]: &'a [Node; 2], access: Access) -> Outcome {
+    fn get(&mut self, node: &Node, [container, key]: &'a [Node; 2], access: Access) -> Evaluated {
         let (container, key) = (self.value(container)?, self.value(key)?);
         self.budget.read(&key)?;
         // After one optional step, the rest of a path is optional, too.
@@ -120,7 +120,7 @@ impl<'a> Evaluation<'a> {
         }
     }
 
-    fn fallback(&mut self, [first, second]: &'a [Node; 2], unwraps: bool) -> Outcome {
+    fn fallback(&mut self, [first, second]: &'a [Node; 2], unwraps: bool) -> Evaluated {
         let first = self.value(first)?;
         match as_optional(&first) {
             Some(Some(value)) if unwraps => Ok(value.clone()),
@@ -131,7 +131,7 @@ impl<'a> Evaluation<'a> {
     }
 
     /// The value of an item of a list or a map; none if it is optional and absent.
-    fn item(&mut self, node: &'a Node, is_optional: bool) -> Outcome<Option<Value>> {
+    fn item(&mut self, node: &'a Node, is_optional: bool) -> Evaluated<Option<Value>> {
         let value = self.value(node)?;
         match is_optional {
             true => Ok(as_optional(&value).ok_or(Fault::Arguments("?"))?.cloned()),
@@ -139,7 +139,7 @@ impl<'a> Evaluation<'a> {
         }
     }
 
-    fn list(&mut self, items: &'a [(Node, bool)]) -> Outcome {
+    fn list(&mut self, items: &'a [(Node, bool)]) -> Evaluated {
         let mut list = Vec::new();
         for (item, is_optional) in items {
             list.extend(self.item(item, *is_optional)?);
@@ -147,7 +147,7 @@ impl<'a> Evaluation<'a> {
         Ok(Value::List(Arc::new(list)))
     }
 
-    fn map(&mut self, entries: &'a [(Node, Node, bool)]) -> Outcome {
+    fn map(&mut self, entries: &'a [(Node, Node, bool)]) -> Evaluated {
         let mut map = HashMap::new();
         for (key, value, is_optional) in entries {
             let key = key_of(&self.value(key)?).ok_or(Fault::Arguments("a map's key"))?;
@@ -158,7 +158,7 @@ impl<'a> Evaluation<'a> {
     }
 
     /// The items that a macro visits. Keys are sorted, so that the same object always has the same result.
-    fn range(&mut self, node: &'a Node, kind: Loop) -> Outcome<Arc<Vec<Value>>> {
+    fn range(&mut self, node: &'a Node, kind: Loop) -> Evaluated<Arc<Vec<Value>>> {
         let wrong = Err(Fault::Arguments("a macro"));
         match (self.value(node)?, kind) {
             (range, Loop::OptMap | Loop::OptFlatMap) => as_optional(&range)
@@ -176,7 +176,7 @@ impl<'a> Evaluation<'a> {
         }
     }
 
-    fn run_loop(&mut self, [range, body]: &'a [Node; 2], kind: Loop) -> Outcome {
+    fn run_loop(&mut self, [range, body]: &'a [Node; 2], kind: Loop) -> Evaluated {
         let items = self.range(range, kind)?;
         let mut results = items.iter().map(|item| {
             self.variables.push(item.clone());
@@ -184,7 +184,7 @@ impl<'a> Evaluation<'a> {
             self.variables.pop();
             result
         });
-        let boolean = |result: Outcome| match result? {
+        let boolean = |result: Evaluated| match result? {
             Value::Bool(value) => Ok(value),
             _ => Err(Fault::NotBoolean),
         };
@@ -192,7 +192,7 @@ impl<'a> Evaluation<'a> {
             Loop::All | Loop::Exists => decide(kind == Loop::Exists, results.map(boolean)),
             Loop::ExistsOne => {
                 let ones = results.map(|result| boolean(result).map(i64::from));
-                ones.sum::<Outcome<i64>>().map(|sum| (sum == 1).into())
+                ones.sum::<Evaluated<i64>>().map(|sum| (sum == 1).into())
             }
             Loop::Concat => {
                 let mut all = Vec::new();
@@ -211,7 +211,7 @@ impl<'a> Evaluation<'a> {
 
 /// Combines the operands of `||` (`decisive` is true) or `&&`. In CEL, a decisive operand hides the errors of the
 /// others. Among errors, a missing field counts least, because a rule may go on after it.
-fn decide(decisive: bool, operands: impl Iterator<Item = Outcome<bool>>) -> Outcome {
+fn decide(decisive: bool, operands: impl Iterator<Item = Evaluated<bool>>) -> Evaluated {
     let mut fault = None;
     for operand in operands {
         match (operand, &fault) {

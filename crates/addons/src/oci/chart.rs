@@ -26,7 +26,7 @@ pub struct Found {
     pub cause: Option<Failure>,
 }
 
-enum Seen {
+enum TagLookup {
     /// The tag was deleted after the tags were listed.
     Gone,
     /// The tag points to a chart with a different version.
@@ -69,8 +69,8 @@ impl Pass<'_> {
             let tag = tag.clone();
             async move {
                 let mut seen = self.inspect(repository, &tag, recorded, watched).await?;
-                if is_used && matches!(seen, Seen::Alias) {
-                    seen = Seen::Entry(bare(tag.clone()));
+                if is_used && matches!(seen, TagLookup::Alias) {
+                    seen = TagLookup::Entry(bare(tag.clone()));
                 }
                 Ok::<_, Failure>((tag, seen))
             }
@@ -82,7 +82,7 @@ impl Pass<'_> {
             .try_collect()
             .await?;
         for (tag, seen) in seen {
-            if matches!(seen, Seen::Alias) {
+            if matches!(seen, TagLookup::Alias) {
                 found.skipped.add(&format!("{name} {}", tag.tag));
             }
             found.take(tag, seen, known);
@@ -163,7 +163,7 @@ impl Pass<'_> {
         tag: &Tag,
         recorded: Option<&ChartVersion>,
         watched: bool,
-    ) -> Result<Seen, Failure> {
+    ) -> Result<TagLookup, Failure> {
         let settled = recorded.filter(|version| {
             version.digest.is_some()
                 && matches!(
@@ -178,7 +178,7 @@ impl Pass<'_> {
             return self.resolve(repository, tag).await;
         };
         let same = || {
-            Seen::Entry(Entry {
+            TagLookup::Entry(Entry {
                 version: version.clone(),
                 description: None,
             })
@@ -194,7 +194,7 @@ impl Pass<'_> {
             (200, Some(digest)) if version.digest.as_deref() == Some(digest) => Ok(same()),
             // The tag has moved, or the registry doesn't support HEAD or sends no digest.
             (200 | 405, _) => self.resolve(repository, tag).await,
-            (404, _) => Ok(Seen::Gone),
+            (404, _) => Ok(TagLookup::Gone),
             _ => {
                 // Keep the known data, because nothing shows that it has changed.
                 unless_unauthorized(self.refusal(repository, answer).await).map(|_| same())
@@ -203,9 +203,9 @@ impl Pass<'_> {
     }
 
     /// Fetches only a tag's digest, which doesn't count as a pull.
-    async fn named(&self, repository: &Repository<'_>, tag: &Tag) -> Result<Seen, Failure> {
+    async fn named(&self, repository: &Repository<'_>, tag: &Tag) -> Result<TagLookup, Failure> {
         if !self.may_inspect() {
-            return Ok(Seen::Pending(None));
+            return Ok(TagLookup::Pending(None));
         }
         let answer = match self.manifest(repository, Method::HEAD, &tag.tag).await {
             Ok(answer) => answer,
@@ -215,27 +215,27 @@ impl Pass<'_> {
             (200, Some(digest)) => {
                 let mut entry = bare(tag.clone());
                 entry.version.digest = Some(digest.to_owned());
-                Ok(Seen::Entry(entry))
+                Ok(TagLookup::Entry(entry))
             }
             (200 | 405, _) => self.resolve(repository, tag).await,
-            (404, _) => Ok(Seen::Gone),
+            (404, _) => Ok(TagLookup::Gone),
             _ => postponed(self.refusal(repository, answer).await),
         }
     }
 
     /// Fetches a tag's manifest and Chart.yaml, if the limits allow it.
-    async fn resolve(&self, repository: &Repository<'_>, tag: &Tag) -> Result<Seen, Failure> {
+    async fn resolve(&self, repository: &Repository<'_>, tag: &Tag) -> Result<TagLookup, Failure> {
         if !self.may_inspect() {
-            return Ok(Seen::Pending(None));
+            return Ok(TagLookup::Pending(None));
         }
         self.resolved(repository, tag).await.or_else(postponed)
     }
 
-    async fn resolved(&self, repository: &Repository<'_>, tag: &Tag) -> Result<Seen, Failure> {
+    async fn resolved(&self, repository: &Repository<'_>, tag: &Tag) -> Result<TagLookup, Failure> {
         let answer = self.manifest(repository, Method::GET, &tag.tag).await?;
         match answer.status() {
             200 => {}
-            404 => return Ok(Seen::Gone),
+            404 => return Ok(TagLookup::Gone),
             _ => return Err(self.refusal(repository, answer).await),
         }
         let most = self.limits.manifest_bytes;
@@ -249,13 +249,13 @@ impl Pass<'_> {
                 let metadata = self.metadata(repository, &manifest).await?;
                 let own = metadata.version.as_deref();
                 if own.is_some_and(|own| !tags::is_of(own, &tag.tag)) {
-                    return Ok(Seen::Alias);
+                    return Ok(TagLookup::Alias);
                 }
                 metadata.fill(&mut entry.version);
                 entry.description = metadata.description.or(manifest.description);
             }
         }
-        Ok(Seen::Entry(entry))
+        Ok(TagLookup::Entry(entry))
     }
 
     /// Fetches Chart.yaml. Returns empty metadata if it is too large or malformed.
@@ -296,17 +296,17 @@ impl Pass<'_> {
 }
 
 impl Found {
-    fn take(&mut self, tag: Tag, seen: Seen, known: &Known) {
+    fn take(&mut self, tag: Tag, seen: TagLookup, known: &Known) {
         match seen {
-            Seen::Gone | Seen::Alias => {}
-            Seen::Entry(mut entry) => {
+            TagLookup::Gone | TagLookup::Alias => {}
+            TagLookup::Entry(mut entry) => {
                 // Descriptions aren't stored per version, so fall back to the chart's previous description.
                 if entry.description.is_none() {
                     entry.description.clone_from(&known.description);
                 }
                 self.entries.push(entry);
             }
-            Seen::Pending(cause) => {
+            TagLookup::Pending(cause) => {
                 let mut entry = pending(tag);
                 entry.description.clone_from(&known.description);
                 self.entries.push(entry);
@@ -342,8 +342,8 @@ fn unless_unauthorized(failure: Failure) -> Result<Failure, Failure> {
     }
 }
 
-fn postponed(failure: Failure) -> Result<Seen, Failure> {
-    unless_unauthorized(failure).map(|failure| Seen::Pending(Some(failure)))
+fn postponed(failure: Failure) -> Result<TagLookup, Failure> {
+    unless_unauthorized(failure).map(|failure| TagLookup::Pending(Some(failure)))
 }
 
 fn named(mut failure: Failure, chart: &str) -> Failure {

@@ -3,13 +3,13 @@
 
 /// A group version, the minor version of Kubernetes that added the kinds, the one that removed them, and the kinds. The
 /// source is the Kubernetes API deprecation guide.
-type Row = (&'static str, u32, u32, &'static [&'static str]);
+type BuiltInKinds = (&'static str, u32, u32, &'static [&'static str]);
 
 const ALWAYS: u32 = 0;
 const STILL: u32 = u32::MAX;
 
 #[rustfmt::skip]
-const KINDS: &[Row] = &[
+const KINDS: &[BuiltInKinds] = &[
     ("v1", ALWAYS, STILL, &["Binding", "ConfigMap", "Endpoints", "Event", "LimitRange", "Namespace", "Node",
         "PersistentVolume", "PersistentVolumeClaim", "Pod", "PodTemplate", "ReplicationController", "ResourceQuota",
         "Secret", "Service", "ServiceAccount"]),

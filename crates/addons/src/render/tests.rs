@@ -76,8 +76,8 @@ fn helm_version_is_rechecked_after_failure_or_replacement() {
     let at = clock::monotonic();
     let file = (1, 2, 3, 4, 5);
     let error = RenderError::new(RenderFault::HelmNotUsable, "no answer");
-    let version = || Answer::Version("v3.16.0".to_owned());
-    let useless = || Answer::Unusable(error.clone(), at);
+    let version = || VersionAnswer::Version("v3.16.0".to_owned());
+    let useless = || VersionAnswer::Unusable(error.clone(), at);
     let second = Duration::from_secs(1);
     for (what, answer, path, file, later, holds) in [
         ("a version", version(), "/helm", file, 1000 * second, true),
@@ -94,7 +94,7 @@ fn helm_version_is_rechecked_after_failure_or_replacement() {
         ("a while ago", useless(), "/helm", file, 15 * second, false),
         ("mended", useless(), "/helm", (1, 3, 3, 4, 5), second, false),
     ] {
-        let known = Known {
+        let known = HelmVersionCheck {
             path: "/helm".into(),
             file: (1, 2, 3, 4, 5),
             answer,

@@ -114,12 +114,12 @@ fn basic(username: String, password: String) -> Result<Credentials, Failure> {
 #[derive(Deserialize)]
 struct Docker {
     #[serde(default)]
-    auths: BTreeMap<String, Entry>,
+    auths: BTreeMap<String, RegistryLogin>,
 }
 
 #[derive(Deserialize, Default)]
 #[serde(default)]
-struct Entry {
+struct RegistryLogin {
     auth: Option<String>,
     username: Option<String>,
     password: Option<String>,

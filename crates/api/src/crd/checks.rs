@@ -8,7 +8,7 @@ use super::rules::push;
 use crate::cel::{is_label_value, is_qualified_name};
 
 /// A rule: its schema path, expression and message.
-type Row = (&'static str, &'static str, &'static str);
+type CheckRule = (&'static str, &'static str, &'static str);
 
 const POLICY: &str = "/properties/spec/properties/policy";
 const CLUSTER_NAMES: &str = "/properties/spec/properties/policy/properties/clusterNames";
@@ -30,7 +30,7 @@ const QUANTITY: &str = r"^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[n
 const QUALIFIED: usize = 317;
 
 /// The CEL rules for both kinds of placement.
-const PLACEMENT: [Row; 17] = [
+const PLACEMENT: [CheckRule; 17] = [
     // The name becomes the value of a label.
     (
         "",
@@ -125,7 +125,7 @@ const PLACEMENT: [Row; 17] = [
     ),
 ];
 
-const MEMBER_CLUSTER: [Row; 3] = [
+const MEMBER_CLUSTER: [CheckRule; 3] = [
     (
         "/properties/spec/properties/taints/items",
         is_qualified_name!("self.key"),
@@ -145,7 +145,7 @@ const MEMBER_CLUSTER: [Row; 3] = [
 
 /// Adds the rules of a kind to its schema.
 pub fn add(kind: &str, schema: &mut Value) {
-    let rows: &[Row] = match kind {
+    let rows: &[CheckRule] = match kind {
         "ClusterResourcePlacement" | "ResourcePlacement" => {
             limit_placement(schema);
             &PLACEMENT

@@ -3,11 +3,11 @@
 use serde_json::{Value, json};
 
 /// A rule: its kind, schema path, expression and message.
-type Row = (&'static str, &'static str, &'static str, &'static str);
+type KindRule = (&'static str, &'static str, &'static str, &'static str);
 
 const NAMESPACE: &str = "x.group == '' && x.version == 'v1' && x.kind == 'Namespace'";
 
-const ROWS: [Row; 14] = [
+const ROWS: [KindRule; 14] = [
     // Windlass only: the Addon's placement is named `addon-NAME`.
     (
         "Addon",

@@ -9,16 +9,16 @@ use tokio::task::JoinHandle;
 use windlass_api::ObjectKey;
 
 use super::Unreadable;
-use super::object::{Kind, Object};
+use super::object::{Object, ObjectCodec};
 use super::slot::{Codec, Slot};
-use super::store::{Delta, ListOutcome, Listed, Source, Store, version_of};
+use super::store::{Delta, ListOutcome, Listed, ObjectOrigin, Store, version_of};
 use crate::error::ApiError;
 use crate::signal::{Flag, Signal};
 
 /// The state that the clones of a [`super::Cache`] share with its watch task.
-pub(super) struct Content {
+pub(super) struct SharedStore {
     name: &'static str,
-    pub(super) kind: Arc<dyn Kind>,
+    pub(super) kind: Arc<dyn ObjectCodec>,
     pub(super) store: RwLock<Store>,
     /// Locked during a change and its report, so that reports are in order.
     order: Mutex<()>,
@@ -29,10 +29,10 @@ pub(super) struct Content {
     pub(super) task: Mutex<Option<JoinHandle<()>>>,
 }
 
-impl Content {
+impl SharedStore {
     pub(super) fn new(
         name: &'static str,
-        kind: Arc<dyn Kind>,
+        kind: Arc<dyn ObjectCodec>,
         indexes: Vec<&'static str>,
         codec: Option<Codec>,
     ) -> Arc<Self> {
@@ -89,7 +89,7 @@ impl Content {
         }
     }
 
-    pub(super) fn put(&self, object: Arc<dyn Object>, source: Source) {
+    pub(super) fn put(&self, object: Arc<dyn Object>, source: ObjectOrigin) {
         self.change(|store| store.apply(object, source));
     }
 

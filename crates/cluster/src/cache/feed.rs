@@ -19,9 +19,9 @@ use std::time::Duration;
 use futures::{StreamExt, pin_mut};
 use windlass_api::ObjectKey;
 
-use super::content::Content;
+use super::content::SharedStore;
 use super::outage::Outage;
-use super::source::{Event, Failure, Sent, Source};
+use super::source::{Event, Sent, Source, SourceFailure};
 use super::store;
 use crate::clock::{self, Instant};
 use crate::error::ApiError;
@@ -57,12 +57,12 @@ enum End {
 }
 
 /// Starts the task that watches until the cache is stopped.
-pub(super) fn start(name: &'static str, cache: &Arc<Content>, source: Source) {
+pub(super) fn start(name: &'static str, cache: &Arc<SharedStore>, source: Source) {
     let task = clock::spawn(name, run(Arc::clone(cache), source));
     *cache.task.lock() = Some(task);
 }
 
-async fn run(cache: Arc<Content>, source: Source) {
+async fn run(cache: Arc<SharedStore>, source: Source) {
     let mut feed = Feed {
         source,
         cache,
@@ -80,7 +80,7 @@ async fn run(cache: Arc<Content>, source: Source) {
 
 struct Feed {
     source: Source,
-    cache: Arc<Content>,
+    cache: Arc<SharedStore>,
     outage: Outage,
     /// The duration of throttling. A server that returns 429 is not down, so this is separate from the outage.
     overload: Outage,
@@ -89,7 +89,7 @@ struct Feed {
 
 impl Feed {
     /// Replaces the content with a new list. Returns its version.
-    async fn list(&mut self) -> Result<String, Failure> {
+    async fn list(&mut self) -> Result<String, SourceFailure> {
         self.cache.begin_list();
         let (mut rows, mut unreadable) = (Vec::new(), Vec::new());
         let mut from = None;
@@ -184,7 +184,7 @@ impl Feed {
         let at = match event {
             Event::Put(Sent::Object(object)) => {
                 let at = object.metadata().resource_version.clone();
-                self.cache.put(object, store::Source::Watch);
+                self.cache.put(object, store::ObjectOrigin::Watch);
                 at
             }
             Event::Put(Sent::Unreadable(object)) => {
@@ -243,7 +243,7 @@ impl Feed {
     }
 }
 
-fn ended(failure: Failure) -> End {
+fn ended(failure: SourceFailure) -> End {
     match failure.expired {
         true => End::Stale(Some(failure.error)),
         false if failure.throttled => End::Throttled(failure.error),

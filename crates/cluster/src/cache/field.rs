@@ -1,7 +1,7 @@
 //! Finds the field of a JSON text that a decoder could not read.
 
 /// A step from the root to a field.
-enum Step<'a> {
+enum PathSegment<'a> {
     Field(&'a str),
     Item(usize),
 }
@@ -21,16 +21,16 @@ pub(super) fn unreadable(text: &str, error: &serde_json::Error) -> String {
             _ => 1,
         };
         match first {
-            b'{' => path.push(Step::Field("")),
-            b'[' => path.push(Step::Item(0)),
+            b'{' => path.push(PathSegment::Field("")),
+            b'[' => path.push(PathSegment::Item(0)),
             b'}' | b']' => drop(path.pop()),
             b',' => {
-                if let Some(Step::Item(index)) = path.last_mut() {
+                if let Some(PathSegment::Item(index)) = path.last_mut() {
                     *index += 1;
                 }
             }
             b'"' if is_key(&rest[length..]) => {
-                if let Some(Step::Field(name)) = path.last_mut() {
+                if let Some(PathSegment::Field(name)) = path.last_mut() {
                     *name = text.get(at + 1..at + length - 1).unwrap_or_default();
                 }
             }
@@ -56,14 +56,14 @@ fn is_key(rest: &[u8]) -> bool {
     rest.iter().find(|byte| !byte.is_ascii_whitespace()) == Some(&b':')
 }
 
-fn written(path: &[Step<'_>]) -> String {
+fn written(path: &[PathSegment<'_>]) -> String {
     let mut text = String::new();
     for step in path {
         match step {
-            Step::Field("") => {}
-            Step::Field(name) if text.is_empty() => text.push_str(name),
-            Step::Field(name) => text.extend([".", name]),
-            Step::Item(index) => text.push_str(&format!("[{index}]")),
+            PathSegment::Field("") => {}
+            PathSegment::Field(name) if text.is_empty() => text.push_str(name),
+            PathSegment::Field(name) => text.extend([".", name]),
+            PathSegment::Item(index) => text.push_str(&format!("[{index}]")),
         }
     }
     if text.is_empty() {

@@ -19,7 +19,7 @@ impl<K: Resource + Send + Sync + 'static> Object for K {
 }
 
 /// The operations of a cache that depend on the type of its objects.
-pub(super) trait Kind: Send + Sync {
+pub(super) trait ObjectCodec: Send + Sync {
     /// Decodes and trims an object.
     fn decode(&self, text: &str) -> serde_json::Result<Arc<dyn Object>>;
     /// The object's values for the index at that position.

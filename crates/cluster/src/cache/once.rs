@@ -6,7 +6,7 @@ use kube::runtime::watcher;
 use kube::{Api, Resource};
 use serde::de::DeserializeOwned;
 
-use super::object::{Kind, typed};
+use super::object::{ObjectCodec, typed};
 use super::source::{Sent, Source, describe_error};
 use super::{CacheOptions, Unreadable};
 use crate::error::ApiError;
@@ -111,7 +111,7 @@ fn source<K: Resource + Clone>(api: &Api<K>, label: Option<&str>) -> Source {
     Source::new(api.clone().into_client(), url, config, false)
 }
 
-async fn pages(source: &Source, kind: &dyn Kind) -> Result<Vec<Sent>, ApiError> {
+async fn pages(source: &Source, kind: &dyn ObjectCodec) -> Result<Vec<Sent>, ApiError> {
     let (mut all, mut from) = (Vec::new(), None);
     loop {
         let page = source.page(from, kind).await;

@@ -8,20 +8,20 @@ use kube::{Api, Resource};
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 
-use super::content::Content;
+use super::content::SharedStore;
 use super::{Cache, CacheOptions};
 
 #[derive(Clone)]
-struct Entry {
+struct NamedCache {
     name: String,
-    cache: Arc<Content>,
+    cache: Arc<SharedStore>,
     is_required: bool,
 }
 
 /// Caches that are awaited, reported and stopped together. Clones share the set.
 #[derive(Clone, Default)]
 pub struct CacheSet {
-    entries: Arc<Mutex<Vec<Entry>>>,
+    entries: Arc<Mutex<Vec<NamedCache>>>,
 }
 
 impl CacheSet {
@@ -58,9 +58,9 @@ impl CacheSet {
         self.push(name, cache.content, false);
     }
 
-    fn push(&self, name: &str, cache: Arc<Content>, is_required: bool) {
+    fn push(&self, name: &str, cache: Arc<SharedStore>, is_required: bool) {
         let name = name.to_owned();
-        self.entries.lock().push(Entry {
+        self.entries.lock().push(NamedCache {
             name,
             cache,
             is_required,
@@ -80,7 +80,7 @@ impl CacheSet {
     /// One line for each cache that lacks its first list, with the reason.
     #[must_use]
     pub fn unsynced(&self) -> Vec<String> {
-        let line = |entry: &Entry| match entry.cache.failure() {
+        let line = |entry: &NamedCache| match entry.cache.failure() {
             Some(error) => format!("{}: {error}", entry.name),
             None => format!("{}: not listed yet", entry.name),
         };

@@ -77,12 +77,12 @@ impl Codec {
 
 /// Identifies a state of an object.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) struct State<'a> {
+pub(super) struct Revision<'a> {
     pub(super) uid: Option<&'a str>,
     pub(super) resource_version: Option<&'a str>,
 }
 
-impl<'a> State<'a> {
+impl<'a> Revision<'a> {
     pub(super) fn of(metadata: &'a ObjectMeta) -> Self {
         Self {
             uid: metadata.uid.as_deref(),
@@ -120,7 +120,7 @@ impl Slot {
         indexed: Vec<(usize, Arc<str>)>,
         codec: Option<Arc<Codec>>,
     ) -> Arc<Self> {
-        let state = State::of(object.metadata());
+        let state = Revision::of(object.metadata());
         let slot = Arc::new(Self {
             uid: state.uid.map(Box::from),
             resource_version: state.resource_version.map(Box::from),
@@ -138,8 +138,8 @@ impl Slot {
         slot
     }
 
-    pub(super) fn state(&self) -> State<'_> {
-        State {
+    pub(super) fn state(&self) -> Revision<'_> {
+        Revision {
             uid: self.uid.as_deref(),
             resource_version: self.resource_version.as_deref(),
         }

@@ -15,7 +15,7 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use windlass_api::ObjectKey;
 
-use super::object::{Kind, Object};
+use super::object::{Object, ObjectCodec};
 use super::{Unreadable, field};
 use crate::error::{ApiError, chain};
 use crate::exchange::decode;
@@ -49,7 +49,7 @@ pub(super) enum Event {
 }
 
 /// Why a request failed.
-pub(super) struct Failure {
+pub(super) struct SourceFailure {
     pub(super) error: ApiError,
     /// Whether the server no longer has the requested version or page.
     pub(super) expired: bool,
@@ -57,7 +57,7 @@ pub(super) struct Failure {
     pub(super) throttled: bool,
 }
 
-impl Failure {
+impl SourceFailure {
     fn of_status(status: &Status) -> Self {
         Self {
             error: ApiError::from_status(status),
@@ -67,7 +67,7 @@ impl Failure {
     }
 }
 
-impl From<ApiError> for Failure {
+impl From<ApiError> for SourceFailure {
     fn from(error: ApiError) -> Self {
         Self {
             error,
@@ -77,7 +77,7 @@ impl From<ApiError> for Failure {
     }
 }
 
-impl From<kube::Error> for Failure {
+impl From<kube::Error> for SourceFailure {
     fn from(error: kube::Error) -> Self {
         match error {
             kube::Error::Api(status) => Self::of_status(&status),
@@ -137,8 +137,8 @@ impl Source {
     pub(super) async fn page(
         &self,
         from: Option<String>,
-        kind: &dyn Kind,
-    ) -> Result<Page, Failure> {
+        kind: &dyn ObjectCodec,
+    ) -> Result<Page, SourceFailure> {
         let params = ListParams {
             label_selector: self.config.label_selector.clone(),
             field_selector: self.config.field_selector.clone(),
@@ -159,7 +159,11 @@ impl Source {
     }
 
     /// The object with that name.
-    pub(super) async fn object(&self, name: &str, kind: &dyn Kind) -> Result<Sent, ApiError> {
+    pub(super) async fn object(
+        &self,
+        name: &str,
+        kind: &dyn ObjectCodec,
+    ) -> Result<Sent, ApiError> {
         let request = self.request.get(name, &GetParams::default());
         let request =
             request.map_err(|error| ApiError::from_kube(kube::Error::BuildRequest(error)))?;
@@ -168,7 +172,7 @@ impl Source {
     }
 
     /// The current version of the server, from a consistent list of one object's metadata.
-    pub(super) async fn version(&self) -> Result<Option<String>, Failure> {
+    pub(super) async fn version(&self) -> Result<Option<String>, SourceFailure> {
         let params = ListParams {
             // With a label selector, the server would have to search for a matching object. A selector for a name is
             // cheap, and some accounts can list only that name.
@@ -181,7 +185,7 @@ impl Source {
         Ok(list.metadata.resource_version)
     }
 
-    async fn list(&self, params: &ListParams, metadata: bool) -> Result<String, Failure> {
+    async fn list(&self, params: &ListParams, metadata: bool) -> Result<String, SourceFailure> {
         let request = if metadata {
             self.request.list_metadata(params)
         } else {
@@ -195,8 +199,8 @@ impl Source {
     pub(super) async fn watch(
         &self,
         from: &str,
-        kind: &Arc<dyn Kind>,
-    ) -> Result<impl Stream<Item = Result<Event, Failure>> + use<>, Failure> {
+        kind: &Arc<dyn ObjectCodec>,
+    ) -> Result<impl Stream<Item = Result<Event, SourceFailure>> + use<>, SourceFailure> {
         let params = WatchParams {
             label_selector: self.config.label_selector.clone(),
             field_selector: self.config.field_selector.clone(),
@@ -238,7 +242,7 @@ struct Line<'a> {
     object: &'a RawValue,
 }
 
-fn event(line: &str, kind: &dyn Kind, of: &What) -> Result<Event, Failure> {
+fn event(line: &str, kind: &dyn ObjectCodec, of: &What) -> Result<Event, SourceFailure> {
     if let Some(Ok(object)) = changed_object(line).map(|text| kind.decode(text)) {
         return Ok(Event::Put(Sent::Object(object)));
     }
@@ -251,7 +255,7 @@ fn event(line: &str, kind: &dyn Kind, of: &What) -> Result<Event, Failure> {
             let version = decode::<Bare>(object)?.metadata.resource_version;
             Ok(Event::Bookmark(version.unwrap_or_default()))
         }
-        _ => Err(Failure::of_status(&decode(object)?)),
+        _ => Err(SourceFailure::of_status(&decode(object)?)),
     }
 }
 
@@ -267,7 +271,7 @@ fn changed_object(line: &str) -> Option<&str> {
 }
 
 /// Decodes an object. This fails only if not even the object's identity can be read.
-fn read(text: &str, kind: &dyn Kind, of: &What) -> Result<Sent, ApiError> {
+fn read(text: &str, kind: &dyn ObjectCodec, of: &What) -> Result<Sent, ApiError> {
     let error = match kind.decode(text) {
         Ok(object) => return Ok(Sent::Object(object)),
         Err(error) => error,
@@ -327,7 +331,7 @@ mod tests {
 
     fn read<K>(text: &str, of: &What) -> Result<Sent, ApiError>
     where
-        CacheOptions<K>: Kind,
+        CacheOptions<K>: ObjectCodec,
     {
         super::read(text, &CacheOptions::<K>::default(), of)
     }

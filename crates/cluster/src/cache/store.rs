@@ -17,15 +17,15 @@ use kube::Resource;
 use windlass_api::ObjectKey;
 
 use super::Unreadable;
-use super::object::{Kind, Object};
-use super::slot::{Codec, Slot, State};
+use super::object::{Object, ObjectCodec};
+use super::slot::{Codec, Revision, Slot};
 
 /// Maximum number of remembered deleted objects.
 const MAX_TOMBSTONES: usize = 4096;
 
 /// The source of an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Source {
+pub(super) enum ObjectOrigin {
     /// The watch.
     Watch,
     /// The response to one of our writes.
@@ -54,8 +54,8 @@ pub(super) struct ListOutcome {
 
 /// The objects of a cache, with their indexes and tombstones.
 pub(super) struct Store {
-    objects: BTreeMap<Arc<ObjectKey>, Entry>,
-    kind: Arc<dyn Kind>,
+    objects: BTreeMap<Arc<ObjectKey>, StoredObject>,
+    kind: Arc<dyn ObjectCodec>,
     codec: Option<Arc<Codec>>,
     index_names: Vec<&'static str>,
     indexes: Vec<HashMap<Arc<str>, Keys>>,
@@ -104,7 +104,7 @@ impl Keys {
     }
 }
 
-struct Entry {
+struct StoredObject {
     object: Arc<Slot>,
     /// The epoch in which we added a write that the watch has not reported yet.
     pending: Option<u64>,
@@ -112,7 +112,7 @@ struct Entry {
 
 impl Store {
     pub(super) fn new(
-        kind: Arc<dyn Kind>,
+        kind: Arc<dyn ObjectCodec>,
         index_names: Vec<&'static str>,
         codec: Option<Codec>,
     ) -> Self {
@@ -194,7 +194,7 @@ impl Store {
     pub(super) fn has(&self, key: &ObjectKey, object: &dyn Object) -> bool {
         self.objects
             .get(key)
-            .is_some_and(|entry| entry.object.state() == State::of(object.metadata()))
+            .is_some_and(|entry| entry.object.state() == Revision::of(object.metadata()))
     }
 
     pub(super) fn unreadable(&self) -> Vec<Unreadable> {
@@ -232,16 +232,16 @@ impl Store {
     }
 
     /// Adds an object. None if that changes nothing.
-    pub(super) fn apply(&mut self, object: Arc<dyn Object>, source: Source) -> Option<Delta> {
+    pub(super) fn apply(&mut self, object: Arc<dyn Object>, source: ObjectOrigin) -> Option<Delta> {
         let key = ObjectKey::of_metadata(object.metadata());
-        let state = State::of(object.metadata());
-        if source == Source::Own && is_gone(&*object) {
+        let state = Revision::of(object.metadata());
+        if source == ObjectOrigin::Own && is_gone(&*object) {
             return self.remove(&key, state.uid, state.version());
         }
         if !self.tombstones.lets_through(state) {
             return None;
         }
-        let pending = (source == Source::Own).then_some(self.epoch);
+        let pending = (source == ObjectOrigin::Own).then_some(self.epoch);
         if let Some(noted) = self.unreadable.get(&key) {
             if state.version() <= version_of(&noted.metadata) {
                 return None;
@@ -252,7 +252,7 @@ impl Store {
         if let Some(entry) = self.objects.get_mut(&key)
             && !is_newer(entry.object.state(), state)
         {
-            if source == Source::Watch && entry.object.state() == state {
+            if source == ObjectOrigin::Watch && entry.object.state() == state {
                 entry.pending = None;
             }
             return None;
@@ -395,7 +395,7 @@ impl Store {
         }
         self.objects.insert(
             shared,
-            Entry {
+            StoredObject {
                 object: Arc::clone(&object),
                 pending,
             },
@@ -455,7 +455,7 @@ impl Tombstones {
         }
     }
 
-    fn lets_through(&mut self, object: State<'_>) -> bool {
+    fn lets_through(&mut self, object: Revision<'_>) -> bool {
         let Some((uid, tombstone)) = object.uid.and_then(|uid| self.by_uid.get_key_value(uid))
         else {
             return true;
@@ -470,7 +470,7 @@ impl Tombstones {
     }
 
     /// A list overrides what was recorded before it started.
-    fn lets_through_listed(&mut self, object: State<'_>, epoch: u64) -> bool {
+    fn lets_through_listed(&mut self, object: Revision<'_>, epoch: u64) -> bool {
         if let Some(uid) = object.uid
             && self
                 .by_uid
@@ -493,7 +493,7 @@ pub(super) fn version_of(metadata: &ObjectMeta) -> Option<u64> {
     metadata.resource_version.as_deref()?.parse().ok()
 }
 
-fn is_newer(old: State<'_>, new: State<'_>) -> bool {
+fn is_newer(old: Revision<'_>, new: Revision<'_>) -> bool {
     match (old.version(), new.version()) {
         (Some(old), Some(new)) => new > old,
         _ => old.resource_version != new.resource_version,

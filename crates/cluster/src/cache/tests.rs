@@ -7,7 +7,7 @@ use serde_json::json;
 impl Cache<ConfigMap> {
     fn watched(&self, object: ConfigMap) {
         self.content
-            .put(trimmed(object, None), store::Source::Watch);
+            .put(trimmed(object, None), store::ObjectOrigin::Watch);
     }
 
     fn watched_deletion(&self, object: &ConfigMap) {

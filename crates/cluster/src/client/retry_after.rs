@@ -12,9 +12,11 @@ use tower::BoxError;
 
 use crate::exchange::retry_after;
 
-type Answer = Response<Box<DynBody>>;
+type BoxedResponse = Response<Box<DynBody>>;
 
-pub(super) fn into_status(response: Answer) -> BoxFuture<'static, Result<Answer, BoxError>> {
+pub(super) fn into_status(
+    response: BoxedResponse,
+) -> BoxFuture<'static, Result<BoxedResponse, BoxError>> {
     async move {
         let code = response.status().as_u16();
         let hint = retry_after(response.headers()).filter(|_| code == 429 || code >= 500);

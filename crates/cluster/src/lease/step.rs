@@ -40,14 +40,14 @@ pub struct Contender {
 
 /// Identifies a state of the lease.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Record {
+struct LeaseRecord {
     holder: String,
     renewed: Option<Timestamp>,
     transitions: i32,
     version: String,
 }
 
-impl Record {
+impl LeaseRecord {
     fn of(lease: &Lease) -> Self {
         let spec = lease.spec.clone().unwrap_or_default();
         Self {
@@ -61,8 +61,8 @@ impl Record {
 
 /// A record, and since when it is known to be unchanged.
 #[derive(Clone, Debug)]
-struct Seen {
-    record: Record,
+struct UnchangedLease {
+    record: LeaseRecord,
     since: Instant,
     promised: Duration,
 }
@@ -76,7 +76,7 @@ pub struct LeaseState {
     /// When the lease was read; none if it may have changed since.
     observed_at: Option<Instant>,
     /// The last record. It is kept after the lease is deleted, because the holder may still be the leader.
-    seen: Option<Seen>,
+    seen: Option<UnchangedLease>,
     /// When our last successful write was sent.
     led: Option<Instant>,
     /// The renew time in our last successful write.
@@ -221,7 +221,7 @@ impl LeaseState {
     }
 
     fn see(&mut self, lease: &Lease, at: Instant) {
-        let record = Record::of(lease);
+        let record = LeaseRecord::of(lease);
         if self.seen.as_ref().is_some_and(|seen| seen.record == record) {
             return;
         }
@@ -232,7 +232,7 @@ impl LeaseState {
             .and_then(|seconds| u64::try_from(seconds).ok())
             .filter(|seconds| *seconds > 0)
             .map_or(self.contender.timing.lease(), Duration::from_secs);
-        self.seen = Some(Seen {
+        self.seen = Some(UnchangedLease {
             record,
             since: at,
             promised,

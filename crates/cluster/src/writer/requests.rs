@@ -11,12 +11,12 @@ use serde_json::Value;
 use super::body::Body;
 use super::{JSON, Propagation, Writer, settle, url};
 use crate::error::ApiError;
-use crate::exchange::{Failure, decode, exchange};
+use crate::exchange::{ExchangeFailure, decode, exchange};
 use crate::failpoint;
 
 /// The part of a response that every object has.
 #[derive(Deserialize)]
-struct Answer {
+struct ResponseMetadata {
     #[serde(rename = "metadata")]
     _metadata: IgnoredAny,
 }
@@ -55,7 +55,7 @@ impl Writer {
             .body(Vec::new())
             .map_err(|error| ApiError::Rejected(error.to_string()))?;
         let answer = exchange(&self.client, request, self.timeout).await;
-        answer.map_err(Failure::into_error)
+        answer.map_err(ExchangeFailure::into_error)
     }
 
     /// Reads an object; none if it does not exist.
@@ -78,14 +78,14 @@ impl Writer {
         path: &'a str,
         content_type: &'a str,
         body: String,
-    ) -> BoxFuture<'a, Result<String, Failure>> {
+    ) -> BoxFuture<'a, Result<String, ExchangeFailure>> {
         Box::pin(async move {
             let request = Request::builder()
                 .method(method)
                 .uri(path)
                 .header(http::header::CONTENT_TYPE, content_type)
                 .body(body.into_bytes())
-                .map_err(|error| Failure::Unsent(ApiError::Rejected(error.to_string())))?;
+                .map_err(|error| ExchangeFailure::Unsent(ApiError::Rejected(error.to_string())))?;
             let _place = match &self.in_flight {
                 Some(places) => places.acquire().await.ok(),
                 None => None,
@@ -101,9 +101,9 @@ impl Writer {
         method: Method,
         path: &str,
         body: String,
-    ) -> Result<String, Failure> {
+    ) -> Result<String, ExchangeFailure> {
         let text = self.send(method, path, JSON, body).await?;
-        decode::<T>(&text).map_err(Failure::Lost)?;
+        decode::<T>(&text).map_err(ExchangeFailure::Lost)?;
         Ok(text)
     }
 
@@ -117,11 +117,11 @@ impl Writer {
             self.field_manager
         );
         let lost = match self
-            .send_checked::<Answer>(Method::POST, &path, body.text.clone())
+            .send_checked::<ResponseMetadata>(Method::POST, &path, body.text.clone())
             .await
         {
-            Err(Failure::Lost(error)) => error,
-            other => return other.map_err(Failure::into_error),
+            Err(ExchangeFailure::Lost(error)) => error,
+            other => return other.map_err(ExchangeFailure::into_error),
         };
         // If the server was to generate the name, the object can't be read.
         let Some(name) = &body.metadata.name else {
@@ -154,11 +154,11 @@ impl Writer {
             self.field_manager, self.field_validation
         );
         let lost = match self
-            .send_checked::<Answer>(Method::PUT, &path, body.text.clone())
+            .send_checked::<ResponseMetadata>(Method::PUT, &path, body.text.clone())
             .await
         {
-            Err(Failure::Lost(error)) => error,
-            other => return other.map_err(Failure::into_error),
+            Err(ExchangeFailure::Lost(error)) => error,
+            other => return other.map_err(ExchangeFailure::into_error),
         };
         match self.read_value(url).await {
             Ok(None) => Err(ApiError::NotFound(format!(
@@ -193,7 +193,7 @@ impl Writer {
             .await
         {
             Ok(_) => return Ok(()),
-            Err(Failure::Lost(error)) => error,
+            Err(ExchangeFailure::Lost(error)) => error,
             Err(failure) => match failure.into_error() {
                 ApiError::NotFound(_) => return Ok(()),
                 // Most likely another object has taken the name, so the original one no longer exists.

@@ -50,8 +50,8 @@ pub enum Wakes {
 pub type Metadata = PartialObjectMeta<DynamicObject>;
 
 /// A referenced object.
-type Target = (Kind, ObjectKey);
-type Users = Arc<Mutex<HashMap<Target, HashSet<ObjectKey>>>>;
+type ReferencedObject = (Kind, ObjectKey);
+type Users = Arc<Mutex<HashMap<ReferencedObject, HashSet<ObjectKey>>>>;
 
 /// Watches the ConfigMaps and Secrets that components refer to, and queues those components when they change.
 pub struct ReferenceWatches {
@@ -61,7 +61,7 @@ pub struct ReferenceWatches {
     wakes: Wakes,
     users: Users,
     /// The inverse of `users`, so that the cost of a reconcile depends only on that component's references.
-    uses: Mutex<HashMap<ObjectKey, HashSet<Target>>>,
+    uses: Mutex<HashMap<ObjectKey, HashSet<ReferencedObject>>>,
     /// Components that may still be missing a referenced object.
     waiting: Arc<Mutex<HashSet<ObjectKey>>>,
     caches: Mutex<HashMap<Kind, Cache<Metadata>>>,
@@ -108,7 +108,7 @@ impl ReferenceWatches {
     /// Like [`Self::claim`], but takes the kinds and names of objects in the component's namespace.
     fn uses<'a>(&self, component: &ObjectKey, used: impl Iterator<Item = (Kind, &'a str)>) -> bool {
         let key = |name: &str| ObjectKey::namespaced(component.namespace.clone(), name);
-        let used: HashSet<Target> = used.map(|(kind, name)| (kind, key(name))).collect();
+        let used: HashSet<ReferencedObject> = used.map(|(kind, name)| (kind, key(name))).collect();
         let kinds: HashSet<Kind> = used.iter().map(|(kind, _)| *kind).collect();
         // No short-circuit: the call also starts the watch of each kind.
         let unwatched = kinds.into_iter().filter(|kind| !self.watch(*kind)).count();

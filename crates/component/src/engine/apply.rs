@@ -20,7 +20,7 @@ use crate::dependent::{Dependent, Rank, kind_of};
 use crate::digest;
 use crate::engine::{CONCURRENCY, Engine, Work};
 use crate::error::Error;
-use crate::object::{Desired, Live, Request, Sent, Step, Target};
+use crate::object::{Desired, Live, ObjectAddress, ObjectChange, Request, Sent};
 use crate::owner::{OwnedBy, Owner};
 use crate::policy::{DeletePolicy, MissingNamespaces, UpdatePolicy};
 use crate::ready::{Readiness, readiness};
@@ -160,7 +160,7 @@ impl Engine {
             ));
         };
         let owner = work.key.to_string();
-        let target = Target {
+        let target = ObjectAddress {
             kind: &kind.resource,
             id,
             owner: &owner,
@@ -182,15 +182,15 @@ impl Engine {
             step = self.objects.apply(target, &desired, Live::Absent).await?;
         }
         match step {
-            Step::Kept(live) => Ok(assess(id, &live, None, work)),
-            Step::Terminating => Ok(waiting("it is being deleted; it will be recreated")),
-            Step::Recreate => self.delete_to_recreate(wanted, kind, work).await,
-            Step::Refused(why) => Err(Error::Failed(why)),
-            Step::Backoff(left) => {
+            ObjectChange::Kept(live) => Ok(assess(id, &live, None, work)),
+            ObjectChange::Terminating => Ok(waiting("it is being deleted; it will be recreated")),
+            ObjectChange::Recreate => self.delete_to_recreate(wanted, kind, work).await,
+            ObjectChange::Refused(why) => Err(Error::Failed(why)),
+            ObjectChange::Backoff(left) => {
                 let message = "somebody else keeps changing it, so the operator resets it less and less often";
                 Err(Error::retriable(message, left))
             }
-            Step::Sent(sent) => self.record(*sent, wanted, kind, work).await,
+            ObjectChange::Sent(sent) => self.record(*sent, wanted, kind, work).await,
         }
     }
 
@@ -344,8 +344,10 @@ impl Desired for Marked<'_> {
     }
 }
 
-fn lacks_namespace(step: &Step) -> bool {
-    let Step::Sent(sent) = step else { return false };
+fn lacks_namespace(step: &ObjectChange) -> bool {
+    let ObjectChange::Sent(sent) = step else {
+        return false;
+    };
     matches!(&sent.answer, Err(Refusal::Answer(ApiError::NotFound(why))) if why.starts_with("namespaces "))
 }
 

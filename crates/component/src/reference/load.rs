@@ -39,14 +39,14 @@ pub const MAX_REFERENCES: usize = 1000;
 
 type Strings = BTreeMap<String, String>;
 type Bytes = BTreeMap<String, ByteString>;
-type Content = Arc<dyn Any + Send + Sync>;
+type AnyContent = Arc<dyn Any + Send + Sync>;
 
 /// The references loaded in one reconcile.
 #[derive(Default)]
 pub struct Loaded {
     config_maps: HashMap<String, Option<Arc<ConfigMap>>>,
     secrets: HashMap<String, Option<Arc<Secret>>>,
-    others: HashMap<(&'static str, String), Content>,
+    others: HashMap<(&'static str, String), AnyContent>,
     digests: BTreeMap<String, String>,
 }
 
@@ -78,7 +78,7 @@ trait Load: Send + Sync {
         value: &'a Value,
         client: &'a Client,
         referrer: Referrer<'a>,
-    ) -> BoxFuture<'a, Result<(Content, Digest), Error>>;
+    ) -> BoxFuture<'a, Result<(AnyContent, Digest), Error>>;
 }
 
 struct Loader<R>(std::marker::PhantomData<fn() -> R>);
@@ -89,13 +89,13 @@ impl<R: Reference> Load for Loader<R> {
         value: &'a Value,
         client: &'a Client,
         referrer: Referrer<'a>,
-    ) -> BoxFuture<'a, Result<(Content, Digest), Error>> {
+    ) -> BoxFuture<'a, Result<(AnyContent, Digest), Error>> {
         async move {
             let reference: R = serde_json::from_value(value.clone())
                 .map_err(|error| Error::Failed(format!("it can't be read: {error}")))?;
             let content = reference.load_for(client, referrer).await?;
             let digest = R::digest(&content);
-            Ok((Arc::new(content) as Content, digest))
+            Ok((Arc::new(content) as AnyContent, digest))
         }
         .boxed()
     }

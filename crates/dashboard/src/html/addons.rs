@@ -4,12 +4,12 @@ use kube::ResourceExt;
 use maud::{Markup, html};
 use windlass_api::ObjectKey;
 
-use super::Content;
+use super::PageContent;
 use super::parts::{brief, filter, long, more_link, or_dash, placement_link, table, time};
 use crate::model::addons::{Addons, Chart, Installed, Repository};
 use crate::route::Route;
 
-pub fn page(route: &Route, all: &Addons<'_>) -> Content {
+pub fn page(route: &Route, all: &Addons<'_>) -> PageContent {
     let lengths = [
         all.installed.as_ref().map(Vec::len),
         all.repositories.as_ref().map(Vec::len),
@@ -23,7 +23,7 @@ pub fn page(route: &Route, all: &Addons<'_>) -> Content {
         (list(route, "Charts", &["Chart", "State", "Repository", "Latest", "Versions", "Description"], all.charts.as_deref(), chart))
         @if lengths.into_iter().flatten().any(|length| length > route.rows) { (more_link(route, "Some rows are not shown.")) }
     };
-    Content::new("Add-ons", body)
+    PageContent::new("Add-ons", body)
 }
 
 fn list<T>(

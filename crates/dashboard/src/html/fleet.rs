@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use super::Content;
+use super::PageContent;
 use super::parts::{
     brief, cluster_link, filter, long, more, or_dash, placement_link, same_namespace, table,
     table_with, time, toned, version,
@@ -13,7 +13,7 @@ use crate::route::{Page, Route, Sort, Tab};
 /// How many labels and placements a row shows. The cluster's own page has all.
 const MAX_PER_ROW: usize = 3;
 
-pub fn list(route: &Route, fleet: &Fleet) -> Content {
+pub fn list(route: &Route, fleet: &Fleet) -> PageContent {
     let fields = html! {
         label { "Labels" input name="selector" value=(route.selector) placeholder="env=prod,region!=eu"; }
         @if route.sort != Sort::default() { input type="hidden" name="sort" value=(route.sort.as_str()); }
@@ -36,7 +36,7 @@ pub fn list(route: &Route, fleet: &Fleet) -> Content {
         (table_with("Clusters", &headings(route), &rows))
         (more(route, fleet.clusters.len(), empty))
     };
-    Content::new("Fleet", body)
+    PageContent::new("Fleet", body)
 }
 
 fn headings(route: &Route) -> Markup {
@@ -110,7 +110,7 @@ fn labels(all: &[String], most: usize) -> Markup {
     }
 }
 
-pub fn cluster(route: &Route, cluster: &Cluster) -> Content {
+pub fn cluster(route: &Route, cluster: &Cluster) -> PageContent {
     let body = html! {
         h1 { (cluster.name) " " span role="status" { (cluster.health) } }
         @if let Some(problem) = &cluster.problem { p.notice.warning { (long(problem)) " (" (time(cluster.since)) ")" } }
@@ -138,5 +138,5 @@ pub fn cluster(route: &Route, cluster: &Cluster) -> Content {
             (more(route, placements.listed.len(), "No placement selects this cluster."))
         }
     };
-    Content::new(&cluster.name, body)
+    PageContent::new(&cluster.name, body)
 }

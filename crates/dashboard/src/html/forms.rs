@@ -4,11 +4,11 @@ use http::StatusCode;
 use maud::html;
 use windlass_api::ObjectKey;
 
-use super::Content;
+use super::PageContent;
 use crate::model::run::Confirmation;
 use crate::route::Route;
 
-pub fn sign_in(next: &Route, error: Option<&str>, form_token: &str) -> Content {
+pub fn sign_in(next: &Route, error: Option<&str>, form_token: &str) -> PageContent {
     let body = html! {
         form.card.narrow method="post" action="/sign-in" {
             h1 { "Sign in" }
@@ -21,9 +21,9 @@ pub fn sign_in(next: &Route, error: Option<&str>, form_token: &str) -> Content {
             p { button.primary { "Sign in" } }
         }
     };
-    Content {
+    PageContent {
         status: StatusCode::UNAUTHORIZED,
-        ..Content::new("Sign in", body)
+        ..PageContent::new("Sign in", body)
     }
 }
 
@@ -32,7 +32,7 @@ pub fn confirm(
     run: &ObjectKey,
     question: &Confirmation,
     form_token: &str,
-) -> Content {
+) -> PageContent {
     let body = html! {
         form.card.narrow method="post" action=(route) {
             h1 { (question.title) }
@@ -42,5 +42,5 @@ pub fn confirm(
             p.actions { button.primary #confirm { (question.button) } a.button href=(Route::run(run)) { "Cancel" } }
         }
     };
-    Content::new(&question.title, body)
+    PageContent::new(&question.title, body)
 }

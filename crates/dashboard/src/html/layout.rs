@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use jiff::Timestamp;
 use maud::{DOCTYPE, Markup, html};
 
-use super::Content;
+use super::PageContent;
 use crate::delta::hash;
 use crate::route::{Page, Route};
 
@@ -58,7 +58,7 @@ pub struct User<'a> {
 
 impl Frame<'_> {
     /// Wraps the content in the layout. Relative times count from `now`, because the browser's clock may be wrong.
-    pub fn around(&self, content: &Content, now: Timestamp) -> Markup {
+    pub fn around(&self, content: &PageContent, now: Timestamp) -> Markup {
         let [style, script, icon] = &*ASSETS;
         html! {
             (DOCTYPE)

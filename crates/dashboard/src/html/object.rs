@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use windlass_api::{ObjectKey, text};
 
-use super::Content;
+use super::PageContent;
 use super::parts::{
     cluster_link, code, diff, filter, long, more, or_dash, placement_link, same_namespace, table,
     version,
@@ -12,7 +12,7 @@ use crate::model::object::{Actual, DeployedVersion, LEFT_OVER, Object, Report};
 use crate::model::versions::Change;
 use crate::route::{Route, Tab};
 
-pub fn list(route: &Route, place: &DeployedVersion, objects: &[Report]) -> Content {
+pub fn list(route: &Route, place: &DeployedVersion, objects: &[Report]) -> PageContent {
     let (key, cluster, index) = (&place.placement, place.cluster.as_str(), place.version);
     let rows = html! {
         @for object in objects.iter().take(route.rows) {
@@ -36,10 +36,10 @@ pub fn list(route: &Route, place: &DeployedVersion, objects: &[Report]) -> Conte
         (table("Objects", &["Object", "State", "The cluster reports"], &rows))
         (more(route, objects.len(), "No objects found."))
     };
-    Content::new(title, body)
+    PageContent::new(title, body)
 }
 
-pub fn one(place: &DeployedVersion, object: &Object) -> Content {
+pub fn one(place: &DeployedVersion, object: &Object) -> PageContent {
     let (key, cluster, index) = (&place.placement, place.cluster.as_str(), place.version);
     let body = html! {
         h1 { (object.id) @if let Some(report) = &object.report { " " span role="status" { (report.state) } } }
@@ -64,7 +64,7 @@ pub fn one(place: &DeployedVersion, object: &Object) -> Content {
             }
         }
     };
-    Content::new(format!("{} on {cluster}", object.id), body)
+    PageContent::new(format!("{} on {cluster}", object.id), body)
 }
 
 fn difference(actual: &Actual) -> Markup {
@@ -87,7 +87,7 @@ fn difference(actual: &Actual) -> Markup {
     }
 }
 
-pub fn changes(key: &ObjectKey, [from, to]: [u64; 2], changes: &[Change]) -> Content {
+pub fn changes(key: &ObjectKey, [from, to]: [u64; 2], changes: &[Change]) -> PageContent {
     let title = format!("{key}: from v{from} to v{to}");
     let body = html! {
         h1 { (title) }
@@ -106,5 +106,5 @@ pub fn changes(key: &ObjectKey, [from, to]: [u64; 2], changes: &[Change]) -> Con
             }
         }
     };
-    Content::new(title, body)
+    PageContent::new(title, body)
 }

@@ -8,7 +8,7 @@ use windlass_api::{ObjectKey, text};
 use windlass_views::tone::Tone;
 
 use crate::model::Badge;
-use crate::model::placement::State;
+use crate::model::placement::CopyState;
 use crate::route::{Page, Route, Tab};
 
 /// The number of colours for versions in the stylesheet.
@@ -134,7 +134,7 @@ fn bar(parts: &[(String, usize)]) -> Markup {
     }
 }
 
-pub fn state_bar(states: &BTreeMap<State, usize>) -> Markup {
+pub fn state_bar(states: &BTreeMap<CopyState, usize>) -> Markup {
     let parts = states
         .iter()
         .rev()

@@ -9,12 +9,12 @@ use windlass_plan::identifier::id_of;
 use windlass_views::run::view::View;
 use windlass_views::tone::Tone;
 
-use super::Content;
+use super::PageContent;
 use super::parts::{
     brief, cluster_link, filter, long, more, or_dash, same_namespace, state_bar, table, time,
     toned, version, version_bar,
 };
-use crate::model::placement::{OnCluster, Overview, State, mark};
+use crate::model::placement::{CopyState, OnCluster, Overview, mark};
 use crate::model::scheduling::Scheduling;
 use crate::model::versions::Version;
 use crate::model::{Badge, events, object, run};
@@ -29,7 +29,7 @@ const RETAINED: usize = 20;
 /// How many update runs are listed.
 const RUNS: usize = 3;
 
-pub fn page(overview: &Overview<'_>, runs: &[View], current: &Tab, tab: &Markup) -> Content {
+pub fn page(overview: &Overview<'_>, runs: &[View], current: &Tab, tab: &Markup) -> PageContent {
     let key = &overview.key;
     let tabs = [
         (Tab::Clusters, "Clusters"),
@@ -86,7 +86,7 @@ pub fn page(overview: &Overview<'_>, runs: &[View], current: &Tab, tab: &Markup)
         }
         (tab)
     };
-    Content::new(key.to_string(), body)
+    PageContent::new(key.to_string(), body)
 }
 
 /// The objects that are deleted with their data unless somebody acts.
@@ -177,7 +177,7 @@ fn details(on: &OnCluster<'_>) -> Markup {
         @if let Some(text) = unlisted_objects(entry) { div { "Some " (text) } }
         @for (count, what) in counts { @if let Some(count) = count { div { (text::count(count, "object")) " " (what) } } }
         small {
-            @if on.state == State::Unreachable { "Last report " } @else if open.is_some() { "Started " }
+            @if on.state == CopyState::Unreachable { "Last report " } @else if open.is_some() { "Started " }
             (time(since.map(|since| since.0)))
             @if let Some(ends) = clock.and_then(|clock| clock.ends) { ", " (ends.label()) (time(ends.deadline())) }
         }

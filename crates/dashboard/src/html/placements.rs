@@ -2,14 +2,14 @@
 
 use maud::html;
 
-use super::Content;
+use super::PageContent;
 use super::parts::{
     filter, long, more, namespace_field, placement_link, state_bar, table, time, version_bar,
 };
 use crate::model::fleet::Line;
 use crate::route::Route;
 
-pub fn list(route: &Route, lines: &[Line]) -> Content {
+pub fn list(route: &Route, lines: &[Line]) -> PageContent {
     let rows = html! {
         @for line in lines.iter().take(route.rows) {
             tr id={ "p-" (line.key) } {
@@ -34,5 +34,5 @@ pub fn list(route: &Route, lines: &[Line]) -> Content {
         (table("Placements", &headings, &rows))
         (more(route, lines.len(), "No placements found."))
     };
-    Content::new("Placements", body)
+    PageContent::new("Placements", body)
 }

@@ -11,7 +11,7 @@ use windlass_plan::identifier::id_of;
 use windlass_views::tone::Tone;
 
 use super::parts::{cluster_link, code, long, or_dash, table, version};
-use super::{Content, problem};
+use super::{PageContent, problem};
 use crate::model::Badge;
 use crate::model::notice::Problem;
 use crate::route::Route;
@@ -21,7 +21,7 @@ pub fn page(
     manifest: &str,
     form_token: &str,
     result: Option<&Result<View, Problem>>,
-) -> Content {
+) -> PageContent {
     let body = html! {
         h1 { "Preview" }
         form method="post" action={ (route) "#plan" } {
@@ -42,11 +42,11 @@ pub fn page(
             Some(Ok(view)) => section #plan { (plan(view)) },
         }
     };
-    Content {
+    PageContent {
         status: result
             .and_then(|result| result.as_ref().err())
             .map_or(StatusCode::OK, problem::status),
-        ..Content::new("Preview", body)
+        ..PageContent::new("Preview", body)
     }
 }
 

@@ -4,16 +4,16 @@ use http::StatusCode;
 use maud::{Markup, html};
 
 use super::parts::{long, namespace_field, time};
-use super::{Content, Lifetime};
+use super::{Lifetime, PageContent};
 use crate::model::notice::{Notice, Problem};
 use crate::route::{Page, Route};
 
-pub fn alone(problem: &Problem) -> Content {
+pub fn alone(problem: &Problem) -> PageContent {
     with_advice(problem, &html! {})
 }
 
 /// The error page for a route, with advice on what to do next.
-pub fn page(route: &Route, problem: &Problem) -> Content {
+pub fn page(route: &Route, problem: &Problem) -> PageContent {
     let list = if route.page == Page::Runs {
         Page::Runs
     } else {
@@ -30,16 +30,16 @@ pub fn page(route: &Route, problem: &Problem) -> Content {
     with_advice(problem, &advice)
 }
 
-fn with_advice(problem: &Problem, advice: &Markup) -> Content {
+fn with_advice(problem: &Problem, advice: &Markup) -> PageContent {
     let body =
         html! { h1 { (problem.title()) } p #problem { (long(&problem.to_string())) } (advice) };
-    Content {
+    PageContent {
         status: status(problem),
         lifetime: match problem {
             Problem::Outage(_) => Lifetime::UntilRetried,
             _ => Lifetime::UntilChanged,
         },
-        ..Content::new(problem.title(), body)
+        ..PageContent::new(problem.title(), body)
     }
 }
 
@@ -54,7 +54,7 @@ pub const fn status(problem: &Problem) -> StatusCode {
     }
 }
 
-pub fn with_notices(notices: &[Notice], content: Content) -> Content {
+pub fn with_notices(notices: &[Notice], content: PageContent) -> PageContent {
     let body = html! {
         // Screen readers announce these warnings, but not the details, which change with each retry.
         div #warnings role="status" {
@@ -80,5 +80,5 @@ pub fn with_notices(notices: &[Notice], content: Content) -> Content {
         }
         (content.body)
     };
-    Content { body, ..content }
+    PageContent { body, ..content }
 }

@@ -10,7 +10,7 @@ use windlass_views::tone::Tone;
 use super::parts::{
     brief, filter, long, more, more_link, namespace_field, placement_link, table, time, version,
 };
-use super::{Content, checks};
+use super::{PageContent, checks};
 use crate::model::notice::Problem;
 use crate::model::run::{self, Run};
 use crate::route::{Action, Page, Route, Tab};
@@ -31,7 +31,7 @@ fn origin(view: &View) -> Markup {
     html! { @if let Some(origin) = view.auto_run { " " span.tag { (origin.text()) } } }
 }
 
-pub fn list(route: &Route, runs: &[View]) -> Content {
+pub fn list(route: &Route, runs: &[View]) -> PageContent {
     let rows = html! {
         @for view in runs.iter().take(route.rows) {
             @let key = view.key();
@@ -52,11 +52,11 @@ pub fn list(route: &Route, runs: &[View]) -> Content {
         (table("Update runs", &["Run", "State", "Placement", "Version", "Stage", "Progress", "Last change"], &rows))
         (more(route, runs.len(), "No update runs found."))
     };
-    Content::new("Update runs", body)
+    PageContent::new("Update runs", body)
 }
 
 /// `hidden_checks` is why the metric checks are unknown.
-pub fn page(route: &Route, shown: &Run, hidden_checks: Option<&Problem>) -> Content {
+pub fn page(route: &Route, shown: &Run, hidden_checks: Option<&Problem>) -> PageContent {
     let (view, key) = (&shown.view, shown.view.key());
     let placement = placement(view);
     let body = html! {
@@ -81,7 +81,7 @@ pub fn page(route: &Route, shown: &Run, hidden_checks: Option<&Problem>) -> Cont
         (stages("Rollback", &view.rollback, &placement))
         @if shown.is_truncated { (more_link(route, "Some clusters are not shown.")) }
     };
-    Content::new(key.to_string(), body)
+    PageContent::new(key.to_string(), body)
 }
 
 fn stages(title: &str, stages: &[Stage], placement: &ObjectKey) -> Markup {

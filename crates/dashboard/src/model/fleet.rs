@@ -17,7 +17,7 @@ use windlass_status::processing::reachable_since;
 use windlass_views::table::by_key;
 use windlass_views::tone::Tone;
 
-use super::placement::{ClusterContext, Placed, State, unhealthy};
+use super::placement::{ClusterContext, CopyState, Placed, unhealthy};
 use super::{Badge, selector};
 use crate::route::{Route, Sort};
 
@@ -68,7 +68,7 @@ pub struct Placements {
 #[derive(Clone)]
 pub struct PlacementOnCluster {
     pub placement: ObjectKey,
-    pub state: State,
+    pub state: CopyState,
     pub version: Option<u64>,
     pub target: Option<u64>,
 }
@@ -76,7 +76,7 @@ pub struct PlacementOnCluster {
 pub fn of(clusters: &[Arc<MemberCluster>], placed: Option<&[Placed]>, route: &Route) -> Fleet {
     let context = ClusterContext::of_clusters(clusters);
     // The cluster's row already says that it is unreachable, so don't repeat that for each placement.
-    let is_listed = |_: &str, state| !matches!(state, State::Ready | State::Unreachable);
+    let is_listed = |_: &str, state| !matches!(state, CopyState::Ready | CopyState::Unreachable);
     let mut placements = placed.map(|placed| by_cluster(placed, &context, is_listed));
     let mut counts = BTreeMap::new();
     for cluster in clusters {
@@ -115,14 +115,14 @@ pub fn cluster(cluster: &Arc<MemberCluster>, placed: Option<&[Placed]>) -> Clust
 fn by_cluster<'a>(
     placed: &'a [Placed],
     context: &'a ClusterContext,
-    is_listed: impl Fn(&str, State) -> bool,
+    is_listed: impl Fn(&str, CopyState) -> bool,
 ) -> HashMap<&'a str, Placements> {
     let mut all: HashMap<&str, Placements> = HashMap::new();
     for overview in placed.iter().map(|placed| placed.overview(context)) {
         for on in &overview.clusters {
             let placements = all.entry(on.name).or_default();
             placements.total += 1;
-            placements.ready += usize::from(on.state == State::Ready);
+            placements.ready += usize::from(on.state == CopyState::Ready);
             placements
                 .listed
                 .extend(is_listed(on.name, on.state).then(|| PlacementOnCluster {
@@ -206,7 +206,7 @@ fn sort(clusters: &mut [Cluster], by: Sort) {
                 .flat_map(|placements| &placements.listed);
             (
                 cluster.health.0,
-                !listed.any(|here| here.state == State::Failed),
+                !listed.any(|here| here.state == CopyState::Failed),
             )
         }),
         Sort::Version => clusters.stable_sort_by_key(|cluster| {
@@ -230,7 +230,7 @@ pub struct Line {
     pub state: Badge,
     pub waits_for: Option<String>,
     pub since: Option<Timestamp>,
-    pub states: BTreeMap<State, usize>,
+    pub states: BTreeMap<CopyState, usize>,
     pub versions: BTreeMap<Option<u64>, usize>,
 }
 
@@ -250,7 +250,7 @@ pub fn placements(placed: &[Placed], clusters: &[Arc<MemberCluster>], route: &Ro
         })
         .collect();
     lines.stable_sort_by_key(|line| {
-        let is_fine = line.state.0 != Tone::Bad && !line.states.contains_key(&State::Failed);
+        let is_fine = line.state.0 != Tone::Bad && !line.states.contains_key(&CopyState::Failed);
         (is_fine, by_key(&line.key))
     });
     lines
@@ -328,14 +328,14 @@ mod tests {
         );
         let rows = fleet.clusters.iter().map(|row| {
             let placements = row.placements.as_ref().unwrap();
-            let listed: Vec<State> = placements.listed.iter().map(|here| here.state).collect();
+            let listed: Vec<CopyState> = placements.listed.iter().map(|here| here.state).collect();
             (row.health.1, placements.ready, placements.total, listed)
         });
         assert_eq!(
             rows.collect::<Vec<_>>(),
             [
-                ("Healthy", 1, 2, vec![State::Behind]),
-                ("Healthy", 0, 1, vec![State::Failed]),
+                ("Healthy", 1, 2, vec![CopyState::Behind]),
+                ("Healthy", 0, 1, vec![CopyState::Failed]),
                 ("Unhealthy", 0, 1, vec![]),
                 ("Joining", 0, 0, vec![]),
             ]

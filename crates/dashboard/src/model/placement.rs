@@ -36,7 +36,7 @@ use super::{Badge, run};
 
 /// The state of a placement on a cluster. States that need attention sort first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum State {
+pub enum CopyState {
     Failed,
     /// The cluster does not answer, so its last report may be outdated.
     Unreachable,
@@ -52,7 +52,7 @@ pub enum State {
     Ready,
 }
 
-impl State {
+impl CopyState {
     pub const fn badge(self) -> Badge {
         match self {
             Self::Failed => Badge(Tone::Bad, "Failed"),
@@ -134,7 +134,7 @@ pub struct Placed {
 /// The placement on one cluster.
 pub struct OnCluster<'a> {
     pub name: &'a str,
-    pub state: State,
+    pub state: CopyState,
     /// The version that the cluster was given. `None` if it has none, or if the status omits the cluster.
     pub version: Option<u64>,
     /// Why the cluster does not answer.
@@ -164,7 +164,7 @@ pub struct Overview<'a> {
     /// The clusters, sorted by state and then by name.
     pub clusters: Vec<OnCluster<'a>>,
     /// How many clusters are in each state, including those without an entry.
-    pub states: BTreeMap<State, usize>,
+    pub states: BTreeMap<CopyState, usize>,
     /// How many clusters have each version.
     pub versions: BTreeMap<Option<u64>, usize>,
 }
@@ -175,7 +175,7 @@ impl Overview<'_> {
         let first = self.clusters.first().filter(|_| self.waits_for.is_some())?;
         matches!(
             first.state,
-            State::Failed | State::Unreachable | State::Updating
+            CopyState::Failed | CopyState::Unreachable | CopyState::Updating
         )
         .then_some(first)
     }
@@ -272,7 +272,7 @@ impl Placed {
     fn clusters<'a>(&'a self, context: &'a ClusterContext) -> Vec<OnCluster<'a>> {
         let on = |entry| on_cluster(entry, self.target, context);
         let leaving = self.leaving.iter().filter_map(on).map(|on| OnCluster {
-            state: State::Leaving,
+            state: CopyState::Leaving,
             ..on
         });
         let selected = listed(&self.placement).iter().chain(&self.restored);
@@ -288,7 +288,7 @@ impl Placed {
         let version = number(observed_index(placement));
         let unlisted = match view::is_reported_complete(placement) {
             true => (available(version, self.target), version),
-            false => (State::Unknown, None),
+            false => (CopyState::Unknown, None),
         };
         let missing = omitted(placement).saturating_sub(self.restored.len());
         let listed = clusters.iter().map(|on| (on.state, on.version));
@@ -335,7 +335,7 @@ fn verdict(placement: &Placement) -> (Badge, Option<String>) {
         readiness::State::Stalled => Badge(Tone::Bad, "Stalled"),
         readiness::State::Reconciling if found.is_blocked() => Badge(Tone::Bad, "Blocked"),
         readiness::State::Reconciling if found.reason == READY_WHERE_REACHABLE => {
-            State::Unreachable.badge()
+            CopyState::Unreachable.badge()
         }
         readiness::State::Reconciling => Badge(Tone::Busy, "Reconciling"),
     };
@@ -351,10 +351,10 @@ fn listed(placement: &Placement) -> &[Entry] {
 }
 
 /// The state of a cluster on which this version is available.
-fn available(version: Option<u64>, target: Option<u64>) -> State {
+fn available(version: Option<u64>, target: Option<u64>) -> CopyState {
     match target.is_none() || version == target {
-        true => State::Ready,
-        false => State::Behind,
+        true => CopyState::Ready,
+        false => CopyState::Behind,
     }
 }
 
@@ -399,19 +399,21 @@ fn on_cluster<'a>(
         version = None;
     }
     let state = match summary {
-        _ if unreachable.is_some() => State::Unreachable,
-        _ if has_failing_workload(entry) => State::Failed,
-        None | Some((Stage::RolloutStarted, _)) if version.is_none() => State::Waiting,
-        None => State::Unknown,
+        _ if unreachable.is_some() => CopyState::Unreachable,
+        _ if has_failing_workload(entry) => CopyState::Failed,
+        None | Some((Stage::RolloutStarted, _)) if version.is_none() => CopyState::Waiting,
+        None => CopyState::Unknown,
         Some((Stage::Available | Stage::DiffReported, condition)) if condition.status == "True" => {
             match is_change_pending(entry) {
-                true => State::Behind,
+                true => CopyState::Behind,
                 false => available(version, target),
             }
         }
-        Some((stage, condition)) if has_failed(entry, stage, condition) => State::Failed,
-        Some((Stage::RolloutStarted, condition)) if condition.status == "False" => State::Waiting,
-        Some(_) => State::Updating,
+        Some((stage, condition)) if has_failed(entry, stage, condition) => CopyState::Failed,
+        Some((Stage::RolloutStarted, condition)) if condition.status == "False" => {
+            CopyState::Waiting
+        }
+        Some(_) => CopyState::Updating,
     };
     Some(OnCluster {
         name,

@@ -17,10 +17,10 @@ use super::collector::gauges;
 
 /// Records the state of repositories and Addons. Clones share their state.
 #[derive(Clone, Default)]
-pub struct AddonObserver(Arc<Mutex<Known>>);
+pub struct AddonObserver(Arc<Mutex<AddonFigures>>);
 
 #[derive(Default)]
-struct Known {
+struct AddonFigures {
     repositories: BTreeMap<String, Repository>,
     /// Whether each Addon is ready, and the name of its placement.
     addons: BTreeMap<String, (bool, Option<String>)>,

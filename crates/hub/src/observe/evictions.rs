@@ -72,11 +72,11 @@ impl State {
 }
 
 /// State of each eviction, and when it was created, in Unix seconds.
-type Known = BTreeMap<String, (State, i64)>;
+type EvictionStates = BTreeMap<String, (State, i64)>;
 
 /// The state and creation time of every eviction. Clones share their state.
 #[derive(Clone, Default)]
-pub struct EvictionTally(Arc<Mutex<Known>>);
+pub struct EvictionTally(Arc<Mutex<EvictionStates>>);
 
 impl EvictionTally {
     /// Records the current state of an eviction; none if it was deleted.

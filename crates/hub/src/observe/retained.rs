@@ -21,14 +21,14 @@ use super::collector::{gauges, set};
 const DEADLINES: usize = 500;
 
 /// What one binding retains.
-struct Entry {
+struct RetainedByBinding {
     placement: String,
     cluster: String,
     /// Each object with its deadline.
     objects: Vec<(String, Timestamp)>,
 }
 
-impl Entry {
+impl RetainedByBinding {
     fn of(binding: &Binding) -> Option<Self> {
         let retained = Some(DataRecord::of(binding).retained).filter(|all| !all.is_empty())?;
         let objects = retained.iter().map(|it| (it.id.to_string(), it.until));
@@ -43,7 +43,7 @@ impl Entry {
 /// Records what bindings retain. Other bindings have no entry. Clones share their state.
 #[derive(Clone)]
 pub(super) struct RetainedObjects {
-    bindings: Arc<Mutex<BTreeMap<ObjectKey, Entry>>>,
+    bindings: Arc<Mutex<BTreeMap<ObjectKey, RetainedByBinding>>>,
     leads: Arc<AtomicBool>,
     deadlines: IntGaugeVec,
     counts: IntGaugeVec,
@@ -73,7 +73,7 @@ impl RetainedObjects {
 
     /// Records the current state of a binding; none if it was deleted.
     pub fn record(&self, key: &ObjectKey, binding: Option<&Binding>) {
-        let entry = binding.and_then(Entry::of);
+        let entry = binding.and_then(RetainedByBinding::of);
         let mut all = self.bindings.lock();
         match entry {
             None => all.remove(key),
@@ -81,7 +81,7 @@ impl RetainedObjects {
         };
     }
 
-    fn fill(&self, bindings: &BTreeMap<ObjectKey, Entry>) {
+    fn fill(&self, bindings: &BTreeMap<ObjectKey, RetainedByBinding>) {
         let mut objects: BTreeMap<(&str, &str), Vec<(Timestamp, &str)>> = BTreeMap::new();
         let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
         for entry in bindings.values() {

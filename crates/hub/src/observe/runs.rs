@@ -24,13 +24,13 @@ use super::collector::{gauges, set};
 /// Records the state of runs. Clones share their state.
 #[derive(Clone)]
 pub struct RunObserver {
-    known: Arc<Mutex<BTreeMap<ObjectKey, Facts>>>,
+    known: Arc<Mutex<BTreeMap<ObjectKey, RunFigures>>>,
     approvals: Histogram,
     stages: Histogram,
 }
 
 /// The values of an update run that the metrics expose.
-struct Facts {
+struct RunFigures {
     placement: String,
     created: Option<Time>,
     is_over: bool,
@@ -75,7 +75,7 @@ impl RunObserver {
     pub fn changed(&self, change: &Change<UpdateRun>) {
         let mut known = self.known.lock();
         match &change.new {
-            Some(run) => known.insert(change.key.clone(), Facts::of(run)),
+            Some(run) => known.insert(change.key.clone(), RunFigures::of(run)),
             None => known.remove(&change.key),
         };
     }
@@ -109,7 +109,7 @@ fn seconds(from: &Time, to: &Time) -> f64 {
     to.0.duration_since(from.0).as_secs_f64().max(0.0)
 }
 
-impl Facts {
+impl RunFigures {
     fn of(run: &UpdateRun) -> Self {
         let empty = UpdateRunStatus::default();
         let reported = run.status.as_ref().unwrap_or(&empty);
@@ -224,7 +224,7 @@ impl Series {
 }
 
 struct RunCollector {
-    known: Arc<Mutex<BTreeMap<ObjectKey, Facts>>>,
+    known: Arc<Mutex<BTreeMap<ObjectKey, RunFigures>>>,
     leads: Arc<AtomicBool>,
     series: Mutex<Series>,
     /// Copies of the series, so that their descriptions can be borrowed.
@@ -233,7 +233,7 @@ struct RunCollector {
 
 impl RunCollector {
     fn new(
-        known: Arc<Mutex<BTreeMap<ObjectKey, Facts>>>,
+        known: Arc<Mutex<BTreeMap<ObjectKey, RunFigures>>>,
         leads: Arc<AtomicBool>,
     ) -> Result<Self, prometheus::Error> {
         Ok(Self {
@@ -262,7 +262,7 @@ impl Collector for RunCollector {
     }
 }
 
-fn fill(series: &Series, known: &BTreeMap<ObjectKey, Facts>) {
+fn fill(series: &Series, known: &BTreeMap<ObjectKey, RunFigures>) {
     let mut last: BTreeMap<&str, (&Option<Time>, &ObjectKey)> = BTreeMap::new();
     for (key, facts) in known {
         let newest = last

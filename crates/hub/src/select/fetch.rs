@@ -31,7 +31,7 @@ const LIST_ABOVE: usize = 50;
 const PAGE: u32 = 500;
 
 /// One fetched version of a selected object.
-pub(super) struct Entry {
+pub(super) struct FetchedObject {
     kind: Arc<GroupVersionKind>,
     key: ObjectKey,
     uid: Option<String>,
@@ -69,14 +69,14 @@ impl HubObject {
 pub(super) struct Store {
     client: Client,
     filter: Arc<ApiFilter>,
-    state: Mutex<State>,
+    state: Mutex<Fetched>,
 }
 
 #[derive(Default)]
-struct State {
-    entries: HashMap<GroupVersionKind, HashMap<ObjectKey, Arc<Entry>>>,
+struct Fetched {
+    entries: HashMap<GroupVersionKind, HashMap<ObjectKey, Arc<FetchedObject>>>,
     /// The last selected objects of each placement.
-    held: HashMap<ObjectKey, Vec<Arc<Entry>>>,
+    held: HashMap<ObjectKey, Vec<Arc<FetchedObject>>>,
 }
 
 enum Request<'a> {
@@ -94,7 +94,10 @@ impl Store {
     }
 
     /// The selected objects, in no particular order. Objects that were deleted in the meantime are omitted.
-    pub(super) async fn fetch(&self, chosen: &[Chosen]) -> Result<Vec<Arc<Entry>>, SelectError> {
+    pub(super) async fn fetch(
+        &self,
+        chosen: &[Chosen],
+    ) -> Result<Vec<Arc<FetchedObject>>, SelectError> {
         let mut found = Vec::new();
         let mut requests = Vec::new();
         for of_kind in chosen {
@@ -118,7 +121,7 @@ impl Store {
             .into_iter()
             .map(|request| self.send(request).boxed())
             .collect();
-        let fetched: Vec<Vec<Arc<Entry>>> = stream::iter(answers)
+        let fetched: Vec<Vec<Arc<FetchedObject>>> = stream::iter(answers)
             .buffer_unordered(PARALLEL)
             .try_collect()
             .await
@@ -128,7 +131,7 @@ impl Store {
     }
 
     /// Keeps the selected objects of a placement, and frees those that nobody selects any more.
-    pub(super) fn hold(&self, placement: &ObjectKey, entries: Vec<Arc<Entry>>) {
+    pub(super) fn hold(&self, placement: &ObjectKey, entries: Vec<Arc<FetchedObject>>) {
         let mut state = self.state.lock();
         let old = if entries.is_empty() {
             state.held.remove(placement)
@@ -176,7 +179,7 @@ impl Store {
     }
 
     /// Drops `found`, and frees the fetched objects that no placement uses.
-    fn let_go(&self, found: Vec<Arc<Entry>>) {
+    fn let_go(&self, found: Vec<Arc<FetchedObject>>) {
         drop(found);
         let mut state = self.state.lock();
         state.entries.retain(|_, of_kind| {
@@ -238,7 +241,7 @@ impl Store {
         self.state.lock().entries.values().map(HashMap::len).sum()
     }
 
-    fn known(&self, chosen: &Chosen, meta: &Meta) -> Option<Arc<Entry>> {
+    fn known(&self, chosen: &Chosen, meta: &Meta) -> Option<Arc<FetchedObject>> {
         let state = self.state.lock();
         let entry = state
             .entries
@@ -247,7 +250,7 @@ impl Store {
         entry.is_at_least(meta).then(|| Arc::clone(entry))
     }
 
-    async fn send(&self, request: Request<'_>) -> Result<Vec<Arc<Entry>>, SelectError> {
+    async fn send(&self, request: Request<'_>) -> Result<Vec<Arc<FetchedObject>>, SelectError> {
         match request {
             Request::Get(chosen, meta) => {
                 let name = meta.name_any();
@@ -274,7 +277,7 @@ impl Store {
         &self,
         chosen: &Chosen,
         names: &HashSet<String>,
-    ) -> Result<Vec<Arc<Entry>>, SelectError> {
+    ) -> Result<Vec<Arc<FetchedObject>>, SelectError> {
         let api = self.api(chosen);
         let mut params = ListParams::default().limit(PAGE);
         let mut entries = Vec::with_capacity(names.len());
@@ -304,7 +307,7 @@ impl Store {
         }
     }
 
-    fn keep(&self, chosen: &Chosen, live: &DynamicObject) -> Arc<Entry> {
+    fn keep(&self, chosen: &Chosen, live: &DynamicObject) -> Arc<FetchedObject> {
         let key = ObjectKey::of(live);
         let (uid, version) = (live.uid(), live.resource_version());
         // The object may have changed since its metadata was seen.
@@ -343,7 +346,7 @@ impl Store {
                     manifest.digest == old.digest && manifest.source == old.source
                 })
             });
-        let entry = Arc::new(Entry {
+        let entry = Arc::new(FetchedObject {
             kind: Arc::clone(&chosen.kind),
             key: key.clone(),
             uid,
@@ -359,7 +362,7 @@ impl Store {
     }
 }
 
-impl Entry {
+impl FetchedObject {
     /// Whether this entry has the version in `meta`, or a later one that the watch has not reported yet.
     fn is_at_least(&self, meta: &Meta) -> bool {
         let number = |version: &str| version.parse::<u64>().ok();
@@ -378,7 +381,7 @@ impl Entry {
 }
 
 /// UIDs of the chosen objects that were deleted, or were being deleted, when they were fetched.
-pub(super) fn vanished(chosen: &[Chosen], entries: &[Arc<Entry>]) -> HashSet<String> {
+pub(super) fn vanished(chosen: &[Chosen], entries: &[Arc<FetchedObject>]) -> HashSet<String> {
     let placed = entries.iter().filter(|entry| entry.manifest.is_some());
     let placed: HashSet<&String> = placed.filter_map(|entry| entry.uid.as_ref()).collect();
     let metas = chosen.iter().flat_map(|of_kind| &of_kind.metas);

@@ -16,7 +16,7 @@ use windlass_plan::selection::matcher::{Choice, Term, is_namespace};
 use windlass_plan::selection::rules::is_endpoints;
 use windlass_render::manifest::ManifestId;
 
-use super::watches::State;
+use super::watches::Reliability;
 use super::{Inner, api_service_kind, crd_kind};
 use crate::select::unanswered;
 
@@ -46,7 +46,7 @@ pub(super) struct Pass<'a> {
 }
 
 /// A selector, with the discovery information for its kind.
-struct Found {
+struct DiscoveredSelector {
     term: Term,
     known: KnownKind,
 }
@@ -133,7 +133,7 @@ impl<'a> Pass<'a> {
             self.join(&api_service_kind(), &servers);
         }
         let found = self.resolve(terms).await?;
-        for Found { term, known } in &found {
+        for DiscoveredSelector { term, known } in &found {
             self.join(&term.kind, known);
         }
         self.join_services().await?;
@@ -142,7 +142,7 @@ impl<'a> Pass<'a> {
         let terms: Vec<Term> = found.iter().map(|found| found.term.clone()).collect();
         self.register(&terms, Some(&namespaces));
         let mut chosen = Vec::new();
-        for Found { term, known } in &found {
+        for DiscoveredSelector { term, known } in &found {
             let namespace = if known.namespaced {
                 namespaces.bound.as_deref()
             } else {
@@ -229,7 +229,7 @@ impl<'a> Pass<'a> {
     }
 
     /// Looks up the kinds, and checks everything that does not depend on their objects.
-    async fn resolve(&self, terms: Vec<Term>) -> Result<Vec<Found>, SelectError> {
+    async fn resolve(&self, terms: Vec<Term>) -> Result<Vec<DiscoveredSelector>, SelectError> {
         let bounding = Some(SelectionScope::NamespaceWithResourceSelectors);
         let bounded = terms.iter().any(|term| term.scope == bounding);
         let mut found = Vec::with_capacity(terms.len());
@@ -265,7 +265,7 @@ impl<'a> Pass<'a> {
             if let (true, Choice::Name(name)) = (is_namespace(&term.kind), &term.choice) {
                 self.refuse_reserved(&term, name)?;
             }
-            found.push(Found { term, known });
+            found.push(DiscoveredSelector { term, known });
         }
         Ok(found)
     }
@@ -293,10 +293,10 @@ impl<'a> Pass<'a> {
             if self.absent.contains(kind) {
                 continue;
             }
-            match State::of(cache) {
-                State::Synced => {}
-                State::Failing(error) => drop(failing.insert(text(kind), error)),
-                State::Waiting => drop(waiting.insert(text(kind))),
+            match Reliability::of(cache) {
+                Reliability::Synced => {}
+                Reliability::Failing(error) => drop(failing.insert(text(kind), error)),
+                Reliability::Waiting => drop(waiting.insert(text(kind))),
             }
         }
         if let Some((kind, error)) = failing.first_key_value() {
@@ -321,7 +321,7 @@ impl<'a> Pass<'a> {
         interest.is_some_and(|interest| interest.terms.iter().any(|t| t.kind == *kind))
     }
 
-    fn namespaces(&self, found: &[Found]) -> Result<Namespaces, SelectError> {
+    fn namespaces(&self, found: &[DiscoveredSelector]) -> Result<Namespaces, SelectError> {
         let mut namespaces = Namespaces::default();
         if let Some(own) = self.own_namespace() {
             namespaces.bound = Some(own.to_owned());
@@ -329,7 +329,7 @@ impl<'a> Pass<'a> {
         }
         let mut bounds = BTreeSet::new();
         let mut bounding = None;
-        for Found { term, .. } in found {
+        for DiscoveredSelector { term, .. } in found {
             let Some(scope) = term.scope else { continue };
             if scope == SelectionScope::NamespaceWithResourceSelectors {
                 bounding = Some(term);
@@ -353,7 +353,7 @@ impl<'a> Pass<'a> {
         let problem = match (bounding, within, bounds.len()) {
             (None, _, _) | (_, _, 1) => None,
             (Some(term), None, 0) => Some(no_namespace(term)),
-            (Some(term), Some(Found { term: within, .. }), 0) => Some(format!(
+            (Some(term), Some(DiscoveredSelector { term: within, .. }), 0) => Some(format!(
                 "cannot select namespace-scoped resource {}/{} without a selected namespace (either missing \
                  NamespaceWithResourceSelectors mode or namespace selector matched no namespaces); {}",
                 within.kind.group,

@@ -30,7 +30,7 @@ pub(super) type OnChange = Arc<dyn Fn(&GroupVersionKind, &Change<Meta>) + Send +
 pub(super) type OnHealthChange = Arc<dyn Fn(&GroupVersionKind) + Send + Sync>;
 
 /// Whether a watch is reliable.
-pub(super) enum State {
+pub(super) enum Reliability {
     /// The watch's first list is complete.
     Synced,
     /// The watch's first list has failed, for this reason.
@@ -39,7 +39,7 @@ pub(super) enum State {
     Waiting,
 }
 
-impl State {
+impl Reliability {
     pub(super) fn of(cache: &Cache<Meta>) -> Self {
         // Read the failure before the sync state, because a failure no longer counts once the list is complete.
         let failure = cache.failure();

@@ -12,7 +12,7 @@ use windlass_render::manifest::ManifestId;
 
 use crate::rules::inventory::Inventory;
 
-type Answer<T> = Result<T, ApiError>;
+type ApiResult<T> = Result<T, ApiError>;
 
 #[derive(Clone)]
 pub(crate) struct MemberWriter(Writer);
@@ -23,7 +23,7 @@ impl MemberWriter {
     }
 
     /// Deletes a placed object, and logs why.
-    pub async fn delete(&self, kind: &ApiResource, permit: &Permit) -> Answer<()> {
+    pub async fn delete(&self, kind: &ApiResource, permit: &Permit) -> ApiResult<()> {
         let (id, background) = (permit.id(), Propagation::Background);
         self.0
             .delete_dyn(
@@ -40,7 +40,7 @@ impl MemberWriter {
 
     /// Deletes an AppliedWork. The cluster deletes the objects that refer to it only if the inventory is empty: such
     /// an object was created by a late request, after its removal.
-    pub async fn delete_work(&self, work: &AppliedWork, left: &Inventory) -> Answer<()> {
+    pub async fn delete_work(&self, work: &AppliedWork, left: &Inventory) -> ApiResult<()> {
         match left.entries().is_empty() {
             true => self.end_work(work, Propagation::Background).await,
             false => self.orphan_work(work).await,
@@ -48,11 +48,11 @@ impl MemberWriter {
     }
 
     /// Deletes an AppliedWork, and none of its objects.
-    pub async fn orphan_work(&self, work: &AppliedWork) -> Answer<()> {
+    pub async fn orphan_work(&self, work: &AppliedWork) -> ApiResult<()> {
         self.end_work(work, Propagation::Orphan).await
     }
 
-    async fn end_work(&self, work: &AppliedWork, propagation: Propagation) -> Answer<()> {
+    async fn end_work(&self, work: &AppliedWork, propagation: Propagation) -> ApiResult<()> {
         let kind = ApiResource::erase::<AppliedWork>(&());
         let (name, uid) = (work.name_any(), work.uid());
         self.0
@@ -61,12 +61,12 @@ impl MemberWriter {
     }
 
     /// Deletes the hub's claim of the cluster, which owns nothing.
-    pub async fn delete_claim(&self, claim: &AppliedWork) -> Answer<()> {
+    pub async fn delete_claim(&self, claim: &AppliedWork) -> ApiResult<()> {
         self.0.delete_unchanged(claim).await.map(drop)
     }
 
     /// Deletes the hub's ClusterRole, after the account that it owns.
-    pub async fn delete_rights(&self) -> Answer<()> {
+    pub async fn delete_rights(&self) -> ApiResult<()> {
         let role = ApiResource::erase::<ClusterRole>(&());
         self.0
             .delete_dyn(&role, None, SERVICE_ACCOUNT, None, Propagation::Foreground)
@@ -77,22 +77,22 @@ impl MemberWriter {
         self.0.client()
     }
 
-    pub async fn get<K>(&self, namespace: Option<&str>, name: &str) -> Answer<Option<K>>
+    pub async fn get<K>(&self, namespace: Option<&str>, name: &str) -> ApiResult<Option<K>>
     where
         K: Resource<DynamicType = ()> + DeserializeOwned,
     {
         self.0.get(namespace, name).await
     }
 
-    pub async fn create(&self, work: &AppliedWork) -> Answer<AppliedWork> {
+    pub async fn create(&self, work: &AppliedWork) -> ApiResult<AppliedWork> {
         self.0.create(work).await
     }
 
-    pub async fn replace(&self, work: &AppliedWork) -> Answer<AppliedWork> {
+    pub async fn replace(&self, work: &AppliedWork) -> ApiResult<AppliedWork> {
         self.0.replace(work).await
     }
 
-    pub async fn replace_status(&self, work: &AppliedWork) -> Answer<AppliedWork> {
+    pub async fn replace_status(&self, work: &AppliedWork) -> ApiResult<AppliedWork> {
         self.0.replace_status(work).await
     }
 
@@ -100,7 +100,7 @@ impl MemberWriter {
         &self,
         work: &AppliedWork,
         name: &str,
-    ) -> Answer<Option<AppliedWork>> {
+    ) -> ApiResult<Option<AppliedWork>> {
         self.0.add_finalizer(work, name).await
     }
 
@@ -108,7 +108,7 @@ impl MemberWriter {
         &self,
         work: &AppliedWork,
         names: &[&str],
-    ) -> Answer<Option<AppliedWork>> {
+    ) -> ApiResult<Option<AppliedWork>> {
         self.0.remove_finalizers(work, names).await
     }
 
@@ -116,7 +116,7 @@ impl MemberWriter {
         &self,
         kind: &ApiResource,
         id: &ManifestId,
-    ) -> Answer<Option<DynamicObject>> {
+    ) -> ApiResult<Option<DynamicObject>> {
         self.0
             .get_dyn(kind, id.namespace.as_deref(), &id.name)
             .await
@@ -126,7 +126,7 @@ impl MemberWriter {
         &self,
         kind: &ApiResource,
         id: &ManifestId,
-    ) -> Answer<Option<DynamicObject>> {
+    ) -> ApiResult<Option<DynamicObject>> {
         self.0
             .get_served_dyn(kind, id.namespace.as_deref(), &id.name)
             .await
@@ -136,7 +136,7 @@ impl MemberWriter {
         &self,
         kind: &ApiResource,
         object: &DynamicObject,
-    ) -> Answer<DynamicObject> {
+    ) -> ApiResult<DynamicObject> {
         self.0.replace_dyn(kind, object).await
     }
 
@@ -145,7 +145,7 @@ impl MemberWriter {
         kind: &ApiResource,
         id: &ManifestId,
         patch: &json_patch::Patch,
-    ) -> Answer<DynamicObject> {
+    ) -> ApiResult<DynamicObject> {
         self.0
             .json_patch_dyn(kind, id.namespace.as_deref(), &id.name, patch)
             .await
@@ -156,13 +156,17 @@ impl MemberWriter {
         kind: &ApiResource,
         id: &ManifestId,
         patch: &json_patch::Patch,
-    ) -> Answer<DynamicObject> {
+    ) -> ApiResult<DynamicObject> {
         self.0
             .check_json_patch_dyn(kind, id.namespace.as_deref(), &id.name, patch)
             .await
     }
 
-    pub async fn check_create_dyn(&self, kind: &ApiResource, object: &DynamicObject) -> Answer<()> {
+    pub async fn check_create_dyn(
+        &self,
+        kind: &ApiResource,
+        object: &DynamicObject,
+    ) -> ApiResult<()> {
         self.0.check_create_dyn(kind, object).await
     }
 
@@ -171,7 +175,7 @@ impl MemberWriter {
         kind: &ApiResource,
         object: &DynamicObject,
         force: bool,
-    ) -> Answer<DynamicObject> {
+    ) -> ApiResult<DynamicObject> {
         self.0.check_apply_dyn(kind, object, force).await
     }
 }

@@ -14,7 +14,7 @@ use windlass_render::manifest::ManifestId;
 use crate::client::applier::{Application, Refusal, quotes_a_secret};
 use crate::client::connection::Connection;
 use crate::client::survey::Survey;
-use crate::pass::facts::Facts;
+use crate::pass::facts::PassFacts;
 use crate::pass::item::{Item, Todo};
 use crate::pass::overwrite::overwrite;
 use crate::rules::field_path::Extent;
@@ -27,7 +27,7 @@ use crate::watch::watchers::Watchers;
 pub(crate) struct WaveApplier<'a> {
     pub connection: &'a Connection,
     pub watchers: &'a Watchers,
-    pub facts: &'a Facts,
+    pub facts: &'a PassFacts,
 }
 
 impl WaveApplier<'_> {
@@ -189,7 +189,7 @@ async fn recreation(
     item: &Item<'_>,
     live: &DynamicObject,
     volumes: Volumes,
-    facts: &Facts,
+    facts: &PassFacts,
 ) -> Option<Permit> {
     let (entry, demand) = (facts.inventory.get(item.id())?, &facts.demand);
     let (applied, source) = (entry.source_uid.as_ref()?, item.manifest.source.as_ref()?);

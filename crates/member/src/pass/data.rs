@@ -15,7 +15,7 @@ use windlass_render::volumes::{Candidate, Volume, is_volume};
 use crate::client::connection::Connection;
 use crate::client::survey::{Reach, trace};
 use crate::client::writer::MemberWriter;
-use crate::pass::facts::Facts;
+use crate::pass::facts::PassFacts;
 use crate::pass::item::Item;
 use crate::rules::inventory::id_of;
 use crate::rules::marks::{OWNER_KIND, is_owned_by, with_retention};
@@ -30,7 +30,7 @@ pub(crate) async fn take_back(
     writer: &MemberWriter,
     memory: &Memory,
     items: &mut [Item<'_>],
-    facts: &Facts,
+    facts: &PassFacts,
 ) -> Result<(), ApiError> {
     for item in items {
         let (Some(kind), Some(live)) = (&item.kind, item.live.as_deref()) else {
@@ -61,7 +61,7 @@ pub(crate) async fn holdings(
     connection: &Connection,
     claims: &Claims,
     items: &[Item<'_>],
-    facts: &Facts,
+    facts: &PassFacts,
 ) -> Option<Holdings> {
     let entries = facts.inventory.entries().iter();
     let placed: Vec<(ManifestId, &str)> = entries

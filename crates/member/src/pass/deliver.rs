@@ -18,7 +18,7 @@ use crate::client::works::{Works, belongs_to_another};
 use crate::join::claimant::{Claimant, Intent};
 use crate::pass::apply::WaveApplier;
 use crate::pass::data::{holdings, take_back};
-use crate::pass::facts::Facts;
+use crate::pass::facts::PassFacts;
 use crate::pass::follow::{assess_by_rules, follow, follow_availability, watch_kinds};
 use crate::pass::inspect::{Inspector, rule_out_outage};
 use crate::pass::item::{Item, WAIT, items, outcome};
@@ -94,7 +94,7 @@ impl Pass<'_> {
         if self.standing(&work) == Standing::Kept(why) {
             return Ok(kept(&work, why));
         }
-        let facts = Facts::new(self.desired, None, work);
+        let facts = PassFacts::new(self.desired, None, work);
         let inspector = self.inspector(&facts);
         report_diff(&inspector, self.desired).await.map(Ok)
     }
@@ -132,7 +132,7 @@ impl Pass<'_> {
             return Ok(Ok(ending(&work, items)));
         }
         let revision = self.known.map(|known| known.wanted.clone());
-        let mut facts = Facts::new(self.desired, revision, work);
+        let mut facts = PassFacts::new(self.desired, revision, work);
         facts.is_taken = standing == Standing::Taken;
         if let Some(demand) = self.demand {
             facts.demand = Arc::clone(demand);
@@ -144,7 +144,7 @@ impl Pass<'_> {
     async fn converge(
         &self,
         mut items: Vec<Item<'_>>,
-        mut facts: Facts,
+        mut facts: PassFacts,
     ) -> Result<Outcome, ApiError> {
         let (connection, works, watchers) = (self.connection, self.works, self.watchers);
         let name = &self.desired.work_name;
@@ -188,7 +188,7 @@ impl Pass<'_> {
     }
 
     /// Writes the objects that need it.
-    async fn write(&self, items: &mut [Item<'_>], facts: &Facts) -> Result<(), ApiError> {
+    async fn write(&self, items: &mut [Item<'_>], facts: &PassFacts) -> Result<(), ApiError> {
         let (connection, watchers) = (self.connection, self.watchers);
         let (writer, memory) = (&connection.writer, &*watchers.memory);
         let jobs = JobReplacer {
@@ -214,7 +214,7 @@ impl Pass<'_> {
         take_back(writer, memory, items, facts).await
     }
 
-    fn inspector<'f>(&'f self, facts: &'f Facts) -> Inspector<'f> {
+    fn inspector<'f>(&'f self, facts: &'f PassFacts) -> Inspector<'f> {
         Inspector {
             connection: self.connection,
             works: self.works,

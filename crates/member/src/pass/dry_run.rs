@@ -25,7 +25,7 @@ use crate::client::applier::{needs_last_version, repeats_a_key};
 use crate::client::connection::Connection;
 use crate::pass::apply::{MODIFIED, explain};
 use crate::pass::autoscalers::scaled_in;
-use crate::pass::facts::Facts;
+use crate::pass::facts::PassFacts;
 use crate::pass::item::{Item, Todo};
 use crate::pass::overwrite::Subject;
 use crate::rules::additions::Additions;
@@ -69,7 +69,7 @@ pub(crate) struct Sides {
 pub(crate) struct Comparer<'a> {
     pub connection: &'a Connection,
     pub memory: &'a Memory,
-    pub facts: &'a Facts,
+    pub facts: &'a PassFacts,
 }
 
 impl Comparer<'_> {

@@ -14,7 +14,7 @@ use crate::pass::outcome::Desired;
 use crate::removal::demand::{Alone, Demand};
 use crate::rules::inventory::{Inventory, inventory_of};
 
-pub(crate) struct Facts {
+pub(crate) struct PassFacts {
     pub work: AppliedWork,
     pub work_uid: String,
     pub inventory: Inventory,
@@ -30,7 +30,7 @@ pub(crate) struct Facts {
     pub demand: Arc<dyn Demand>,
 }
 
-impl Facts {
+impl PassFacts {
     pub fn new(desired: &Desired, revision: Option<Revision>, work: AppliedWork) -> Self {
         Self {
             work_uid: work.uid().unwrap_or_default(),

@@ -6,11 +6,11 @@ use windlass_cluster::discovery::KnownKind;
 use windlass_render::availability::Availability;
 use windlass_render::cause::Workload;
 
-use crate::pass::facts::Facts;
+use crate::pass::facts::PassFacts;
 use crate::pass::item::{COMPARE_INTERVAL, Item, WAIT};
 use crate::pass::outcome::Desired;
 use crate::pass::webhooks::follow_webhooks;
-use crate::watch::causes::Seen;
+use crate::watch::causes::WorkloadState;
 use crate::watch::placed::Watches;
 use crate::watch::unmarked::{Coverage, Read};
 use crate::watch::watchers::Watchers;
@@ -66,7 +66,7 @@ pub(crate) fn follow_availability(watchers: &Watchers, work: &str, items: &mut [
         .iter()
         .filter(|item| item.verdict != Some(Availability::Available));
     let seen = doubtful.filter_map(|item| {
-        Some(Seen {
+        Some(WorkloadState {
             workload: Workload::of(item.id(), item.applied_object()?.as_ref())?,
             id: item.id().clone(),
             is_applied_now: item.applied,
@@ -80,7 +80,7 @@ pub(crate) fn follow_availability(watchers: &Watchers, work: &str, items: &mut [
 pub(crate) async fn follow(
     watchers: &Watchers,
     items: &[Item<'_>],
-    facts: &Facts,
+    facts: &PassFacts,
 ) -> Option<Duration> {
     let comparisons = items.iter().filter_map(|item| {
         item.comparison

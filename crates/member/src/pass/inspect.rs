@@ -11,7 +11,7 @@ use crate::client::connection::Connection;
 use crate::client::works::Works;
 use crate::pass::autoscalers::leave_to_autoscalers;
 use crate::pass::dry_run::Comparer;
-use crate::pass::facts::Facts;
+use crate::pass::facts::PassFacts;
 use crate::pass::item::{Item, Todo};
 use crate::pass::planner::Planner;
 use crate::pass::resolve::resolve;
@@ -24,7 +24,7 @@ pub(crate) struct Inspector<'a> {
     pub connection: &'a Connection,
     pub works: &'a Works,
     pub watchers: &'a Watchers,
-    pub facts: &'a Facts,
+    pub facts: &'a PassFacts,
 }
 
 impl Inspector<'_> {

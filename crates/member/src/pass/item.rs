@@ -21,7 +21,7 @@ use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 use windlass_status::kubefleet::manifest_hash;
 
-use crate::pass::facts::Facts;
+use crate::pass::facts::PassFacts;
 use crate::pass::outcome::{Desired, Outcome};
 use crate::rules::field_path::Extent;
 use crate::rules::filled;
@@ -190,7 +190,7 @@ impl Item<'_> {
     pub fn fail(
         &mut self,
         memory: &Memory,
-        facts: &Facts,
+        facts: &PassFacts,
         reason: ManifestReason,
         error: &ApiError,
         message: String,
@@ -212,7 +212,7 @@ impl Item<'_> {
     pub fn fail_write(
         &mut self,
         memory: &Memory,
-        facts: &Facts,
+        facts: &PassFacts,
         error: ApiError,
         message: String,
     ) -> Result<(), ApiError> {
@@ -234,7 +234,7 @@ impl Item<'_> {
     pub fn replacement_verdict(
         &self,
         live: &DynamicObject,
-        facts: &Facts,
+        facts: &PassFacts,
         cause: Option<Cause>,
         volumes: Volumes,
         has_dependents: bool,
@@ -255,7 +255,7 @@ impl Item<'_> {
     }
 
     /// Lets the webhooks that fail open on an existing object continue to do so.
-    pub fn follow_opening(&mut self, live: &DynamicObject, facts: &Facts) {
+    pub fn follow_opening(&mut self, live: &DynamicObject, facts: &PassFacts) {
         if self.opening.is_empty() {
             return;
         }
@@ -306,7 +306,7 @@ impl Item<'_> {
 
     /// Whether this manifest is the last one that the hub or an agent applied to the object. The hash on the object is
     /// not enough: `kubectl replace` removes it, and `kubectl rollout undo` restores an older one.
-    pub fn was_applied_to(&self, live: &DynamicObject, facts: &Facts) -> bool {
+    pub fn was_applied_to(&self, live: &DynamicObject, facts: &PassFacts) -> bool {
         let entry = facts.inventory.get(self.id());
         has_hash_of(live, self.wanted())
             || entry

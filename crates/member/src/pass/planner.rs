@@ -14,7 +14,7 @@ use windlass_render::differences::DiffKind;
 use windlass_status::defaults::EffectiveApply;
 
 use crate::client::works::Works;
-use crate::pass::facts::Facts;
+use crate::pass::facts::PassFacts;
 use crate::pass::item::{Basis, Item, Todo};
 use crate::rules::decision::{Action, Content, DesiredState, Found, Ownership, Refusal, decide};
 use crate::rules::inventory::{HANDED_OVER, origin_of_absent};
@@ -38,7 +38,7 @@ pub(crate) struct Planner<'a> {
     pub works: &'a Works,
     pub watches: &'a Watches,
     pub memory: &'a Memory,
-    pub facts: &'a Facts,
+    pub facts: &'a PassFacts,
 }
 
 impl Planner<'_> {
@@ -413,7 +413,7 @@ struct Existing {
 
 impl Existing {
     /// Describes an object that the AppliedWork owns.
-    fn ours(basis: Basis, facts: &Facts) -> Self {
+    fn ours(basis: Basis, facts: &PassFacts) -> Self {
         Self {
             ownership: Ownership::Ours,
             apply: facts.apply,
@@ -440,7 +440,7 @@ impl Existing {
 }
 
 /// Whether other field managers may still own fields of an object that was taken over.
-fn shares_fields(item: &Item<'_>, facts: &Facts) -> bool {
+fn shares_fields(item: &Item<'_>, facts: &PassFacts) -> bool {
     facts.takes_fields()
         && facts.inventory.get(item.id()).is_some_and(|entry| {
             entry.origin == Some(Origin::Adopted) && entry.manages_fields != Some(true)
@@ -453,7 +453,7 @@ fn own(
     item: &Item<'_>,
     live: &DynamicObject,
     dead_owners: &BTreeSet<String>,
-    facts: &Facts,
+    facts: &PassFacts,
     takes_fields: bool,
 ) -> Basis {
     let sent = prepared(&item.manifest_for(live), &facts.work).filter(|_| takes_fields);

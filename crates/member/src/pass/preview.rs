@@ -16,7 +16,7 @@ use crate::client::connection::Connection;
 use crate::client::works::Works;
 use crate::pass::apply::explain;
 use crate::pass::dry_run::{Against, Comparer};
-use crate::pass::facts::Facts;
+use crate::pass::facts::PassFacts;
 use crate::pass::inspect::{Inspector, rule_out_outage};
 use crate::pass::item::{Item, Todo, items};
 use crate::pass::outcome::Desired;
@@ -87,16 +87,16 @@ impl Previewer<'_> {
         self.preview_items(&facts).await
     }
 
-    async fn preview_facts(&self) -> Result<Facts, ApiError> {
+    async fn preview_facts(&self) -> Result<PassFacts, ApiError> {
         let revision = Revision {
             placement_uid: self.placement_uid.to_owned(),
             ..Revision::default()
         };
         let work = self.works.find_or_empty(&self.desired.work_name).await?;
-        Ok(Facts::new(self.desired, Some(revision), work))
+        Ok(PassFacts::new(self.desired, Some(revision), work))
     }
 
-    async fn preview_items(&self, facts: &Facts) -> Result<Vec<ObjectPreview>, ApiError> {
+    async fn preview_items(&self, facts: &PassFacts) -> Result<Vec<ObjectPreview>, ApiError> {
         let inspector = Inspector {
             connection: self.connection,
             works: self.works,
@@ -131,7 +131,7 @@ impl Previewer<'_> {
     async fn preview_surplus(
         &self,
         entry: &AppliedResourceMeta,
-        facts: &Facts,
+        facts: &PassFacts,
     ) -> Result<Option<ObjectPreview>, ApiError> {
         let id = id_of(entry);
         let kind = self.connection.discovery.kind(&id.gvk()).await?;

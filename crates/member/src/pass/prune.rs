@@ -18,7 +18,7 @@ use windlass_render::deletion::{Rollout, holds_data, is_workload};
 use windlass_render::manifest::ManifestId;
 use windlass_render::succession::{Succession, blames};
 
-use crate::pass::facts::Facts;
+use crate::pass::facts::PassFacts;
 use crate::pass::item::{Item, WAIT};
 use crate::removal::remover::{Fate, Removed, Remover, Successor, Task};
 use crate::rules::inventory::id_of;
@@ -31,7 +31,7 @@ use crate::watch::watchers::Watchers;
 pub(crate) async fn dropped_kinds(
     discovery: &Discovery,
     items: &[Item<'_>],
-    facts: &Facts,
+    facts: &PassFacts,
 ) -> Vec<KnownKind> {
     let mut kinds = Vec::new();
     for entry in facts.inventory.surplus(items.iter().map(Item::id)) {
@@ -49,7 +49,7 @@ pub(crate) async fn prune(
     remover: &Remover<'_>,
     watchers: &Watchers,
     items: &mut [Item<'_>],
-    facts: &mut Facts,
+    facts: &mut PassFacts,
 ) -> Result<Removed, ApiError> {
     // The inventory may refer to an object that can't be read, so nothing is removed
     // (docs/development/design.md#no-deletion-in-doubt).
@@ -115,7 +115,7 @@ fn successor(
     watchers: &Watchers,
     items: &[Item<'_>],
     surplus: &[AppliedResourceMeta],
-    facts: &Facts,
+    facts: &PassFacts,
 ) -> (Successor, Option<Duration>) {
     let workloads = || items.iter().filter(|item| is_workload(item.id()));
     let mut successor = Successor {

@@ -7,7 +7,7 @@ use windlass_render::revision::text_of;
 use windlass_status::defaults::EffectiveApply;
 
 use crate::client::works::Works;
-use crate::pass::facts::Facts;
+use crate::pass::facts::PassFacts;
 use crate::pass::item::{Item, Todo};
 use crate::rules::inventory::HANDED_OVER;
 use crate::rules::jobs::JobState;
@@ -19,7 +19,7 @@ use crate::rules::jobs::JobState;
 pub(crate) async fn rule_out_deletion(
     works: &Works,
     items: &[Item<'_>],
-    facts: &Facts,
+    facts: &PassFacts,
 ) -> Result<(), ApiError> {
     let gets_owner_again = |item: &Item<'_>| match &item.todo {
         Todo::Apply(basis) => basis.disowned || basis.absent && basis.note.is_none(),
@@ -45,7 +45,7 @@ pub(crate) async fn rule_out_deletion(
 pub(crate) async fn write_ahead(
     works: &Works,
     items: &[Item<'_>],
-    facts: &mut Facts,
+    facts: &mut PassFacts,
 ) -> Result<(), ApiError> {
     let mut any = false;
     for item in items {
@@ -83,7 +83,7 @@ pub(crate) async fn write_ahead(
 pub(crate) async fn record_result(
     works: &Works,
     items: &[Item<'_>],
-    facts: &mut Facts,
+    facts: &mut PassFacts,
 ) -> Result<(), ApiError> {
     for item in items
         .iter()
@@ -156,7 +156,7 @@ fn update_entry(entry: &mut AppliedResourceMeta, item: &Item<'_>, apply: Effecti
 }
 
 /// Whether something will be written on the cluster.
-pub(crate) fn writes(items: &[Item<'_>], facts: &Facts) -> bool {
+pub(crate) fn writes(items: &[Item<'_>], facts: &PassFacts) -> bool {
     let applies = |item: &Item<'_>| matches!(item.todo, Todo::Apply(_) | Todo::KeepDrift(Some(_)));
     let is_complete = items.iter().all(|item| item.problem.is_none());
     items.iter().any(applies)

@@ -24,7 +24,7 @@ use windlass_render::manifest::Manifest;
 use crate::client::applier::repeats_a_key;
 use crate::client::connection::Connection;
 use crate::client::survey::Survey;
-use crate::pass::facts::Facts;
+use crate::pass::facts::PassFacts;
 use crate::pass::item::{Item, Todo};
 use crate::rules::marks::{has_hash_of, is_owned_by, prepared, probe_name};
 use crate::rules::subset::first_difference;
@@ -42,7 +42,7 @@ const GENERATED: [&str; 4] = [
 ];
 
 /// What happens to a Job that must be applied.
-enum Step {
+enum JobAction {
     Apply,
     Wait,
     Deleted,
@@ -54,7 +54,7 @@ enum Step {
 pub(crate) struct JobReplacer<'a> {
     pub connection: &'a Connection,
     pub memory: &'a Memory,
-    pub facts: &'a Facts,
+    pub facts: &'a PassFacts,
 }
 
 impl JobReplacer<'_> {
@@ -66,19 +66,19 @@ impl JobReplacer<'_> {
         let is_due = |item: &Item<'_>| is_job(item.id()) && matches!(item.todo, Todo::Apply(_));
         for item in items.iter_mut().filter(|item| is_due(item)) {
             let (error, what) = match self.replace_job(item).await {
-                Ok(Step::Apply) => continue,
-                Ok(Step::Wait) => {
+                Ok(JobAction::Apply) => continue,
+                Ok(JobAction::Wait) => {
                     let why = "its Pod template has changed, and the hub will replace the Job once it has finished; \
                                to replace it now, delete it on the cluster";
                     let reason = ManifestReason::PreparingToProcess;
                     item.stop(reason, why.to_owned(), Some(LOOK_AGAIN));
                     continue;
                 }
-                Ok(Step::Deleted) => {
+                Ok(JobAction::Deleted) => {
                     item.wait("its Pod template has changed, so the hub replaces it".to_owned());
                     continue;
                 }
-                Ok(Step::Rejected(error)) => (error, "the cluster would reject the new Job"),
+                Ok(JobAction::Rejected(error)) => (error, "the cluster would reject the new Job"),
                 Err(error) => (error, "replacing the Job failed"),
             };
             let why = error
@@ -89,16 +89,16 @@ impl JobReplacer<'_> {
         Ok(())
     }
 
-    async fn replace_job(&self, item: &Item<'_>) -> Result<Step, ApiError> {
+    async fn replace_job(&self, item: &Item<'_>) -> Result<JobAction, ApiError> {
         let (Some(kind), Some(live)) = (&item.kind, item.live.as_deref()) else {
-            return Ok(Step::Apply);
+            return Ok(JobAction::Apply);
         };
         if has_hash_of(live, item.manifest) || !is_owned_by(live, &self.facts.work_uid) {
-            return Ok(Step::Apply);
+            return Ok(JobAction::Apply);
         }
         let (kind, manifest) = (&kind.resource, item.manifest_for(live));
         let Some(object) = prepared(&manifest, &self.facts.work) else {
-            return Ok(Step::Apply);
+            return Ok(JobAction::Apply);
         };
         let is_refused = match self
             .connection
@@ -113,7 +113,7 @@ impl JobReplacer<'_> {
         };
         let is_running = !holds(live, "Complete") && !holds(live, "Failed");
         if !is_refused {
-            return Ok(Step::Apply);
+            return Ok(JobAction::Apply);
         }
         let taken = Survey::new(self.connection).taken(item.id(), live).await?;
         let cause = Some(Cause::Replaced);
@@ -121,20 +121,20 @@ impl JobReplacer<'_> {
             match item.replacement_verdict(live, self.facts, cause, taken.volumes, is_running) {
                 Verdict::Delete(permit) => Some(permit),
                 Verdict::Hold(Hold::Dependents) => None,
-                _ => return Ok(Step::Apply),
+                _ => return Ok(JobAction::Apply),
             };
         match self.template_of_successor(kind, item, object).await {
-            Ok(new) if new == template(&live.data) => return Ok(Step::Apply),
+            Ok(new) if new == template(&live.data) => return Ok(JobAction::Apply),
             Ok(_) => {}
-            Err(error @ ApiError::Rejected(_)) => return Ok(Step::Rejected(error)),
+            Err(error @ ApiError::Rejected(_)) => return Ok(JobAction::Rejected(error)),
             Err(error) => return Err(error),
         }
         let Some(permit) = permit else {
-            return Ok(Step::Wait);
+            return Ok(JobAction::Wait);
         };
         self.connection.writer.delete(kind, &permit).await?;
         self.facts.demand.deleted(&permit);
-        Ok(Step::Deleted)
+        Ok(JobAction::Deleted)
     }
 
     /// The template after the cluster's defaults and webhooks, from a dry run. A webhook that rewrites the image of new

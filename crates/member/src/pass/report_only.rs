@@ -8,7 +8,7 @@ use windlass_cluster::ApiError;
 use windlass_render::differences::DiffKind;
 use windlass_render::manifest::{Manifest, Problem};
 
-use crate::pass::facts::Facts;
+use crate::pass::facts::PassFacts;
 use crate::pass::follow::follow;
 use crate::pass::inspect::{Inspector, rule_out_outage};
 use crate::pass::item::{Item, items, outcome};
@@ -68,7 +68,7 @@ pub(crate) async fn read_all(
 }
 
 /// Resolves objects whose kind comes from a CRD in the placement. ReportDiff never applies that CRD.
-fn settle_unserved(memory: &Memory, items: &mut [Item<'_>], facts: &Facts) {
+fn settle_unserved(memory: &Memory, items: &mut [Item<'_>], facts: &PassFacts) {
     let missing = items
         .iter()
         .filter(|item| item.problem.is_none() && item.live.is_none());

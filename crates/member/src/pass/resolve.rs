@@ -5,7 +5,7 @@ use windlass_api::conditions::ManifestReason;
 use windlass_cluster::{ApiError, Discovery, clock};
 use windlass_render::manifest::{Manifest, ManifestId, Problem};
 
-use crate::pass::facts::Facts;
+use crate::pass::facts::PassFacts;
 use crate::pass::item::Item;
 use crate::watch::memory::Memory;
 
@@ -17,7 +17,7 @@ pub(crate) async fn resolve(
     discovery: &Discovery,
     memory: &Memory,
     items: &mut [Item<'_>],
-    facts: &Facts,
+    facts: &PassFacts,
 ) -> Result<(), ApiError> {
     let crds: Vec<&Manifest> = items
         .iter()
@@ -64,7 +64,7 @@ pub(crate) async fn resolve(
 }
 
 /// Skips an item that only another change can fix, and retries it with backoff.
-pub(crate) fn set_aside(memory: &Memory, item: &mut Item<'_>, facts: &Facts, problem: Problem) {
+pub(crate) fn set_aside(memory: &Memory, item: &mut Item<'_>, facts: &PassFacts, problem: Problem) {
     let about = item.manifest.digest;
     let now = clock::monotonic();
     let work = facts.work_name();

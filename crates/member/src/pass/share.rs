@@ -19,7 +19,7 @@ use windlass_status::digest::Digest;
 use crate::client::works::Works;
 use crate::client::writer::MemberWriter;
 use crate::join::claimant::Claimant;
-use crate::pass::facts::Facts;
+use crate::pass::facts::PassFacts;
 use crate::pass::item::Item;
 use crate::rules::changed_fields::{between, comparable};
 use crate::rules::marks::{Marks, as_json, is_owned_by, marked, test_unchanged};
@@ -119,7 +119,7 @@ pub(crate) struct Sharer<'a> {
     pub works: &'a Works,
     pub claimant: &'a Claimant,
     pub memory: &'a Memory,
-    pub facts: &'a Facts,
+    pub facts: &'a PassFacts,
 }
 
 impl Sharer<'_> {

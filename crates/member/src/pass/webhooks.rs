@@ -16,7 +16,7 @@ use windlass_status::health::is_custom;
 use crate::pass::item::{Item, Todo, WAIT};
 use crate::rules::marks::{has_hash_of, is_going};
 use crate::rules::webhooks::Backend;
-use crate::watch::unmarked::endpoints::{Endpoints, Shown, Source};
+use crate::watch::unmarked::endpoints::{EndpointSource, Endpoints, Shown};
 
 /// When to look again at endpoints whose watch does not work.
 const POLL: Duration = Duration::from_secs(5);
@@ -53,7 +53,7 @@ async fn look(endpoints: &Endpoints, work: &str, backend: &Backend, items: &[Ite
     if live(&backend.service).is_none() {
         return Shown::NotReady;
     }
-    let slices = endpoints.look(work, Source::Slices, backend).await;
+    let slices = endpoints.look(work, EndpointSource::Slices, backend).await;
     if slices != Shown::Nothing {
         return slices;
     }
@@ -67,7 +67,7 @@ async fn look(endpoints: &Endpoints, work: &str, backend: &Backend, items: &[Ite
     });
     match is_available {
         true => Shown::Ready,
-        false => endpoints.look(work, Source::Pods, backend).await,
+        false => endpoints.look(work, EndpointSource::Pods, backend).await,
     }
 }
 

@@ -17,7 +17,7 @@ use crate::client::survey::Survey;
 use crate::client::works::Works;
 use crate::removal::hand_over::{Bequest, HandOver};
 use crate::removal::order::{Barrier, Finalized, Stage, needs_controller};
-use crate::removal::settle::{Found, Settler};
+use crate::removal::settle::{OwnedObject, Settler};
 pub(crate) use crate::removal::task::{Fate, Successor, Task};
 use crate::removal::task::{ObjectState, SOON, States, WAIT};
 use crate::rules::inventory::id_of;
@@ -151,7 +151,7 @@ impl Removed {
 type Read<'a> = Result<Result<Bequest<'a>, ObjectState>, ApiError>;
 
 /// One step of a removal, while it runs.
-struct Step<'a> {
+struct StepInProgress<'a> {
     task: Task<'a>,
     survey: Survey<'a>,
     barrier: Barrier,
@@ -179,7 +179,7 @@ impl Remover<'_> {
         task: Task<'_>,
     ) -> Result<Removed, ApiError> {
         let ids: Vec<ManifestId> = entries.iter().map(id_of).collect();
-        let mut step = Step {
+        let mut step = StepInProgress {
             task,
             survey: Survey::new(self.connection),
             barrier: Barrier::new(&ids, task.fate.limit()),
@@ -209,7 +209,7 @@ impl Remover<'_> {
 
     async fn run_stages<'a>(
         &self,
-        step: &mut Step<'a>,
+        step: &mut StepInProgress<'a>,
         entries: Vec<&'a AppliedResourceMeta>,
         finalized: &Finalized,
     ) -> Result<(), ApiError> {
@@ -229,7 +229,7 @@ impl Remover<'_> {
 
     async fn run_stage<'a>(
         &self,
-        step: &mut Step<'a>,
+        step: &mut StepInProgress<'a>,
         batch: Vec<&'a AppliedResourceMeta>,
     ) -> States {
         let (barrier, removed) = (&step.barrier, &step.removed);
@@ -251,7 +251,7 @@ impl Remover<'_> {
                     let mut lingering = removed.lingering.iter();
                     let holds_one = is_container(&id)
                         && lingering.any(|inner| contains(&id, &object.live.data, inner));
-                    found.push(Found {
+                    found.push(OwnedObject {
                         has_dependents: has_dependents(&id),
                         serves_retained: holds_one || barrier.holds_for_retained(&id),
                         object,
@@ -280,7 +280,7 @@ impl Remover<'_> {
     /// Records the state of an object, and returns what it still needs.
     fn note(
         &self,
-        step: &mut Step<'_>,
+        step: &mut StepInProgress<'_>,
         id: ManifestId,
         stage: Stage,
         state: Result<ObjectState, ApiError>,

@@ -29,7 +29,7 @@ use crate::rules::marks::{OWNER_KIND, as_json, finalizers, release, with_retenti
 use crate::rules::waves::{Delay, Need, Wait};
 
 /// An object on the cluster that belongs to the AppliedWork.
-pub(super) struct Found<'a> {
+pub(super) struct OwnedObject<'a> {
     pub object: Bequest<'a>,
     pub id: ManifestId,
     pub has_dependents: bool,
@@ -67,7 +67,7 @@ enum Settled {
 impl Settler<'_> {
     /// The placements are asked after the cluster, because a cluster that hangs may have delayed the reads for a long
     /// time. `states` has the objects of the stage that were not read.
-    pub async fn settle_all(&self, found: Vec<Found<'_>>, mut states: States) -> States {
+    pub async fn settle_all(&self, found: Vec<OwnedObject<'_>>, mut states: States) -> States {
         let connection = self.hand_over.connection;
         let ids: Vec<ManifestId> = found.iter().map(|found| found.id.clone()).collect();
         let mut assessments = self.assess(&ids).await;
@@ -100,7 +100,11 @@ impl Settler<'_> {
         states
     }
 
-    async fn settle_unused(&self, unused: &[(Found<'_>, Option<Permit>)], states: &mut States) {
+    async fn settle_unused(
+        &self,
+        unused: &[(OwnedObject<'_>, Option<Permit>)],
+        states: &mut States,
+    ) {
         let needs = states
             .iter()
             .map(|(_, state)| state.as_ref().map_or(Need::Workloads, ObjectState::need));
@@ -158,7 +162,7 @@ impl Settler<'_> {
     /// Asks the cluster about an object, unless the object stays whatever the answer is.
     async fn examine(
         &self,
-        found: &Found<'_>,
+        found: &OwnedObject<'_>,
         assessment: Option<&Assessment>,
     ) -> Result<Option<Evidence>, ApiError> {
         let is_assessed = assessment.is_some_and(|it| it.freshness != Freshness::Missing);
@@ -178,7 +182,7 @@ impl Settler<'_> {
 
     async fn settle_one(
         &self,
-        found: &Found<'_>,
+        found: &OwnedObject<'_>,
         assessment: Option<&Assessment>,
         evidence: Option<Evidence>,
     ) -> Result<Settled, ApiError> {
@@ -241,7 +245,7 @@ impl Settler<'_> {
 
     async fn hold(
         &self,
-        found: &Found<'_>,
+        found: &OwnedObject<'_>,
         hold: Hold,
         inside: &Inside,
     ) -> Result<ObjectState, ApiError> {
@@ -278,7 +282,7 @@ impl Settler<'_> {
 
     async fn set_retention(
         &self,
-        found: &Found<'_>,
+        found: &OwnedObject<'_>,
         since: Option<Timestamp>,
     ) -> Result<(), ApiError> {
         let Bequest { kind, live, .. } = &found.object;
@@ -343,7 +347,7 @@ impl Settler<'_> {
     /// Decides whether to delete, release, keep or hand over an object.
     fn verdict(
         &self,
-        found: &Found<'_>,
+        found: &OwnedObject<'_>,
         assessment: Option<&Assessment>,
         evidence: &Evidence,
     ) -> Verdict {
@@ -381,7 +385,7 @@ impl Settler<'_> {
     /// created it. That placement may take it over later.
     fn marks_of(
         &self,
-        found: &Found<'_>,
+        found: &OwnedObject<'_>,
         assessment: Option<&Assessment>,
     ) -> Vec<(String, String)> {
         let is_marked = is_kept(&as_json(&found.object.live));
@@ -421,7 +425,7 @@ fn deleting(live: &DynamicObject) -> ObjectState {
     ObjectState::Deleting(finalizers(live), need)
 }
 
-fn retained(found: &Found<'_>, since: Timestamp, until: Timestamp) -> ObjectState {
+fn retained(found: &OwnedObject<'_>, since: Timestamp, until: Timestamp) -> ObjectState {
     let need = match is_definition(&found.id) || needs_controller(&found.object.live) {
         true => Need::Later,
         false => Need::Nothing,

@@ -11,7 +11,7 @@ use crate::rules::schema::{Schema, identity};
 
 /// One step from a value to a part of it.
 #[derive(Clone, Debug)]
-pub(crate) enum Step {
+pub(crate) enum PathSegment {
     /// A field of a map, or a position in a list of the manifest.
     Name(String),
     /// An item of a list, as managed fields name it.
@@ -19,10 +19,10 @@ pub(crate) enum Step {
 }
 
 /// The path of a JSON pointer.
-pub(crate) fn of_pointer(pointer: &str) -> Vec<Step> {
+pub(crate) fn of_pointer(pointer: &str) -> Vec<PathSegment> {
     let names = pointer.split('/').skip(1);
     names
-        .map(|name| Step::Name(name.replace("~1", "/").replace("~0", "~")))
+        .map(|name| PathSegment::Name(name.replace("~1", "/").replace("~0", "~")))
         .collect()
 }
 
@@ -72,7 +72,7 @@ pub(crate) fn of_fields(
     manifest: &Value,
     live: &Value,
     extent: Extent,
-) -> Vec<Vec<Step>> {
+) -> Vec<Vec<PathSegment>> {
     let mut elements: Vec<_> = fields.iter().filter(|(key, _)| *key != ".").collect();
     // Items are inserted at their positions, so they must be in the order of the live list.
     elements.stable_sort_by_key(|(element, _)| position(element, live));
@@ -86,13 +86,15 @@ pub(crate) fn of_fields(
             continue;
         }
         let step = match element.strip_prefix("f:") {
-            Some(name) => Step::Name(name.to_owned()),
-            None => Step::Item(element.clone()),
+            Some(name) => PathSegment::Name(name.to_owned()),
+            None => PathSegment::Item(element.clone()),
         };
         let is_whole = match step {
             // A manager can own a map without its entries.
-            Step::Name(_) => all[element] == json!({}) && *live != json!({}),
-            Step::Item(_) => desired.is_none() && (below.is_empty() || below.contains_key(".")),
+            PathSegment::Name(_) => all[element] == json!({}) && *live != json!({}),
+            PathSegment::Item(_) => {
+                desired.is_none() && (below.is_empty() || below.contains_key("."))
+            }
         };
         let rests = match is_whole {
             true => vec![Vec::new()],
@@ -118,7 +120,7 @@ pub(crate) fn of_fields(
 pub(crate) fn copy(
     schema: Schema<'_>,
     parent: &str,
-    path: &[Step],
+    path: &[PathSegment],
     manifest: &mut Value,
     live: &Value,
 ) {
@@ -139,7 +141,7 @@ pub(crate) fn copy(
                 *manifest = filled;
             }
         }
-        (Value::Object(fields), Step::Name(name)) => {
+        (Value::Object(fields), PathSegment::Name(name)) => {
             let field = fields.entry(name).or_insert(Value::Null);
             copy(schema, name, rest, field, &live[name]);
             if field.is_null() {
@@ -162,14 +164,16 @@ pub(crate) fn copy(
 fn positions(
     schema: Schema<'_>,
     parent: &str,
-    step: &Step,
-    next: Option<&Step>,
+    step: &PathSegment,
+    next: Option<&PathSegment>,
     manifest: &Value,
     live: &Value,
 ) -> (Option<usize>, Option<usize>) {
     let name = match step {
-        Step::Item(element) => return (position(element, manifest), position(element, live)),
-        Step::Name(name) => name,
+        PathSegment::Item(element) => {
+            return (position(element, manifest), position(element, live));
+        }
+        PathSegment::Name(name) => name,
     };
     let (Ok(index), Some(ours), Some(theirs)) =
         (name.parse::<usize>(), manifest.as_array(), live.as_array())
@@ -186,8 +190,7 @@ fn positions(
     };
     let by_key = ours.get(index).and_then(|item| twin(item, theirs));
     // An item with another key is another item, unless the key itself is the field that the cluster may change.
-    let is_key =
-        |keys: &[&str]| matches!(next, Some(Step::Name(name)) if keys.contains(&name.as_str()));
+    let is_key = |keys: &[&str]| matches!(next, Some(PathSegment::Name(name)) if keys.contains(&name.as_str()));
     let by_index = index >= ours.len() || schema.keys(parent, theirs).is_none_or(is_key);
     let is_unmatched = by_index
         && theirs

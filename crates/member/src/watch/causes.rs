@@ -16,18 +16,18 @@ use windlass_cluster::clock::{self, Instant};
 use windlass_render::cause::Diagnoses;
 
 use self::schedule::Schedule;
-pub(crate) use self::schedule::Seen;
+pub(crate) use self::schedule::WorkloadState;
 use crate::watch::placed::{AT_ONCE, Wake};
 
 pub(crate) struct Causes {
     client: Client,
     wake: Wake,
-    state: Mutex<State>,
+    state: Mutex<Checker>,
     changed: Notify,
 }
 
 #[derive(Default)]
-struct State {
+struct Checker {
     schedule: Schedule,
     task: Option<JoinHandle<()>>,
     is_stopped: bool,
@@ -44,7 +44,7 @@ impl Causes {
     }
 
     /// Records the workloads of a Work after a pass.
-    pub fn note(self: &Arc<Self>, work: &str, seen: Vec<Seen>) {
+    pub fn note(self: &Arc<Self>, work: &str, seen: Vec<WorkloadState>) {
         let mut state = self.state.lock();
         let again = state.schedule.note(work, seen, clock::monotonic());
         if state.task.is_some() {

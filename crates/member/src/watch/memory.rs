@@ -27,7 +27,7 @@ const BACKOFF_RESET: Duration = Duration::from_secs(120);
 /// AppliedWork, because two placements with equal content have equal digests but may have different results.
 #[derive(Default)]
 pub struct Memory {
-    state: Mutex<State>,
+    state: Mutex<Remembered>,
 }
 
 // parking_lot's locks don't implement these marker traits, but they are part of this type's public API.
@@ -35,10 +35,10 @@ impl std::panic::UnwindSafe for Memory {}
 impl std::panic::RefUnwindSafe for Memory {}
 
 #[derive(Default)]
-struct State {
+struct Remembered {
     /// The state of each object after its last apply. Every placed object has one, so both are digests.
     clean: HashMap<Digest, Digest>,
-    failures: HashMap<ManifestId, HashMap<String, Failure>>,
+    failures: HashMap<ManifestId, HashMap<String, FailedApply>>,
     revert_backoffs: HashMap<ManifestId, RevertBackoff>,
     scaled: HashSet<ManifestId>,
     /// From when on an object that is being deleted counts as stuck.
@@ -59,7 +59,7 @@ pub(crate) struct Comparison {
     pub fields: Arc<FieldDiffs>,
 }
 
-struct Failure {
+struct FailedApply {
     /// Digest of the desired state that failed. Another desired state is tried at once.
     about: Digest,
     count: u32,
@@ -228,7 +228,7 @@ impl Memory {
         let before = failures.get(work).filter(|failure| failure.about == about);
         let count = before.map_or(0, |failure| failure.count).saturating_add(1);
         let wait = pause(count).max(hint.unwrap_or_default());
-        let failure = Failure {
+        let failure = FailedApply {
             about,
             count,
             until: now + wait,
@@ -317,12 +317,12 @@ impl Memory {
         });
     }
 
-    fn lock(&self) -> MutexGuard<'_, State> {
+    fn lock(&self) -> MutexGuard<'_, Remembered> {
         self.state.lock()
     }
 }
 
-impl State {
+impl Remembered {
     fn settle(&mut self, work: &str, id: &ManifestId) {
         let Some(failures) = self.failures.get_mut(id) else {
             return;

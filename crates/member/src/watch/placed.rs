@@ -77,7 +77,7 @@ impl Scope {
 pub struct Watches {
     client: Client,
     listener: Arc<Listener>,
-    state: Arc<Mutex<State>>,
+    state: Arc<Mutex<KindCaches>>,
 }
 
 /// Receives changes, and wakes the affected owners.
@@ -93,7 +93,7 @@ struct Listener {
 }
 
 #[derive(Default)]
-struct State {
+struct KindCaches {
     caches: HashMap<GroupVersionKind, Cache<DynamicObject>>,
     /// Kinds in use, by Work. Works with the same kinds share one set.
     uses: HashMap<String, Arc<HashSet<GroupVersionKind>>>,
@@ -164,7 +164,7 @@ impl Watches {
                 .entry(gvk(kind))
                 .or_insert_with(|| self.start(kind));
         }
-        let State { caches, uses } = &mut *state;
+        let KindCaches { caches, uses } = &mut *state;
         caches.retain(|kind, cache| {
             let needed = uses.values().any(|kinds| kinds.contains(kind));
             if !needed {
@@ -244,7 +244,7 @@ impl Watches {
         )
     }
 
-    fn lock(&self) -> MutexGuard<'_, State> {
+    fn lock(&self) -> MutexGuard<'_, KindCaches> {
         self.state.lock()
     }
 }

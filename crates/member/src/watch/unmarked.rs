@@ -32,12 +32,12 @@ pub(crate) struct Unmarked {
     pub endpoints: Endpoints,
     client: Client,
     wake: Wake,
-    kinds: Mutex<HashMap<GroupVersionKind, Kind>>,
+    kinds: Mutex<HashMap<GroupVersionKind, KindWatch>>,
 }
 
 /// The watch of one kind.
 #[derive(Clone)]
-struct Kind {
+struct KindWatch {
     cache: Cache<Meta>,
     /// The objects that each Work has read, by the Work's name.
     readers: Arc<Mutex<HashMap<String, Reads>>>,
@@ -96,7 +96,7 @@ impl Unmarked {
     /// An object as the Work last read it, if it has not changed since.
     pub fn get(&self, work: &str, desired: Digest, kind: &KnownKind, id: &ManifestId) -> Cached {
         let kind = self.kinds.lock().get(&gvk(kind)).cloned();
-        let Some(kind) = kind.filter(Kind::works) else {
+        let Some(kind) = kind.filter(KindWatch::works) else {
             return Cached::Unknown;
         };
         let key = key_of(id);
@@ -143,7 +143,7 @@ impl Unmarked {
             .for_each(|kind| kind.cache.stop());
     }
 
-    fn register(&self, work: &str, desired: Digest, reads: &[Read<'_>]) -> Vec<Kind> {
+    fn register(&self, work: &str, desired: Digest, reads: &[Read<'_>]) -> Vec<KindWatch> {
         let mut by_kind: HashMap<_, (&KnownKind, HashMap<_, _>)> = HashMap::new();
         for read in reads.iter().filter(|read| read.kind.watchable) {
             let stored = read.live.map(|live| Stored {
@@ -167,7 +167,7 @@ impl Unmarked {
         used
     }
 
-    fn start(&self, kind: &KnownKind) -> Kind {
+    fn start(&self, kind: &KnownKind) -> KindWatch {
         let readers = Arc::<Mutex<HashMap<String, Reads>>>::default();
         let (shared, wake) = (Arc::clone(&readers), Arc::clone(&self.wake));
         let on_change = move |change: &Change<Meta>| {
@@ -189,11 +189,11 @@ impl Unmarked {
         let all = watcher::Config::default();
         let cache =
             Cache::start_metadata("unmarked", &self.client, &kind.resource, None, all, options);
-        Kind { cache, readers }
+        KindWatch { cache, readers }
     }
 }
 
-impl Kind {
+impl KindWatch {
     fn works(&self) -> bool {
         self.cache.is_synced() && self.cache.failure().is_none()
     }

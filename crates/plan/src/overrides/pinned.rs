@@ -26,7 +26,7 @@ pub(crate) type Labels = BTreeMap<String, String>;
 
 /// The cluster labels that are recorded on a binding.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct Record {
+pub(crate) struct PinnedLabels {
     /// Identifies the snapshots that the binding named. If another tool changes them, that is a rollout, too, and the
     /// record no longer counts.
     version: String,
@@ -44,8 +44,9 @@ fn version_of(spec: &BindingSpec) -> String {
 }
 
 /// The recorded labels, if they apply to the binding's current version.
-pub(crate) fn record_of(binding: &Binding) -> Option<Record> {
-    let record: Record = serde_json::from_str(binding.annotations().get(CLUSTER_LABELS)?).ok()?;
+pub(crate) fn record_of(binding: &Binding) -> Option<PinnedLabels> {
+    let record: PinnedLabels =
+        serde_json::from_str(binding.annotations().get(CLUSTER_LABELS)?).ok()?;
     (record.version == version_of(&binding.spec)).then_some(record)
 }
 
@@ -63,7 +64,7 @@ pub(crate) fn pin(binding: &mut Binding, labels: Labels, before: Option<Labels>)
     if named_by(&binding.spec).is_empty() && before.is_none() {
         return unpin(binding);
     }
-    let record = Record {
+    let record = PinnedLabels {
         version: version_of(&binding.spec),
         labels,
         before,

@@ -21,14 +21,14 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use super::left_out::{LeftOut, Reason};
 use super::rules::asks_for_token;
 use super::sanitise::{ANNOTATIONS, METADATA, RESTORED, sanitise};
-use super::written::{Evidence, Step, Written};
+use super::written::{Evidence, PathSegment, Written};
 
 /// The keys that a cluster fills into a service account token's Secret.
 const OF_A_TOKEN: [&str; 4] = ["token", "ca.crt", "namespace", "service-ca.crt"];
 
 /// A field that the rules have removed.
 struct Removed<'a> {
-    path: Vec<Step<'a>>,
+    path: Vec<PathSegment<'a>>,
     value: &'a Value,
 }
 
@@ -44,7 +44,7 @@ enum Fate {
 /// Puts the fields that an author wrote back into the `placed` form of a `live` object. Returns those that stay on
 /// the hub although a person wrote them.
 pub fn restore(written: &Written, live: &Value, placed: &mut Value) -> Vec<(String, Reason)> {
-    let addresses = [Step::Field("spec"), Step::Field("clusterIPs")];
+    let addresses = [PathSegment::Field("spec"), PathSegment::Field("clusterIPs")];
     let mut left_out = Vec::new();
     for (field, fate) in removed(live, placed) {
         let evidence = written.evidence(live, &field.path);
@@ -126,12 +126,10 @@ pub fn is_hand_written(written: &Written, placed: &Value) -> bool {
     match placed["kind"].as_str() {
         Some("ServiceAccount") => written.has_author() && has_content(placed),
         _ => {
-            ["subsets", "addressType", "endpoints"]
-                .iter()
-                .any(|field| written.evidence(placed, &[Step::Field(field)]) != Evidence::None)
-                && !targets.any(|target| {
-                    matches!(target["targetRef"]["kind"].as_str(), Some("Pod" | "Node"))
-                })
+            ["subsets", "addressType", "endpoints"].iter().any(|field| {
+                written.evidence(placed, &[PathSegment::Field(field)]) != Evidence::None
+            }) && !targets
+                .any(|target| matches!(target["targetRef"]["kind"].as_str(), Some("Pod" | "Node")))
         }
     }
 }
@@ -192,7 +190,7 @@ fn removed<'a>(written: &'a Value, placed: &Value) -> Vec<(Removed<'a>, Fate)> {
 fn compare<'a>(
     written: &'a Value,
     placed: &Value,
-    path: &mut Vec<Step<'a>>,
+    path: &mut Vec<PathSegment<'a>>,
     found: &mut Vec<Removed<'a>>,
 ) {
     let mut descend = |step, written, placed| {
@@ -205,12 +203,12 @@ fn compare<'a>(
     match (written, placed) {
         (Value::Object(fields), _) => {
             for (name, value) in fields {
-                descend(Step::Field(name), value, &placed[name]);
+                descend(PathSegment::Field(name), value, &placed[name]);
             }
         }
         (Value::Array(written), Value::Array(placed)) => {
             for (at, (written, placed)) in written.iter().zip(placed).enumerate() {
-                descend(Step::Item(at), written, placed);
+                descend(PathSegment::Item(at), written, placed);
             }
         }
         (value, Value::Null) if !is_empty(value) => found.push(Removed {
@@ -222,8 +220,8 @@ fn compare<'a>(
 }
 
 /// Whether a field is bookkeeping that a server or a tool adds to an object.
-fn is_record(path: &[Step<'_>]) -> bool {
-    use Step::Field;
+fn is_record(path: &[PathSegment<'_>]) -> bool {
+    use PathSegment::Field;
     match *path {
         [Field("status")] | [.., Field("metadata"), Field("creationTimestamp")] => true,
         [Field("metadata"), Field(name)] => name != "ownerReferences" && METADATA.contains(&name),
@@ -236,7 +234,7 @@ fn is_record(path: &[Step<'_>]) -> bool {
 impl Removed<'_> {
     /// What happens to the removed field; none if each cluster fills in the same value, so nothing is lost.
     fn fate(&self, object: &Value) -> Option<Fate> {
-        use Step::{Field, Item};
+        use PathSegment::{Field, Item};
         let is_service = is_core(object, "Service");
         let is_claim = is_core(object, "PersistentVolumeClaim");
         let is_built_in = |finalizer: &Value| {
@@ -269,8 +267,8 @@ impl Removed<'_> {
         for step in &self.path {
             // Writing to a string does not fail.
             let _ = match step {
-                Step::Field(field) => write!(name, ".{field}"),
-                Step::Item(at) => write!(name, "[{at}]"),
+                PathSegment::Field(field) => write!(name, ".{field}"),
+                PathSegment::Item(at) => write!(name, "[{at}]"),
             };
         }
         name.trim_start_matches('.').to_owned()
@@ -281,11 +279,11 @@ impl Removed<'_> {
             .path
             .iter()
             .try_fold(object, |parent, step| match step {
-                Step::Item(at) => parent.get_mut(at),
-                Step::Field(name) if parent.is_null() || parent.is_object() => {
+                PathSegment::Item(at) => parent.get_mut(at),
+                PathSegment::Field(name) if parent.is_null() || parent.is_object() => {
                     Some(&mut parent[*name])
                 }
-                Step::Field(_) => None,
+                PathSegment::Field(_) => None,
             });
         if let Some(place) = place {
             place.clone_from(self.value);

@@ -57,7 +57,7 @@ const EDITORS: [&str; 2] = ["kubectl-edit", "kubectl-patch"];
 
 /// One element of the path to a field.
 #[derive(Clone, Copy)]
-pub(super) enum Step<'a> {
+pub(super) enum PathSegment<'a> {
     Field(&'a str),
     Item(usize),
 }
@@ -160,7 +160,7 @@ impl Written {
     }
 
     /// The evidence that an author wrote a field of an object, if there is any.
-    pub(super) fn evidence(&self, object: &Value, path: &[Step<'_>]) -> Evidence {
+    pub(super) fn evidence(&self, object: &Value, path: &[PathSegment<'_>]) -> Evidence {
         if self.is_recorded(object, path) || owns(&self.sent, object, path) {
             Evidence::Sent
         } else if owns(&self.authors_applied, object, path) {
@@ -171,22 +171,22 @@ impl Written {
     }
 
     /// Whether a field comes from a tool that people use, and not from some operator.
-    pub(super) fn is_by_hand(&self, object: &Value, path: &[Step<'_>]) -> bool {
+    pub(super) fn is_by_hand(&self, object: &Value, path: &[PathSegment<'_>]) -> bool {
         self.is_recorded(object, path) || owns(&self.by_tools, object, path)
     }
 
     /// Whether a node port may only belong to an editor because that changed the port's number or protocol. These
     /// identify the port, so the editor then owns all its fields.
-    pub(super) fn is_carried_over(&self, object: &Value, path: &[Step<'_>]) -> bool {
-        let [port @ .., Step::Field("nodePort")] = path else {
+    pub(super) fn is_carried_over(&self, object: &Value, path: &[PathSegment<'_>]) -> bool {
+        let [port @ .., PathSegment::Field("nodePort")] = path else {
             return false;
         };
-        let number = [port, &[Step::Field("port")]].concat();
+        let number = [port, &[PathSegment::Field("port")]].concat();
         owns(&self.edited, object, &number) && !self.is_recorded(object, path)
     }
 
     /// Whether `kubectl apply` has recorded the value that a field has now.
-    fn is_recorded(&self, object: &Value, path: &[Step<'_>]) -> bool {
+    fn is_recorded(&self, object: &Value, path: &[PathSegment<'_>]) -> bool {
         let recorded = self.last_applied.as_ref().and_then(|last| at(last, path));
         recorded.is_some() && recorded == at(object, path)
     }
@@ -238,15 +238,15 @@ impl Written {
     }
 }
 
-fn at<'a>(object: &'a Value, path: &[Step<'_>]) -> Option<&'a Value> {
+fn at<'a>(object: &'a Value, path: &[PathSegment<'_>]) -> Option<&'a Value> {
     path.iter().try_fold(object, |parent, step| match step {
-        Step::Field(name) => parent.get(name),
-        Step::Item(at) => parent.get(at),
+        PathSegment::Field(name) => parent.get(name),
+        PathSegment::Item(at) => parent.get(at),
     })
 }
 
 /// Whether a set contains a field of an object.
-fn owns(fields: &Fields, object: &Value, path: &[Step<'_>]) -> bool {
+fn owns(fields: &Fields, object: &Value, path: &[PathSegment<'_>]) -> bool {
     let Some((step, rest)) = path.split_first() else {
         return true;
     };

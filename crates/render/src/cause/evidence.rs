@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::objects::{Claim, Event, Metadata, Pod, Revision};
-use super::workload::{Kind, Workload};
+use super::workload::{Workload, WorkloadKind};
 
 /// A kind that a diagnosis lists. Lists must be added to [`Evidence`] in this order, so that owners come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -100,8 +100,8 @@ impl Evidence {
         let waits = |pod: &&Pod| !pod.is_scheduled() && pod.claims().next().is_some();
         workload.is_observed
             && match source {
-                Source::ReplicaSets => workload.kind == Kind::Deployment,
-                Source::ControllerRevisions => workload.kind == Kind::DaemonSet,
+                Source::ReplicaSets => workload.kind == WorkloadKind::Deployment,
+                Source::ControllerRevisions => workload.kind == WorkloadKind::DaemonSet,
                 Source::Claims => self.newest_pods(workload).iter().any(waits),
                 Source::Pods | Source::Events => true,
             }
@@ -166,11 +166,13 @@ impl Evidence {
         let revisions = self.revisions.get(&workload.uid).into_iter().flatten();
         let newest = revisions.max_by_key(|revision| revision.number());
         let (owner, hash) = match (&workload.kind, newest) {
-            (Kind::Deployment, Some(newest)) => (&newest.metadata.uid, None),
-            (Kind::DaemonSet, Some(it)) => (&workload.uid, Some(&it.metadata.labels.revision)),
-            (Kind::Deployment | Kind::DaemonSet, None) => return Vec::new(),
-            (Kind::StatefulSet { revision }, _) => (&workload.uid, Some(revision)),
-            (Kind::Job, _) => (&workload.uid, None),
+            (WorkloadKind::Deployment, Some(newest)) => (&newest.metadata.uid, None),
+            (WorkloadKind::DaemonSet, Some(it)) => {
+                (&workload.uid, Some(&it.metadata.labels.revision))
+            }
+            (WorkloadKind::Deployment | WorkloadKind::DaemonSet, None) => return Vec::new(),
+            (WorkloadKind::StatefulSet { revision }, _) => (&workload.uid, Some(revision)),
+            (WorkloadKind::Job, _) => (&workload.uid, None),
         };
         let pods = self.pods.get(owner).into_iter().flatten();
         pods.filter(|pod| pod.metadata.deletion_timestamp.is_none())

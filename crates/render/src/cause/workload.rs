@@ -25,7 +25,7 @@ pub enum State {
 /// A Deployment, StatefulSet, DaemonSet or Job.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Workload {
-    pub(super) kind: Kind,
+    pub(super) kind: WorkloadKind,
     pub(super) namespace: String,
     pub(super) uid: String,
     generation: Option<i64>,
@@ -40,7 +40,7 @@ pub struct Workload {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum WorkloadKind {
     Deployment,
     StatefulSet { revision: String },
     DaemonSet,
@@ -53,12 +53,12 @@ impl Workload {
     pub fn of(id: &ManifestId, live: &DynamicObject) -> Option<Self> {
         let count = |pointer| number(live, pointer);
         let (kind, lacks_pods) = match (id.group.as_str(), id.kind.as_str()) {
-            ("apps", "Deployment") => (Kind::Deployment, false),
+            ("apps", "Deployment") => (WorkloadKind::Deployment, false),
             ("apps", "StatefulSet") => {
                 let revision = live.data["status"]["updateRevision"].as_str();
                 let revision = revision.unwrap_or_default().to_owned();
                 let lacks_pods = count("/status/replicas") < count("/spec/replicas");
-                (Kind::StatefulSet { revision }, lacks_pods)
+                (WorkloadKind::StatefulSet { revision }, lacks_pods)
             }
             ("apps", "DaemonSet") => {
                 let created = match updates_on_delete(live) {
@@ -66,17 +66,20 @@ impl Workload {
                     false => count("/status/updatedNumberScheduled"),
                 };
                 (
-                    Kind::DaemonSet,
+                    WorkloadKind::DaemonSet,
                     created < count("/status/desiredNumberScheduled"),
                 )
             }
-            ("batch", "Job") => (Kind::Job, count("/status/active") < wanted_by_job(live)),
+            ("batch", "Job") => (
+                WorkloadKind::Job,
+                count("/status/active") < wanted_by_job(live),
+            ),
             _ => return None,
         };
         let state = match assess(id, live) {
             Availability::Failed(_) => State::Failed,
             Availability::NotYet(_) => State::Waiting,
-            _ if kind == Kind::Job => state_of_job(live, lacks_pods),
+            _ if kind == WorkloadKind::Job => state_of_job(live, lacks_pods),
             _ => State::Healthy,
         };
         let stalled = condition(live, "Progressing").filter(|found| found["status"] == "False");
@@ -86,7 +89,7 @@ impl Workload {
             generation: live.metadata.generation,
             labels: labels(&live.data["spec"]["selector"]["matchLabels"]),
             state,
-            is_observed: kind == Kind::Job || is_observed(live),
+            is_observed: kind == WorkloadKind::Job || is_observed(live),
             lacks_pods,
             rejection: refused(live),
             failure: stalled.map(stall),
@@ -119,7 +122,7 @@ impl Workload {
     }
 
     pub(super) fn is_job(&self) -> bool {
-        self.kind == Kind::Job
+        self.kind == WorkloadKind::Job
     }
 }
 

@@ -36,7 +36,7 @@ use windlass_cluster::kubeconfig::Files;
 
 use self::origin::Origin;
 use self::settings::{Mode, Settings};
-use self::source::Kind;
+use self::source::SourceKind;
 use crate::exit::Exit;
 use crate::flags::connection;
 use crate::fleet::join::unattended::{self, Flags};
@@ -55,7 +55,7 @@ pub struct Args {
     patterns: Vec<String>,
     /// Where the clusters are listed.
     #[arg(long)]
-    from: Kind,
+    from: SourceKind,
     /// Namespaces of the Clusters or Secrets. Repeat the flag, or separate them with commas. Default for Argo CD:
     /// argocd.
     #[arg(long = "namespace", short, value_name = "NAMESPACE", value_delimiter = ',', value_parser = namespace)]
@@ -125,11 +125,11 @@ impl Args {
             || self.selector.is_some()
             || self.source_context.is_some();
         let problem = match self.from {
-            Kind::ClusterApi if self.namespaces.is_empty() => {
+            SourceKind::ClusterApi if self.namespaces.is_empty() => {
                 "--from cluster-api needs the namespaces of the Clusters in --namespace"
             }
-            Kind::Kubeconfig if !self.once => "--from kubeconfig needs --once",
-            Kind::Kubeconfig if has_object_flags => {
+            SourceKind::Kubeconfig if !self.once => "--from kubeconfig needs --once",
+            SourceKind::Kubeconfig if has_object_flags => {
                 "--namespace, --selector, --copy-label and --source-context don't apply to a kubeconfig; choose \
                  contexts by giving their names as arguments, and set labels with --label"
             }
@@ -140,7 +140,7 @@ impl Args {
 
     fn settings(&self) -> Settings {
         let mut namespaces: BTreeSet<String> = self.namespaces.iter().cloned().collect();
-        if namespaces.is_empty() && self.from == Kind::ArgoCd {
+        if namespaces.is_empty() && self.from == SourceKind::ArgoCd {
             namespaces.insert("argocd".to_owned());
         }
         Settings {
@@ -171,7 +171,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     if args.once {
         let config = origin::read(&source.unwrap_or_else(|| args.join.hub_files()))?;
         let origin = match args.from {
-            Kind::Kubeconfig => Origin::Contexts(Box::new(config)),
+            SourceKind::Kubeconfig => Origin::Contexts(Box::new(config)),
             _ => Origin::Server(windlass_client::connect(config).await?),
         };
         let output = args.output.unwrap_or(Output::Table);

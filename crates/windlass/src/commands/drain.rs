@@ -98,7 +98,7 @@ async fn watch(hub: &Writer, until: Instant) -> Result<Cache<Eviction>, Failure>
 
 /// The progress of draining one placement from the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Step {
+enum DrainProgress {
     /// The hub has not processed the eviction yet.
     Pending,
     /// The eviction is blocked, for this reason.
@@ -112,7 +112,7 @@ enum Step {
     Failed(String),
 }
 
-impl Step {
+impl DrainProgress {
     const fn is_final(&self) -> bool {
         matches!(self, Self::Gone | Self::Failed(_))
     }
@@ -188,13 +188,13 @@ impl Drain {
             let doing = format!("evicting {}", item.placement);
             self.retry(&doing, || self.ensure_eviction(item)).await?;
         }
-        let mut reported: BTreeMap<&str, Step> = BTreeMap::new();
+        let mut reported: BTreeMap<&str, DrainProgress> = BTreeMap::new();
         let mut idle_rounds = 0;
         loop {
             let mut has_changed = false;
             for item in items {
                 let last = reported.get(item.placement.as_str());
-                if last.is_some_and(Step::is_final) {
+                if last.is_some_and(DrainProgress::is_final) {
                     continue;
                 }
                 let step = match self.step(item).await {
@@ -205,7 +205,7 @@ impl Drain {
                 };
                 if last != Some(&step) {
                     // Don't print a line for a pending eviction.
-                    if step != Step::Pending {
+                    if step != DrainProgress::Pending {
                         print_line(&format!("{}: {}", item.placement, describe(&step)));
                     }
                     reported.insert(&item.placement, step);
@@ -213,7 +213,7 @@ impl Drain {
                 }
             }
             let last = |item: &Item| reported.get(item.placement.as_str());
-            let is_open = |item: &&Item| !last(item).is_some_and(Step::is_final);
+            let is_open = |item: &&Item| !last(item).is_some_and(DrainProgress::is_final);
             let left: Vec<&Item> = items.iter().filter(is_open).collect();
             if left.is_empty() {
                 break;
@@ -226,7 +226,7 @@ impl Drain {
             clock::sleep_until(self.until.min(clock::monotonic() + pause)).await;
         }
         let failed = |item: &Item| match reported.get(item.placement.as_str()) {
-            Some(Step::Failed(why)) => {
+            Some(DrainProgress::Failed(why)) => {
                 Some(Remaining::of(&item.placement, Reason::Failed(why.clone())))
             }
             _ => None,
@@ -270,7 +270,7 @@ impl Drain {
         Eviction::new(name, spec)
     }
 
-    async fn step(&self, item: &Item) -> Result<Step, ApiError> {
+    async fn step(&self, item: &Item) -> Result<DrainProgress, ApiError> {
         let eviction = eviction_names(item, &self.cluster)
             .filter_map(|name| self.evictions.get(&ObjectKey::cluster(&name)))
             .last();
@@ -279,14 +279,14 @@ impl Drain {
             return Ok(open_step(eviction));
         }
         let Some(live) = self.live(item).await? else {
-            return Ok(Step::Gone);
+            return Ok(DrainProgress::Gone);
         };
         let waits = wait_reason(&live).map(str::to_owned);
         match eviction.as_deref() {
-            _ if !item.evict => Ok(Step::Removing(waits)),
-            Some(eviction) if !has_failed(eviction) => Ok(Step::Evicted(waits)),
-            Some(eviction) => Ok(Step::Failed(message(eviction))),
-            None => Ok(Step::Failed("its eviction was deleted".to_owned())),
+            _ if !item.evict => Ok(DrainProgress::Removing(waits)),
+            Some(eviction) if !has_failed(eviction) => Ok(DrainProgress::Evicted(waits)),
+            Some(eviction) => Ok(DrainProgress::Failed(message(eviction))),
+            None => Ok(DrainProgress::Failed("its eviction was deleted".to_owned())),
         }
     }
 
@@ -301,7 +301,7 @@ impl Drain {
         Ok(live.filter(|live| live.uid().as_deref() == Some(&item.uid) && !only_retains(live)))
     }
 
-    fn timeout_error(&self, left: &[&Item], reported: &BTreeMap<&str, Step>) -> Failure {
+    fn timeout_error(&self, left: &[&Item], reported: &BTreeMap<&str, DrainProgress>) -> Failure {
         let mut text = format!(
             "{} was not drained within {} s:",
             self.cluster,
@@ -370,11 +370,11 @@ fn has_failed(eviction: &Eviction) -> bool {
 }
 
 /// The progress of an unfinished eviction.
-fn open_step(eviction: &Eviction) -> Step {
+fn open_step(eviction: &Eviction) -> DrainProgress {
     let noted = eviction.status.as_ref().and_then(|s| s.evicting.as_ref());
     match condition(eviction, EvictionCondition::Executed) {
-        Some(condition) if noted.is_none() => Step::Blocked(condition.message.clone()),
-        _ => Step::Pending,
+        Some(condition) if noted.is_none() => DrainProgress::Blocked(condition.message.clone()),
+        _ => DrainProgress::Pending,
     }
 }
 
@@ -386,18 +386,18 @@ fn message(eviction: &Eviction) -> String {
         .unwrap_or_default()
 }
 
-fn describe(step: &Step) -> String {
+fn describe(step: &DrainProgress) -> String {
     line(&match step {
-        Step::Pending => {
+        DrainProgress::Pending => {
             "the hub has not processed its eviction yet; is the hub running?".to_owned()
         }
-        Step::Blocked(why) => format!("waiting: {why}"),
-        Step::Evicted(None) => "evicted, and is being deleted".to_owned(),
-        Step::Evicted(Some(problem)) => format!("evicted; {problem}"),
-        Step::Removing(None) => "is being removed".to_owned(),
-        Step::Removing(Some(problem)) => format!("is being removed; {problem}"),
-        Step::Gone => "gone".to_owned(),
-        Step::Failed(why) => format!("not evicted: {why}"),
+        DrainProgress::Blocked(why) => format!("waiting: {why}"),
+        DrainProgress::Evicted(None) => "evicted, and is being deleted".to_owned(),
+        DrainProgress::Evicted(Some(problem)) => format!("evicted; {problem}"),
+        DrainProgress::Removing(None) => "is being removed".to_owned(),
+        DrainProgress::Removing(Some(problem)) => format!("is being removed; {problem}"),
+        DrainProgress::Gone => "gone".to_owned(),
+        DrainProgress::Failed(why) => format!("not evicted: {why}"),
     })
 }
 
@@ -425,12 +425,12 @@ mod tests {
 
     #[test]
     fn eviction_progress_follows_its_conditions() {
-        let waits = Step::Blocked("m".to_owned());
+        let waits = DrainProgress::Blocked("m".to_owned());
         let (valid, unknown) = (("Valid", "True"), ("Executed", "Unknown"));
         for (conditions, evicting, expected) in [
-            (&[][..], None, Some(Step::Pending)),
+            (&[][..], None, Some(DrainProgress::Pending)),
             (&[valid, unknown], None, Some(waits)),
-            (&[valid, unknown], Some("u"), Some(Step::Pending)),
+            (&[valid, unknown], Some("u"), Some(DrainProgress::Pending)),
             (&[valid, ("Executed", "True")], Some("u"), None),
             (&[valid, ("Executed", "False")], None, None),
             (&[("Valid", "False")], None, None),

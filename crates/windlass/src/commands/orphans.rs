@@ -19,7 +19,7 @@ use windlass_cluster::{Writer, clock};
 use windlass_views::naming::fleet_name;
 use windlass_views::table::{age, cells, line, table};
 
-use self::find::{Found, Orphan, StaleBinding, Unchecked, find};
+use self::find::{Orphan, OrphanSearch, StaleBinding, Unchecked, find};
 use crate::flags::connection::Connection;
 use crate::flags::members::MemberAccess;
 use crate::flags::selection::SelectionFlags;
@@ -120,7 +120,7 @@ impl Which {
     ///
     /// # Errors
     /// The orphan does not exist, the cluster could not be checked, or an unreadable object may own the same objects.
-    fn among<'a>(&self, found: &'a Found) -> Result<&'a Orphan, Failure> {
+    fn among<'a>(&self, found: &'a OrphanSearch) -> Result<&'a Orphan, Failure> {
         if let Some(unasked) = found
             .unasked
             .iter()
@@ -285,7 +285,7 @@ impl<'a> View<'a> {
     }
 }
 
-fn text(found: &Found) -> String {
+fn text(found: &OrphanSearch) -> String {
     let mut text = String::new();
     if found.orphans.is_empty() {
         text += if !found.unreadable.is_empty() {

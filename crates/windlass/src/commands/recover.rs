@@ -24,7 +24,7 @@ use windlass_cluster::clock;
 use windlass_hub::ApiFilter;
 use windlass_views::naming::fleet_name;
 
-use self::source::Source;
+use self::source::VersionSource;
 use self::wanted::DesiredManifests;
 use crate::flags::connection::Connection;
 use crate::flags::members::MemberAccess;
@@ -191,7 +191,9 @@ async fn show(
             for kept in all {
                 sources.push((kept, source::of(&members, kept, everywhere).await));
             }
-            let missing = sources.iter().filter(|it| matches!(it.1, Source::Missing));
+            let missing = sources
+                .iter()
+                .filter(|it| matches!(it.1, VersionSource::Missing));
             let missing: BTreeSet<&str> = missing.map(|(kept, _)| kept.cluster()).collect();
             let missing: Vec<&str> = missing.into_iter().collect();
             if member_flags.is_empty() && !missing.is_empty() {
@@ -201,8 +203,10 @@ async fn show(
             let wanted = DesiredManifests::read(hub, all, filter).await;
             let found = differences::read(&members, &sources, &wanted, &missing).await;
             let view = |((kept, source), found)| match source {
-                Source::Cluster(from) => text::View::of(kept, found).read_from(from.cluster()),
-                Source::Works | Source::Missing => text::View::of(kept, found),
+                VersionSource::Cluster(from) => {
+                    text::View::of(kept, found).read_from(from.cluster())
+                }
+                VersionSource::Works | VersionSource::Missing => text::View::of(kept, found),
             };
             sources.into_iter().zip(found).map(view).collect()
         }

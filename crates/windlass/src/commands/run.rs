@@ -191,7 +191,7 @@ async fn follow(of: &Which, output: Output, timeout: Option<Duration>) -> Result
     let hub = of.at.connection.writer(FIELD_MANAGER).await?;
     let name = of.read(&hub).await?.spec.placement_name;
     let placements = api_in(hub.client().clone(), &of.at.namespace);
-    let target = watch::Target {
+    let target = watch::FollowedRun {
         key: of.key(),
         placement: ObjectKey::namespaced(&of.at.namespace, &name),
         flags: of.at.flags(),

@@ -30,14 +30,14 @@ use windlass_views::reference::{PLACEMENTS, Reference};
 use windlass_views::table::line;
 
 use self::idle::Among;
-use self::target::{KindNames, Target};
+use self::target::{KindNames, StatusTarget};
 use crate::exit::Exit;
 use crate::flags::connection::Connection;
 use crate::flags::selection::SelectionFlags;
 use crate::flags::{reference, values};
 use crate::kubernetes::{connect, scoped_apis};
-use crate::terminal::list::{Entry, print_list};
-use crate::terminal::list_watch::{self, Listing, Row};
+use crate::terminal::list::{UnreadableEntry, print_list};
+use crate::terminal::list_watch::{self, Listing, ObjectRow};
 use crate::terminal::output::Output;
 
 #[derive(clap::Args)]
@@ -85,10 +85,10 @@ pub struct Args {
 }
 
 pub async fn run(mut args: Args) -> Result<(), Failure> {
-    let target = Target::parse(args.what.as_deref(), args.name.as_deref())
+    let target = StatusTarget::parse(args.what.as_deref(), args.name.as_deref())
         .map_err(|why| Exit::usage(&why))?;
     if args.all_namespaces {
-        if args.what.is_some() && target != Target::Addons {
+        if args.what.is_some() && target != StatusTarget::Addons {
             return Err(
                 Exit::usage("--all-namespaces works only for lists; use -n NAMESPACE").into(),
             );
@@ -102,23 +102,23 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
     if args.namespace.is_empty()
         && matches!(
             target,
-            Target::Placements | Target::Addons | Target::Addon(_)
+            StatusTarget::Placements | StatusTarget::Addons | StatusTarget::Addon(_)
         )
     {
         connect::require_hub_for(client, &kubeconfig, false).await?;
     }
     match target {
-        Target::Object(kind, name) => of_object(client, &kind, &name, &args).await,
-        Target::Placement(reference) => {
+        StatusTarget::Object(kind, name) => of_object(client, &kind, &name, &args).await,
+        StatusTarget::Placement(reference) => {
             let key = reference::key(&reference, &args.namespace, &args.connection)?;
             if key.namespace.is_empty() && args.namespace.is_empty() {
                 connect::require_hub_for(client, &kubeconfig, false).await?;
             }
             of_named(client, &key, &args).await
         }
-        Target::Placements if args.watch => watch_placements(client, &args).await,
-        Target::Placements => of_all(client, &args).await,
-        Target::Addon(name) => {
+        StatusTarget::Placements if args.watch => watch_placements(client, &args).await,
+        StatusTarget::Placements => of_all(client, &args).await,
+        StatusTarget::Addon(name) => {
             let addon = read::addon(client, &name).await?;
             if args.watch {
                 return watch_addons(client, Some(&name), &args).await;
@@ -130,13 +130,17 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
                 [summary.name(ADDON_GROUP)],
             )
         }
-        Target::Addons if args.watch => watch_addons(client, None, &args).await,
-        Target::Addons => of_addons(client, &args).await,
+        StatusTarget::Addons if args.watch => watch_addons(client, None, &args).await,
+        StatusTarget::Addons => of_addons(client, &args).await,
     }
 }
 
 /// `team/app` names a ResourcePlacement or an object of the kind `team`. If both exist, it names the object.
-async fn disambiguate(client: &Client, target: Target, args: &Args) -> Result<Target, Failure> {
+async fn disambiguate(
+    client: &Client,
+    target: StatusTarget,
+    args: &Args,
+) -> Result<StatusTarget, Failure> {
     let word = args.what.as_deref().filter(|_| args.name.is_none());
     let reference = word.and_then(|word| Reference::parse(word, &PLACEMENTS).ok());
     let Some(reference) = reference.filter(|it| it.scope.is_none() && it.namespace.is_some())
@@ -150,13 +154,13 @@ async fn disambiguate(client: &Client, target: Target, args: &Args) -> Result<Ta
         .await
         .map_err(ApiError::from_kube);
     let is_placement = match (&target, placement) {
-        (Target::Addon(name), Ok(Some(_))) => read::addon(client, name).await.is_err(),
-        (Target::Object(kind, name), Ok(Some(_))) => {
+        (StatusTarget::Addon(name), Ok(Some(_))) => read::addon(client, name).await.is_err(),
+        (StatusTarget::Object(kind, name), Ok(Some(_))) => {
             read::object(client, kind, &args.namespace, name)
                 .await
                 .is_err()
         }
-        (Target::Object(kind, _), placement) => {
+        (StatusTarget::Object(kind, _), placement) => {
             let Err(no_kind) = kind.find(&read::kinds(client).await?).map(drop) else {
                 return Ok(target);
             };
@@ -172,7 +176,7 @@ async fn disambiguate(client: &Client, target: Target, args: &Args) -> Result<Ta
         _ => false,
     };
     Ok(match is_placement {
-        true => Target::Placement(reference),
+        true => StatusTarget::Placement(reference),
         false => target,
     })
 }
@@ -186,7 +190,7 @@ async fn of_addons(client: &Client, args: &Args) -> Result<(), Failure> {
     let summaries = summaries.collect::<Result<Vec<_>, _>>()?;
     let views: Vec<_> = summaries.iter().map(Summary::view).collect();
     let names = summaries.iter().map(|summary| summary.name(ADDON_GROUP));
-    let entry = |addon| Entry::of(ApiResource::erase::<Addon>(&()), "name", addon);
+    let entry = |addon| UnreadableEntry::of(ApiResource::erase::<Addon>(&()), "name", addon);
     let unreadable: Vec<_> = found.unreadable.iter().map(entry).collect();
     let table = addon::texts(&found.objects, now())?;
     print_list(args.output, &table, "", &views, names, &unreadable)
@@ -217,7 +221,7 @@ async fn of_all(client: &Client, args: &Args) -> Result<(), Failure> {
         &notes,
         &views,
         list.iter().map(placement::name),
-        &Entry::scoped::<Placement>("placement", &found.unreadable),
+        &UnreadableEntry::scoped::<Placement>("placement", &found.unreadable),
     )
 }
 
@@ -230,7 +234,7 @@ async fn watch_placements(client: &Client, args: &Args) -> Result<(), Failure> {
         name_field: "placement",
         describe: &|object, now| {
             let placement: Placement = list_watch::typed(object)?;
-            Ok(Some(Row {
+            Ok(Some(ObjectRow {
                 name: placement::name(&placement),
                 cells: placement::list_row(&placement, args.output.is_wide(), now),
                 view: serde_json::to_value(view::of(&placement, None))?,
@@ -367,8 +371,8 @@ async fn list(client: &Client, namespace: &str) -> Result<Found<Placement>, Fail
 }
 
 /// Builds an object's row for `--watch`. `group` is the object's API group.
-fn row(summary: &Summary, group: &str, now: Timestamp) -> Result<Option<Row>, Failure> {
-    Ok(Some(Row {
+fn row(summary: &Summary, group: &str, now: Timestamp) -> Result<Option<ObjectRow>, Failure> {
+    Ok(Some(ObjectRow {
         name: summary.name(group),
         cells: summary.row(now),
         view: serde_json::to_value(summary.view())?,

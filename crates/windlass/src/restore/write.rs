@@ -18,7 +18,7 @@ use crate::terminal::stdio::print_line;
 /// How long to wait for a new CustomResourceDefinition to be established.
 const CRD_TIMEOUT: Duration = Duration::from_secs(15);
 
-enum Outcome {
+enum Restored {
     Created,
     Replaced,
     Unchanged,
@@ -42,9 +42,9 @@ pub async fn write(hub: &Writer, objects: &[Object]) -> Result<(), Failure> {
         let done = put(hub, &kind, object).await;
         let done = done.context(&format!("writing {} on the hub", object.id))?;
         match done {
-            Outcome::Created => print_line(&format!("created {} on the hub", object.id)),
-            Outcome::Replaced => print_line(&format!("replaced {} on the hub", object.id)),
-            Outcome::Unchanged => {}
+            Restored::Created => print_line(&format!("created {} on the hub", object.id)),
+            Restored::Replaced => print_line(&format!("replaced {} on the hub", object.id)),
+            Restored::Unchanged => {}
         }
     }
     Ok(())
@@ -90,7 +90,7 @@ async fn kind_of(
     })
 }
 
-async fn put(hub: &Writer, kind: &KnownKind, object: &Object) -> Result<Outcome, ApiError> {
+async fn put(hub: &Writer, kind: &KnownKind, object: &Object) -> Result<Restored, ApiError> {
     let id = &object.id;
     let unreadable = |_| ApiError::Rejected("its metadata is malformed".to_owned());
     let mut conflict = ApiError::transient("it keeps changing");
@@ -102,17 +102,17 @@ async fn put(hub: &Writer, kind: &KnownKind, object: &Object) -> Result<Outcome,
             None => {
                 let new = serde_json::from_value(object.manifest.clone()).map_err(unreadable)?;
                 let created = hub.create_dyn(&kind.resource, &new).await;
-                created.map(|_| Outcome::Created)
+                created.map(|_| Restored::Created)
             }
             Some(live) if live.metadata.deletion_timestamp.is_some() => {
                 return Err(ApiError::Rejected("it is being deleted".to_owned()));
             }
             Some(live) => match replaced(&live, &object.manifest) {
-                None => return Ok(Outcome::Unchanged),
+                None => return Ok(Restored::Unchanged),
                 Some(new) => {
                     let new: DynamicObject = serde_json::from_value(new).map_err(unreadable)?;
                     let replaced = hub.replace_dyn(&kind.resource, &new).await;
-                    replaced.map(|_| Outcome::Replaced)
+                    replaced.map(|_| Restored::Replaced)
                 }
             },
         };

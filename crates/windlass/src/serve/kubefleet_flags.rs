@@ -20,7 +20,7 @@ enum Form {
 
 /// A flag without effect: its name, its form, the values that match Windlass's behaviour and need no warning, and the
 /// explanation for the user.
-type Row = (&'static str, Form, &'static [&'static str], &'static str);
+type IgnoredFlag = (&'static str, Form, &'static [&'static str], &'static str);
 
 const NO_WEBHOOK: &str = "there is no webhook; CRD schemas and admission policies validate instead";
 const NO_KLOG: &str = "use --log-level and --log-format for the log";
@@ -34,7 +34,7 @@ const NO_DELAY: &str =
     "there is no fixed delay; the hub collects changes while they keep coming, for 10 s at most";
 const RAILS: &str =
     "guard rails are manifests; apply deploy/guard-rails (docs/operations/security.md)";
-const ROWS: [Row; 44] = [
+const ROWS: [IgnoredFlag; 44] = [
     ("leader-election-qps", Value, &[], OWN_CLIENT),
     ("leader-election-burst", Value, &[], OWN_CLIENT),
     ("enable-pprof", Switch, &["false"], NO_PPROF),

@@ -14,7 +14,7 @@ use windlass_views::table::line;
 use super::output::Output;
 
 /// An unreadable object in a list.
-pub struct Entry {
+pub struct UnreadableEntry {
     pub kind: ApiResource,
     /// The JSON field that holds the object's name in the readable entries.
     pub name_field: &'static str,
@@ -22,7 +22,7 @@ pub struct Entry {
     pub error: String,
 }
 
-impl Entry {
+impl UnreadableEntry {
     pub fn of(kind: ApiResource, name_field: &'static str, object: &Unreadable) -> Self {
         Self {
             kind,
@@ -78,7 +78,7 @@ pub fn print_list<V: Serialize>(
     notes: &str,
     views: &[V],
     names: impl Iterator<Item = String>,
-    unreadable: &[Entry],
+    unreadable: &[UnreadableEntry],
 ) -> Result<(), Failure> {
     // Omit an empty table if some objects are unreadable, because it would claim that no objects exist.
     let mut text = match views.is_empty() && !unreadable.is_empty() {
@@ -98,6 +98,6 @@ pub fn print_list<V: Serialize>(
     output.print(
         &(text + notes),
         &items,
-        names.chain(unreadable.iter().map(Entry::name)),
+        names.chain(unreadable.iter().map(UnreadableEntry::name)),
     )
 }

@@ -20,21 +20,21 @@ use windlass_cluster::{ApiError, clock};
 use windlass_views::table::{cells, table};
 
 use super::follow;
-use super::list::Entry;
+use super::list::UnreadableEntry;
 use super::output::{self, Output};
 use super::stdio::{self, Reader};
 use crate::kubernetes::{Context, dynamic_api};
 
 /// One object, rendered in every output format.
 #[derive(Clone, PartialEq)]
-pub struct Row {
+pub struct ObjectRow {
     pub name: String,
     pub cells: Vec<String>,
     pub view: Value,
 }
 
 /// Builds an object's row at a given time, or `None` if the list omits it. Fails if the object can't be read.
-type Describe<'a> = &'a (dyn Fn(&Value, Timestamp) -> Result<Option<Row>, Failure> + Sync);
+type Describe<'a> = &'a (dyn Fn(&Value, Timestamp) -> Result<Option<ObjectRow>, Failure> + Sync);
 
 /// The objects to watch, and how to print them.
 pub struct Listing<'a> {
@@ -67,14 +67,19 @@ impl Listing<'_> {
     }
 
     /// The row of an object that can't be read, and the warning about it.
-    fn unreadable(&self, kind: &ApiResource, key: &ObjectKey, error: &Failure) -> (Row, String) {
-        let entry = Entry {
+    fn unreadable(
+        &self,
+        kind: &ApiResource,
+        key: &ObjectKey,
+        error: &Failure,
+    ) -> (ObjectRow, String) {
+        let entry = UnreadableEntry {
             kind: kind.clone(),
             name_field: self.name_field,
             key: key.clone(),
             error: error.to_string(),
         };
-        let row = Row {
+        let row = ObjectRow {
             name: entry.name(),
             cells: cells([&key.to_string(), "unreadable"]),
             view: entry.view(),
@@ -123,9 +128,9 @@ pub fn typed<K: DeserializeOwned>(object: &Value) -> Result<K, String> {
 
 /// The state of the watch on one kind.
 #[derive(Clone, Default)]
-struct Source {
+struct KindWatch {
     /// The last row of each object, rendered at a fixed time so that a growing age is not a change.
-    known: BTreeMap<ObjectKey, Row>,
+    known: BTreeMap<ObjectKey, ObjectRow>,
     /// Objects that the list in progress has not returned yet.
     unseen: BTreeSet<ObjectKey>,
     is_listed: bool,
@@ -134,8 +139,8 @@ struct Source {
 /// Turns events into text.
 struct Printer<'a> {
     listing: &'a Listing<'a>,
-    sources: Vec<Source>,
-    pending: Vec<Row>,
+    sources: Vec<KindWatch>,
+    pending: Vec<ObjectRow>,
     /// Whether the initial lists were printed. Their rows are sorted; later rows follow the order of the changes.
     has_begun: bool,
     /// The widest cell of each column so far; none before the first output.
@@ -146,7 +151,7 @@ impl<'a> Printer<'a> {
     fn new(listing: &'a Listing<'a>) -> Self {
         Self {
             listing,
-            sources: vec![Source::default(); listing.kinds.len()],
+            sources: vec![KindWatch::default(); listing.kinds.len()],
             pending: Vec::new(),
             has_begun: false,
             widest: None,
@@ -270,7 +275,7 @@ mod tests {
                 }
                 let texts = [&object["metadata"]["name"], &object["state"]]
                     .map(|text| text.as_str().unwrap());
-                Ok(Some(Row {
+                Ok(Some(ObjectRow {
                     name: String::new(),
                     cells: cells(texts),
                     view: object.clone(),

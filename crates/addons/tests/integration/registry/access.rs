@@ -11,7 +11,7 @@ use super::double::{self, Auth, Double, PASSWORD, Reply, USER_HEADER, right, sec
 use super::{read, versions, web};
 
 /// The expected result: success, or AuthenticationFailed with a message that contains these strings.
-type Outcome = Result<(), &'static [&'static str]>;
+type ExpectedAccess = Result<(), &'static [&'static str]>;
 
 #[tokio::test]
 async fn only_private_registries_require_valid_credentials() {
@@ -21,7 +21,7 @@ async fn only_private_registries_require_valid_credentials() {
     ];
     const STRANGER: &[&str] = &["401", "UNAUTHORIZED", "secretRef"];
     let token = Auth::Token(None);
-    let cases: [(Auth, Option<SecretData>, Outcome); 11] = [
+    let cases: [(Auth, Option<SecretData>, ExpectedAccess); 11] = [
         (Auth::Open, None, Ok(())),
         (Auth::Open, Some(right()), Ok(())),
         (Auth::Open, Some(wrong()), Ok(())),

@@ -1,6 +1,6 @@
 use serde_json::json;
 
-use super::State::*;
+use super::CopyState::*;
 use super::*;
 use crate::model::testing::{cluster, conditions, entry, object, placement};
 

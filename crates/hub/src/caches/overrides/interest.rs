@@ -27,10 +27,10 @@ const BY_SUBJECT: &str = "subject";
 
 /// The objects for which each placement needs overrides. Clones share their state.
 #[derive(Clone, Default)]
-pub struct Asking(Arc<Mutex<Known>>);
+pub struct Asking(Arc<Mutex<Interests>>);
 
 #[derive(Default)]
-struct Known {
+struct Interests {
     all: HashMap<ObjectKey, Asked>,
     by_subject: HashMap<String, Placements>,
 }
@@ -85,7 +85,7 @@ impl Asking {
     }
 }
 
-impl Known {
+impl Interests {
     fn forget(&mut self, placement: &ObjectKey) {
         let asked = self.all.remove(placement).unwrap_or_default();
         for subject in asked.subjects.iter() {

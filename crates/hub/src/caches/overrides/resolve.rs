@@ -20,7 +20,7 @@ use super::newest::{Newest, newest};
 
 /// The overrides that apply to a placement.
 #[derive(Default)]
-struct Seen {
+struct Applicable {
     /// Current versions with a snapshot.
     made: Vec<Version>,
     /// Current versions whose snapshot the hub has not created yet.
@@ -59,9 +59,9 @@ impl Overrides {
         (resolved, pending)
     }
 
-    fn seen(&self, placement: &ObjectKey, objects: &[ObjectId<'_>]) -> Seen {
+    fn seen(&self, placement: &ObjectKey, objects: &[ObjectId<'_>]) -> Applicable {
         let key = placement_key(placement);
-        let mut seen = Seen::default();
+        let mut seen = Applicable::default();
         for found in self.candidates::<ClusterResourceOverride>(placement, objects) {
             self.take(&*found, key, objects, &mut seen);
         }
@@ -74,7 +74,7 @@ impl Overrides {
     fn resolved(
         &self,
         placement: &ObjectKey,
-        seen: Seen,
+        seen: Applicable,
         bindings: &[Arc<Binding>],
         clusters: &[Arc<MemberCluster>],
     ) -> Resolved {
@@ -103,7 +103,7 @@ impl Overrides {
         found: &K,
         placement: PlacementKey<'_>,
         objects: &[ObjectId<'_>],
-        seen: &mut Seen,
+        seen: &mut Applicable,
     ) {
         let view = found.as_override();
         let concerns = found.meta().deletion_timestamp.is_none()

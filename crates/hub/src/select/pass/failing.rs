@@ -7,7 +7,7 @@ use windlass_cluster::ApiError;
 use windlass_cluster::discovery::KnownKind;
 use windlass_plan::selection::matcher::Term;
 
-use super::super::watches::State;
+use super::super::watches::Reliability;
 use super::{Pass, kind_of, text};
 
 impl Pass<'_> {
@@ -25,7 +25,7 @@ impl Pass<'_> {
             let Some(cache) = self.used.get(&kind) else {
                 continue;
             };
-            let State::Failing(error) = State::of(cache) else {
+            let Reliability::Failing(error) = Reliability::of(cache) else {
                 continue;
             };
             let why = if matches!(error, ApiError::Rejected(_)) {

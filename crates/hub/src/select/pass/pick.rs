@@ -19,7 +19,7 @@ use windlass_plan::selection::skipped::{is_helm_release, needs_author};
 use windlass_plan::selection::written::is_created_for;
 use windlass_render::manifest::{Manifest, ManifestId};
 
-use super::super::fetch::Entry;
+use super::super::fetch::FetchedObject;
 use super::super::id_of;
 use super::{Pass, kind_of, service_kind};
 
@@ -134,7 +134,7 @@ impl Pass<'_> {
     /// The fetched objects that are placed, and their earlier forms.
     pub(in crate::select) fn placed(
         &mut self,
-        entries: &[Arc<Entry>],
+        entries: &[Arc<FetchedObject>],
     ) -> (Vec<Arc<Manifest>>, BTreeMap<ManifestId, Former>) {
         let (mut manifests, mut formers) = (Vec::new(), BTreeMap::new());
         for entry in entries {

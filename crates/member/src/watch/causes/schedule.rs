@@ -29,7 +29,7 @@ const CALM: Duration = Duration::from_secs(60);
 const RENEWAL: Duration = Duration::from_secs(600);
 
 /// The state of a workload at the end of a pass.
-pub(crate) struct Seen {
+pub(crate) struct WorkloadState {
     pub id: ManifestId,
     pub workload: Workload,
     pub is_applied_now: bool,
@@ -54,10 +54,10 @@ pub(super) struct Schedule {
 
 struct Work {
     noted: Instant,
-    entries: BTreeMap<ManifestId, Entry>,
+    entries: BTreeMap<ManifestId, ScheduledWorkload>,
 }
 
-struct Entry {
+struct ScheduledWorkload {
     workload: Workload,
     /// When the workload became unavailable.
     since: Instant,
@@ -71,7 +71,7 @@ struct Entry {
 
 impl Schedule {
     /// Records the workloads of a Work. Returns when its diagnoses change without a check.
-    pub fn note(&mut self, work: &str, seen: Vec<Seen>, now: Instant) -> Option<Duration> {
+    pub fn note(&mut self, work: &str, seen: Vec<WorkloadState>, now: Instant) -> Option<Duration> {
         let is_first = !seen.is_empty() && self.known.insert(work.to_owned());
         let old = self.works.remove(work).map(|work| work.entries);
         let (mut old, mut entries) = (old.unwrap_or_default(), BTreeMap::new());
@@ -79,7 +79,9 @@ impl Schedule {
             let known = old.remove(&seen.id);
             let entry = match known.filter(|it| it.continues_with(&seen.workload, now)) {
                 Some(known) => known.updated(seen.workload, now),
-                None => Entry::new(seen.workload, is_first && !seen.is_applied_now, now),
+                None => {
+                    ScheduledWorkload::new(seen.workload, is_first && !seen.is_applied_now, now)
+                }
             };
             entries.extend(entry.map(|entry| (seen.id, entry)));
         }
@@ -109,7 +111,7 @@ impl Schedule {
     /// When the next round is due; none if no workload needs one.
     pub fn next_round(&self) -> Option<Instant> {
         let entries = self.works.values().flat_map(|work| work.entries.values());
-        let first = entries.filter_map(Entry::next_check).min()?;
+        let first = entries.filter_map(ScheduledWorkload::next_check).min()?;
         Some(self.not_before.map_or(first, |at| at.max(first)))
     }
 
@@ -180,7 +182,7 @@ const fn is_suspect(workload: &Workload) -> bool {
     matches!(workload.state(), State::Waiting | State::Failed)
 }
 
-impl Entry {
+impl ScheduledWorkload {
     /// `is_inherited`: an earlier process has applied the workload, and may have reported a cause.
     fn new(workload: Workload, is_inherited: bool, now: Instant) -> Option<Self> {
         is_suspect(&workload).then(|| Self {

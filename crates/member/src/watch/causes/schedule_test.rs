@@ -32,7 +32,7 @@ impl Bench {
             name: "app".into(),
         };
         let live = serde_json::from_value(json!({"metadata": {"uid": "u"}, "status": status}));
-        let seen = Seen {
+        let seen = WorkloadState {
             workload: Workload::of(&id, &live.unwrap()).unwrap(),
             id,
             is_applied_now: true,

@@ -17,12 +17,12 @@ use crate::watch::placed::{AT_ONCE, Wake, first_answer};
 
 /// The objects that can show whether a Service has a ready endpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Source {
+pub(crate) enum EndpointSource {
     Slices,
     Pods,
 }
 
-impl Source {
+impl EndpointSource {
     fn is_ready(self, object: &DynamicObject) -> bool {
         match self {
             Self::Slices => has_ready_endpoint(object),
@@ -44,21 +44,23 @@ pub(crate) enum Shown {
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct Query {
-    source: Source,
+    source: EndpointSource,
     namespace: String,
     labels: String,
 }
 
 impl Query {
-    fn of(source: Source, backend: &Backend) -> Self {
+    fn of(source: EndpointSource, backend: &Backend) -> Self {
         let pairs = backend.selector.iter();
         let pairs: Vec<_> = pairs.map(|(key, value)| format!("{key}={value}")).collect();
         Self {
             source,
             namespace: backend.service.namespace.clone().unwrap_or_default(),
             labels: match source {
-                Source::Slices => format!("kubernetes.io/service-name={}", backend.service.name),
-                Source::Pods => pairs.join(","),
+                EndpointSource::Slices => {
+                    format!("kubernetes.io/service-name={}", backend.service.name)
+                }
+                EndpointSource::Pods => pairs.join(","),
             },
         }
     }
@@ -94,7 +96,7 @@ impl Endpoints {
     }
 
     /// What a source shows now. Until [`Self::keep_only`] ends the watch, a ready endpoint wakes the Work.
-    pub async fn look(&self, work: &str, source: Source, backend: &Backend) -> Shown {
+    pub async fn look(&self, work: &str, source: EndpointSource, backend: &Backend) -> Shown {
         let query = Query::of(source, backend);
         let Some(cache) = self.join(work, &query) else {
             return Shown::Nothing;
@@ -104,7 +106,9 @@ impl Endpoints {
         match failure {
             _ if objects.iter().any(|object| source.is_ready(object)) => Shown::Ready,
             // The hub always needs the right to read Pods, so that refusal is expected to end.
-            Some(ApiError::Rejected(_) | ApiError::NotFound(_)) if source == Source::Slices => {
+            Some(ApiError::Rejected(_) | ApiError::NotFound(_))
+                if source == EndpointSource::Slices =>
+            {
                 if let Some(watches) = self.by_work.lock().get_mut(work) {
                     watches.insert(query, Watch::Refused);
                 }
@@ -160,8 +164,8 @@ impl Endpoints {
             ..Default::default()
         };
         let resource = match source {
-            Source::Slices => ApiResource::erase::<EndpointSlice>(&()),
-            Source::Pods => ApiResource::erase::<Pod>(&()),
+            EndpointSource::Slices => ApiResource::erase::<EndpointSlice>(&()),
+            EndpointSource::Pods => ApiResource::erase::<Pod>(&()),
         };
         let api = Api::namespaced_with(self.client.clone(), &query.namespace, &resource);
         let labelled = watcher::Config::default().labels(&query.labels);

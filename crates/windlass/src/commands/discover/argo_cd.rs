@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use url::Url;
 use windlass_api::labels;
 
-use super::outcome::State;
+use super::outcome::SourceState;
 use super::source::{Phase, Source, fingerprint};
 
 pub const SELECTOR: &str = "argocd.argoproj.io/secret-type=cluster";
@@ -53,14 +53,14 @@ fn phase(secret: &DynamicObject) -> Phase {
     let server = entry(secret, "server");
     let namespaces = entry(secret, "namespaces");
     Phase::Excluded(if server.is_empty() {
-        State::Refused.because("InvalidSource", "the Secret has no server; add that key")
+        SourceState::Refused.because("InvalidSource", "the Secret has no server; add that key")
     } else if is_in_cluster(&server) {
-        State::Skipped.because(
+        SourceState::Skipped.because(
             "InCluster",
             "this is Argo CD's entry for its own cluster, whose address works only there",
         )
     } else if namespaces.split(',').any(|one| !one.trim().is_empty()) {
-        State::Refused.because(
+        SourceState::Refused.because(
             "RestrictedToNamespaces",
             "Argo CD may manage only some namespaces of this cluster, but the hub would get rights in all; to grant \
              those, run: windlass join NAME --member-context CONTEXT",

@@ -12,9 +12,9 @@
 use windlass_api::ObjectKey;
 use windlass_api::names::HUB_NAMESPACE;
 
-use super::outcome::{Outcome, SOURCE_FOUND, State};
+use super::outcome::{SOURCE_FOUND, SourceOutcome, SourceState};
 use super::settings::{DISCOVERED_FROM, Mode, Settings};
-use super::source::{Kind, Phase, Source};
+use super::source::{Phase, Source, SourceKind};
 use crate::fleet::join::pull::DEFAULT_ACCOUNT;
 
 /// The longest name for which `fleet-member-NAME` is a valid namespace.
@@ -38,7 +38,7 @@ pub struct Member {
 
 /// The proof that a source's cluster has joined.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Record {
+pub struct JoinProof {
     /// The name of its ConfigMap.
     pub name: String,
     /// The name of the cluster in the fleet.
@@ -53,12 +53,12 @@ pub struct Record {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Identity {
     NotAsked,
-    Unknown(Outcome),
+    Unknown(SourceOutcome),
     /// The UID of its namespace `kube-system`.
     Uid(String),
 }
 
-pub struct Facts<'a> {
+pub struct SourceFacts<'a> {
     pub settings: &'a Settings,
     pub hub_uid: &'a str,
     pub key: &'a ObjectKey,
@@ -69,48 +69,48 @@ pub struct Facts<'a> {
     pub identity: Identity,
     /// The MemberCluster that names this source.
     pub member: Option<Member>,
-    pub record: Option<Record>,
+    pub record: Option<JoinProof>,
     /// The MemberCluster with the name that the source wants.
     pub namesake: Option<Member>,
     /// The MemberCluster with the source's identity.
     pub twin: Option<Member>,
     /// The record of any source with that identity.
-    pub twin_record: Option<Record>,
+    pub twin_record: Option<JoinProof>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum NextAction {
     /// Ask the cluster for its identity.
     Identify,
     /// Join the cluster under this name.
     Join(String),
-    Record(Record),
+    Record(JoinProof),
     /// Delete the record.
     Forget,
     /// Delete the MemberCluster.
     Leave,
     /// Copy the labels, and set the condition to True.
-    Keep(Outcome),
+    Keep(SourceOutcome),
     /// Set the condition to False, and change nothing else.
-    Hold(Outcome),
+    Hold(SourceOutcome),
     /// Change nothing.
-    Report(Outcome),
+    Report(SourceOutcome),
     /// Nothing is left of the source.
     End,
 }
 
-pub fn decide(facts: &Facts<'_>) -> Step {
+pub fn decide(facts: &SourceFacts<'_>) -> NextAction {
     match (facts.source, &facts.member) {
         (Some(source), Some(member)) => for_member(facts, source, member),
         (Some(source), None) => for_outsider(facts, source),
-        (None, Some(member)) if member.is_leaving => Step::End,
-        (None, Some(member)) => Step::Hold(missing(facts, member)),
-        (None, None) if facts.record.is_some() => Step::Forget,
-        (None, None) => Step::End,
+        (None, Some(member)) if member.is_leaving => NextAction::End,
+        (None, Some(member)) => NextAction::Hold(missing(facts, member)),
+        (None, None) if facts.record.is_some() => NextAction::Forget,
+        (None, None) => NextAction::End,
     }
 }
 
-fn for_member(facts: &Facts<'_>, source: &Source, member: &Member) -> Step {
+fn for_member(facts: &SourceFacts<'_>, source: &Source, member: &Member) -> NextAction {
     let changed = changed(facts, member);
     let known = known_uid(facts, source);
     let is_changed = match (known, &member.uid) {
@@ -118,60 +118,64 @@ fn for_member(facts: &Facts<'_>, source: &Source, member: &Member) -> Step {
         _ => member.reported.as_ref() == Some(&changed.message),
     };
     let unchecked = match &facts.identity {
-        Identity::Unknown(why) if why.state == State::Failed && known.is_none() => Some(why),
+        Identity::Unknown(why) if why.state == SourceState::Failed && known.is_none() => Some(why),
         _ => None,
     };
     let is_finished = member.has_joined || member.is_leaving;
     match (&source.phase, &facts.record) {
-        (Phase::Deleting, _) if member.is_leaving => Step::Report(deleted()),
-        (_, None) if is_finished => Step::Record(record(facts, source, member)),
-        (_, Some(_)) if member.is_leaving && should_ask(facts, source) => Step::Identify,
-        (Phase::Starting, Some(_)) if member.is_leaving => Step::Report(starting()),
-        (_, Some(_)) if member.is_leaving && is_changed => Step::Report(still_leaving(member)),
-        (_, Some(record)) if member.is_leaving => Step::Report(removed(record)),
-        _ if is_changed && !should_ask(facts, source) => Step::Hold(changed),
-        (Phase::Deleting, _) if facts.settings.mode != Mode::Watch => Step::Report(deleted()),
-        (Phase::Deleting, _) if member.would_purge => Step::Hold(would_purge(member)),
-        (Phase::Deleting, _) => Step::Leave,
-        (Phase::Excluded(outcome), _) => Step::Hold(outcome.clone()),
+        (Phase::Deleting, _) if member.is_leaving => NextAction::Report(deleted()),
+        (_, None) if is_finished => NextAction::Record(record(facts, source, member)),
+        (_, Some(_)) if member.is_leaving && should_ask(facts, source) => NextAction::Identify,
+        (Phase::Starting, Some(_)) if member.is_leaving => NextAction::Report(starting()),
+        (_, Some(_)) if member.is_leaving && is_changed => {
+            NextAction::Report(still_leaving(member))
+        }
+        (_, Some(record)) if member.is_leaving => NextAction::Report(removed(record)),
+        _ if is_changed && !should_ask(facts, source) => NextAction::Hold(changed),
+        (Phase::Deleting, _) if facts.settings.mode != Mode::Watch => NextAction::Report(deleted()),
+        (Phase::Deleting, _) if member.would_purge => NextAction::Hold(would_purge(member)),
+        (Phase::Deleting, _) => NextAction::Leave,
+        (Phase::Excluded(outcome), _) => NextAction::Hold(outcome.clone()),
         // This may be a new cluster under an old name, so its labels must wait, too.
-        (Phase::Starting, _) => Step::Report(starting()),
+        (Phase::Starting, _) => NextAction::Report(starting()),
         (Phase::Ready, None) => match ask(facts, source) {
-            Ok(_) => Step::Join(member.name.clone()),
+            Ok(_) => NextAction::Join(member.name.clone()),
             Err(step) => step,
         },
-        (Phase::Ready, Some(_)) if should_ask(facts, source) => Step::Identify,
+        (Phase::Ready, Some(_)) if should_ask(facts, source) => NextAction::Identify,
         // The changed source may lead to another cluster, whose labels this one must not get.
-        (Phase::Ready, Some(_)) if let Some(failure) = unchecked => Step::Report(failure.clone()),
-        (Phase::Ready, Some(old)) if old.uid != member.uid || old.cluster != member.name => {
-            Step::Record(record(facts, source, member))
+        (Phase::Ready, Some(_)) if let Some(failure) = unchecked => {
+            NextAction::Report(failure.clone())
         }
-        (Phase::Ready, Some(_)) => Step::Keep(State::Joined.because(
+        (Phase::Ready, Some(old)) if old.uid != member.uid || old.cluster != member.name => {
+            NextAction::Record(record(facts, source, member))
+        }
+        (Phase::Ready, Some(_)) => NextAction::Keep(SourceState::Joined.because(
             SOURCE_FOUND,
             format!("{} describes this cluster", described(facts)),
         )),
     }
 }
 
-fn for_outsider(facts: &Facts<'_>, source: &Source) -> Step {
+fn for_outsider(facts: &SourceFacts<'_>, source: &Source) -> NextAction {
     match (&source.phase, &facts.record) {
-        (Phase::Deleting, Some(_)) => return Step::Forget,
-        (Phase::Deleting, None) => return Step::Report(deleted()),
-        (Phase::Excluded(outcome), _) => return Step::Report(outcome.clone()),
-        (Phase::Starting, _) => return Step::Report(starting()),
-        (Phase::Ready, Some(_)) if should_ask(facts, source) => return Step::Identify,
+        (Phase::Deleting, Some(_)) => return NextAction::Forget,
+        (Phase::Deleting, None) => return NextAction::Report(deleted()),
+        (Phase::Excluded(outcome), _) => return NextAction::Report(outcome.clone()),
+        (Phase::Starting, _) => return NextAction::Report(starting()),
+        (Phase::Ready, Some(_)) if should_ask(facts, source) => return NextAction::Identify,
         (Phase::Ready, Some(record)) if facts.twin.is_none() => {
             let uids = known_uid(facts, source).zip(record.uid.as_ref());
             if uids.is_none_or(|(now, before)| now == before) {
-                return Step::Report(removed(record));
+                return NextAction::Report(removed(record));
             }
         }
         (Phase::Ready, _) => {}
     }
     let asked = ask(facts, source);
-    Step::Report(match (&asked, &facts.twin, &facts.twin_record) {
-        (Err(Step::Identify), ..) => return Step::Identify,
-        (Ok(uid), ..) if *uid == facts.hub_uid => State::Skipped.because(
+    NextAction::Report(match (&asked, &facts.twin, &facts.twin_record) {
+        (Err(NextAction::Identify), ..) => return NextAction::Identify,
+        (Ok(uid), ..) if *uid == facts.hub_uid => SourceState::Skipped.because(
             "ClusterIsTheHub",
             "this is the hub's own cluster, which can't be a member",
         ),
@@ -181,15 +185,15 @@ fn for_outsider(facts: &Facts<'_>, source: &Source) -> Step {
             (Err(outcome), _) => outcome,
             (Ok(_), Err(step)) => return step,
             // With the record of an earlier cluster, an interrupted join would look finished.
-            (Ok(_), Ok(_)) if facts.record.is_some() => return Step::Forget,
-            (Ok(name), Ok(_)) => return Step::Join(name.to_owned()),
+            (Ok(_), Ok(_)) if facts.record.is_some() => return NextAction::Forget,
+            (Ok(name), Ok(_)) => return NextAction::Join(name.to_owned()),
         },
     })
 }
 
 /// The source's identity, from this process or else from the record. A source that has not changed since its join
 /// needs no request, so its credentials are not used again.
-fn known_uid<'a>(facts: &'a Facts<'_>, source: &Source) -> Option<&'a String> {
+fn known_uid<'a>(facts: &'a SourceFacts<'_>, source: &Source) -> Option<&'a String> {
     if let Identity::Uid(uid) = &facts.identity {
         return Some(uid);
     }
@@ -198,7 +202,7 @@ fn known_uid<'a>(facts: &'a Facts<'_>, source: &Source) -> Option<&'a String> {
     record.uid.as_ref().filter(|_| is_current)
 }
 
-fn should_ask(facts: &Facts<'_>, source: &Source) -> bool {
+fn should_ask(facts: &SourceFacts<'_>, source: &Source) -> bool {
     source.phase == Phase::Ready
         && source.version.is_some()
         && facts.identity == Identity::NotAsked
@@ -206,23 +210,23 @@ fn should_ask(facts: &Facts<'_>, source: &Source) -> bool {
 }
 
 /// The identity of a cluster that is about to join, or what comes first.
-fn ask<'a>(facts: &'a Facts<'_>, source: &Source) -> Result<&'a str, Step> {
+fn ask<'a>(facts: &'a SourceFacts<'_>, source: &Source) -> Result<&'a str, NextAction> {
     match &facts.identity {
-        _ if source.version.is_none() => Err(Step::Report(State::Waiting.because(
+        _ if source.version.is_none() => Err(NextAction::Report(SourceState::Waiting.because(
             "WaitingForSecret",
             format!("Secret {}-kubeconfig does not exist yet", facts.key),
         ))),
-        Identity::NotAsked => Err(Step::Identify),
-        Identity::Unknown(outcome) => Err(Step::Report(outcome.clone())),
+        Identity::NotAsked => Err(NextAction::Identify),
+        Identity::Unknown(outcome) => Err(NextAction::Report(outcome.clone())),
         Identity::Uid(uid) => Ok(uid),
     }
 }
 
 /// Two new sources with one name are both refused: placements choose clusters by name, so chance must not decide.
-fn free_name<'a>(facts: &Facts<'_>, source: &'a Source) -> Result<&'a str, Outcome> {
+fn free_name<'a>(facts: &SourceFacts<'_>, source: &'a Source) -> Result<&'a str, SourceOutcome> {
     let rename = facts.settings.kind.how_to_rename();
     let refuse =
-        |reason, why: &str| Err(State::Refused.because(reason, format!("{why}; {rename}")));
+        |reason, why: &str| Err(SourceState::Refused.because(reason, format!("{why}; {rename}")));
     match (&source.name, &facts.namesake, facts.rival) {
         (Err(why), ..) => refuse("InvalidName", why),
         (Ok(name), ..)
@@ -256,9 +260,9 @@ fn free_name<'a>(facts: &Facts<'_>, source: &'a Source) -> Result<&'a str, Outco
     }
 }
 
-fn record(facts: &Facts<'_>, source: &Source, member: &Member) -> Record {
+fn record(facts: &SourceFacts<'_>, source: &Source, member: &Member) -> JoinProof {
     let is_proven = member.uid.is_some() && known_uid(facts, source) == member.uid.as_ref();
-    Record {
+    JoinProof {
         name: facts.settings.record_name(facts.key),
         cluster: member.name.clone(),
         uid: member.uid.clone(),
@@ -266,7 +270,7 @@ fn record(facts: &Facts<'_>, source: &Source, member: &Member) -> Record {
     }
 }
 
-fn described(facts: &Facts<'_>) -> String {
+fn described(facts: &SourceFacts<'_>) -> String {
     facts.settings.describe(facts.key)
 }
 
@@ -277,27 +281,27 @@ fn whose(member: &Member) -> String {
     }
 }
 
-fn starting() -> Outcome {
-    State::Waiting.because(
+fn starting() -> SourceOutcome {
+    SourceState::Waiting.because(
         "WaitingForControlPlane",
         "the control plane is not initialized yet",
     )
 }
 
-fn still_leaving(earlier: &Member) -> Outcome {
+fn still_leaving(earlier: &Member) -> SourceOutcome {
     let name = &earlier.name;
-    State::Waiting.because(
+    SourceState::Waiting.because(
         "WaitingForName",
         format!("an earlier cluster with the name {name} is still leaving"),
     )
 }
 
-fn deleted() -> Outcome {
-    State::Skipped.because("ClusterDeleted", "the Cluster is being deleted")
+fn deleted() -> SourceOutcome {
+    SourceState::Skipped.because("ClusterDeleted", "the Cluster is being deleted")
 }
 
-fn missing(facts: &Facts<'_>, member: &Member) -> Outcome {
-    State::Refused.because(
+fn missing(facts: &SourceFacts<'_>, member: &Member) -> SourceOutcome {
+    SourceState::Refused.because(
         "SourceMissing",
         format!(
             "{} no longer exists or is no longer selected; the cluster stays in the fleet. To remove it: windlass \
@@ -309,14 +313,14 @@ fn missing(facts: &Facts<'_>, member: &Member) -> Outcome {
 }
 
 /// The message has the member's UID, so that it no longer applies after the cluster was replaced.
-fn changed(facts: &Facts<'_>, member: &Member) -> Outcome {
+fn changed(facts: &SourceFacts<'_>, member: &Member) -> SourceOutcome {
     let (name, uid) = (&member.name, member.uid.as_deref().unwrap_or("unknown"));
     // Many tools give all their contexts the same name.
     let add = match facts.settings.kind {
-        kind @ Kind::Kubeconfig => format!("To add the cluster, {}. ", kind.how_to_rename()),
+        kind @ SourceKind::Kubeconfig => format!("To add the cluster, {}. ", kind.how_to_rename()),
         _ => String::new(),
     };
-    State::Refused.because(
+    SourceState::Refused.because(
         "ClusterChanged",
         format!(
             "{} leads to another cluster than {name}, whose namespace kube-system has the UID {uid}; nothing was \
@@ -327,8 +331,8 @@ fn changed(facts: &Facts<'_>, member: &Member) -> Outcome {
     )
 }
 
-fn would_purge(member: &Member) -> Outcome {
-    State::Refused.because(
+fn would_purge(member: &Member) -> SourceOutcome {
+    SourceState::Refused.because(
         "PurgeRequested",
         format!(
             "the Cluster is being deleted, but the annotation windlass.dev/purge on {name} would delete what runs \
@@ -338,8 +342,8 @@ fn would_purge(member: &Member) -> Outcome {
     )
 }
 
-fn removed(record: &Record) -> Outcome {
-    State::Skipped.because(
+fn removed(record: &JoinProof) -> SourceOutcome {
+    SourceState::Skipped.because(
         "RemovedFromFleet",
         format!(
             "somebody has removed {} from the fleet; to let it join again: kubectl delete configmap {} -n \
@@ -349,15 +353,15 @@ fn removed(record: &Record) -> Outcome {
     )
 }
 
-fn in_the_fleet(facts: &Facts<'_>, twin: &Member) -> Outcome {
+fn in_the_fleet(facts: &SourceFacts<'_>, twin: &Member) -> SourceOutcome {
     let (name, whose) = (&twin.name, whose(twin));
     let mut message = format!("this is {name}, a cluster {whose}");
-    if facts.settings.kind != Kind::Kubeconfig {
+    if facts.settings.kind != SourceKind::Kubeconfig {
         let mark = facts.settings.mark(facts.key);
         message += &format!(
             "; to let this source manage it: kubectl annotate --overwrite membercluster {name} \
              {DISCOVERED_FROM}={mark}"
         );
     }
-    State::Skipped.because("AlreadyInFleet", message)
+    SourceState::Skipped.because("AlreadyInFleet", message)
 }

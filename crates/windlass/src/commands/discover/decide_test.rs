@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use windlass_api::ObjectKey;
 
-use super::decide::{Facts, Identity, Member, Record, Step, decide};
-use super::outcome::State;
+use super::decide::{Identity, JoinProof, Member, NextAction, SourceFacts, decide};
+use super::outcome::SourceState;
 use super::settings::{Mode, Settings};
-use super::source::{Kind, Phase, Source};
+use super::source::{Phase, Source, SourceKind};
 
 const ROWS: &str = "
                                       | Identify
@@ -83,7 +83,7 @@ fn source(has: &dyn Fn(&str) -> bool) -> Source {
         ("deleting", Phase::Deleting),
         (
             "excluded",
-            Phase::Excluded(State::Refused.because("Excluded", "")),
+            Phase::Excluded(SourceState::Refused.because("Excluded", "")),
         ),
     ];
     let phase = phases.into_iter().find(|(word, _)| has(word));
@@ -102,11 +102,11 @@ fn source(has: &dyn Fn(&str) -> bool) -> Source {
     }
 }
 
-fn step(words: &str) -> Step {
+fn step(words: &str) -> NextAction {
     let has = |word: &str| words.split(' ').any(|given| given == word);
     let settings = Settings {
         id: "id".into(),
-        kind: Kind::ClusterApi,
+        kind: SourceKind::ClusterApi,
         mode: if has("once") { Mode::Once } else { Mode::Watch },
         namespaces: Vec::new(),
         selector: None,
@@ -115,7 +115,7 @@ fn step(words: &str) -> Step {
     };
     let source = source(&has);
     let reported = has("reported").then(|| match step("member record other") {
-        Step::Hold(outcome) => outcome.message,
+        NextAction::Hold(outcome) => outcome.message,
         other => panic!("{other:?}"),
     });
     let member = Member {
@@ -127,7 +127,7 @@ fn step(words: &str) -> Step {
         would_purge: has("purge"),
         reported,
     };
-    let record = Record {
+    let record = JoinProof {
         name: "record".into(),
         cluster: "old".into(),
         uid: Some("same".into()),
@@ -135,11 +135,15 @@ fn step(words: &str) -> Step {
     };
     let identity = match ["same", "other", "hub"].into_iter().find(|uid| has(uid)) {
         Some(uid) => Identity::Uid(uid.into()),
-        None if has("unreachable") => Identity::Unknown(State::Failed.because("Unreachable", "")),
-        None if has("program") => Identity::Unknown(State::Refused.because("NeedsProgram", "")),
+        None if has("unreachable") => {
+            Identity::Unknown(SourceState::Failed.because("Unreachable", ""))
+        }
+        None if has("program") => {
+            Identity::Unknown(SourceState::Refused.because("NeedsProgram", ""))
+        }
         None => Identity::NotAsked,
     };
-    decide(&Facts {
+    decide(&SourceFacts {
         settings: &settings,
         hub_uid: "hub",
         key: &source.key,
@@ -158,12 +162,12 @@ fn step(words: &str) -> Step {
 fn each_state_has_its_step() {
     for (words, expected) in ROWS.lines().filter_map(|row| row.split_once(" | ")) {
         let found = match step(words) {
-            Step::Join(name) => format!("Join {name}"),
-            Step::Record(record) if record.version.is_some() => "Record with version".into(),
-            Step::Record(_) => "Record without version".into(),
-            Step::Keep(_) => "Keep".into(),
-            Step::Hold(outcome) => format!("Hold {}", outcome.reason),
-            Step::Report(outcome) => outcome.reason.into(),
+            NextAction::Join(name) => format!("Join {name}"),
+            NextAction::Record(record) if record.version.is_some() => "Record with version".into(),
+            NextAction::Record(_) => "Record without version".into(),
+            NextAction::Keep(_) => "Keep".into(),
+            NextAction::Hold(outcome) => format!("Hold {}", outcome.reason),
+            NextAction::Report(outcome) => outcome.reason.into(),
             other => format!("{other:?}"),
         };
         assert_eq!(found, expected, "{words}");

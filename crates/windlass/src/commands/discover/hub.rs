@@ -13,8 +13,8 @@ use windlass_api::{ObjectKey, labels};
 use windlass_cluster::{ApiError, Cache, CacheOptions, CacheSet, Change, Index, Writer, clock};
 use windlass_status::conditions::{self, NewCondition};
 
-use super::decide::{Member, Record};
-use super::outcome::Outcome;
+use super::decide::{JoinProof, Member};
+use super::outcome::SourceOutcome;
 use super::settings::{DISCOVERED_FROM, Settings};
 use super::source::Source;
 use crate::fleet;
@@ -92,12 +92,12 @@ impl Caches {
         Some(member(self.members.by_index(UID, uid).first()?))
     }
 
-    pub fn record(&self, name: &str) -> Option<Record> {
+    pub fn record(&self, name: &str) -> Option<JoinProof> {
         let key = ObjectKey::namespaced(HUB_NAMESPACE, name);
         Some(record(&*self.records.get(&key)?))
     }
 
-    pub fn record_with_uid(&self, uid: &str) -> Option<Record> {
+    pub fn record_with_uid(&self, uid: &str) -> Option<JoinProof> {
         Some(record(self.records.by_index(UID, uid).first()?))
     }
 
@@ -138,8 +138,8 @@ pub fn member(cluster: &MemberCluster) -> Member {
     }
 }
 
-fn record(stored: &ConfigMap) -> Record {
-    Record {
+fn record(stored: &ConfigMap) -> JoinProof {
+    JoinProof {
         name: stored.name_any(),
         cluster: entry(stored, CLUSTER).unwrap_or_default(),
         uid: entry(stored, UID),
@@ -204,7 +204,7 @@ impl Hub {
         &self,
         settings: &Settings,
         source: &ObjectKey,
-        record: &Record,
+        record: &JoinProof,
     ) -> Result<(), ApiError> {
         match self.put_record(settings, source, record).await {
             Err(ApiError::AlreadyExists(_) | ApiError::Conflict(_)) => {
@@ -218,7 +218,7 @@ impl Hub {
         &self,
         settings: &Settings,
         source: &ObjectKey,
-        record: &Record,
+        record: &JoinProof,
     ) -> Result<(), ApiError> {
         let live = self.writer.get(Some(HUB_NAMESPACE), &record.name).await?;
         let mut stored: ConfigMap = live.unwrap_or_default();
@@ -278,7 +278,7 @@ impl Hub {
         &self,
         cached: &MemberCluster,
         status: Status,
-        outcome: &Outcome,
+        outcome: &SourceOutcome,
     ) -> Result<(), ApiError> {
         let set = |cluster: &mut MemberCluster| {
             let new = NewCondition {

@@ -16,7 +16,7 @@ use windlass_cluster::{ApiError, Cache, CacheOptions, Change, Queue, clock};
 
 use super::origin;
 use super::settings::Settings;
-use super::source::{Kind, Phase, Source};
+use super::source::{Phase, Source, SourceKind};
 use crate::kubernetes::dynamic_api;
 
 const FIRST_RETRY: Duration = Duration::from_millis(500);
@@ -30,12 +30,12 @@ pub struct Inventory {
     pub queue: Queue<ObjectKey>,
     /// Whether each namespace can be read.
     readable: IntGaugeVec,
-    content: Mutex<Content>,
+    content: Mutex<Listing>,
     namespace_changes: Signal,
 }
 
 #[derive(Default)]
-struct Content {
+struct Listing {
     sources: BTreeMap<ObjectKey, Source>,
     /// The versions of Cluster API's Secrets, by the key of their Cluster.
     versions: BTreeMap<ObjectKey, String>,
@@ -48,7 +48,7 @@ struct Content {
 }
 
 /// What the inventory has under a key.
-pub struct Entry {
+pub struct InventoryEntry {
     pub source: Option<Source>,
     pub rival: Option<ObjectKey>,
 }
@@ -65,7 +65,7 @@ impl Inventory {
     }
 
     /// Returns `None` while the namespace can't be read, because a missing source then proves nothing.
-    pub fn get(&self, key: &ObjectKey) -> Option<Entry> {
+    pub fn get(&self, key: &ObjectKey) -> Option<InventoryEntry> {
         let mut content = self.content.lock();
         let is_watched = self.settings.namespaces.contains(&key.namespace);
         if is_watched && content.problems.get(&key.namespace) != Some(&None) {
@@ -81,7 +81,7 @@ impl Inventory {
             let mut others = content.sources.values();
             Some(others.find(|other| other.is_rival_of(source))?.key.clone())
         });
-        Some(Entry { source, rival })
+        Some(InventoryEntry { source, rival })
     }
 
     /// Drops a Cluster that has vanished, now that a worker has acted on its deletion.
@@ -135,8 +135,8 @@ impl Inventory {
         namespace: &str,
     ) -> String {
         let objects = self.watch_objects(client, resource, namespace);
-        let secrets =
-            (self.settings.kind == Kind::ClusterApi).then(|| self.watch_secrets(client, namespace));
+        let secrets = (self.settings.kind == SourceKind::ClusterApi)
+            .then(|| self.watch_secrets(client, namespace));
         let describe = |plural: &str, error: Option<ApiError>| {
             let error = error.unwrap_or_else(|| ApiError::transient("the watch has ended"));
             origin::unlisted(plural, namespace, &error)

@@ -13,7 +13,7 @@ use windlass_views::table;
 use super::hub::{Caches, Hub, OnChange};
 use super::name;
 use super::origin::Origin;
-use super::outcome::{Outcome, SOURCE_FOUND, State};
+use super::outcome::{SOURCE_FOUND, SourceOutcome, SourceState};
 use super::settings::{FIELD_MANAGER, Mode, Settings};
 use super::settle::{Discoverer, JOINED, LABELS_COPIED, Memory, Settled, Subject, Turns};
 use super::source::{Phase, Source};
@@ -26,7 +26,7 @@ use crate::terminal::output::Output;
 const CONCURRENCY: usize = 32;
 
 #[derive(Serialize)]
-struct Row {
+struct SourceRow {
     source: String,
     /// The name in the fleet.
     name: Option<String>,
@@ -36,7 +36,7 @@ struct Row {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
     #[serde(skip)]
-    state: State,
+    state: SourceState,
 }
 
 pub async fn run(
@@ -112,7 +112,7 @@ fn select(
 }
 
 /// Asks all clusters for their identities first, so that sources of one cluster are not taken for a clash of names.
-async fn import<'a>(discoverer: &Discoverer, sources: &'a [Source]) -> Vec<Row> {
+async fn import<'a>(discoverer: &Discoverer, sources: &'a [Source]) -> Vec<SourceRow> {
     let identify = |source: &'a Source| async move {
         let mut memory = Memory::default();
         if source.phase == Phase::Ready && source.version.is_some() {
@@ -137,7 +137,7 @@ async fn import<'a>(discoverer: &Discoverer, sources: &'a [Source]) -> Vec<Row> 
     };
     let uids: Vec<Option<String>> = asked.iter().map(uid_of).collect();
 
-    let mut clusters: BTreeMap<String, Vec<Entry<'_>>> = BTreeMap::new();
+    let mut clusters: BTreeMap<String, Vec<SourceEntry<'_>>> = BTreeMap::new();
     for ((source, memory), own) in asked.into_iter().zip(&uids) {
         let competes = |uid: &Option<String>| {
             uid.is_none() || uid != own && uid.as_ref() != Some(&discoverer.hub.uid)
@@ -145,7 +145,7 @@ async fn import<'a>(discoverer: &Discoverer, sources: &'a [Source]) -> Vec<Row> 
         let mut others = sources.iter().zip(&uids);
         let rival = others.find(|(other, uid)| other.is_rival_of(source) && competes(uid));
         let cluster = own.clone().unwrap_or_else(|| source.key.to_string());
-        let entry = Entry {
+        let entry = SourceEntry {
             source,
             memory,
             rival: rival.map(|(other, _)| &other.key),
@@ -154,25 +154,26 @@ async fn import<'a>(discoverer: &Discoverer, sources: &'a [Source]) -> Vec<Row> 
     }
     let work =
         stream::iter(clusters.into_values()).map(|entries| import_cluster(discoverer, entries));
-    let mut rows: Vec<Row> = work.buffer_unordered(CONCURRENCY).concat().await;
+    let mut rows: Vec<SourceRow> = work.buffer_unordered(CONCURRENCY).concat().await;
     rows.sort_by(|a, b| text::natural_order(&a.source, &b.source));
     rows
 }
 
-struct Entry<'a> {
+struct SourceEntry<'a> {
     source: &'a Source,
     memory: Memory,
     rival: Option<&'a ObjectKey>,
 }
 
 /// Tries the sources of one cluster until one succeeds. The others may be contexts of users with fewer rights.
-async fn import_cluster(discoverer: &Discoverer, entries: Vec<Entry<'_>>) -> Vec<Row> {
+async fn import_cluster(discoverer: &Discoverer, entries: Vec<SourceEntry<'_>>) -> Vec<SourceRow> {
     let mode = discoverer.settings.mode;
-    let mut rows: Vec<Row> = Vec::new();
+    let mut rows: Vec<SourceRow> = Vec::new();
     let mut winner = None;
-    let why_unchecked = |entry: &Entry<'_>| Some(entry.memory.failure.as_ref()?.message.clone());
+    let why_unchecked =
+        |entry: &SourceEntry<'_>| Some(entry.memory.failure.as_ref()?.message.clone());
     let unchecked: Vec<Option<String>> = entries.iter().map(why_unchecked).collect();
-    for Entry {
+    for SourceEntry {
         source,
         mut memory,
         rival,
@@ -187,11 +188,11 @@ async fn import_cluster(discoverer: &Discoverer, entries: Vec<Entry<'_>>) -> Vec
             };
             if let Err(error) = discoverer.settle(subject, &mut memory, &mut settled).await {
                 let message = format!("updating the hub failed: {}", error.message());
-                settled.outcome = Some(State::Failed.because("HubWriteFailed", message));
+                settled.outcome = Some(SourceState::Failed.because("HubWriteFailed", message));
             }
         }
         let row = row(source, settled, mode);
-        if row.state == State::Joined {
+        if row.state == SourceState::Joined {
             winner = Some((row.source.clone(), row.name.clone()));
         }
         rows.push(row);
@@ -199,7 +200,7 @@ async fn import_cluster(discoverer: &Discoverer, entries: Vec<Entry<'_>>) -> Vec
     if let Some((winner, name)) = winner {
         let all = rows.iter_mut().zip(unchecked);
         for (row, unchecked) in all.filter(|(row, _)| row.source != winner) {
-            (row.state, row.result) = (State::Skipped, State::Skipped.as_str());
+            (row.state, row.result) = (SourceState::Skipped, SourceState::Skipped.as_str());
             row.reason = "Duplicate";
             // A proxy may serve several clusters at one address.
             row.message = match unchecked {
@@ -214,14 +215,14 @@ async fn import_cluster(discoverer: &Discoverer, entries: Vec<Entry<'_>>) -> Vec
     rows
 }
 
-fn row(source: &Source, settled: Settled, mode: Mode) -> Row {
-    let Outcome {
+fn row(source: &Source, settled: Settled, mode: Mode) -> SourceRow {
+    let SourceOutcome {
         state,
         reason,
         message,
     } = settled
         .outcome
-        .unwrap_or_else(|| State::Skipped.because("", ""));
+        .unwrap_or_else(|| SourceState::Skipped.because("", ""));
     let result = match (reason, mode) {
         (JOINED, Mode::DryRun) => "would join",
         (LABELS_COPIED, Mode::DryRun) => "would update",
@@ -229,7 +230,7 @@ fn row(source: &Source, settled: Settled, mode: Mode) -> Row {
         (SOURCE_FOUND, _) => "unchanged",
         _ => state.as_str(),
     };
-    Row {
+    SourceRow {
         source: source.key.to_string(),
         name: settled.name,
         result,
@@ -240,7 +241,7 @@ fn row(source: &Source, settled: Settled, mode: Mode) -> Row {
     }
 }
 
-fn print(rows: &[Row], output: Output) -> Result<(), Failure> {
+fn print(rows: &[SourceRow], output: Output) -> Result<(), Failure> {
     let mut cells = vec![table::cells(["SOURCE", "NAME", "RESULT", "MESSAGE"])];
     for row in rows {
         let name = row.name.as_deref().unwrap_or("-");
@@ -257,11 +258,11 @@ fn print(rows: &[Row], output: Output) -> Result<(), Failure> {
         [] => "No clusters found\n".to_owned(),
         _ => table::table(&cells),
     };
-    let members = rows.iter().filter(|row| row.state == State::Joined);
+    let members = rows.iter().filter(|row| row.state == SourceState::Joined);
     let names = members.filter_map(|row| row.name.as_ref());
     let names = names.map(|name| format!("membercluster.cluster.kubernetes-fleet.io/{name}"));
     output.print(&text, &rows, names)?;
-    let failed: Vec<&Row> = rows.iter().filter(|row| row.state.is_problem()).collect();
+    let failed: Vec<&SourceRow> = rows.iter().filter(|row| row.state.is_problem()).collect();
     if failed.is_empty() {
         return Ok(());
     }

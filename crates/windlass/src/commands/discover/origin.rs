@@ -11,9 +11,9 @@ use windlass_cluster::cache::once;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, ConnectError, kubeconfig, parse_stored_kubeconfig};
 
-use super::outcome::{Outcome, State};
+use super::outcome::{SourceOutcome, SourceState};
 use super::settings::{Mode, Settings};
-use super::source::{Kind, Phase, Source, fingerprint};
+use super::source::{Phase, Source, SourceKind, fingerprint};
 use super::{argo_cd, cluster_api, name};
 use crate::kubernetes::dynamic_api;
 
@@ -41,26 +41,26 @@ impl Origin {
         &self,
         settings: &Settings,
         key: &ObjectKey,
-    ) -> Result<Kubeconfig, Outcome> {
+    ) -> Result<Kubeconfig, SourceOutcome> {
         let client = match self {
             Self::Server(client) => client,
             Self::Contexts(config) => return Ok(in_context(config, &key.name)),
         };
         let name = match settings.kind {
-            Kind::ClusterApi => format!("{}{}", key.name, cluster_api::SECRET_SUFFIX),
+            SourceKind::ClusterApi => format!("{}{}", key.name, cluster_api::SECRET_SUFFIX),
             _ => key.name.clone(),
         };
         let secrets = dynamic_api(client, &secret_resource(), &key.namespace);
         let secret = secrets.get(&name).await.map_err(|error| {
             let why = ApiError::from_kube(error);
             let message = format!("reading Secret {}/{name} failed: {why}", key.namespace);
-            State::Failed.because("JoinFailed", message)
+            SourceState::Failed.because("JoinFailed", message)
         })?;
         let config = match settings.kind {
-            Kind::ClusterApi => stored_kubeconfig(&secret),
+            SourceKind::ClusterApi => stored_kubeconfig(&secret),
             _ => argo_cd::kubeconfig(&secret),
         };
-        let config = config.map_err(|why| State::Refused.because("InvalidSource", why))?;
+        let config = config.map_err(|why| SourceState::Refused.because("InvalidSource", why))?;
         permit(settings, key, &config)?;
         Ok(config)
     }
@@ -81,7 +81,7 @@ pub fn secret_resource() -> ApiResource {
 
 /// The label selector for the sources.
 pub fn selector(settings: &Settings) -> String {
-    let own = (settings.kind == Kind::ArgoCd).then_some(argo_cd::SELECTOR);
+    let own = (settings.kind == SourceKind::ArgoCd).then_some(argo_cd::SELECTOR);
     let parts: Vec<&str> = own
         .into_iter()
         .chain(settings.selector.as_deref())
@@ -96,7 +96,7 @@ pub async fn served(
     namespace: &str,
 ) -> Result<ApiResource, String> {
     let resources = match settings.kind {
-        Kind::ClusterApi => cluster_api::resources(),
+        SourceKind::ClusterApi => cluster_api::resources(),
         _ => vec![secret_resource()],
     };
     let one = ListParams::default().labels(&selector(settings)).limit(1);
@@ -121,17 +121,17 @@ pub fn unlisted(plural: &str, namespace: &str, error: &ApiError) -> String {
 }
 
 /// Removes the credentials from a source's object.
-pub fn trim(kind: Kind) -> Option<fn(&mut DynamicObject)> {
+pub fn trim(kind: SourceKind) -> Option<fn(&mut DynamicObject)> {
     match kind {
-        Kind::ArgoCd => Some(argo_cd::trim),
+        SourceKind::ArgoCd => Some(argo_cd::trim),
         _ => None,
     }
 }
 
 /// Reads an object after [`trim`]. The objects in a list of a built-in kind have no API version.
-pub fn source(kind: Kind, api_version: &str, object: &DynamicObject) -> Option<Source> {
+pub fn source(kind: SourceKind, api_version: &str, object: &DynamicObject) -> Option<Source> {
     let source = match kind {
-        Kind::ClusterApi => cluster_api::source(object),
+        SourceKind::ClusterApi => cluster_api::source(object),
         _ => argo_cd::source(object),
     };
     Some(Source {
@@ -161,7 +161,7 @@ async fn list(
     let objects = found.and_then(once::Found::complete);
     let objects = objects.map_err(|error| unlisted(&resource.plural, namespace, &error))?;
     let mut versions = BTreeMap::new();
-    if settings.kind == Kind::ClusterApi {
+    if settings.kind == SourceKind::ClusterApi {
         let secrets: Api<Secret> = Api::namespaced(client.clone(), namespace);
         let found = secrets.list_metadata(&ListParams::default()).await;
         let found = found.map_err(|e| unlisted("secrets", namespace, &ApiError::from_kube(e)))?;
@@ -217,7 +217,7 @@ fn stored_kubeconfig(secret: &DynamicObject) -> Result<Kubeconfig, String> {
 }
 
 /// Whoever can write a source must not be able to run programs in this process's Pod, or to read its token.
-fn permit(settings: &Settings, key: &ObjectKey, config: &Kubeconfig) -> Result<(), Outcome> {
+fn permit(settings: &Settings, key: &ObjectKey, config: &Kubeconfig) -> Result<(), SourceOutcome> {
     if settings.mode == Mode::Once {
         return Ok(());
     }
@@ -234,11 +234,11 @@ fn permit(settings: &Settings, key: &ObjectKey, config: &Kubeconfig) -> Result<(
         None => format!("the credentials need a file or a plugin ({why})"),
     };
     Err(match settings.mode {
-        Mode::DryRun => State::Waiting.because(
+        Mode::DryRun => SourceState::Waiting.because(
             "NotChecked",
             format!("{needs}, which a dry run does not use"),
         ),
-        _ => State::Refused.because(
+        _ => SourceState::Refused.because(
             "NeedsProgramOrFile",
             format!(
                 "{needs}, which this process never uses; if you trust the source, import it from your machine. \
@@ -253,7 +253,7 @@ fn permit(settings: &Settings, key: &ObjectKey, config: &Kubeconfig) -> Result<(
 fn import_command(settings: &Settings, key: &ObjectKey) -> String {
     let ObjectKey { namespace, name } = key;
     let mut words = vec![match settings.kind {
-        Kind::ClusterApi => {
+        SourceKind::ClusterApi => {
             format!("windlass discover --once --from cluster-api -n {namespace} {name}")
         }
         _ => format!("windlass discover --once --from argo-cd -n {namespace} {name}"),

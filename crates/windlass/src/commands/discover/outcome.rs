@@ -2,7 +2,7 @@
 
 /// The class of an outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum State {
+pub enum SourceState {
     /// The cluster is in the fleet.
     Joined,
     /// The cluster will join when it is ready.
@@ -15,7 +15,7 @@ pub enum State {
     Failed,
 }
 
-impl State {
+impl SourceState {
     pub const ALL: [Self; 5] = [
         Self::Joined,
         Self::Waiting,
@@ -38,8 +38,8 @@ impl State {
         matches!(self, Self::Refused | Self::Failed)
     }
 
-    pub fn because(self, reason: &'static str, message: impl Into<String>) -> Outcome {
-        Outcome {
+    pub fn because(self, reason: &'static str, message: impl Into<String>) -> SourceOutcome {
+        SourceOutcome {
             state: self,
             reason,
             message: message.into(),
@@ -51,8 +51,8 @@ impl State {
 pub const SOURCE_FOUND: &str = "SourceFound";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Outcome {
-    pub state: State,
+pub struct SourceOutcome {
+    pub state: SourceState,
     /// One CamelCase word.
     pub reason: &'static str,
     /// The cause and the next step. It never contains a credential.

@@ -7,8 +7,8 @@ use prometheus::{IntCounterVec, IntGaugeVec, Opts, Registry};
 use windlass_cluster::events::Severity;
 use windlass_cluster::{Events, NewEvent};
 
-use super::outcome::{Outcome, SOURCE_FOUND, State};
-use super::source::{Kind, Source};
+use super::outcome::{SOURCE_FOUND, SourceOutcome, SourceState};
+use super::source::{Source, SourceKind};
 
 pub struct Metrics {
     sources: IntGaugeVec,
@@ -39,10 +39,10 @@ impl Metrics {
                 "source_namespace",
             )?,
         };
-        for state in State::ALL {
+        for state in SourceState::ALL {
             metrics.sources.with_label_values(&[state.as_str()]);
         }
-        for state in [State::Joined, State::Failed] {
+        for state in [SourceState::Joined, SourceState::Failed] {
             metrics.joins.with_label_values(&[state.as_str()]);
         }
         registry.register(Box::new(metrics.sources.clone()))?;
@@ -53,20 +53,25 @@ impl Metrics {
 }
 
 pub struct Reporter {
-    pub kind: Kind,
+    pub kind: SourceKind,
     pub metrics: Metrics,
     /// Sends events to the source cluster.
     pub events: Events,
 }
 
 impl Reporter {
-    pub fn count_join(&self, result: State) {
+    pub fn count_join(&self, result: SourceState) {
         let joins = &self.metrics.joins;
         joins.with_label_values(&[result.as_str()]).inc();
     }
 
     /// Reports an outcome if it differs from the last one. A cluster that is in order needs no event after a restart.
-    pub fn outcome(&self, source: Option<&Source>, last: Option<&Outcome>, now: Option<&Outcome>) {
+    pub fn outcome(
+        &self,
+        source: Option<&Source>,
+        last: Option<&SourceOutcome>,
+        now: Option<&SourceOutcome>,
+    ) {
         if last == now {
             return;
         }
@@ -78,14 +83,14 @@ impl Reporter {
                     .add(change);
             }
         }
-        let was_in_order = last.is_none_or(|last| last.state == State::Joined);
+        let was_in_order = last.is_none_or(|last| last.state == SourceState::Joined);
         if let Some(now) = now.filter(|now| now.reason != SOURCE_FOUND || !was_in_order) {
             self.send(source, now);
         }
     }
 
-    pub fn send(&self, source: Option<&Source>, outcome: &Outcome) {
-        let Outcome {
+    pub fn send(&self, source: Option<&Source>, outcome: &SourceOutcome) {
+        let SourceOutcome {
             reason, message, ..
         } = outcome;
         let severity = if outcome.state.is_problem() {

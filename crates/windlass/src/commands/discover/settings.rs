@@ -2,7 +2,7 @@
 
 use windlass_api::ObjectKey;
 
-use super::source::{Kind, fingerprint};
+use super::source::{SourceKind, fingerprint};
 
 pub const FIELD_MANAGER: &str = "windlass-discover";
 /// The annotation on a MemberCluster that names its source.
@@ -19,7 +19,7 @@ pub enum Mode {
 pub struct Settings {
     /// Tells the inventories of one hub apart.
     pub id: String,
-    pub kind: Kind,
+    pub kind: SourceKind,
     pub mode: Mode,
     pub namespaces: Vec<String>,
     pub selector: Option<String>,

@@ -15,10 +15,10 @@ use windlass_client::Failure;
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, kubeconfig};
 
-use super::decide::{Facts, Identity, Record, Step, decide};
+use super::decide::{Identity, JoinProof, NextAction, SourceFacts, decide};
 use super::hub::{self, Hub};
 use super::origin::Origin;
-use super::outcome::{Outcome, State};
+use super::outcome::{SourceOutcome, SourceState};
 use super::settings::{DISCOVERED_FROM, Mode, Settings};
 use super::source::Source;
 use crate::fleet::join::identity::Connected;
@@ -47,7 +47,7 @@ pub struct Memory {
     /// A client with the source's credentials.
     pub connected: Option<Connected>,
     /// The outcome of the last attempt, if that failed.
-    pub failure: Option<Outcome>,
+    pub failure: Option<SourceOutcome>,
     /// When the next attempt is due. `None` after a failure means that only a change of the source can help.
     due: Option<Instant>,
     failures: u32,
@@ -70,7 +70,7 @@ impl Memory {
         }
     }
 
-    fn fail(&mut self, outcome: Outcome, may_pass: bool) {
+    fn fail(&mut self, outcome: SourceOutcome, may_pass: bool) {
         let delay = backoff::delay(FIRST_RETRY, self.failures, LONGEST_RETRY);
         self.due = may_pass.then(|| clock::monotonic() + clock::jitter(delay, 0.2));
         self.failures = self.failures.saturating_add(1);
@@ -98,11 +98,11 @@ pub struct Subject<'a> {
 #[derive(Default)]
 pub struct Settled {
     /// `None` if nothing is left of the source.
-    pub outcome: Option<Outcome>,
+    pub outcome: Option<SourceOutcome>,
     /// The cluster's name in the fleet.
     pub name: Option<String>,
     /// The result of a join, if one was attempted.
-    pub join: Option<State>,
+    pub join: Option<SourceState>,
     pub warnings: Vec<String>,
 }
 
@@ -163,30 +163,30 @@ impl Discoverer {
                 .map(|it| it.name.clone())
                 .or_else(wanted);
             match decide(&facts) {
-                Step::Identify => self.identify(subject.key, subject.source, memory).await,
-                Step::Join(_) if memory.failure.is_some() => {
+                NextAction::Identify => self.identify(subject.key, subject.source, memory).await,
+                NextAction::Join(_) if memory.failure.is_some() => {
                     settled.outcome.clone_from(&memory.failure);
                     return Ok(());
                 }
-                Step::Join(_) if memory.connected.is_none() => {
+                NextAction::Join(_) if memory.connected.is_none() => {
                     self.identify(subject.key, subject.source, memory).await;
                 }
                 // Decide again afterwards: the join that had the turn may have taken the name or the cluster.
-                Step::Join(name) if turn.is_none() => {
+                NextAction::Join(name) if turn.is_none() => {
                     let uid = self.turns.take(format!("uid/{:?}", memory.uid)).await;
                     turn = Some((uid, self.turns.take(name).await));
                 }
-                Step::Join(name) => {
+                NextAction::Join(name) => {
                     let is_new = cluster.is_none();
                     return self.join(subject, &name, is_new, memory, settled).await;
                 }
-                Step::Record(new) => {
+                NextAction::Record(new) => {
                     if writes {
                         hub.write_record(settings, subject.key, &new).await?;
                     }
                     record = Some(new);
                 }
-                Step::Forget => {
+                NextAction::Forget => {
                     if writes {
                         hub.delete_record(&record_name).await?;
                     }
@@ -206,13 +206,13 @@ impl Discoverer {
         subject: Subject<'a>,
         memory: &Memory,
         cluster: Option<&MemberCluster>,
-        record: Option<Record>,
-    ) -> Facts<'a> {
+        record: Option<JoinProof>,
+    ) -> SourceFacts<'a> {
         let (caches, uid) = (&self.hub.caches, memory.uid.as_deref());
         let name = subject
             .source
             .and_then(|source| source.name.as_deref().ok());
-        Facts {
+        SourceFacts {
             settings: &self.settings,
             hub_uid: &self.hub.uid,
             key: subject.key,
@@ -230,19 +230,19 @@ impl Discoverer {
     /// Carries out a step after which there is nothing to decide.
     async fn finish(
         &self,
-        step: Step,
+        step: NextAction,
         subject: Subject<'_>,
         cluster: Option<&MemberCluster>,
-    ) -> Result<Option<Outcome>, ApiError> {
+    ) -> Result<Option<SourceOutcome>, ApiError> {
         let Self { settings, hub, .. } = self;
         let watches = settings.mode == Mode::Watch;
         Ok(match (step, cluster, subject.source) {
-            (Step::Leave, Some(cluster), _) => {
+            (NextAction::Leave, Some(cluster), _) => {
                 hub.leave(cluster).await?;
                 let message = "the Cluster is being deleted, so it leaves the fleet; nothing is deleted there";
-                Some(State::Skipped.because("ClusterLeaving", message))
+                Some(SourceState::Skipped.because("ClusterLeaving", message))
             }
-            (Step::Keep(outcome), Some(cluster), Some(source)) => {
+            (NextAction::Keep(outcome), Some(cluster), Some(source)) => {
                 let differs = hub::copy_labels(settings, source, &mut cluster.clone());
                 if differs && settings.mode != Mode::DryRun {
                     hub.sync_labels(settings, source, cluster).await?;
@@ -251,15 +251,15 @@ impl Discoverer {
                     hub.set_condition(cluster, Status::True, &outcome).await?;
                 }
                 Some(match differs {
-                    true => State::Joined.because(LABELS_COPIED, labels_of(settings, source)),
+                    true => SourceState::Joined.because(LABELS_COPIED, labels_of(settings, source)),
                     false => outcome,
                 })
             }
-            (Step::Hold(outcome), Some(cluster), _) if watches => {
+            (NextAction::Hold(outcome), Some(cluster), _) if watches => {
                 hub.set_condition(cluster, Status::False, &outcome).await?;
                 Some(outcome)
             }
-            (Step::Hold(outcome) | Step::Report(outcome), ..) => Some(outcome),
+            (NextAction::Hold(outcome) | NextAction::Report(outcome), ..) => Some(outcome),
             _ => None,
         })
     }
@@ -277,7 +277,7 @@ impl Discoverer {
                 memory.connected = Some(connected);
             }
             Err(outcome) => {
-                let may_pass = outcome.state == State::Failed;
+                let may_pass = outcome.state == SourceState::Failed;
                 memory.fail(outcome, may_pass);
             }
         }
@@ -308,9 +308,10 @@ impl Discoverer {
             .flatten()
             .unwrap_or_else(|why: Failure| {
                 let why = reworded(&why.to_string(), name);
-                State::Failed.because("JoinFailed", format!("joining as {name} failed: {why}"))
+                SourceState::Failed
+                    .because("JoinFailed", format!("joining as {name} failed: {why}"))
             });
-        settled.join = Some(outcome.state).filter(|state| *state != State::Refused);
+        settled.join = Some(outcome.state).filter(|state| *state != SourceState::Refused);
         settled.outcome = Some(outcome.clone());
         if outcome.state.is_problem() {
             memory.fail(outcome, true);
@@ -322,7 +323,7 @@ impl Discoverer {
         memory.failures = 0;
         // The record must not be in the cache before the MemberCluster is, or the cluster would count as removed.
         hub.refresh(name).await?;
-        let record = Record {
+        let record = JoinProof {
             name: settings.record_name(&source.key),
             cluster: name.to_owned(),
             uid: Some(connected.uid),
@@ -337,10 +338,10 @@ impl Discoverer {
         name: &str,
         is_new: bool,
         connected: &Connected,
-    ) -> Result<Outcome, Failure> {
+    ) -> Result<SourceOutcome, Failure> {
         let Self { settings, hub, .. } = self;
         if is_new && let Some(other) = unattended::other_hub(connected, &hub.uid).await? {
-            return Ok(State::Refused.because(
+            return Ok(SourceState::Refused.because(
                 "ManagedByAnotherHub",
                 format!(
                     "the cluster belongs to {other}; remove it there, or take it over with: windlass join {name} \
@@ -363,16 +364,16 @@ impl Discoverer {
             true => format!("{server} is the member {name}, with an agent"),
             false => format!("{server} is the member {name}"),
         };
-        Ok(State::Joined.because(JOINED, message))
+        Ok(SourceState::Joined.because(JOINED, message))
     }
 }
 
-async fn connect(config: Kubeconfig) -> Result<Connected, Outcome> {
+async fn connect(config: Kubeconfig) -> Result<Connected, SourceOutcome> {
     let server = kubeconfig::server(&config).unwrap_or_default();
     // A URL may have a password.
     if server.split('/').nth(2).unwrap_or(&server).contains('@') {
         let message = "the URL of the server has a user; remove it";
-        return Err(State::Refused.because("InvalidSource", message));
+        return Err(SourceState::Refused.because("InvalidSource", message));
     }
     let attempt = async {
         // A credential plugin blocks its thread, and the other sources must not wait for it.
@@ -384,7 +385,7 @@ async fn connect(config: Kubeconfig) -> Result<Connected, Outcome> {
         answer.map_err(|_| format!("no answer within {} s", ANSWER_TIMEOUT.as_secs()))?
     };
     attempt.await.map_err(|why: Failure| {
-        State::Failed.because("ConnectionFailed", format!("connecting to {server}: {why}"))
+        SourceState::Failed.because("ConnectionFailed", format!("connecting to {server}: {why}"))
     })
 }
 

@@ -8,11 +8,11 @@ use windlass_api::{ObjectKey, text};
 use windlass_status::digest::Digest;
 
 use super::name;
-use super::outcome::Outcome;
+use super::outcome::SourceOutcome;
 
 /// Where clusters are listed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub enum Kind {
+pub enum SourceKind {
     /// The Clusters of Cluster API.
     ClusterApi,
     /// The cluster Secrets of Argo CD.
@@ -21,7 +21,7 @@ pub enum Kind {
     Kubeconfig,
 }
 
-impl Kind {
+impl SourceKind {
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::ClusterApi => "cluster-api",
@@ -62,7 +62,7 @@ pub enum Phase {
     /// The cluster itself is being deleted, not only its entry.
     Deleting,
     /// The entry is not about a cluster that may join.
-    Excluded(Outcome),
+    Excluded(SourceOutcome),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -22,7 +22,7 @@ use windlass_hub::Timing;
 use super::hub::{Affected, Caches, Hub, OnChange};
 use super::inventory::Inventory;
 use super::origin::{self, Origin};
-use super::outcome::{Outcome, State};
+use super::outcome::{SourceOutcome, SourceState};
 use super::report::{Metrics, Reporter};
 use super::settings::{FIELD_MANAGER, Settings};
 use super::settle::{Discoverer, Memory, Settled, Subject, Turns};
@@ -168,7 +168,7 @@ struct Controller {
     inventory: Arc<Inventory>,
     reporter: Reporter,
     /// For each source that no worker has: what is known about it, and its last outcome.
-    known: Mutex<HashMap<ObjectKey, (Memory, Outcome)>>,
+    known: Mutex<HashMap<ObjectKey, (Memory, SourceOutcome)>>,
 }
 
 impl Controller {
@@ -202,14 +202,16 @@ impl Controller {
         // A join that fails as before has the same warnings.
         let is_news = settled.outcome != last;
         for warning in settled.warnings.into_iter().filter(|_| is_news) {
-            self.reporter
-                .send(source, &State::Refused.because("JoinWarning", warning));
+            self.reporter.send(
+                source,
+                &SourceState::Refused.because("JoinWarning", warning),
+            );
         }
         let outcome = match &result {
             Ok(()) => settled.outcome,
             // The hub also writes MemberClusters, so a conflict is no news.
             Err(ApiError::Conflict(_)) => settled.outcome.or_else(|| last.clone()),
-            Err(error) => Some(State::Failed.because(
+            Err(error) => Some(SourceState::Failed.because(
                 "HubWriteFailed",
                 format!("updating the hub failed: {}", error.message()),
             )),

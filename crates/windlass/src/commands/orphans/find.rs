@@ -23,7 +23,7 @@ use windlass_render::revision::text_of;
 use super::FIELD_MANAGER;
 use super::ownership::{self, claimed_by_another};
 use crate::fleet::hub_uid;
-use crate::fleet::join::pull::installed::Record;
+use crate::fleet::join::pull::installed::AgentOwner;
 use crate::kubernetes::Context;
 use crate::restore;
 
@@ -71,7 +71,7 @@ pub struct StaleBinding {
 
 /// The result of a search for orphans.
 #[derive(Default)]
-pub struct Found {
+pub struct OrphanSearch {
     pub orphans: Vec<Orphan>,
     pub idle: Vec<StaleBinding>,
     pub unasked: Vec<Unchecked>,
@@ -91,7 +91,7 @@ pub async fn find(
     hub: &Writer,
     members: Arc<Members>,
     only: Option<&str>,
-) -> Result<Found, Failure> {
+) -> Result<OrphanSearch, Failure> {
     if let Some(name) = only
         && !may_have_orphans(members.require(name)?)
     {
@@ -124,7 +124,7 @@ pub async fn find(
             (name, task)
         })
         .collect();
-    let mut all = Found::default();
+    let mut all = OrphanSearch::default();
     all.without_credentials
         .extend(lacking.iter().map(|cluster| cluster.name_any()));
     all.unreadable
@@ -233,7 +233,7 @@ async fn on_cluster(
     let client = members.connect(&name, Use::Read).await?;
     if members.has_agent(&name)
         && let Some(other) =
-            Record::other_hub(&Writer::new(client.clone(), FIELD_MANAGER), hub).await
+            AgentOwner::other_hub(&Writer::new(client.clone(), FIELD_MANAGER), hub).await
     {
         return Err(ownership::another_hub(cluster, &other));
     }

@@ -23,7 +23,7 @@ use windlass_status::ready::{Facts, Readiness, classify};
 use windlass_views::placement::is_external;
 
 use super::differences::work_of;
-use super::source::{self, Source};
+use super::source::{self, VersionSource};
 use super::wanted::index_of;
 use super::{agent, earlier};
 use crate::kubernetes::{Context, update};
@@ -175,12 +175,12 @@ impl Reader<'_> {
         let (members, one) = (&self.members, |why: String| vec![why]);
         for kept in all {
             let objects = match source::of(members, kept, self.everywhere).await {
-                Source::Missing => continue,
-                Source::Works => {
+                VersionSource::Missing => continue,
+                VersionSource::Works => {
                     let manifests = agent::manifests(members.hub(), kept).await;
                     manifests.map(restore::objects).map_err(one)
                 }
-                Source::Cluster(from) => {
+                VersionSource::Cluster(from) => {
                     let client = members.connect(from.cluster(), Use::Read).await;
                     on_cluster(&client.map_err(one)?, from).await
                 }

@@ -18,7 +18,7 @@ use windlass_status::digest::Digest;
 
 use super::agent;
 use super::compare::{Differences, LiveObject, between};
-use super::source::Source;
+use super::source::VersionSource;
 use super::wanted::DesiredManifests;
 use crate::kubernetes::get_object;
 use crate::restore::entries;
@@ -30,18 +30,18 @@ pub const CONCURRENCY: usize = 16;
 /// Returns the differences, or an error, for each cluster. `missing` is the error for a version without a source.
 pub async fn read(
     members: &Arc<Members>,
-    all: &[(&Kept, Source<'_>)],
+    all: &[(&Kept, VersionSource<'_>)],
     wanted: &DesiredManifests,
     missing: &str,
 ) -> Vec<Result<Differences, String>> {
     let permits = Arc::new(Semaphore::new(CONCURRENCY));
     // One cluster may stand in for many, and is read once for all that would get the same manifests.
     let (mut tasks, mut started) = (Vec::new(), BTreeMap::new());
-    let begin = |&(kept, source): &(&Kept, Source<'_>)| {
+    let begin = |&(kept, source): &(&Kept, VersionSource<'_>)| {
         let (from, is_in_works) = match source {
-            Source::Cluster(from) => (from.clone(), false),
-            Source::Works => (kept.clone(), true),
-            Source::Missing => return Err(missing.to_owned()),
+            VersionSource::Cluster(from) => (from.clone(), false),
+            VersionSource::Works => (kept.clone(), true),
+            VersionSource::Missing => return Err(missing.to_owned()),
         };
         let none = BTreeMap::new();
         let cluster = members.get(kept.cluster());

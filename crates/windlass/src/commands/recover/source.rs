@@ -8,7 +8,7 @@ use crate::restore::kept::Kept;
 
 /// Where the objects of a kept version can be read.
 #[derive(Clone, Copy)]
-pub enum Source<'a> {
+pub enum VersionSource<'a> {
     /// On the cluster of this binding. That is the cluster itself, or another one that has the same objects.
     Cluster(&'a Kept),
     /// In the cluster's Works on the hub.
@@ -18,9 +18,9 @@ pub enum Source<'a> {
 }
 
 /// The source for a kept version. `all` includes the clusters that the command line does not select.
-pub async fn of<'a>(members: &Members, kept: &'a Kept, all: &'a [Kept]) -> Source<'a> {
+pub async fn of<'a>(members: &Members, kept: &'a Kept, all: &'a [Kept]) -> VersionSource<'a> {
     if is_in_works(members, kept).await {
-        return Source::Works;
+        return VersionSource::Works;
     }
     let is_readable = |it: &&Kept| {
         let name = it.cluster();
@@ -29,7 +29,7 @@ pub async fn of<'a>(members: &Members, kept: &'a Kept, all: &'a [Kept]) -> Sourc
     };
     let twins = all.iter().filter(|other| are_twins(kept, other));
     let found = [kept].into_iter().chain(twins).find(is_readable);
-    found.map_or(Source::Missing, Source::Cluster)
+    found.map_or(VersionSource::Missing, VersionSource::Cluster)
 }
 
 /// KubeFleet's agent records no version on the cluster, so the hub goes by its Works. That lasts until the Windlass

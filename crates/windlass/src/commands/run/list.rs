@@ -16,8 +16,8 @@ use windlass_views::run::{text, view};
 use super::FIELD_MANAGER;
 use crate::flags::namespace::At;
 use crate::kubernetes::scoped_apis;
-use crate::terminal::list::{Entry, print_list};
-use crate::terminal::list_watch::{self, Listing, Row};
+use crate::terminal::list::{UnreadableEntry, print_list};
+use crate::terminal::list_watch::{self, Listing, ObjectRow};
 use crate::terminal::output::Output;
 
 /// Lists the runs of one placement, or of all.
@@ -46,7 +46,7 @@ pub async fn run(
             "",
             &views,
             views.iter().map(text::name),
-            &Entry::scoped::<UpdateRun>("run", &found.unreadable),
+            &UnreadableEntry::scoped::<UpdateRun>("run", &found.unreadable),
         );
     }
     let listing = Listing {
@@ -58,7 +58,7 @@ pub async fn run(
         describe: &|object, now| {
             let run: UpdateRun = list_watch::typed(object)?;
             let view = view::of(&run);
-            let row = Row {
+            let row = ObjectRow {
                 name: text::name(&view),
                 cells: text::list_row(&view, output.is_wide(), now),
                 view: serde_json::to_value(&view)?,

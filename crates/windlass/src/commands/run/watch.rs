@@ -23,7 +23,7 @@ use crate::terminal::screen::{ROWS, Screen, Shown};
 use crate::terminal::stdio::Reader;
 
 /// The run to follow.
-pub struct Target {
+pub struct FollowedRun {
     pub key: ObjectKey,
     pub placement: ObjectKey,
     /// The flags that suggested commands need to reach the same hub and namespace.
@@ -34,7 +34,7 @@ pub struct Target {
 pub async fn follow(
     runs: Api<UpdateRun>,
     placements: Api<Placement>,
-    target: &Target,
+    target: &FollowedRun,
     output: Output,
     limit: Option<Duration>,
 ) -> Result<(), Failure> {
@@ -68,7 +68,7 @@ async fn until_ended(
     cache: &Cache<UpdateRun>,
     placements: &Cache<Placement>,
     mut checks: checks::Watch,
-    target: &Target,
+    target: &FollowedRun,
     changes: watch::Receiver<()>,
     screen: Screen,
 ) -> Result<(), Failure> {

@@ -19,7 +19,7 @@ const FORMS: &str = "use NAME for a placement, addon/NAME for an Addon, and KIND
                      such as runtimes.workloads.windlass.dev/web";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Target {
+pub enum StatusTarget {
     Placements,
     Placement(Reference),
     Addons,
@@ -36,7 +36,7 @@ pub struct KindNames {
     group: Option<String>,
 }
 
-impl Target {
+impl StatusTarget {
     /// Parses the positional arguments.
     ///
     /// # Errors
@@ -146,24 +146,24 @@ mod tests {
 
     use super::*;
 
-    fn placement(word: &str) -> Target {
-        Target::Placement(Reference::parse(word, &PLACEMENTS).unwrap())
+    fn placement(word: &str) -> StatusTarget {
+        StatusTarget::Placement(Reference::parse(word, &PLACEMENTS).unwrap())
     }
 
-    fn object(kind: &str, group: Option<&str>, name: &str) -> Target {
+    fn object(kind: &str, group: Option<&str>, name: &str) -> StatusTarget {
         let kind_names = KindNames {
             kind: kind.into(),
             group: group.map(Into::into),
         };
-        Target::Object(kind_names, name.into())
+        StatusTarget::Object(kind_names, name.into())
     }
 
     #[test]
     fn arguments_parse_to_placements_addons_or_objects() {
-        let addon = Target::Addon("web".into());
+        let addon = StatusTarget::Addon("web".into());
         let runtime = object("runtimes", Some("workloads.windlass.dev"), "web");
         let rows = [
-            (None, None, Target::Placements),
+            (None, None, StatusTarget::Placements),
             (Some("web"), None, placement("web")),
             (Some("a.b"), None, placement("a.b")),
             (Some("crp/addons"), None, placement("crp/addons")),
@@ -173,8 +173,12 @@ mod tests {
                 Some("web"),
                 placement("rp/web"),
             ),
-            (Some("addons"), None, Target::Addons),
-            (Some("Addons.addons.windlass.dev"), None, Target::Addons),
+            (Some("addons"), None, StatusTarget::Addons),
+            (
+                Some("Addons.addons.windlass.dev"),
+                None,
+                StatusTarget::Addons,
+            ),
             (Some("addon"), None, placement("addon")),
             (Some("addon/web"), None, addon.clone()),
             (Some("addons.addons.windlass.dev/web"), None, addon.clone()),
@@ -197,7 +201,11 @@ mod tests {
             (Some("Runtime/a.b"), None, object("runtime", None, "a.b")),
         ];
         for (what, name, expected) in rows {
-            assert_eq!(Target::parse(what, name), Ok(expected), "{what:?} {name:?}");
+            assert_eq!(
+                StatusTarget::parse(what, name),
+                Ok(expected),
+                "{what:?} {name:?}"
+            );
         }
         for (what, name) in [
             ("/web", None),
@@ -206,7 +214,7 @@ mod tests {
             ("sites/a", Some("b")),
             ("", Some("b")),
         ] {
-            let reported = Target::parse(Some(what), name).unwrap_err();
+            let reported = StatusTarget::parse(Some(what), name).unwrap_err();
             assert!(reported.contains("KIND.GROUP/NAME"), "{reported}");
         }
     }

@@ -39,7 +39,7 @@ use self::arrival::Arrival;
 pub use self::arrival::pod_trouble;
 use self::hub_account::HubAccount;
 use self::hub_address::HubAddress;
-use self::installed::Record;
+use self::installed::AgentOwner;
 use self::kubefleet::KubeFleetAgents;
 use self::manifests::Agent;
 use super::claim::{Joining, Verbosity};
@@ -177,10 +177,10 @@ impl Request<'_> {
 }
 
 /// A member that has passed the checks.
-pub struct Target {
+pub struct CheckedMember {
     pub candidate: Candidate,
     joining: Joining,
-    earlier: Option<Record>,
+    earlier: Option<AgentOwner>,
     kubefleet: KubeFleetAgents,
 }
 
@@ -188,7 +188,7 @@ pub struct Target {
 pub struct Setup<'a> {
     request: Request<'a>,
     /// None with `--print`.
-    pub target: Option<Target>,
+    pub target: Option<CheckedMember>,
     address: HubAddress,
     hub_uid: String,
     /// The name of the hub's own ServiceAccount.
@@ -215,7 +215,9 @@ impl<'a> Setup<'a> {
         let account = hub_account::read(hub, name).await?;
         let address = HubAddress::resolve(request.flags, request.hub_files, account.as_ref())?;
         let target = match candidate {
-            Some(candidate) => Some(Target::check(&request, candidate, &hub_uid, &address).await?),
+            Some(candidate) => {
+                Some(CheckedMember::check(&request, candidate, &hub_uid, &address).await?)
+            }
             None => None,
         };
         let pod = hub_pod(hub).await;
@@ -323,7 +325,7 @@ impl<'a> Setup<'a> {
             ));
         }
         let agent = Agent {
-            record: Record {
+            record: AgentOwner {
                 cluster: name.to_owned(),
                 hub_uid: self.hub_uid.clone(),
                 hub_server: self.address.endpoint.server.clone(),
@@ -366,7 +368,7 @@ impl<'a> Setup<'a> {
     }
 }
 
-impl Target {
+impl CheckedMember {
     async fn check(
         request: &Request<'_>,
         mut candidate: Candidate,
@@ -376,7 +378,7 @@ impl Target {
         let Request { hub, name, .. } = *request;
         let joining = Joining::of(hub, request.hub_files, name, request.take_over).await?;
         super::may_join(&candidate.member, &joining).await?;
-        let earlier = Record::read(&candidate.member).await?;
+        let earlier = AgentOwner::read(&candidate.member).await?;
         if let Some(record) = &earlier {
             // A rebuilt hub has a new UID, but the agent already connects to it.
             let is_ours = record.hub_uid == hub_uid || record.hub_server == address.endpoint.server;
@@ -427,7 +429,7 @@ impl Target {
 
 /// Describes the hub that a member's agent works for, if that may be another one than the hub with this UID.
 pub(super) async fn other_hub(member: &Writer, hub_uid: &str) -> Result<Option<String>, Failure> {
-    if let Some(record) = Record::read(member).await? {
+    if let Some(record) = AgentOwner::read(member).await? {
         return Ok(
             (record.hub_uid != hub_uid).then(|| format!("another hub, {}", record.hub_server))
         );

@@ -26,7 +26,7 @@ use crate::terminal::stdio::print_line;
 
 /// The Secret in which the agent stores its renewed token.
 const TOKEN_SECRET: &str = "windlass-agent-token";
-/// The annotations of a [`Record`].
+/// The annotations of a [`AgentOwner`].
 const CLUSTER: &str = "windlass.dev/cluster-name";
 const HUB_SERVER: &str = "windlass.dev/hub-server";
 
@@ -46,14 +46,14 @@ const PARTS: [(&str, &str, Option<&str>, &str); 8] = [
 ];
 
 /// Whose agent it is. The record is on the agent's ClusterRole, which is created first and deleted last.
-pub struct Record {
+pub struct AgentOwner {
     pub(super) cluster: String,
     /// The UID of the hub's namespace `kube-system`.
     pub(super) hub_uid: String,
     pub(super) hub_server: String,
 }
 
-impl Record {
+impl AgentOwner {
     pub(super) async fn read(member: &Writer) -> Result<Option<Self>, Failure> {
         let role = member.get::<ClusterRole>(None, AGENT).await;
         let role = role.context("checking whether the member has an agent")?;
@@ -109,7 +109,7 @@ pub(in crate::fleet::join) async fn is_left_over(
     name: &str,
     take_over: bool,
 ) -> Result<bool, Failure> {
-    let Some(record) = Record::read(member).await? else {
+    let Some(record) = AgentOwner::read(member).await? else {
         return Ok(false);
     };
     let is_ours = record.hub_uid == fleet::hub_uid(hub).await?;
@@ -145,7 +145,7 @@ pub async fn uninstall_from(hub: &Writer, member: &Files, name: &str) -> Result<
         windlass_client::connect(member.read()?).await?,
         FIELD_MANAGER,
     );
-    let (record, hub_uid) = (Record::read(member).await?, fleet::hub_uid(hub).await?);
+    let (record, hub_uid) = (AgentOwner::read(member).await?, fleet::hub_uid(hub).await?);
     if !record.is_some_and(|record| record.cluster == name && record.hub_uid == hub_uid) {
         return Ok(false);
     }
@@ -154,7 +154,7 @@ pub async fn uninstall_from(hub: &Writer, member: &Files, name: &str) -> Result<
 
 /// Uninstalls the agent from a member whose identity is checked. Returns false if it has none.
 pub async fn uninstall_any(member: &Writer, name: &str) -> Result<bool, Failure> {
-    if Record::read(member).await?.is_none() {
+    if AgentOwner::read(member).await?.is_none() {
         return Ok(false);
     }
     uninstall(member).await?;

@@ -22,7 +22,7 @@ const NEVER_UNINSTALL: &str = "Don't uninstall its Helm chart: that deletes the 
 
 /// A Deployment that has the variable `MEMBER_CLUSTER_NAME`.
 #[derive(Debug, PartialEq, Eq)]
-struct Found {
+struct AgentDeployment {
     deployment: String,
     /// None if the value comes from another object.
     cluster: Option<String>,
@@ -31,7 +31,7 @@ struct Found {
     is_running: bool,
 }
 
-impl Found {
+impl AgentDeployment {
     fn of(deployment: &DynamicObject) -> Option<Self> {
         let spec = &deployment.data["spec"];
         let containers = spec["template"]["spec"]["containers"].as_array()?;
@@ -51,7 +51,7 @@ impl Found {
     }
 }
 
-pub(super) struct KubeFleetAgents(Vec<Found>);
+pub(super) struct KubeFleetAgents(Vec<AgentDeployment>);
 
 impl KubeFleetAgents {
     /// Looks in the namespace that KubeFleet's chart uses.
@@ -60,7 +60,7 @@ impl KubeFleetAgents {
         let list = api.list(&ListParams::default()).await;
         let list = list.map_err(ApiError::from_kube);
         let list = list.context("looking for KubeFleet's agent on the member")?;
-        Ok(Self(list.iter().filter_map(Found::of).collect()))
+        Ok(Self(list.iter().filter_map(AgentDeployment::of).collect()))
     }
 
     /// Whether the member has an agent for the cluster of this name.
@@ -72,7 +72,7 @@ impl KubeFleetAgents {
         self.running().next().is_some()
     }
 
-    fn running(&self) -> impl Iterator<Item = &Found> {
+    fn running(&self) -> impl Iterator<Item = &AgentDeployment> {
         self.0
             .iter()
             .filter(|it| it.is_member_agent && it.is_running)
@@ -102,7 +102,7 @@ impl KubeFleetAgents {
 
     pub async fn stop(&self, request: &Request<'_>, member: &Writer) -> Result<(), Failure> {
         let (name, kind) = (request.name, kind());
-        for Found { deployment, .. } in self.running() {
+        for AgentDeployment { deployment, .. } in self.running() {
             let patch = json!([{ "op": "add", "path": "/spec/replicas", "value": 0 }]);
             let patch = serde_json::from_value(patch)?;
             let scaled = member.json_patch_dyn(&kind, Some(HUB_NAMESPACE), deployment, &patch);

@@ -9,7 +9,7 @@ use windlass_member::credentials::KUBECONFIG_KEY;
 use windlass_member::install;
 use windlass_status::digest::Digest;
 
-use super::installed::Record;
+use super::installed::AgentOwner;
 
 pub(super) const RBAC: &str = "rbac.authorization.k8s.io";
 /// The label of the agent's objects and Pods. Its value is the agent's name.
@@ -75,7 +75,7 @@ fn set_defaults(constraints: &mut Value) {
 }
 
 pub(super) struct Agent<'a> {
-    pub record: Record,
+    pub record: AgentOwner,
     pub kubeconfig: &'a str,
     pub rules: &'a Value,
     pub image: &'a str,
