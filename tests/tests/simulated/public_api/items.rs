@@ -154,7 +154,7 @@ impl CrateReader<'_> {
                 self.inherent_impl(module, item);
             }
             syn::Item::Macro(item) if !is_test(&item.attrs) => {
-                self.macro_item(module, item, folder)
+                self.macro_item(module, item, folder);
             }
             _ => {}
         }
