@@ -1,9 +1,9 @@
 //! The roll-up: computes the status of a placement from its bindings, per cluster and in total. For the rules, see
 //! `#versions-per-cluster`, `#placement-conditions` and `#size-of-a-status` in docs/development/design.md.
 //!
-//! [`aggregate_with`] is one pure function. Its input is borrowed from caches ([`AggregateView`]), and its output is the
-//! status to write. It never fails, does not depend on the order of its input, and keeps the transition time of every
-//! condition whose status is unchanged.
+//! [`aggregate_with`] is one pure function. Its input is borrowed from caches ([`AggregateView`]), and its output is
+//! the status to write. It never fails, does not depend on the order of its input, and keeps the transition time of
+//! every condition whose status is unchanged.
 //!
 //! ```text
 //! view ─▶ cluster: one entry per selected cluster ─▶ rollup: the placement's conditions ─▶ budget: what fits

@@ -53,6 +53,10 @@ fn outside_angles(tokens: &[TokenTree]) -> impl Iterator<Item = &TokenTree> {
 
 /// Whether the pattern or the type of a parameter is a tuple, or a reference to one.
 fn is_tuple(parameter: &[&TokenTree]) -> bool {
+    // A property test takes apart what its strategy yields, as a loop does.
+    if parameter.iter().any(|token| is_word(token, "in")) {
+        return false;
+    }
     let mut sides = parameter.splitn(2, |token| is_sign(token, ':'));
     sides.any(|mut side| {
         loop {
@@ -134,6 +138,7 @@ pub fn only_released_functions_have_tuples_as_parameters() {
 pub fn tuple_parameters_are_found_and_other_tuples_are_not() {
     for (text, expected) in [
         ("fn f(a: u8, (b, c): Pair) {}", 1),
+        ("proptest! { fn f((a, b) in pairs()) {} }", 0),
         ("fn f<'a, F: Fn(u8) -> u8>(a: &'a mut (u8, F)) {}", 1),
         (
             "impl S { fn f(&self, a: (u8, u8)) { fn g(b: (u8, u8)) {} } }",
