@@ -1,6 +1,7 @@
 //! The invariants of docs/development/architecture.md that a compiler doesn't check.
 
 mod modules;
+mod tuples;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -48,6 +49,8 @@ pub(crate) fn tests() -> Vec<Group> {
         select_check_detects_a_missing_biased_keyword,
         no_message_has_a_plural_suffix_in_parentheses,
         modules::cycles_through_reexports_and_submodules_are_found,
+        tuples::only_released_functions_have_tuples_as_parameters,
+        tuples::tuple_parameters_are_found_and_other_tuples_are_not,
     };
     vec![list.build()]
 }
@@ -202,8 +205,11 @@ fn inherent_impls(text: &str) -> BTreeSet<String> {
 /// A call of a method that another file adds needs no import, so the test for cycles would miss it.
 fn engine_types_have_their_methods_in_one_file() {
     let source = root().join("crates/member/src");
+    let mut files = product_sources(&source);
+    // The product doesn't call the methods that it adds.
+    files.retain(|file| *file != source.join("compat.rs"));
     let mut checked = 0;
-    for file in product_sources(&source) {
+    for file in files {
         let text = std::fs::read_to_string(&file).unwrap();
         let words = modules::tokens(&text);
         for name in inherent_impls(&text) {

@@ -14,7 +14,7 @@ use windlass_render::manifest::ManifestId;
 use crate::client::applier::{Application, Refusal, quotes_a_secret};
 use crate::client::connection::Connection;
 use crate::client::survey::Survey;
-use crate::pass::facts::Facts;
+use crate::pass::facts::PassFacts;
 use crate::pass::item::{Item, Todo};
 use crate::pass::overwrite::overwrite;
 use crate::rules::field_path::Extent;
@@ -27,7 +27,7 @@ use crate::watch::watchers::Watchers;
 pub(crate) struct WaveApplier<'a> {
     pub connection: &'a Connection,
     pub watchers: &'a Watchers,
-    pub facts: &'a Facts,
+    pub facts: &'a PassFacts,
 }
 
 impl WaveApplier<'_> {
@@ -140,7 +140,7 @@ impl WaveApplier<'_> {
                 if is_immutable(error.message()) =>
             {
                 let taken = Survey::new(self.connection).taken(item.id(), live).await?;
-                let permit = recreation(item, (live, taken.volumes), self.facts).await;
+                let permit = recreation(item, live, taken.volumes, self.facts).await;
                 Err(match (permit, taken.claims.first()) {
                     (Some(permit), _) => self.delete_former(&application, &permit, error).await,
                     (None, Some((claim, _))) => Refusal::Answer(ApiError::Rejected(format!(
@@ -187,8 +187,9 @@ impl WaveApplier<'_> {
 /// this one was applied. Jobs have their own rules ([`crate::pass::replace_jobs`]).
 async fn recreation(
     item: &Item<'_>,
-    (live, volumes): (&DynamicObject, Volumes),
-    facts: &Facts,
+    live: &DynamicObject,
+    volumes: Volumes,
+    facts: &PassFacts,
 ) -> Option<Permit> {
     let (entry, demand) = (facts.inventory.get(item.id())?, &facts.demand);
     let (applied, source) = (entry.source_uid.as_ref()?, item.manifest.source.as_ref()?);
@@ -197,7 +198,7 @@ async fn recreation(
         && *applied != source.uid
         && demand.is_replaced(item.id(), applied).await;
     let cause = is_replaced.then_some(Cause::Replaced);
-    match item.replacement_verdict(live, facts, (cause, volumes), false) {
+    match item.replacement_verdict(live, facts, cause, volumes, false) {
         Verdict::Delete(permit) => Some(permit),
         _ => None,
     }

@@ -25,7 +25,7 @@ use crate::client::applier::{needs_last_version, repeats_a_key};
 use crate::client::connection::Connection;
 use crate::pass::apply::{MODIFIED, explain};
 use crate::pass::autoscalers::scaled_in;
-use crate::pass::facts::Facts;
+use crate::pass::facts::PassFacts;
 use crate::pass::item::{Item, Todo};
 use crate::pass::overwrite::Subject;
 use crate::rules::additions::Additions;
@@ -69,7 +69,7 @@ pub(crate) struct Sides {
 pub(crate) struct Comparer<'a> {
     pub connection: &'a Connection,
     pub memory: &'a Memory,
-    pub facts: &'a Facts,
+    pub facts: &'a PassFacts,
 }
 
 impl Comparer<'_> {
@@ -153,7 +153,7 @@ impl Comparer<'_> {
                         id,
                         live: &live,
                     };
-                    dry_run(subject, (item, &manifest), force).await
+                    dry_run(subject, item, &manifest, force).await
                 }
             };
             let (hub, rejection) = match answer {
@@ -237,7 +237,8 @@ impl Comparer<'_> {
 /// Returns the object that an apply would produce.
 async fn dry_run(
     subject: Subject<'_>,
-    (item, manifest): (&Item<'_>, &Manifest),
+    item: &Item<'_>,
+    manifest: &Manifest,
     force: bool,
 ) -> Result<Value, ApiError> {
     let live = subject.live;
@@ -271,7 +272,7 @@ async fn without_stamps(
             live: &live,
             touched,
         };
-        unstamped(Schema::of(subject.id), ("", ""), &answer, versions)
+        unstamped(Schema::of(subject.id), "", "", &answer, versions)
     };
     // Most responses have no field that a webhook could have added, so they need no second dry run.
     if without(None) == answer {

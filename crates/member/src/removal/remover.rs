@@ -17,7 +17,7 @@ use crate::client::survey::Survey;
 use crate::client::works::Works;
 use crate::removal::hand_over::{Bequest, HandOver};
 use crate::removal::order::{Barrier, Finalized, Stage, needs_controller};
-use crate::removal::settle::{Found, Settler};
+use crate::removal::settle::{OwnedObject, Settler};
 pub(crate) use crate::removal::task::{Fate, Successor, Task};
 use crate::removal::task::{ObjectState, SOON, States, WAIT};
 use crate::rules::inventory::id_of;
@@ -151,7 +151,7 @@ impl Removed {
 type Read<'a> = Result<Result<Bequest<'a>, ObjectState>, ApiError>;
 
 /// One step of a removal, while it runs.
-struct Step<'a> {
+struct StepInProgress<'a> {
     task: Task<'a>,
     survey: Survey<'a>,
     barrier: Barrier,
@@ -179,7 +179,7 @@ impl Remover<'_> {
         task: Task<'_>,
     ) -> Result<Removed, ApiError> {
         let ids: Vec<ManifestId> = entries.iter().map(id_of).collect();
-        let mut step = Step {
+        let mut step = StepInProgress {
             task,
             survey: Survey::new(self.connection),
             barrier: Barrier::new(&ids, task.fate.limit()),
@@ -209,7 +209,7 @@ impl Remover<'_> {
 
     async fn run_stages<'a>(
         &self,
-        step: &mut Step<'a>,
+        step: &mut StepInProgress<'a>,
         entries: Vec<&'a AppliedResourceMeta>,
         finalized: &Finalized,
     ) -> Result<(), ApiError> {
@@ -220,7 +220,7 @@ impl Remover<'_> {
         }
         for (stage, batch) in stages {
             for (id, state) in Box::pin(self.run_stage(step, batch)).await {
-                let need = self.note(step, (id, stage), state)?;
+                let need = self.note(step, id, stage, state)?;
                 step.barrier.raise(stage, need);
             }
         }
@@ -229,7 +229,7 @@ impl Remover<'_> {
 
     async fn run_stage<'a>(
         &self,
-        step: &mut Step<'a>,
+        step: &mut StepInProgress<'a>,
         batch: Vec<&'a AppliedResourceMeta>,
     ) -> States {
         let (barrier, removed) = (&step.barrier, &step.removed);
@@ -250,8 +250,8 @@ impl Remover<'_> {
                 Ok(Ok(object)) => {
                     let mut lingering = removed.lingering.iter();
                     let holds_one = is_container(&id)
-                        && lingering.any(|inner| contains((&id, &object.live.data), inner));
-                    found.push(Found {
+                        && lingering.any(|inner| contains(&id, &object.live.data, inner));
+                    found.push(OwnedObject {
                         has_dependents: has_dependents(&id),
                         serves_retained: holds_one || barrier.holds_for_retained(&id),
                         object,
@@ -280,8 +280,9 @@ impl Remover<'_> {
     /// Records the state of an object, and returns what it still needs.
     fn note(
         &self,
-        step: &mut Step<'_>,
-        (id, stage): (ManifestId, Stage),
+        step: &mut StepInProgress<'_>,
+        id: ManifestId,
+        stage: Stage,
         state: Result<ObjectState, ApiError>,
     ) -> Result<Need, ApiError> {
         let removed = &mut step.removed;
@@ -323,11 +324,11 @@ impl Remover<'_> {
                 Need::Everything
             }
             ObjectState::Blocked(what, delay) => {
-                let left = self.back_off(&id, (&what, delay), step.task);
-                self.note_blocked(removed, id, (what, delay), left)
+                let left = self.back_off(&id, &what, delay, step.task);
+                self.note_blocked(removed, id, what, delay, left)
             }
             ObjectState::BackingOff(what, delay, left) => {
-                self.note_blocked(removed, id, (what, delay), left)
+                self.note_blocked(removed, id, what, delay, left)
             }
             ObjectState::Held(hold) => self.note_held(removed, id, &hold),
             ObjectState::Retained(retained, need) => {
@@ -361,7 +362,8 @@ impl Remover<'_> {
         &self,
         removed: &mut Removed,
         id: ManifestId,
-        (what, delay): (String, Delay),
+        what: String,
+        delay: Delay,
         left: Duration,
     ) -> Need {
         if delay.waits_for == Wait::Retention {
@@ -404,7 +406,7 @@ impl Remover<'_> {
     }
 
     /// Records that an object can't be removed now. Returns the delay before the next attempt.
-    fn back_off(&self, id: &ManifestId, (why, delay): (&str, Delay), task: Task<'_>) -> Duration {
+    fn back_off(&self, id: &ManifestId, why: &str, delay: Delay, task: Task<'_>) -> Duration {
         let problem = Problem {
             reason: ManifestReason::Failed,
             message: why.to_owned(),

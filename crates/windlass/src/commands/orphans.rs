@@ -19,7 +19,7 @@ use windlass_cluster::{Writer, clock};
 use windlass_views::naming::fleet_name;
 use windlass_views::table::{age, cells, line, table};
 
-use self::find::{Found, Orphan, StaleBinding, Unchecked, find};
+use self::find::{Orphan, OrphanSearch, StaleBinding, Unchecked, find};
 use crate::flags::connection::Connection;
 use crate::flags::members::MemberAccess;
 use crate::flags::selection::SelectionFlags;
@@ -106,15 +106,21 @@ impl Which {
             "{COMMAND} {action} {name} --cluster {cluster}{}",
             suggest::flags()
         );
-        let flags = (&self.connection, &self.members);
-        members(hub, flags, Some(cluster), &command).await
+        members(
+            hub,
+            &self.connection,
+            &self.members,
+            Some(cluster),
+            &command,
+        )
+        .await
     }
 
     /// Finds the chosen orphan in the results for its cluster.
     ///
     /// # Errors
     /// The orphan does not exist, the cluster could not be checked, or an unreadable object may own the same objects.
-    fn among<'a>(&self, found: &'a Found) -> Result<&'a Orphan, Failure> {
+    fn among<'a>(&self, found: &'a OrphanSearch) -> Result<&'a Orphan, Failure> {
         if let Some(unasked) = found
             .unasked
             .iter()
@@ -145,7 +151,8 @@ impl Which {
 /// Reads the member clusters. If the command is about one cluster, it must be readable, or the error repeats `command`.
 async fn members(
     hub: &Writer,
-    (connection, access): (&Connection, &MemberAccess),
+    connection: &Connection,
+    access: &MemberAccess,
     cluster: Option<&str>,
     command: &str,
 ) -> Result<Arc<Members>, Failure> {
@@ -204,8 +211,8 @@ async fn list(args: List) -> Result<(), Failure> {
     let hub = args.connection.writer(FIELD_MANAGER).await?;
     let only = args.cluster.as_deref();
     let command = |cluster: &str| format!("{COMMAND} --cluster {cluster}{}", suggest::flags());
-    let flags = (&args.connection, &args.members);
-    let members = members(&hub, flags, only, &command(only.unwrap_or_default())).await?;
+    let retry = command(only.unwrap_or_default());
+    let members = members(&hub, &args.connection, &args.members, only, &retry).await?;
     let found = find(&hub, Arc::clone(&members), only).await?;
     let lacking: Vec<&str> = found.without_credentials.iter().map(|it| &**it).collect();
     let mut text = text(&found);
@@ -278,7 +285,7 @@ impl<'a> View<'a> {
     }
 }
 
-fn text(found: &Found) -> String {
+fn text(found: &OrphanSearch) -> String {
     let mut text = String::new();
     if found.orphans.is_empty() {
         text += if !found.unreadable.is_empty() {

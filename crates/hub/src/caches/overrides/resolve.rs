@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use windlass_api::ObjectKey;
-use windlass_api::binding::BindingSpec;
 use windlass_api::member::MemberCluster;
 use windlass_api::overrides::{ClusterResourceOverride, ResourceOverride};
 use windlass_api::scoped::Binding;
@@ -21,7 +20,7 @@ use super::newest::{Newest, newest};
 
 /// The overrides that apply to a placement.
 #[derive(Default)]
-struct Seen {
+struct Applicable {
     /// Current versions with a snapshot.
     made: Vec<Version>,
     /// Current versions whose snapshot the hub has not created yet.
@@ -39,7 +38,7 @@ impl Overrides {
         clusters: &[Arc<MemberCluster>],
     ) -> Resolved {
         let seen = self.seen(placement, objects);
-        self.resolved(placement, (seen.made, seen.pending), bindings, clusters)
+        self.resolved(placement, seen, bindings, clusters)
     }
 
     /// Like [`Self::resolve`], as if every current version had a snapshot. Also returns the overrides that have none
@@ -54,15 +53,15 @@ impl Overrides {
     ) -> (Resolved, Vec<String>) {
         let mut seen = self.seen(placement, objects);
         let pending = seen.pending.iter().map(Pending::of).collect();
-        let due = seen.pending.into_iter().map(|pending| pending.version);
+        let due = seen.pending.drain(..).map(|pending| pending.version);
         seen.made.extend(due);
-        let resolved = self.resolved(placement, (seen.made, Vec::new()), bindings, clusters);
+        let resolved = self.resolved(placement, seen, bindings, clusters);
         (resolved, pending)
     }
 
-    fn seen(&self, placement: &ObjectKey, objects: &[ObjectId<'_>]) -> Seen {
+    fn seen(&self, placement: &ObjectKey, objects: &[ObjectId<'_>]) -> Applicable {
         let key = placement_key(placement);
-        let mut seen = Seen::default();
+        let mut seen = Applicable::default();
         for found in self.candidates::<ClusterResourceOverride>(placement, objects) {
             self.take(&*found, key, objects, &mut seen);
         }
@@ -75,7 +74,7 @@ impl Overrides {
     fn resolved(
         &self,
         placement: &ObjectKey,
-        (current, pending): (Vec<Version>, Vec<Pending>),
+        seen: Applicable,
         bindings: &[Arc<Binding>],
         clusters: &[Arc<MemberCluster>],
     ) -> Resolved {
@@ -83,7 +82,7 @@ impl Overrides {
             .iter()
             .flat_map(|binding| named_by(&binding.spec))
             .collect();
-        if current.is_empty() && named.is_empty() && pending.is_empty() {
+        if seen.made.is_empty() && named.is_empty() && seen.pending.is_empty() {
             return Resolved::default();
         }
         let named = named.iter().filter_map(|key| {
@@ -92,10 +91,10 @@ impl Overrides {
         });
         Resolved::new(
             placement.clone(),
-            current,
+            seen.made,
             named,
             clusters.to_vec(),
-            pending,
+            seen.pending,
         )
     }
 
@@ -104,7 +103,7 @@ impl Overrides {
         found: &K,
         placement: PlacementKey<'_>,
         objects: &[ObjectId<'_>],
-        seen: &mut Seen,
+        seen: &mut Applicable,
     ) {
         let view = found.as_override();
         let concerns = found.meta().deletion_timestamp.is_none()
@@ -143,20 +142,6 @@ impl Overrides {
         } else {
             of::<ResourceOverride>(self, snapshot)
         }
-    }
-
-    /// The versions that a binding refers to, in order. A missing one is reported in its place.
-    #[must_use]
-    pub fn versions_of(&self, spec: &BindingSpec) -> Vec<Result<Version, Missing>> {
-        let version = |key: ObjectKey| self.version(&key).ok_or_else(|| self.missing(key));
-        named_by(spec).into_iter().map(version).collect()
-    }
-
-    /// Like [`Self::versions_of`], but uses the binding's own copies of deleted snapshots.
-    #[must_use]
-    pub fn versions_for(&self, binding: &Binding) -> Vec<Result<Version, Missing>> {
-        let keys = named_by(&binding.spec).into_iter();
-        keys.map(|key| self.version_for(binding, key)).collect()
     }
 
     /// The version in an override snapshot, or the binding's own copy if the snapshot was deleted.
