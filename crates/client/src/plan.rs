@@ -108,8 +108,8 @@ impl View {
         let (gates, about_gates) = read_gates(client, &mut live, input.for_gates, &others).await?;
         warnings.extend(about_gates);
         let mut view = match visible.refusal {
-            None => Self::of_fleet(client, (live, gates), others, own).await?,
-            Some(refusal) => Self::of_namespace(client, (live, gates), others, &refusal).await?,
+            None => Self::of_fleet(client, live, gates, others, own).await?,
+            Some(refusal) => Self::of_namespace(client, live, gates, others, &refusal).await?,
         };
         view.warnings.splice(..0, warnings);
         Ok(view)
@@ -118,7 +118,8 @@ impl View {
     /// Computes the part of a plan that does not depend on the clusters.
     async fn of_namespace(
         client: &Client,
-        (live, gates): (HubState, GateState),
+        live: HubState,
+        gates: GateState,
         others: Vec<Proposal>,
         refusal: &str,
     ) -> Result<Self, Failure> {
@@ -142,7 +143,8 @@ impl View {
 
     async fn of_fleet(
         client: &Client,
-        (live, gates): (HubState, GateState),
+        live: HubState,
+        gates: GateState,
         others: Vec<Proposal>,
         own: Credentials,
     ) -> Result<Self, Failure> {
@@ -223,7 +225,7 @@ impl View {
                 let outline = self.outline.as_ref().map(outline::text).transpose()?;
                 let gates = self.gates.as_ref();
                 let after_outline = gates.filter(|_| outline.is_some()).map(|it| it.text(all));
-                text::of(&self.preview, (gates, &self.moves), &self.warnings, all)
+                text::of(&self.preview, gates, &self.moves, &self.warnings, all)
                     + &outline.unwrap_or_default()
                     + &after_outline.unwrap_or_default()
                     + &left_out::text(left_out, all)

@@ -19,7 +19,8 @@ use windlass_render::data::{DataRecord, Retention};
 use windlass_render::deletion::Cause;
 use windlass_status::defaults::rollout_type;
 
-use crate::record::{Abandon, DELETE_STRATEGY, EVICTED, Evicted, MOVES_TO, PREVIOUS_STATE};
+pub use crate::compat::removal::*;
+use crate::record::{DELETE_STRATEGY, EVICTED, Evicted, MOVES_TO, PREVIOUS_STATE};
 
 /// Whether a binding is neither unscheduled nor being deleted.
 #[must_use]
@@ -132,11 +133,6 @@ pub fn goes_first(placement: &Placement, binding: &Binding, cluster: &MemberClus
         is_unscheduled && is_rolling && protection.is_none_or(|value| value != "all")
     };
     leaves && DataRecord::of(binding).remains.is_none()
-}
-
-/// Records a placement's strategy on one of its bindings.
-pub fn note(binding: &mut Binding, strategy: Option<&RolloutStrategy>) {
-    DELETE_STRATEGY.set(binding, wants_abandon(strategy).then_some(&Abandon));
 }
 
 /// What happens to the objects that a deleted binding placed.

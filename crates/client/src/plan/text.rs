@@ -22,7 +22,8 @@ const UNPICKED: usize = 20;
 /// The preview of a new or changed placement. `all` shows long lists in full.
 pub(crate) fn of(
     preview: &Preview,
-    (gates, moves): (Option<&Gates>, &Moves),
+    gates: Option<&Gates>,
+    moves: &Moves,
     warnings: &[String],
     all: bool,
 ) -> String {
@@ -40,7 +41,7 @@ pub(crate) fn of(
         preview
             .decided
             .as_ref()
-            .map(|found| of_decided(found, (gates, moves), all)),
+            .map(|found| of_decided(found, gates, moves, all)),
     );
     text
 }
@@ -76,7 +77,7 @@ pub(super) fn resources_line(count: usize, version: &Version) -> String {
     format!("Resources: {count}, {state} (index {})\n", version.index)
 }
 
-fn of_decided(decided: &Decided, (gates, moves): (Option<&Gates>, &Moves), all: bool) -> String {
+fn of_decided(decided: &Decided, gates: Option<&Gates>, moves: &Moves, all: bool) -> String {
     let mut text = resources_line(decided.resources.len(), &decided.snapshot);
     text.push_str("\nCLUSTERS\n");
     text.push_str(&clusters(&decided.clusters, all));
@@ -453,7 +454,8 @@ ClusterResourcePlacementAvailable=True (ResourceAvailable): on 2 clusters
         assert_eq!(
             of(
                 &preview(),
-                (None, &Moves::default()),
+                None,
+                &Moves::default(),
                 &["spec.x is dropped".to_owned()],
                 false
             ),

@@ -20,8 +20,6 @@ mod moves;
 mod overrides;
 mod pacing;
 mod picture;
-/// Empty; it only keeps this path working. Protection has moved to [`windlass_plan::planner::protection`].
-pub mod protection {}
 mod reconcile;
 mod runs;
 pub mod snapshot_marks;
@@ -30,3 +28,5 @@ pub mod status;
 pub mod unreachable;
 mod write;
 pub mod write_failures;
+
+pub use crate::compat::placement::*;

@@ -46,7 +46,8 @@ pub async fn relabel(
     mark(
         writer,
         snapshot,
-        ("labels", labels::IS_LATEST_SNAPSHOT),
+        "labels",
+        labels::IS_LATEST_SNAPSHOT,
         latest,
     )
     .await
@@ -60,13 +61,14 @@ pub async fn note_rolled_out(
     writer: &Writer,
     snapshot: &SnapshotMeta,
 ) -> Result<SnapshotMeta, ApiError> {
-    mark(writer, snapshot, ("annotations", labels::ROLLED_OUT), true).await
+    mark(writer, snapshot, "annotations", labels::ROLLED_OUT, true).await
 }
 
 async fn mark(
     writer: &Writer,
     snapshot: &SnapshotMeta,
-    (field, key): (&str, &str),
+    field: &str,
+    key: &str,
     value: bool,
 ) -> Result<SnapshotMeta, ApiError> {
     let kind = kube::core::ApiResource::erase::<Snapshot>(&Scope::of(snapshot));

@@ -4,7 +4,6 @@
 //! ([`windlass_plan::planner::plan`]) and simulates the whole rollout ([`simulate`]). So the result differs from
 //! reality only if something changes in the meantime.
 
-mod compat;
 mod course;
 mod deleting;
 pub mod deletions;
@@ -54,7 +53,6 @@ use windlass_render::{ObjectId, Placed};
 use windlass_scheduler::Schedule;
 use windlass_status::freshness::lag;
 
-pub use self::compat::{preview, preview_gated, timing_warning};
 use self::course::Course;
 pub use self::deleting::{Deleting, Leaving, Outcome};
 use self::division::Records;
@@ -70,6 +68,7 @@ pub use self::variants::Rendered;
 use windlass_plan::planner::picture::Picture;
 
 use crate::caches::overrides::without_effect::Meant;
+pub use crate::compat::preview::*;
 
 /// The state of the hub, with the desired placement in the place of the existing one.
 pub struct HubState {

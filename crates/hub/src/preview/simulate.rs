@@ -28,9 +28,9 @@ use windlass_status::assignment::Assignment;
 use windlass_status::digest::Digest;
 use windlass_status::ready::{Facts, Readiness, classify};
 
-pub use super::compat::rollout;
 use super::moves::{Move, counts};
 use super::{HubState, health};
+pub use crate::compat::simulate::*;
 
 /// Maximum number of simulated cluster decisions, counted once per cluster and plan. A rollout over thousands of
 /// clusters, one at a time, is not simulated to its end.

@@ -31,7 +31,7 @@ pub(super) async fn read_for_moves(
     for name in on_clusters(live) {
         let group = live.picture.groups.by_name(&name);
         let found = match group.filter(|(_, group)| group.is_complete()) {
-            Some(group) => content(client, live, group).await.map(Some),
+            Some((index, group)) => content(client, live, index, group).await.map(Some),
             None => Ok(None),
         };
         let found = match found {
@@ -75,7 +75,8 @@ fn on_clusters(live: &HubState) -> BTreeSet<String> {
 pub(super) async fn content(
     client: &Client,
     live: &HubState,
-    (index, group): (u64, &Group),
+    index: u64,
+    group: &Group,
 ) -> Result<Content, ApiError> {
     let key = live.picture.key();
     let api: Api<Snapshot> = api_in(client.clone(), &key.namespace);

@@ -13,6 +13,7 @@ use windlass_status::processing::{
 
 use super::report::Report;
 use super::{health_rules, kept, refused};
+pub use crate::compat::clock::*;
 use crate::content::Content;
 
 /// The content that a binding's status describes, and whether it was delivered.
@@ -122,18 +123,6 @@ pub fn after_transient_error(
     status.processing_since = synced.processing_since;
     status.processing_digest = synced.processing_digest;
     Some(status)
-}
-
-/// The former name of [`after_transient_error`].
-#[deprecated(note = "use `after_transient_error`")]
-#[must_use]
-pub fn trouble(
-    binding: &Binding,
-    digest: Digest,
-    why: &str,
-    terms: &Terms,
-) -> Option<BindingStatus> {
-    after_transient_error(binding, digest, why, terms)
 }
 
 /// How long a placement's clusters may take to become ready; `None` means no limit.

@@ -5,6 +5,7 @@ use std::fmt;
 use windlass_api::ObjectKey;
 
 use super::version::Version;
+pub use crate::compat::missing::*;
 
 /// Why an override's current version has no snapshot.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -17,10 +18,6 @@ pub enum StoreFailure {
     /// The API server rejects the snapshot: somebody must act.
     Refused(String),
 }
-
-/// The former name of [`StoreFailure`].
-#[deprecated(note = "use `StoreFailure`")]
-pub type Trouble = StoreFailure;
 
 /// An override whose current version has no snapshot yet.
 #[derive(Clone, Debug)]

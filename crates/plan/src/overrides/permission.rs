@@ -9,6 +9,7 @@
 
 use windlass_api::scoped::Binding;
 
+pub use crate::compat::permission::*;
 pub use crate::effect::Effect;
 use crate::record::OVERRIDES_MAY;
 
@@ -16,11 +17,6 @@ use crate::record::OVERRIDES_MAY;
 #[must_use]
 pub fn granted(binding: &Binding) -> Option<Effect> {
     OVERRIDES_MAY.get(binding)
-}
-
-/// Records the permitted effect on a binding.
-pub fn grant(binding: &mut Binding, effect: Option<Effect>) {
-    OVERRIDES_MAY.set(binding, effect.as_ref());
 }
 
 /// Whether delivery must leave the cluster unchanged, because its overrides, all of them known, would have an effect

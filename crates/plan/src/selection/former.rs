@@ -11,6 +11,7 @@ use super::left_out::{LeftOut, Reason};
 use super::rules::asks_for_token;
 use super::written::Written;
 use super::{authored, local};
+pub use crate::compat::former::*;
 
 /// The number of the current selection rules. The annotation [`labels::SELECTION_RULES`] of a snapshot contains the
 /// number of its own.
@@ -41,29 +42,6 @@ impl Edition {
             Some("2") => Self::Second,
             Some("3") => Self::Third,
             Some(_) => Self::Latest,
-        }
-    }
-}
-
-/// Rules of a snapshot. Unlike [`Edition`], this can't tell the third rules from later ones.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Rules {
-    /// The rules of KubeFleet and of early hubs ([`Edition::First`]).
-    First,
-    /// The rules that also place what software other than Kubernetes has written ([`Edition::Second`]).
-    Second,
-    /// Any later rules.
-    Latest,
-}
-
-impl Rules {
-    /// Reads the rules from the master of a snapshot.
-    #[deprecated(note = "use `Edition::of`")]
-    pub fn of(master: Option<&SnapshotMeta>) -> Self {
-        match Edition::of(master) {
-            Edition::First => Self::First,
-            Edition::Second => Self::Second,
-            Edition::Third | Edition::Latest => Self::Latest,
         }
     }
 }
@@ -111,17 +89,6 @@ impl Former {
             Edition::Third => self.third,
             Edition::Latest => today,
         })
-    }
-
-    /// As [`Self::in_edition`], for [`Rules`].
-    #[deprecated(note = "use `in_edition`")]
-    pub fn by(&self, rules: Rules, today: Digest) -> Option<Digest> {
-        let edition = match rules {
-            Rules::First => Edition::First,
-            Rules::Second => Edition::Second,
-            Rules::Latest => Edition::Latest,
-        };
-        self.in_edition(edition, today)
     }
 
     /// Whether `digest` is the object's digest under any edition of the rules.

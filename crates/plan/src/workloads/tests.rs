@@ -2,10 +2,11 @@ use serde_json::json;
 
 use super::*;
 
-const DEPLOYMENT: (&str, &str) = ("apps/v1", "Deployment");
-const POOL: (&str, &str) = ("example.com/v1", "Pool");
+const DEPLOYMENT: &str = "apps/v1 Deployment";
+const POOL: &str = "example.com/v1 Pool";
 
-fn object((api_version, kind): (&str, &str), value: &str, spec: Value) -> Value {
+fn object(type_: &str, value: &str, spec: Value) -> Value {
+    let (api_version, kind) = type_.split_once(' ').unwrap();
     let mut object = json!({"apiVersion": api_version, "kind": kind,
         "metadata": {"namespace": "shop", "name": "web", "annotations": {DIVIDE_REPLICAS: value}}});
     object["spec"] = spec;
@@ -74,15 +75,15 @@ fn refusal_names_its_cause_and_says_whether_counts_stay() {
     let of_kind = |kind| vec![object(kind, "true", json!({"replicas": 2}))];
     let pool = |size: Value| vec![object(POOL, "true", json!({"pool": {"size": size}}))];
     for (objects, cause, counts_stay) in [
-        (of_kind(("apps/v1", "StatefulSet")), "identities", false),
-        (of_kind(("apps/v1", "ReplicaSet")), "neither", false),
-        (of_kind(("example.com/v2", "Pool")), "neither", false),
+        (of_kind("apps/v1 StatefulSet"), "identities", false),
+        (of_kind("apps/v1 ReplicaSet"), "neither", false),
+        (of_kind("example.com/v2 Pool"), "neither", false),
         (vec![envelope(&web(2))], "envelope", false),
         (vec![web(2), autoscaler.clone()], "Autoscaler", false),
         (vec![web(2), envelope(&autoscaler)], "Autoscaler", false),
         (vec![ignoring], "left to the clusters", false),
         (vec![object(DEPLOYMENT, "True", json!({}))], "invalid", true),
-        (of_kind(("example.com/v1", "Hidden")), "forbidden", true),
+        (of_kind("example.com/v1 Hidden"), "forbidden", true),
         (of_kind(POOL), "no number", true),
         (pool(json!("3")), "no number", true),
         (pool(json!(-1)), "no number", true),

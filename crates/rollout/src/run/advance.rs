@@ -103,13 +103,14 @@ pub fn advance_with(view: &RunView<'_>, exceptions: &Exceptions<'_>, now: Timest
     let stamp = Stamp::of(view.run, now);
     let mut status = std::mem::take(&mut plan.status);
     stamp.renew(&mut status);
-    decide((view, exceptions), stamp, &mut status, &mut plan);
+    decide(view, exceptions, stamp, &mut status, &mut plan);
     plan.status = status;
     plan
 }
 
 fn decide(
-    (view, exceptions): (&RunView<'_>, &Exceptions<'_>),
+    view: &RunView<'_>,
+    exceptions: &Exceptions<'_>,
     stamp: Stamp,
     status: &mut UpdateRunStatus,
     plan: &mut RunPlan,

@@ -87,14 +87,14 @@ impl Init {
 #[must_use]
 pub fn refuse(run: &UpdateRun, why: &str, now: Timestamp) -> UpdateRunStatus {
     let reason = RunReason::UpdateRunInitializedFailed;
-    with_initialized(run, (Status::False, reason, why), now)
+    with_initialized(run, Status::False, reason, why, now)
 }
 
 /// The status of a run that must wait before it can be initialized, for that reason.
 #[must_use]
 pub fn wait(run: &UpdateRun, why: &str, now: Timestamp) -> UpdateRunStatus {
     let reason = RunReason::UpdateRunInitializing;
-    with_initialized(run, (Status::Unknown, reason, why), now)
+    with_initialized(run, Status::Unknown, reason, why, now)
 }
 
 /// Initializes a run. If its author must fix something, the run fails, as in KubeFleet. If something will exist in a
@@ -123,7 +123,7 @@ pub fn init(view: &InitView<'_>, now: Timestamp) -> Init {
             );
             let reason = RunReason::UpdateRunInitializedSuccessfully;
             let UpdateRunStatus { conditions, .. } =
-                with_initialized(view.run, (Status::True, reason, &message), now);
+                with_initialized(view.run, Status::True, reason, &message, now);
             Init::Status(Box::new(UpdateRunStatus {
                 conditions,
                 ..status
@@ -135,7 +135,9 @@ pub fn init(view: &InitView<'_>, now: Timestamp) -> Init {
 /// The stored status of a run with a new condition Initialized.
 fn with_initialized(
     run: &UpdateRun,
-    (how, reason, message): (Status, RunReason, &str),
+    how: Status,
+    reason: RunReason,
+    message: &str,
     now: Timestamp,
 ) -> UpdateRunStatus {
     let mut status = run.status.clone().unwrap_or_default();

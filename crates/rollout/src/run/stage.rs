@@ -44,7 +44,8 @@ fn too_many(
     pass: &Pass<'_>,
     config: &StageConfig,
     earlier: &[StageStatus],
-    (stage, failed): (&StageStatus, &[String]),
+    stage: &StageStatus,
+    failed: &[String],
 ) -> Option<(String, OnExceeded)> {
     let of_stage = config.failure_threshold.as_ref().and_then(|threshold| {
         let of_what = format!("stage {}", stage.stage_name);
@@ -132,8 +133,7 @@ pub(super) fn step(
         plan.moves.clear();
         return break_off(pass.stamp, stage, &why);
     }
-    let failed = (&*stage, found.failed.as_slice());
-    if let Some((message, then)) = too_many(pass, config, earlier, failed) {
+    if let Some((message, then)) = too_many(pass, config, earlier, stage, &found.failed) {
         fail_stage(pass.stamp, stage, &message);
         plan.moves.clear();
         return Verdict::Exceeded(message, then);

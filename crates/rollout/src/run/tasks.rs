@@ -19,7 +19,7 @@ pub fn before(
     let mut waits = Vec::new();
     let name = stage.stage_name.clone();
     for task in stage.before_stage_task_status.iter_mut().flatten() {
-        waits.extend(approval(view, stamp, task, (&name, true), plan)?);
+        waits.extend(approval(view, stamp, task, &name, true, plan)?);
     }
     Ok(waits)
 }
@@ -38,7 +38,7 @@ pub fn after(
     for task in stage.after_stage_task_status.iter_mut().flatten() {
         match task.type_ {
             TaskType::Approval => {
-                waits.extend(approval(view, stamp, task, (&name, false), plan)?);
+                waits.extend(approval(view, stamp, task, &name, false, plan)?);
             }
             TaskType::TimedWait => waits.extend(wait(stamp, config, task, finished, plan)),
         }
@@ -83,7 +83,8 @@ fn approval(
     view: &RunView<'_>,
     stamp: Stamp,
     task: &mut TaskStatus,
-    (stage, before): (&str, bool),
+    stage: &str,
+    before: bool,
     plan: &mut RunPlan,
 ) -> Result<Option<String>, String> {
     if stamp::is(&task.conditions, RunCondition::ApprovalRequestApproved) {

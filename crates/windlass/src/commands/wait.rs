@@ -32,7 +32,7 @@ use windlass_plan::workloads::Workloads;
 use windlass_views::naming;
 use windlass_views::table::line;
 
-use self::tolerance::Tolerance;
+use self::tolerance::{Silence, Tolerance};
 use crate::exit::Exit;
 use crate::flags::connection::Connection;
 use crate::flags::selection::SelectionFlags;
@@ -153,7 +153,7 @@ async fn until_settled(
         let may_be_done = found.state != State::Reconciling
             || !criteria.tolerance.is_zero() && Readiness::reported(&placement).is_none();
         if let Some(filter) = criteria.filter.filter(|_| may_be_done) {
-            found = confirmed(hub, &placement, (filter, criteria.tolerance), found).await?;
+            found = confirmed(hub, &placement, filter, criteria.tolerance, found).await?;
             pause = backoff::delay(RECHECK.0, rechecks, RECHECK.1);
             rechecks += 1;
         }
@@ -195,7 +195,8 @@ fn needs_attention(found: &Readiness) -> bool {
 async fn confirmed(
     hub: &Client,
     placement: &Placement,
-    (filter, tolerance): (&ApiFilter, Tolerance),
+    filter: &ApiFilter,
+    tolerance: Tolerance,
     reported: Readiness,
 ) -> Result<Readiness, Failure> {
     let proposal = Proposal {
@@ -280,7 +281,13 @@ fn compared(found: &Found, reported: Readiness, tolerance: Tolerance) -> Readine
     let counts = planner::summary_after(&state.picture, &plan).counts();
     let planned = planner::readiness_after(&state.picture, &plan, &gated);
     let is_silent = planned.reason == READY_WHERE_REACHABLE;
-    let planned = tolerance.apply(planned, (counts.unreachable, counts.total));
+    let planned = tolerance.apply(
+        planned,
+        Silence {
+            unreachable: counts.unreachable,
+            total: counts.total,
+        },
+    );
     // Without the gates, a plan has no such stall. A version that has failed its last check is available everywhere, too.
     let is_stall_current = match GateReason::parse(&reported.reason) {
         Some(GateReason::VersionNotRolledOut) => is_latest_tried(&state.picture, &plan.latest),

@@ -95,7 +95,7 @@ pub(super) fn losses(live: &HubState, earlier: &Earlier) -> (Vec<Loss>, BTreeSet
             .map(|content| (content, delivered(live, member, binding, content)))
             .collect();
         let data = Data::of(&live.picture.placement, binding, live.picture.now);
-        let mut loss = loss((binding, data), &had, change, earlier);
+        let mut loss = loss(binding, data, &had, change, earlier);
         // KubeFleet's agent never recreates a Job.
         let reruns = AgentKind::of_cluster(member) != Some(AgentKind::KubeFleet);
         let is_rerun = |one: &Dropped| one.cause == Cause::Replaced && is_job(&one.manifest.id);
@@ -241,7 +241,8 @@ fn delivered(
 }
 
 fn loss(
-    (binding, data): (&Binding, Data),
+    binding: &Binding,
+    data: Data,
     had: &[(&Content, Manifests)],
     change: Change<'_>,
     earlier: &Earlier,

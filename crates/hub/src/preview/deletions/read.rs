@@ -156,8 +156,10 @@ async fn earlier(client: &Client, live: &HubState) -> Result<Earlier, ApiError> 
     for name in names {
         let is_selection = unchanged.as_ref().is_some_and(|known| known.name == *name);
         let group = picture.groups.by_name(name);
-        if let Some(group) = group.filter(|(_, group)| group.is_complete() && !is_selection) {
-            let content = permitted(content(client, live, group).await)?;
+        if let Some((index, group)) =
+            group.filter(|(_, group)| group.is_complete() && !is_selection)
+        {
+            let content = permitted(content(client, live, index, group).await)?;
             contents.extend(content.map(|content| (name.clone(), content)));
         }
     }

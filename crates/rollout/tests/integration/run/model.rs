@@ -66,7 +66,8 @@ fn threshold(patient: bool, seed: u8) -> Value {
     }
 }
 
-fn stage(name: &str, patient: bool, (_, concurrency, before, after, seed): StageSeed) -> Value {
+fn stage(name: &str, patient: bool, drawn: StageSeed) -> Value {
+    let (_, concurrency, before, after, seed) = drawn;
     let mut stage = json!({"name": name, "labelSelector": {"matchLabels": {"stage": name}}});
     let limits = [json!(1), json!(2), json!("50%"), json!("100%")];
     if let Some(limit) = limits.get(usize::from(concurrency)) {

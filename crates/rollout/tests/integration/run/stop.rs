@@ -221,7 +221,7 @@ fn run_succeeds_after_repeated_stops_and_resumes() {
 }
 
 /// A run: its name, its creation time, its state, and its progress.
-fn run((name, created, state, far): (&str, i64, RunState, Far)) -> UpdateRun {
+fn run(name: &str, created: i64, state: RunState, far: Far) -> UpdateRun {
     let mut fleet = Fleet::new(&[("a", 1, json!({"beforeStageTasks": [{"type": "Approval"}]}))]);
     fleet.run.metadata.name = Some(name.to_owned());
     let created = START + SignedDuration::from_secs(created);
@@ -312,7 +312,10 @@ fn run_started_last_supersedes_the_others() {
         ),
     ];
     for (name, given, expected) in rows {
-        let runs: Vec<UpdateRun> = given.iter().copied().map(run).collect();
+        let runs: Vec<UpdateRun> = given
+            .iter()
+            .map(|&(name, created, state, far)| run(name, created, state, far))
+            .collect();
         let mut all: Vec<&UpdateRun> = runs.iter().collect();
         let mut actual = superseded(&all);
         actual.sort_unstable();
@@ -323,7 +326,7 @@ fn run_started_last_supersedes_the_others() {
         assert_eq!(&actual, expected, "{name}, in another order");
     }
     // A run that is being deleted takes nothing over, and is ignored.
-    let (a, mut b) = (run(("a", 0, Run, Begun)), run(("b", 1, Run, Initialized)));
+    let (a, mut b) = (run("a", 0, Run, Begun), run("b", 1, Run, Initialized));
     b.metadata.deletion_timestamp = Some(Time(START));
     assert!(superseded(&[&a, &b]).is_empty());
 }

@@ -9,7 +9,7 @@ use super::{current, deleting, number, old, on, row, scheduled, unscheduled, wai
 fn binding_with_unknown_content_does_not_block_others() {
     row(
         "it stays, though it would move in every class",
-        (3, number(3), number(3)),
+        limits(3, number(3), number(3)),
         &[
             waiting(old("a", Ready)),
             waiting(old("b", Failed)),
@@ -23,13 +23,13 @@ fn binding_with_unknown_content_does_not_block_others() {
     );
     row(
         "others go on, within the budget",
-        (3, number(1), number(0)),
+        limits(3, number(1), number(0)),
         &[waiting(old("a", Ready)), old("b", Ready), old("c", Ready)],
         [&["b"], &[], &[], &["a", "c"]],
     );
     row(
         "what is not available is not, whether it has yet to get its first or is down",
-        (4, number(2), number(0)),
+        limits(4, number(2), number(0)),
         &[
             old("a", Ready),
             old("b", Ready),
@@ -40,13 +40,13 @@ fn binding_with_unknown_content_does_not_block_others() {
     );
     row(
         "it takes no slot",
-        (2, number(1), number(0)),
+        limits(2, number(1), number(0)),
         &[waiting(old("a", InProgress)), old("b", InProgress)],
         [&["b"], &[], &[], &["a"]],
     );
     row(
         "nothing goes whose place it is to take",
-        (2, number(0), number(1)),
+        limits(2, number(0), number(1)),
         &[
             old("a", Ready),
             unscheduled("b", Ready),
@@ -56,7 +56,7 @@ fn binding_with_unknown_content_does_not_block_others() {
     );
     row(
         "it takes no place of those that may be bound",
-        (3, number(1), number(0)),
+        limits(3, number(1), number(0)),
         &[waiting(scheduled("a")), scheduled("b"), scheduled("c")],
         [&[], &["b", "c"], &[], &["a"]],
     );
@@ -66,7 +66,7 @@ fn binding_with_unknown_content_does_not_block_others() {
 fn binding_waits_while_its_cluster_has_another_binding() {
     row(
         "an update waits for the deletion of another",
-        (1, number(1), number(1)),
+        limits(1, number(1), number(1)),
         &[
             on("x", old("a", Failed)),
             deleting(on("x", old("b", Ready))),
@@ -75,7 +75,7 @@ fn binding_waits_while_its_cluster_has_another_binding() {
     );
     row(
         "a second live one isn't bound",
-        (1, number(1), number(1)),
+        limits(1, number(1), number(1)),
         &[on("x", current("a", Ready)), on("x", scheduled("b"))],
         [&[], &[], &[], &["b"]],
     );
@@ -83,7 +83,7 @@ fn binding_waits_while_its_cluster_has_another_binding() {
 
 #[test]
 fn cluster_that_refuses_its_content_uses_no_budget() {
-    let one = |target| (target, number(1), number(1));
+    let one = |target| limits(target, number(1), number(1));
     row(
         "the others move one at a time",
         one(3),
@@ -130,7 +130,7 @@ fn cluster_that_refuses_its_content_uses_no_budget() {
     );
     row(
         "it gives way to another cluster",
-        (1, number(1), number(0)),
+        limits(1, number(1), number(0)),
         &[current("a", Refused), scheduled("b")],
         [&[], &["b"], &[], &[]],
     );
@@ -138,7 +138,7 @@ fn cluster_that_refuses_its_content_uses_no_budget() {
 
 #[test]
 fn cluster_with_withheld_content_keeps_serving_but_uses_a_slot() {
-    let one = || (3, number(1), number(1));
+    let one = || limits(3, number(1), number(1));
     row(
         "the others wait: what can't be placed may be placed after all, and then at once",
         one(),
@@ -147,7 +147,7 @@ fn cluster_with_withheld_content_keeps_serving_but_uses_a_slot() {
     );
     row(
         "within the budget the next may follow",
-        (3, number(2), number(1)),
+        limits(3, number(2), number(1)),
         &[current("a", Withheld), old("b", Ready), old("c", Ready)],
         [&["b"], &[], &[], &["c"]],
     );
@@ -175,7 +175,7 @@ fn cluster_with_withheld_content_keeps_serving_but_uses_a_slot() {
     );
     row(
         "it carries the resources, so that it counts against the surge",
-        (2, number(1), number(0)),
+        limits(2, number(1), number(0)),
         &[
             unscheduled("a", Withheld),
             current("b", Failed),

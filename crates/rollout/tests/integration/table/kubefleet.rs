@@ -14,7 +14,7 @@ fn rolling_plan_handles_kubefleets_test_cases() {
     );
     row(
         "failed and out of date moves even with maxUnavailable 0",
-        (1, number(0), number(1)),
+        limits(1, number(0), number(1)),
         &[old("a", Failed)],
         [&["a"], &[], &[], &[]],
     );
@@ -46,7 +46,7 @@ fn rolling_plan_handles_kubefleets_test_cases() {
     );
     row(
         "maxUnavailable 0, all ready and out of date: all wait",
-        (2, number(0), number(1)),
+        limits(2, number(0), number(1)),
         &[old("a", Ready), old("b", Ready)],
         [&[], &[], &[], &["a", "b"]],
     );
@@ -64,7 +64,7 @@ fn rolling_plan_handles_kubefleets_test_cases() {
     );
     row(
         "surge 1, two loads of which one is going: one is bound",
-        (2, number(1), number(1)),
+        limits(2, number(1), number(1)),
         &[
             current("a", Ready),
             deleting(old("b", Ready)),
@@ -75,7 +75,7 @@ fn rolling_plan_handles_kubefleets_test_cases() {
     );
     row(
         "N=2, maxUnavailable 2, one ready and one going: it may go too",
-        (2, number(2), number(0)),
+        limits(2, number(2), number(0)),
         &[unscheduled("a", Ready), deleting(unscheduled("b", Ready))],
         [&[], &[], &["a"], &[]],
     );
@@ -91,7 +91,7 @@ fn rolling_plan_handles_kubefleets_test_cases() {
     );
     row(
         "ReportDiff: ready, and no load",
-        (2, number(1), number(0)),
+        limits(2, number(1), number(0)),
         &[
             current("a", DiffReported),
             old("b", DiffReported),

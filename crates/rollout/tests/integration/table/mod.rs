@@ -77,16 +77,26 @@ const fn number(value: i32) -> IntOrString {
     IntOrString::Int(value)
 }
 
-fn plan(
+struct Limits {
     target: usize,
-    budgets: (&IntOrString, &IntOrString),
-    bindings: &[RolloutBinding<'_>],
-) -> RollingPlan {
+    max_unavailable: IntOrString,
+    max_surge: IntOrString,
+}
+
+const fn limits(target: usize, max_unavailable: IntOrString, max_surge: IntOrString) -> Limits {
+    Limits {
+        target,
+        max_unavailable,
+        max_surge,
+    }
+}
+
+fn plan(limits: &Limits, bindings: &[RolloutBinding<'_>]) -> RollingPlan {
     let view = RollingView {
         bindings,
-        target,
-        max_unavailable: Some(budgets.0),
-        max_surge: Some(budgets.1),
+        target: limits.target,
+        max_unavailable: Some(&limits.max_unavailable),
+        max_surge: Some(&limits.max_surge),
     };
     plan_rolling(&view, NOW)
 }
@@ -94,13 +104,14 @@ fn plan(
 /// Plans with a target, maxUnavailable, maxSurge and bindings, and checks the lists `update`, `bind`, `remove` and
 /// `held`.
 #[track_caller]
+#[allow(clippy::needless_pass_by_value, reason = "the rows are shorter")]
 fn row(
     name: &str,
-    (target, max_unavailable, max_surge): (usize, IntOrString, IntOrString),
+    limits: Limits,
     bindings: &[RolloutBinding<'_>],
     [update, bind, remove, held]: [&[&str]; 4],
 ) {
-    let actual = plan(target, (&max_unavailable, &max_surge), bindings);
+    let actual = plan(&limits, bindings);
     let lists = [&actual.update, &actual.bind, &actual.remove, &actual.held];
     assert_eq!(
         lists.map(Vec::as_slice),
@@ -109,6 +120,6 @@ fn row(
     );
 }
 
-fn quarter(target: usize) -> (usize, IntOrString, IntOrString) {
-    (target, percent("25%"), percent("25%"))
+fn quarter(target: usize) -> Limits {
+    limits(target, percent("25%"), percent("25%"))
 }

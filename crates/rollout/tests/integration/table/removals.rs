@@ -22,7 +22,7 @@ fn removal_uses_the_budget_only_for_clusters_that_may_serve() {
     );
     row(
         "surplus that isn't ready goes, also when nothing else is ready",
-        (3, number(0), number(0)),
+        limits(3, number(0), number(0)),
         &[
             current("a", InProgress),
             current("b", InProgress),
@@ -34,7 +34,7 @@ fn removal_uses_the_budget_only_for_clusters_that_may_serve() {
     );
     row(
         "what may serve stays until others do",
-        (1, number(0), number(1)),
+        limits(1, number(0), number(1)),
         &[
             current("a", InProgress),
             unscheduled("b", Unreachable),
@@ -45,7 +45,7 @@ fn removal_uses_the_budget_only_for_clusters_that_may_serve() {
     );
     row(
         "and goes when they do not suffice only if unavailable",
-        (2, number(0), number(1)),
+        limits(2, number(0), number(1)),
         &[
             current("a", InProgress),
             unscheduled("b", Unreachable),
@@ -56,7 +56,7 @@ fn removal_uses_the_budget_only_for_clusters_that_may_serve() {
     );
     row(
         "never bound: nothing is lost",
-        (2, number(0), number(0)),
+        limits(2, number(0), number(0)),
         &[
             current("a", Ready),
             RolloutBinding {
@@ -68,7 +68,7 @@ fn removal_uses_the_budget_only_for_clusters_that_may_serve() {
     );
     row(
         "ready surplus goes before updates of ready ones",
-        (2, number(1), number(0)),
+        limits(2, number(1), number(0)),
         &[old("a", Ready), unscheduled("b", Ready)],
         [&[], &[], &["b"], &["a"]],
     );
@@ -93,13 +93,13 @@ fn replacing_clusters_respects_max_surge_and_max_unavailable() {
     );
     row(
         "no surge: out first",
-        (3, number(1), number(0)),
+        limits(3, number(1), number(0)),
         &all(Ready),
         [&[], &[], &["a"], &["x", "y", "z"]],
     );
     row(
         "none unavailable: in first",
-        (3, number(0), number(1)),
+        limits(3, number(0), number(1)),
         &all(Ready),
         [&[], &["x"], &[], &["y", "z"]],
     );
@@ -111,7 +111,7 @@ fn replacing_clusters_respects_max_surge_and_max_unavailable() {
     );
     row(
         "reachable ones first",
-        (3, number(0), number(1)),
+        limits(3, number(0), number(1)),
         &[
             olds(Ready).to_vec(),
             vec![
@@ -127,7 +127,7 @@ fn replacing_clusters_respects_max_surge_and_max_unavailable() {
     );
     row(
         "a revived failure is a load again",
-        (2, number(0), number(0)),
+        limits(2, number(0), number(0)),
         &[old("a", Failed), unscheduled("b", Ready), scheduled("c")],
         [&["a"], &[], &[], &["c"]],
     );

@@ -16,13 +16,13 @@ fn first_rollout_binds_all_clusters_at_once() {
     );
     row(
         "even without any budget",
-        (3, number(0), number(0)),
+        limits(3, number(0), number(0)),
         &[scheduled("a"), scheduled("b"), scheduled("c")],
         [&[], &["a", "b", "c"], &[], &[]],
     );
     row(
         "a cluster joins a PickAll",
-        (3, number(0), number(0)),
+        limits(3, number(0), number(0)),
         &[current("a", Ready), current("b", Ready), scheduled("c")],
         [&[], &["c"], &[], &[]],
     );
@@ -81,13 +81,13 @@ fn change_rolls_out_within_max_unavailable() {
     );
     row(
         "also with maxUnavailable 0, one by one",
-        (2, number(0), number(1)),
+        limits(2, number(0), number(1)),
         &[old("a", InProgress), old("b", Ready)],
         [&["a"], &[], &[], &["b"]],
     );
     row(
         "settings that touch no object: at once",
-        (2, number(0), number(0)),
+        limits(2, number(0), number(0)),
         &[
             RolloutBinding {
                 settings_only: true,
@@ -110,14 +110,13 @@ fn unreachable_clusters_count_against_max_unavailable() {
         each.map(|(i, n)| old(n, if i < unreachable { Unreachable } else { Ready }))
             .collect()
     };
-    let budgets = (&percent("25%"), &percent("25%"));
-    assert_eq!(plan(100, budgets, &fleet(50)).update, Vec::<String>::new());
+    assert_eq!(plan(&quarter(100), &fleet(50)).update, Vec::<String>::new());
     // Half of the fleet reconnects: only as many as the budget allows change.
-    assert_eq!(plan(100, budgets, &fleet(0)).update.len(), 25);
+    assert_eq!(plan(&quarter(100), &fleet(0)).update.len(), 25);
     // Unreachable clusters count as unavailable, so they use 5 of the 25 slots.
-    assert_eq!(plan(100, budgets, &fleet(5)).update, names[..25]);
-    assert_eq!(plan(100, budgets, &fleet(25)).update, names[..25]);
-    assert_eq!(plan(100, budgets, &fleet(26)).update, Vec::<String>::new());
+    assert_eq!(plan(&quarter(100), &fleet(5)).update, names[..25]);
+    assert_eq!(plan(&quarter(100), &fleet(25)).update, names[..25]);
+    assert_eq!(plan(&quarter(100), &fleet(26)).update, Vec::<String>::new());
 }
 
 #[test]
@@ -127,8 +126,8 @@ fn rollout_continues_when_the_unavailable_period_ends() {
         old("b", Ready),
         old("c", Ready),
     ];
-    let budgets = (&number(1), &number(1));
-    let now = plan(3, budgets, &subject);
+    let one = |target| limits(target, number(1), number(1));
+    let now = plan(&one(3), &subject);
     assert!(now.update.is_empty());
     assert_eq!(now.wake_at, Some(LATER));
     let view = RollingView {
@@ -141,8 +140,8 @@ fn rollout_continues_when_the_unavailable_period_ends() {
     assert_eq!(then.update, ["b"]);
     assert_eq!(then.wake_at, None);
     // If no binding waits, there is no wake-up.
-    let settled = plan(1, budgets, &[current("a", ReadyAt(LATER))]);
+    let settled = plan(&one(1), &[current("a", ReadyAt(LATER))]);
     assert_eq!(settled, RollingPlan::default());
     let past = NOW - SignedDuration::from_secs(1);
-    assert_eq!(plan(1, budgets, &[old("a", ReadyAt(past))]).update, ["a"]);
+    assert_eq!(plan(&one(1), &[old("a", ReadyAt(past))]).update, ["a"]);
 }

@@ -26,13 +26,20 @@ impl FromStr for Tolerance {
     }
 }
 
+/// How many of the selected clusters are unreachable.
+#[derive(Clone, Copy)]
+pub struct Silence {
+    pub unreachable: usize,
+    pub total: usize,
+}
+
 impl Tolerance {
     pub const fn is_zero(self) -> bool {
         matches!(self, Self::Clusters(0) | Self::Percent(0))
     }
 
     /// Reports Ready if the only unfinished clusters are unreachable, and their number is within the limit.
-    pub fn apply(self, found: Readiness, (unreachable, total): (usize, usize)) -> Readiness {
+    pub fn apply(self, found: Readiness, Silence { unreachable, total }: Silence) -> Readiness {
         if found.reason != READY_WHERE_REACHABLE {
             return found;
         }
@@ -55,14 +62,17 @@ impl Tolerance {
 /// Returns the numbers of unreachable and of selected clusters, assuming that all reachable ones are done. A truncated
 /// status drops finished clusters before unreachable ones. So if it lists no finished cluster, all omitted clusters
 /// count as unreachable.
-pub fn count(status: &PlacementStatus) -> (usize, usize) {
+pub fn count(status: &PlacementStatus) -> Silence {
     let entries = status.placement_statuses.iter().flatten();
     let listed = entries.filter(|entry| entry.cluster_name.is_some());
     let marked = listed.clone().filter_map(mark_of).count();
     let (listed, omitted) = (listed.count(), omitted_clusters(status));
     // Allow one reachable entry: truncation can fill the space of a dropped large entry with a small one.
     let unknown = if listed - marked <= 1 { omitted } else { 0 };
-    (marked + unknown, listed + omitted)
+    Silence {
+        unreachable: marked + unknown,
+        total: listed + omitted,
+    }
 }
 
 #[cfg(test)]
@@ -84,7 +94,7 @@ mod tests {
             let tolerance: Tolerance = limit.parse().unwrap();
             let state = |reason| {
                 let found = Readiness::new(State::Reconciling, reason, "");
-                tolerance.apply(found, (unreachable, total)).state
+                tolerance.apply(found, Silence { unreachable, total }).state
             };
             assert_eq!(
                 state(READY_WHERE_REACHABLE) == State::Ready,
