@@ -35,8 +35,6 @@ pub struct Cluster<'a> {
     pub index: Option<&'a str>,
     /// Name of the snapshot that the cluster runs.
     pub snapshot: Option<&'a str>,
-    /// Name of the snapshot that the cluster's binding asks for.
-    pub wanted: Option<&'a str>,
     /// The cluster's state relative to the latest desired state.
     pub target: Target,
     statuses: [Option<Status>; 6],
@@ -113,11 +111,8 @@ pub fn selected<'a>(
         builder.awaits_change();
     }
     builder.entry.conditions = Some(builder.conditions);
-    let wanted = binding
-        .map(|found| found.binding.spec.resource_snapshot_name.as_str())
-        .filter(|snapshot| !snapshot.is_empty());
-    let index = wanted
-        .and(binding)
+    let index = binding
+        .filter(|found| !found.binding.spec.resource_snapshot_name.is_empty())
         .and_then(|found| found.snapshot_index)
         .filter(|index| !index.is_empty());
     let index = binding.and(latest).map(|latest| latest.index).or(index);
@@ -129,7 +124,6 @@ pub fn selected<'a>(
         snapshot: binding
             .zip(index)
             .map(|(found, index)| snapshot_with(found.binding, index)),
-        wanted,
         target,
         statuses: builder.statuses,
     }

@@ -69,18 +69,15 @@ pub fn rolling<'a>(view: &AggregateView<'a>, clusters: &[Cluster<'a>]) -> Rollup
 }
 
 /// External: the conditions are about the index that all clusters observe. If there is none, nothing is known for the
-/// placement as a whole, unless a version that all should get has failed. Unknown takes precedence over False. At
-/// least one cluster is required.
+/// placement as a whole. Unknown takes precedence over False. At least one cluster is required.
 pub fn external<'a>(view: &AggregateView<'a>, clusters: &[Cluster<'a>]) -> Rollup<'a> {
-    let common = common(clusters);
-    if common.is_none() && !share_a_failed_version(clusters) {
+    let Some((index, snapshot)) = common(clusters) else {
         return Rollup {
             index: None,
             snapshot: None,
             verdicts: unset(view, clusters),
         };
-    }
-    let (index, snapshot) = common.unzip();
+    };
     let mut verdicts = chain(view, clusters, Precedence::UnknownFirst, Cluster::status);
     if let Some(first) = verdicts.first_mut()
         && first.status == Status::Unknown
@@ -88,25 +85,16 @@ pub fn external<'a>(view: &AggregateView<'a>, clusters: &[Cluster<'a>]) -> Rollu
         first.reason = Reason::RolloutControlledByExternalController;
     }
     if let (Some(first), Some(latest)) = (verdicts.first_mut(), view.latest)
-        && index.is_some_and(|index| latest.index != index)
+        && latest.index != index
     {
         let newer = format!("; the latest is index {}; {}", latest.index, mover(view));
         first.message += &newer;
     }
     Rollup {
-        index,
-        snapshot,
+        index: Some(index),
+        snapshot: Some(snapshot),
         verdicts,
     }
-}
-
-/// Whether all bindings ask for the same snapshot, and a cluster reports a problem with it. That cluster may still run
-/// another version, or none.
-fn share_a_failed_version(clusters: &[Cluster<'_>]) -> bool {
-    let wanted = clusters.first().and_then(|first| first.wanted);
-    wanted.is_some()
-        && clusters.iter().all(|cluster| cluster.wanted == wanted)
-        && clusters.iter().any(|cluster| cluster.has(Status::False))
 }
 
 /// The index and snapshot that all clusters share.

@@ -23,6 +23,7 @@ pub(crate) fn tests() -> Vec<Group> {
         ready::bindings_of_earlier_releases_become_ready,
         index::undelivered_version_does_not_change_the_cluster_index,
         index::cluster_that_never_ran_a_version_has_no_index,
+        index::failure_without_a_common_index_shows_only_in_ready_and_the_entry,
         index::binding_status_from_an_earlier_release_is_corrected,
         index::cluster_keeps_its_index_until_its_agent_responds,
         slow_agent::late_agent_response_costs_only_one_status_write,

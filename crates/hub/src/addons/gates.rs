@@ -129,7 +129,7 @@ pub(super) fn unless_unverified(placement: &Placement, index: u64, message: Stri
 }
 
 /// Whether a condition is about failovers, a rebalance or divided replicas.
-pub(super) fn is_about_moves(condition: &windlass_api::Condition) -> bool {
+fn is_about_moves(condition: &windlass_api::Condition) -> bool {
     MoveCondition::parse(&condition.type_).is_some() || condition.type_ == REPLICAS_DIVIDED
 }
 

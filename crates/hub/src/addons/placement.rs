@@ -12,9 +12,9 @@ use windlass_api::addon::placed::InlinePlacement;
 use windlass_api::addon::{Addon, RenderedEnvelope};
 use windlass_api::cause::Cause;
 use windlass_api::class::{GateCondition, GateReason};
-use windlass_api::conditions::Status;
+use windlass_api::conditions::{Stage, Status, placement_scheduled};
 use windlass_api::placement::{PlacementStatus, RolloutStrategyType};
-use windlass_api::scoped::Placement;
+use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{Condition, ObjectKey, labels};
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::selection::renders::kind_of;
@@ -22,6 +22,7 @@ use windlass_status::conditions::{find, status};
 use windlass_status::defaults::rollout_type;
 use windlass_status::digest::Digest;
 use windlass_status::processing::is_timeout;
+use windlass_status::transitions::failing_entry;
 
 use super::gates;
 use super::owner::{has_same_name, is_held, is_owned_by};
@@ -282,22 +283,36 @@ fn reported(placement: &Placement, latest: Option<(u64, bool)>) -> Placed {
         .and_then(|reported| reported.conditions.as_deref())
         .unwrap_or_default();
     let is_old = |condition: &Condition| {
-        condition.observed_generation != placement.metadata.generation && !is_gate(condition)
+        condition.observed_generation != placement.metadata.generation
+            && (is_stage(condition) || is_summary(condition))
     };
-    // With the External strategy, the observed index lags if the render fails before it reaches the clusters.
-    let is_refused = rollout_type(placement.spec.strategy.as_ref())
-        == RolloutStrategyType::External
-        && ["Overridden", "WorkSynchronized"].into_iter().any(|type_| {
-            let found = reported.and_then(|reported| condition(reported, type_));
-            matches!(found, Some((Status::False, ..)))
-        });
-    let is_behind = observed != Some(index.to_string().as_str()) && !is_refused;
+    let refusal = refusal(placement);
+    let is_behind = observed != Some(index.to_string().as_str()) && refusal.is_none();
     if is_behind || conditions.iter().any(is_old) {
         return Placed::Progressing(format!(
             "ClusterResourcePlacement {name} has not reported on this render yet."
         ));
     }
-    blocked(placement).unwrap_or_else(|| summarize(&name, conditions))
+    // Without a common index, only Ready and the entries name a failure, and KubeFleet's form has no Ready.
+    let refusal =
+        refusal.filter(|_| observed.is_none() && Readiness::reported(placement).is_none());
+    blocked(placement)
+        .or_else(|| refusal.map(|it| unfinished(&name, &it.type_, it)))
+        .unwrap_or_else(|| summarize(&name, conditions))
+}
+
+/// Under External, the condition of a cluster whose version has failed before it was sent. The placement's index then
+/// lags.
+fn refusal(placement: &Placement) -> Option<&Condition> {
+    let is_external =
+        rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External;
+    let entries = placement.status.as_ref()?.placement_statuses.as_ref();
+    let entries = entries.filter(|_| is_external)?.iter();
+    entries
+        .filter_map(failing_entry)
+        .find_map(|(stage, condition)| {
+            matches!(stage, Stage::Overridden | Stage::WorkSynchronized).then_some(condition)
+        })
 }
 
 /// The placement's own summary, if it names a cause or an unreachable cluster.
@@ -322,9 +337,7 @@ fn summarize(name: &str, conditions: &[Condition]) -> Placed {
             .trim_start_matches("ClusterResourcePlacement");
         type_.to_owned()
     };
-    let mut stages = conditions
-        .iter()
-        .filter(|condition| !is_summary(condition) && !is_gate(condition));
+    let mut stages = conditions.iter().filter(|condition| is_stage(condition));
     let Some(first) = stages
         .clone()
         .find(|condition| status(condition) != Status::True)
@@ -346,23 +359,28 @@ fn summarize(name: &str, conditions: &[Condition]) -> Placed {
             )),
         };
     };
-    let stage = stage(first);
+    unfinished(name, &stage(first), first)
+}
+
+/// The state for the first condition that is not True.
+fn unfinished(name: &str, stage: &str, first: &Condition) -> Placed {
     let message = format!(
         "ClusterResourcePlacement {name}: {stage} is {}, {}; see windlass status {name}",
         first.status, first.reason
     );
     let fails = ["Overridden", "WorkSynchronized", "Applied", "DiffReported"];
-    if status(first) == Status::False && (is_timeout(first) || fails.contains(&&*stage)) {
+    if status(first) == Status::False && (is_timeout(first) || fails.contains(&stage)) {
         Placed::Failing(message)
     } else {
         Placed::Progressing(message)
     }
 }
 
-/// Whether a condition is about a gate, a move or replicas. It is no stage of the rollout, and the hub may keep it from
-/// an earlier plan.
-fn is_gate(condition: &Condition) -> bool {
-    GateCondition::parse(&condition.type_).is_some() || gates::is_about_moves(condition)
+/// Whether a condition is a step of the rollout. The hub may keep the others from an earlier plan.
+fn is_stage(condition: &Condition) -> bool {
+    let mut stages = Stage::APPLY.into_iter().chain([Stage::DiffReported]);
+    condition.type_ == placement_scheduled(Scope::Cluster)
+        || stages.any(|stage| condition.type_ == stage.placement_type(Scope::Cluster))
 }
 
 /// The condition of a ClusterResourcePlacement whose type has this ending.

@@ -75,6 +75,12 @@ impl<'a> App<'a> {
                 resourceSelectors: [{{group: '', version: v1, kind: ConfigMap, name: c}}],
                 policy: {{overrideRules: [{{clusterSelector: {{clusterSelectorTerms: []}}, jsonPatchOverrides: [{patch}]}}]}}}}}}"
         ));
+        self.until_override_has(value);
+    }
+
+    /// Waits until the latest snapshot of the override sets this value.
+    pub fn until_override_has(&self, value: &str) {
+        let name = &self.name;
         eventually("the override has a snapshot", || {
             let latest = format!(
                 "resourceoverridesnapshots -n {name} -l kubernetes-fleet.io/is-latest-snapshot=true"
@@ -170,18 +176,30 @@ impl<'a> App<'a> {
         self.status(&format!("conditions[?(@.type==\"{type_}\")].status"))
     }
 
-    /// Waits until both clusters and the placement report that a stage has failed.
-    pub fn until_failed(&self, stage: &str) {
-        let prefix = if self.scope == Scope::Cluster {
-            "Cluster"
-        } else {
-            ""
+    /// The status of one of the placement's conditions from Scheduled to Available.
+    pub fn stage(&self, stage: &str) -> String {
+        let prefix = match self.scope {
+            Scope::Cluster => "Cluster",
+            Scope::Namespaced => "",
         };
+        self.condition(&format!("{prefix}ResourcePlacement{stage}"))
+    }
+
+    /// The status of a condition in each cluster's entry.
+    pub fn of_clusters(&self, stage: &str) -> String {
+        self.status(&format!(
+            "placementStatuses[*].conditions[?(@.type==\"{stage}\")].status"
+        ))
+    }
+
+    /// Waits until both clusters report that a stage has failed, and so does the placement if it has an index.
+    pub fn until_failed(&self, stage: &str) {
         self.until(&format!("{stage} is False"), || {
-            self.status(&format!(
-                "placementStatuses[*].conditions[?(@.type==\"{stage}\")].status"
-            )) == "False False"
-                && self.condition(&format!("{prefix}ResourcePlacement{stage}")) == "False"
+            let expected = match self.status("observedResourceIndex").as_str() {
+                "" => "Unknown",
+                _ => "False",
+            };
+            self.of_clusters(stage) == "False False" && self.stage(stage) == expected
         });
     }
 

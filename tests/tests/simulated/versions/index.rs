@@ -1,10 +1,11 @@
 //! A cluster's index is the version that it runs.
 
+use windlass_api::conditions::Stage;
 use windlass_api::scoped::Scope;
 use windlass_tests::agents::Behaviour;
 
 use super::Fixture;
-use super::app::{App, EXTERNAL, ROLLING, SCOPES};
+use super::app::{App, EXTERNAL, GROUP, ROLLING, SCOPES};
 
 /// A change that fails before the apply, and the stage at which it does.
 type Fault = (fn(&App<'_>), &'static str);
@@ -84,6 +85,46 @@ pub fn cluster_that_never_ran_a_version_has_no_index(Fixture { fleet, .. }: &Fix
                 app.name
             );
         }
+    }
+}
+
+pub fn failure_without_a_common_index_shows_only_in_ready_and_the_entry(fixture: &Fixture) {
+    for (row, scope) in SCOPES.into_iter().enumerate() {
+        let app = placed(fixture, &format!("apart-{row}"), scope, EXTERNAL);
+        let (name, fleet) = (&app.name, &fixture.fleet);
+        fleet.kubectl("hub", "label cluster member-2 stage=prod --overwrite");
+        fleet.apply("hub", &format!(
+            "{{{GROUP}, kind: ResourceOverride, metadata: {{name: o, namespace: {name}}}, spec: {{
+                resourceSelectors: [{{group: '', version: v1, kind: ConfigMap, name: c}}],
+                policy: {{overrideRules: [{{
+                  clusterSelector: {{clusterSelectorTerms: [{{labelSelector: {{matchLabels: {{stage: prod}}}}}}]}},
+                  jsonPatchOverrides: [{{op: replace, path: /nothing/here, value: broken}}]}}]}}}}}}"
+        ));
+        app.until_override_has("broken");
+        app.write("v: '1', k: hub");
+        app.start_rollout();
+        app.until("one cluster is updated, and the other has failed", || {
+            app.indexes() == "1 0"
+                && app.of_clusters("Overridden") == "True False"
+                && app.of_clusters("Available").trim() == "True"
+        });
+        assert_eq!(app.running(), ["1/hub", "0/first"]);
+        assert_eq!(app.status("observedResourceIndex"), "");
+        assert_eq!(app.stage("Scheduled"), "True");
+        for stage in Stage::APPLY {
+            assert_eq!(app.stage(stage.as_str()), "Unknown", "{stage}");
+        }
+        let ready = |field| app.status(&format!("conditions[?(@.type==\"Ready\")].{field}"));
+        assert_eq!(
+            [ready("status"), ready("reason")],
+            ["False", "OverrideFailed"]
+        );
+        let entry =
+            app.status("placementStatuses[1].conditions[?(@.type==\"Overridden\")].message");
+        for message in [ready("message"), entry] {
+            assert!(message.contains("/nothing/here"), "{message}");
+        }
+        assert!(ready("message").contains("Blocked on member-2"));
     }
 }
 
