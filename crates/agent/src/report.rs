@@ -10,7 +10,7 @@ use windlass_api::{Condition, Time};
 use windlass_member::properties::usage::Usage;
 use windlass_member::properties::{COLLECTED, Custom, NODE_COUNT, VERSION, collected, set_value};
 use windlass_plan::cluster::MEMBER_AGENT;
-use windlass_plan::works::agent::{AgentKind, SIGNATURE};
+use windlass_plan::works::agent::{AgentKind, HEALTHY, SIGNATURE, UNHEALTHY};
 use windlass_status::conditions::{NewCondition, find, set};
 
 use crate::connection::Validity;
@@ -73,16 +73,8 @@ pub(crate) fn joined(
     let (reason, message) = ("InternalMemberClusterJoined", signed("has joined"));
     put(list, "Joined", Status::True, reason, &message);
     let (healthy, reason, message) = match version {
-        Ok(_) => (
-            Status::True,
-            "InternalMemberClusterHealthy",
-            "The cluster answers",
-        ),
-        Err(why) => (
-            Status::False,
-            "InternalMemberClusterUnhealthy",
-            why.as_str(),
-        ),
+        Ok(_) => (Status::True, HEALTHY, "The cluster answers"),
+        Err(why) => (Status::False, UNHEALTHY, why.as_str()),
     };
     put(list, "Healthy", healthy, reason, message);
 
@@ -239,7 +231,7 @@ mod tests {
             summary(agents[1].conditions.as_ref()),
             [
                 "Joined True InternalMemberClusterJoined Some(3)",
-                "Healthy True InternalMemberClusterHealthy Some(3)"
+                "Healthy True WindlassAgentHealthy Some(3)"
             ]
         );
         assert_eq!(
@@ -280,7 +272,7 @@ mod tests {
             summary(agents[0].conditions.as_ref()),
             [
                 "Joined False InternalMemberClusterLeft Some(3)",
-                "Healthy False InternalMemberClusterUnhealthy Some(3)"
+                "Healthy False WindlassAgentUnhealthy Some(3)"
             ]
         );
     }

@@ -14,7 +14,7 @@ use windlass_api::raw::stored_size;
 use windlass_api::scoped::Scope;
 use windlass_api::snapshot::ClusterDecision;
 use windlass_api::{Condition, text};
-use windlass_status::omissions::{available_note, omitted_note};
+use windlass_status::omissions::{Omitted, STATUS_TRUNCATED, available_note, omitted_note};
 use windlass_status::transitions::failing_entry;
 use windlass_status::{NewCondition, conditions};
 
@@ -26,7 +26,7 @@ use crate::short;
 use crate::summary::Report;
 use crate::view::{AggregateView, Mode, Scheduling, StatusForm, unfilled_slots};
 
-/// Bytes reserved for the notes about omissions in the Scheduled message, and for field names.
+/// Bytes reserved for the condition and the notes about omissions, and for field names.
 const RESERVE: usize = 512;
 
 /// The result of the roll-up.
@@ -101,6 +101,7 @@ pub fn aggregate_with(
             );
             let mut out = unscheduled(view, kept, Status::Unknown, message, now);
             out.fill_resources(view, view.latest.map(|latest| latest.resources), &[]);
+            out.record_omissions(view, None, now);
             out
         }
         Scheduling::Decided { message, .. } if names_nobody(view.policy) => {
@@ -254,7 +255,8 @@ fn decided(
         .map(|slot| Ranked::new(Class::Unfilled, slot));
     let entries: Vec<Ranked> = entries.chain(slots).collect();
     out.fill_resources(view, resources, &entries);
-    out.fill_entries(view, entries);
+    let available = out.fill_entries(view, entries);
+    out.record_omissions(view, available, now);
     out
 }
 
@@ -419,6 +421,10 @@ impl Aggregate {
         list: Option<&[ResourceIdentifier]>,
         entries: &[Ranked],
     ) {
+        // The previous record of omissions must not take up room.
+        if let Some(all) = &mut self.status.conditions {
+            conditions::remove(all, STATUS_TRUNCATED);
+        }
         let list = list.unwrap_or_default();
         let kept = &list[..budget::prefix(list, budget::for_resources(entries, self.room(view)))];
         self.omitted_resources = list.len() - kept.len();
@@ -456,8 +462,9 @@ impl Aggregate {
         Ranked::new(class, entry)
     }
 
-    /// Adds the entries that fit, and notes in the Scheduled message what was left out.
-    fn fill_entries(&mut self, view: &AggregateView<'_>, entries: Vec<Ranked>) {
+    /// Adds the entries that fit, and notes in the Scheduled message what was left out. Returns how many of the omitted
+    /// clusters are available, unless that is evident.
+    fn fill_entries(&mut self, view: &AggregateView<'_>, entries: Vec<Ranked>) -> Option<usize> {
         let fitted = budget::fit(entries, self.room(view));
         let mut notes = Vec::new();
         if fitted.shortened > 0 {
@@ -466,13 +473,13 @@ impl Aggregate {
                 "{clusters} listed without details, which the bindings have"
             ));
         }
+        let is_evident = self.completed && fitted.omitted_available == fitted.omitted;
+        let available = (fitted.omitted > 0 && view.mode == Mode::Apply && !is_evident)
+            .then_some(fitted.omitted_available);
         if fitted.omitted > 0 {
             notes.push(omitted_note(fitted.omitted, "cluster"));
-            let is_evident = self.completed && fitted.omitted_available == fitted.omitted;
-            if view.mode == Mode::Apply && !is_evident {
-                notes.push(available_note(fitted.omitted_available));
-            }
         }
+        notes.extend(available.map(available_note));
         if self.omitted_resources > 0 {
             notes.push(omitted_note(self.omitted_resources, "resource"));
         }
@@ -483,6 +490,28 @@ impl Aggregate {
         }
         self.omitted_clusters = fitted.omitted;
         self.status.placement_statuses = (!fitted.entries.is_empty()).then_some(fitted.entries);
+        available
+    }
+
+    fn record_omissions(
+        &mut self,
+        view: &AggregateView<'_>,
+        available: Option<usize>,
+        now: Timestamp,
+    ) {
+        let omitted = Omitted {
+            clusters: self.omitted_clusters,
+            available,
+            resources: self.omitted_resources,
+        };
+        let previous = view
+            .previous
+            .and_then(|status| status.conditions.as_deref());
+        if let Some(new) = omitted.condition(view.generation, previous.unwrap_or_default(), now) {
+            let list = self.status.conditions.get_or_insert_default();
+            list.push(new);
+            order(view.scope, list);
+        }
     }
 }
 

@@ -7,7 +7,7 @@ use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::run::RunState;
 use windlass_api::scoped::UpdateRun;
-use windlass_client::{Failure, rollback, runs};
+use windlass_client::{Failure, checks, rollback, runs};
 use windlass_cluster::Writer;
 use windlass_plan::owner::placement_of_run;
 use windlass_views::run::step::{self, Step};
@@ -35,7 +35,9 @@ pub async fn prepare(hub: &Writer, key: &ObjectKey, action: Action) -> Result<Pr
     let state = |step: Step| step.into_state().map(Write::State);
     let (question, write) = match action {
         Action::Approve(request) => {
-            let question = Confirmation::approve(&run, &view::of(&run), &request);
+            // The right to approve doesn't depend on the right to read checks.
+            let checks = checks::list(hub.client(), &run).await.unwrap_or_default();
+            let question = Confirmation::approve(&run, &view::with_checks(&run, &checks), &request);
             let late = || format!("{key} does not wait for approval request {request}");
             (question.ok_or_else(late)?, Write::Approval(request))
         }

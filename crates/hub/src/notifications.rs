@@ -20,7 +20,7 @@ use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_api::{ObjectKey, text};
 use windlass_cluster::{Writer, clock};
 use windlass_gates::Class;
-use windlass_gates::notification::{Body, Notice, of_run, retry};
+use windlass_gates::notification::{Body, Notice, of_checked_run, retry};
 use windlass_plan::move_plan::{Phase, Step};
 use windlass_plan::owner::placement_of_run;
 use windlass_status::transitions::blocked_moves;
@@ -70,7 +70,8 @@ impl Notifier {
         let placement = self.world.placements.get(&placement_of_run(run));
         let class = placement.and_then(|placement| self.class_with_receivers(&placement));
         if let Some((class, new)) = class.zip(new) {
-            for notice in of_run(run, new, clock::now()) {
+            let checks = self.world.classes.checks_of(run);
+            for notice in of_checked_run(run, new, &checks, clock::now()) {
                 self.enqueue(&class, &notice);
             }
         }

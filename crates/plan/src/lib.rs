@@ -8,6 +8,7 @@ pub mod cluster_change;
 pub mod content;
 pub mod demand;
 pub mod identifier;
+mod legacy;
 pub mod lists;
 pub mod loaded;
 pub mod move_plan;

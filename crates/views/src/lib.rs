@@ -2,6 +2,7 @@
 //! the time.
 
 pub mod addon;
+mod legacy;
 pub mod manifest;
 pub mod naming;
 pub mod object;

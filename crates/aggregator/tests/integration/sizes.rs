@@ -150,3 +150,22 @@ fn failing_cluster_keeps_its_details_despite_many_selected_resources() {
     assert!(result.omitted_resources > 0);
     assert_eq!(omitted_resources(&result.status), result.omitted_resources);
 }
+
+#[test]
+fn omissions_are_counted_without_messages_and_in_statuses_of_earlier_releases() {
+    let mut world = World::rolling("1");
+    world.more_resources = 5_000;
+    let result = run(world, 5_000, 12, [AVAILABLE, FAILED]);
+    assert!(result.omitted_clusters > 0 && result.omitted_resources > 0);
+    let (mut wordless, mut earlier) = (result.status.clone(), result.status);
+    for condition in wordless.conditions.iter_mut().flatten() {
+        condition.message.clear();
+    }
+    let conditions = earlier.conditions.as_mut().unwrap();
+    assert_eq!(conditions.pop().unwrap().type_, "StatusTruncated");
+    for status in [wordless, earlier] {
+        assert_eq!(selected_clusters(&status), 5_000);
+        assert_eq!(omitted_available(&status), Some(result.omitted_clusters));
+        assert_eq!(omitted_resources(&status), result.omitted_resources);
+    }
+}

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | RunStarted | the first stage with clusters begins, or waits to begin |
 //! | ApprovalNeeded | a task has created its approval request |
-//! | CheckFailed | a stage fails because of one of its checks |
+//! | CheckFailed | a stage fails, and one of its checks has failed |
 //! | RunStuck | the reason of Progressing becomes UpdateRunStuck |
 //! | RollbackStarted | the condition RolledBack appears |
 //! | RolledBack | RolledBack becomes True |
@@ -14,16 +14,19 @@
 //! Each status implies a list of facts. A fact that the previous status did not imply becomes a notice. So a restart
 //! repeats nothing, and one write can cause several notices, in the order of the table.
 
+use std::sync::Arc;
+
 use jiff::Timestamp;
-use windlass_api::class::{AUTO_RUN, NotificationEvent as Event};
+use windlass_api::class::{AUTO_RUN, CheckPhase, NotificationEvent as Event};
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{StageStatus, UpdateRunStatus};
-use windlass_api::scoped::UpdateRun;
+use windlass_api::scoped::{MetricCheck, UpdateRun};
 use windlass_api::{Condition, ObjectKey, text};
 use windlass_status::conditions::status;
 use windlass_status::runs::{clusters_in, find, is, stages, tasks};
 
 use super::{Data, Notice, bounded, flags, id};
+use crate::legacy;
 
 /// How the summary of what blocks a rollout begins, at the end of a run's message.
 const BLOCKED: &str = "Blocked on ";
@@ -55,8 +58,31 @@ impl<'a> Fact<'a> {
 /// The notices after the hub has replaced the status of `run` with `new`.
 #[must_use]
 pub fn of_run(run: &UpdateRun, new: &UpdateRunStatus, now: Timestamp) -> Vec<Notice> {
-    let known = run.status.as_ref().map(facts).unwrap_or_default();
-    let mut facts = facts(new);
+    notices(run, new, None, now)
+}
+
+/// As [`of_run`], with the metric checks of all runs that have this run's name.
+#[doc(hidden)]
+#[must_use]
+pub fn of_checked_run(
+    run: &UpdateRun,
+    new: &UpdateRunStatus,
+    checks: &[Arc<MetricCheck>],
+    now: Timestamp,
+) -> Vec<Notice> {
+    let is_own = |check: &&MetricCheck| run.metadata.uid.as_ref() == Some(&check.spec.run_uid);
+    let own = Vec::from_iter(checks.iter().map(Arc::as_ref).filter(is_own));
+    notices(run, new, Some(&own), now)
+}
+
+fn notices(
+    run: &UpdateRun,
+    new: &UpdateRunStatus,
+    checks: Option<&[&MetricCheck]>,
+    now: Timestamp,
+) -> Vec<Notice> {
+    let known = run.status.as_ref().map(|old| facts(old, checks));
+    let (known, mut facts) = (known.unwrap_or_default(), facts(new, checks));
     facts.retain(|fact| known.iter().all(|known| known.key() != fact.key()));
     let notice = |fact: &Fact<'_>| Notice {
         event: fact.event,
@@ -67,7 +93,7 @@ pub fn of_run(run: &UpdateRun, new: &UpdateRunStatus, now: Timestamp) -> Vec<Not
     facts.iter().map(notice).collect()
 }
 
-fn facts(run: &UpdateRunStatus) -> Vec<Fact<'_>> {
+fn facts<'a>(run: &'a UpdateRunStatus, checks: Option<&[&'a MetricCheck]>) -> Vec<Fact<'a>> {
     let condition = |type_| find(&run.conditions, type_);
     let with = |type_, wanted| condition(type_).filter(|it| status(it) == wanted);
     let is_stuck = |it: &&Condition| it.reason == RunReason::UpdateRunStuck.as_str();
@@ -84,7 +110,7 @@ fn facts(run: &UpdateRunStatus) -> Vec<Fact<'_>> {
     if condition(RunCondition::Succeeded).is_none() && run.rollback_status.is_none() {
         facts.extend(stages(run).flat_map(open_approvals));
     }
-    facts.extend(stages(run).filter_map(failed_check));
+    facts.extend(stages(run).filter_map(|stage| failed_check(stage, checks)));
     for (event, condition) in [
         (Event::RunStuck, stuck),
         (Event::RollbackStarted, condition(RunCondition::RolledBack)),
@@ -136,11 +162,24 @@ fn open_approvals(stage: &StageStatus) -> impl Iterator<Item = Fact<'_>> {
     })
 }
 
-/// A later stage that was waiting fails with the same message, so the message must name this stage.
-fn failed_check(stage: &StageStatus) -> Option<Fact<'_>> {
-    let ended = find(&stage.conditions, RunCondition::Succeeded)?;
-    let (check, rest) = ended.message.strip_prefix("check ")?.split_once(' ')?;
-    let why = rest.strip_prefix(&format!("of stage {} failed: ", stage.stage_name))?;
+/// The check that has failed a stage. `checks` are those of the run; none if the caller doesn't know them.
+fn failed_check<'a>(
+    stage: &'a StageStatus,
+    checks: Option<&[&'a MetricCheck]>,
+) -> Option<Fact<'a>> {
+    find(&stage.conditions, RunCondition::Succeeded).filter(|it| status(it) == Status::False)?;
+    let failure = |check: &&'a MetricCheck| {
+        let failed = check
+            .status
+            .as_ref()
+            .filter(|it| it.phase == CheckPhase::Failed)?;
+        let is_own = check.spec.stage_name == stage.stage_name;
+        is_own.then_some((&*check.spec.check_name, &*failed.message))
+    };
+    let (check, why) = match checks {
+        Some(checks) => checks.iter().filter_map(failure).min(),
+        None => legacy::failed_check(stage),
+    }?;
     Some(Fact {
         stage: Some(&stage.stage_name),
         name: Some(check),

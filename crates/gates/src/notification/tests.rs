@@ -163,6 +163,28 @@ fn each_change_of_a_run_causes_its_events_once() {
 }
 
 #[test]
+fn only_a_failed_metric_check_of_the_run_and_stage_causes_check_failed() {
+    let run = json!({"metadata": {"name": "web-3", "uid": "a"}, "status": status("moving"),
+                     "spec": {"placementName": "web", "stagedRolloutStrategyName": "careful"}});
+    let run: UpdateRun = serde_json::from_value(run).unwrap();
+    for (uid, stage, phase, then, expected) in [
+        ("a", "canary", "Failed", "east-fails", Some("latency: slow")),
+        ("a", "canary", "Failed", "waiting", None),
+        ("a", "canary", "Passed", "check-fails", None),
+        ("a", "prod", "Failed", "east-fails", None),
+        ("earlier", "canary", "Failed", "east-fails", None),
+    ] {
+        let check = json!({"spec": {"runName": "web-3", "runUID": uid, "stageName": stage, "checkName": "latency"},
+                           "status": {"phase": phase, "message": "slow"}});
+        let checks = [Arc::new(serde_json::from_value(check).unwrap())];
+        let new = serde_json::from_value(status(&format!("moving {then}"))).unwrap();
+        let found = of_checked_run(&run, &new, &checks, NOW.parse().unwrap()).pop();
+        let found = found.map(|it| [it.data.check.unwrap(), it.data.message.unwrap()].join(": "));
+        assert_eq!(found.as_deref(), expected, "{uid} {stage} {phase} {then}");
+    }
+}
+
+#[test]
 fn the_id_is_the_same_only_for_the_same_transition() {
     let ids = || {
         let of_run = |uid, version, then| {

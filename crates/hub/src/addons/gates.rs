@@ -15,6 +15,7 @@ use windlass_api::division::REPLICAS_DIVIDED;
 use windlass_api::moves::MoveCondition;
 use windlass_api::placement::RolloutStrategyType;
 use windlass_api::scoped::Placement;
+use windlass_plan::placement::readiness::failed_index;
 use windlass_status::conditions::{find, status};
 use windlass_status::defaults::rollout_type;
 
@@ -89,10 +90,8 @@ pub(super) fn blocker(placement: &Placement, index: u64) -> Option<Placed> {
     };
     let reason = GateReason::parse(&readiness.reason)?;
     // A snapshot is written before the status. The failure of an earlier render must not stall this one.
-    let auto_run = find(conditions, GateCondition::AutoRun.as_str());
-    let about = auto_run.and_then(|it| it.message.strip_prefix("Index ")?.split(' ').next());
-    if reason == GateReason::VersionNotRolledOut && about.is_some_and(|it| it != index.to_string())
-    {
+    let is_earlier = failed_index(conditions).is_some_and(|failed| failed != index);
+    if reason == GateReason::VersionNotRolledOut && is_earlier {
         return None;
     }
     let name = placement.name_any();
@@ -328,6 +327,19 @@ mod tests {
         let conditions: Vec<Value> = types.split(' ').map(condition).collect();
         placement.status = serde_json::from_value(json!({"conditions": conditions})).unwrap();
         placement
+    }
+
+    #[test]
+    fn only_the_failure_of_its_own_render_stalls_an_addon() {
+        let mut placement = with_false(
+            "Ready Stalled AutoRun VersionNotRolledOut",
+            "VersionNotRolledOut",
+            "m",
+        );
+        let conditions = placement.status.as_mut().unwrap().conditions.as_mut();
+        conditions.unwrap()[3].reason = "Index:2".to_owned();
+        assert!(matches!(blocker(&placement, 2), Some(Placed::Refused(_))));
+        assert_eq!(blocker(&placement, 3), None);
     }
 
     #[test]

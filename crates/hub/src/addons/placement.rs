@@ -11,7 +11,7 @@ use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::addon::placed::InlinePlacement;
 use windlass_api::addon::{Addon, RenderedEnvelope};
 use windlass_api::cause::Cause;
-use windlass_api::class::{GateCondition, GateReason};
+use windlass_api::class::GateReason;
 use windlass_api::conditions::{Stage, Status, placement_scheduled};
 use windlass_api::placement::{PlacementStatus, RolloutStrategyType};
 use windlass_api::scoped::{Placement, Scope};
@@ -511,6 +511,37 @@ mod tests {
             condition.reason = "InvalidResourceSelectors".to_owned();
         }
         assert!(matches!(reported(&refused, None), Placed::Failed(_)));
+    }
+
+    #[test]
+    fn conditions_beside_the_rollout_do_not_hold_a_render() {
+        let with = |other| {
+            placement(
+                "3",
+                &[("Scheduled", "True", 2), ("Available", "True", 2), other],
+            )
+        };
+        for other in [("DataRetained", "True", 2), ("DeletionHeld", "True", 1)] {
+            let placed = reported(&with(other), Some((3, true)));
+            assert!(matches!(placed, Placed::Available(_)), "{other:?}");
+        }
+    }
+
+    #[test]
+    fn render_fails_with_a_cluster_although_the_placement_has_no_index() {
+        let mut apart = placement(
+            "",
+            &[("Scheduled", "True", 2), ("RolloutStarted", "Unknown", 2)],
+        );
+        apart.spec.strategy = serde_json::from_value(json!({"type": "External"})).unwrap();
+        let failed = json!({"type": "Overridden", "status": "False", "reason": "OverriddenFailed", "message": "",
+            "lastTransitionTime": "2026-01-01T00:00:00Z"});
+        let status = apart.status.as_mut().unwrap();
+        status.observed_resource_index = None;
+        status.placement_statuses =
+            serde_json::from_value(json!([{"clusterName": "a", "conditions": [failed]}])).unwrap();
+        let placed = reported(&apart, Some((3, true)));
+        assert!(matches!(placed, Placed::Failing(why) if why.contains("Overridden is False")));
     }
 
     #[test]

@@ -1,17 +1,19 @@
 //! The metric and the event about what blocks rollouts. Both come from the summary in a placement's status.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 use prometheus::{IntGaugeVec, Registry};
+use windlass_aggregator::reachable::mark_of;
 use windlass_aggregator::summary::Summary;
 use windlass_api::ObjectKey;
-use windlass_api::cause::Cause;
+use windlass_api::cause::{Cause, WORKLOAD_FAILING};
 use windlass_api::placement::PlacementStatus;
 use windlass_api::scoped::Placement;
+use windlass_status::conditions::find;
 use windlass_status::digest::Digest;
-use windlass_status::transitions::Transition;
+use windlass_status::transitions::{Transition, failing_entry};
 
 use super::collector::{gauges, set};
 
@@ -57,7 +59,7 @@ impl Blocked {
         };
         let before = self.replace(&ObjectKey::of(old), Some(now));
         // After a restart, don't repeat the event that the previous process sent.
-        if before.is_none() && (old.status.as_ref() == Some(new) || is_in_status(old, summary)) {
+        if before.is_none() && (old.status.as_ref() == Some(new) || is_in_status(old, new)) {
             return None;
         }
         let announced = before.unwrap_or_default().announced;
@@ -102,11 +104,25 @@ impl Blocked {
     }
 }
 
-/// Whether the stored status already says what blocks the rollout.
-fn is_in_status(placement: &Placement, summary: &Summary) -> bool {
-    let status = placement.status.iter();
-    let mut conditions = status.flat_map(|status| status.conditions.iter().flatten());
-    summary
-        .blocked()
-        .is_some_and(|blocked| conditions.any(|condition| condition.message.contains(&blocked)))
+/// Whether the stored status already has every problem of the new one.
+fn is_in_status(old: &Placement, new: &PlacementStatus) -> bool {
+    let known = old.status.as_ref().map(problems).unwrap_or_default();
+    let now = problems(new);
+    !now.is_empty() && now.is_subset(&known)
+}
+
+/// The cluster, the type and the reason of each condition that reports a problem.
+fn problems(status: &PlacementStatus) -> HashSet<[&str; 3]> {
+    let mut all = HashSet::new();
+    for entry in status.placement_statuses.iter().flatten() {
+        let cluster = entry.cluster_name.as_deref().unwrap_or_default();
+        let workload = find(
+            entry.conditions.as_deref().unwrap_or_default(),
+            WORKLOAD_FAILING,
+        );
+        let failed = failing_entry(entry).map(|(_, condition)| condition);
+        let found = [failed, workload, mark_of(entry)].into_iter().flatten();
+        all.extend(found.map(|it| [cluster, &it.type_, &it.reason]));
+    }
+    all
 }

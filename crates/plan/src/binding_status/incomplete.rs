@@ -1,35 +1,24 @@
 //! Whether a binding's status lists all differences that ReportDiff has found.
 
-use windlass_api::Condition;
 use windlass_api::binding::BindingStatus;
 use windlass_render::differences::ObjectDiff;
 use windlass_status::conditions::is_true;
 
 use super::report::Report;
+use crate::legacy;
 use crate::omission::{DIFF_INCOMPLETE, Omission, diff_reported, mark};
 use crate::works::meta::WorkMeta;
 
 /// Condition of a Work whose agent has dropped details from its status.
 const STATUS_TRIMMED: &str = "StatusTrimmed";
-/// Earlier hubs mentioned an omission only in the message of DiffReported. Never change these words.
-const LEGACY_OMISSIONS: [&str; 3] = [
-    "omitted from the lists to limit the size of the status",
-    "the lists of objects are omitted because",
-    "the result is an estimate for",
-];
 
 /// Whether nothing differs on the cluster, except what the status lists.
 #[must_use]
 pub fn lists_all_differences(status: &BindingStatus) -> bool {
     let conditions = status.conditions.as_deref().unwrap_or_default();
-    let has_legacy_omission = |reported: &Condition| {
-        LEGACY_OMISSIONS
-            .iter()
-            .any(|words| reported.message.contains(words))
-    };
     // A leftover exists on the cluster but not on the hub, yet no list of differences contains it.
     let has_leftovers = status.leftover_placements.iter().flatten().next().is_some();
-    diff_reported(status).is_some_and(|reported| !has_legacy_omission(reported))
+    diff_reported(status).is_some_and(|reported| !legacy::omits_differences(reported))
         && !is_true(conditions, DIFF_INCOMPLETE)
         && !has_leftovers
 }

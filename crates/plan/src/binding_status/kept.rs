@@ -12,20 +12,20 @@ use windlass_status::ready::Readiness;
 
 use super::refused::UNCHANGED;
 use super::report::Report;
+use crate::legacy;
 
 /// Condition of a binding whose cluster keeps a version that the hub does not know. `status.keptVersion` has what
 /// the cluster records about that version.
 pub const VERSION_KEPT: &str = "VersionKept";
 
-/// Earlier hubs stored the record only in the condition's message, after these words. Never change them.
-const LEGACY_PREFIX: &str = "The cluster keeps what it records as ";
-
 /// What the cluster of a binding records about the unknown version that it keeps; none if it keeps none.
 #[must_use]
 pub fn kept_record(binding: &Binding) -> Option<&str> {
     let (status, kept) = (binding.status.as_ref()?, condition(binding)?);
-    let legacy = || kept.message.strip_prefix(LEGACY_PREFIX);
-    status.kept_version.as_deref().or_else(legacy)
+    status
+        .kept_version
+        .as_deref()
+        .or_else(|| legacy::kept_record(kept))
 }
 
 fn condition(binding: &Binding) -> Option<&Condition> {

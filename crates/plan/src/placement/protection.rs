@@ -95,13 +95,15 @@ pub fn holds(placement: &Placement, cluster: &MemberCluster) -> bool {
 #[doc(hidden)]
 pub fn hold_edit(picture: &mut Picture, message: String) -> SelectError {
     picture.kept = Some(message.clone());
+    picture.idle = vec![message.clone()];
     SelectError::User(message)
 }
 
-/// The message from [`hold_edit`]. Only such an edit is both why objects are kept and why nothing is decided.
+/// The message from [`hold_edit`]. Selectors that can't be used find nothing out, so only such an edit is both a
+/// user's error and a list of idle selectors.
 pub(super) fn held_edit(picture: &Picture) -> Option<&str> {
-    match (&picture.unselected, &picture.kept) {
-        (Some(SelectError::User(why)), Some(kept)) if why == kept => Some(kept),
+    match &picture.unselected {
+        Some(SelectError::User(why)) if !picture.idle.is_empty() => Some(why),
         _ => None,
     }
 }

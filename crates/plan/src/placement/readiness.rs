@@ -25,7 +25,7 @@ use windlass_aggregator::readiness::{Readiness, State, clear};
 use windlass_aggregator::summary::{PROGRESSING, READY_WHERE_REACHABLE};
 use windlass_api::Condition;
 use windlass_api::cause::Cause;
-use windlass_api::class::GateReason;
+use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::conditions::{RunCondition, RunReason, Status, placement_scheduled};
 use windlass_api::placement::PlacementStatus;
 use windlass_api::run::StageStatus;
@@ -41,6 +41,7 @@ use super::protection::held_edit;
 use super::runs::RunsPlan;
 use super::summary;
 use super::writes::PlacementPlan;
+use crate::legacy;
 use crate::snapshots::LatestSnapshot;
 
 /// The reason if the API server refuses to store the selected resources.
@@ -200,6 +201,40 @@ fn is_waiting(stage: &StageStatus) -> bool {
     progressing.is_some_and(|it| it.reason == RunReason::StageUpdatingWaiting.as_str())
 }
 
+/// Records which index the condition AutoRun reports as not rolled out. A plan that keeps that condition keeps this one.
+fn report_failed_index(
+    picture: &Picture,
+    latest: &LatestSnapshot,
+    gates: &Report,
+    status: &mut PlacementStatus,
+) {
+    let failed = GateReason::VersionNotRolledOut.as_str();
+    let list = status.conditions.get_or_insert_default();
+    if find(list, GateCondition::AutoRun.as_str()).is_none_or(|it| it.reason != failed) {
+        conditions::remove(list, failed);
+    } else if gates.auto_run.is_some() {
+        let new = conditions::NewCondition {
+            type_: failed,
+            status: Status::True,
+            reason: &format!("Index:{}", latest.index),
+            message: format!("The condition AutoRun is about index {}", latest.index),
+            observed_generation: picture.placement.metadata.generation,
+        };
+        conditions::set(list, new, picture.now);
+        windlass_aggregator::order(Scope::of(&*picture.placement), list);
+    }
+}
+
+/// The index that the condition AutoRun reports as not rolled out. The hub may have a newer snapshot by now.
+#[doc(hidden)]
+#[must_use]
+pub fn failed_index(list: &[Condition]) -> Option<u64> {
+    match find(list, GateReason::VersionNotRolledOut.as_str()) {
+        Some(found) => conditions::number(found, "Index"),
+        None => legacy::failed_index(find(list, GateCondition::AutoRun.as_str())?),
+    }
+}
+
 /// Adds the conditions of the gates to a status, and the readiness unless the status must look like KubeFleet's.
 pub(super) fn report(
     picture: &Picture,
@@ -208,6 +243,7 @@ pub(super) fn report(
     status: &mut PlacementStatus,
 ) {
     gates.write_to(picture, status);
+    report_failed_index(picture, &plan.latest, gates, status);
     gates.division.write_to(picture, status);
     super::health_rules::report(picture, status);
     match picture.status_form {

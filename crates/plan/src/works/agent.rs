@@ -27,10 +27,16 @@ use windlass_api::names::AGENTS_NAMESPACE;
 use windlass_status::conditions::find;
 
 use crate::cluster::{MEMBER_AGENT, is_push};
+use crate::legacy;
+pub use crate::legacy::SIGNATURE;
 
-/// The start of the message in the Windlass agent's condition `Joined`. Every agent overwrites that message, whereas a
-/// condition of our own would outlive a change to another agent.
-pub const SIGNATURE: &str = "Windlass agent";
+/// The reasons of the Windlass agent's condition `Healthy`. Every agent overwrites that reason, whereas a condition of
+/// our own would outlive a change to another agent.
+#[doc(hidden)]
+pub const HEALTHY: &str = "WindlassAgentHealthy";
+/// See [`HEALTHY`].
+#[doc(hidden)]
+pub const UNHEALTHY: &str = "WindlassAgentUnhealthy";
 
 /// The program that applies a cluster's Works.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,8 +54,11 @@ impl AgentKind {
     #[must_use]
     pub fn of(agents: Option<&[AgentStatus]>) -> Option<Self> {
         let agent = agents?.iter().find(|agent| agent.type_ == MEMBER_AGENT)?;
-        let joined = find(agent.conditions.as_deref()?, "Joined")?;
-        Some(match joined.message.starts_with(SIGNATURE) {
+        let conditions = agent.conditions.as_deref()?;
+        let joined = find(conditions, "Joined")?;
+        let is_ours = find(conditions, "Healthy")
+            .is_some_and(|healthy| [HEALTHY, UNHEALTHY].contains(&&*healthy.reason));
+        Some(match is_ours || legacy::is_signed(joined) {
             true => Self::Windlass,
             false => Self::KubeFleet,
         })

@@ -44,6 +44,9 @@ pub struct Check {
     /// Whether the run still depends on the checks of this stage.
     #[serde(skip)]
     pub(super) applies: bool,
+    /// Whether the last measurements have had an error or no data.
+    #[serde(skip)]
+    pub(super) is_inconclusive: bool,
 }
 
 impl Check {
@@ -81,6 +84,7 @@ impl Check {
             next_measurement_time: status.next_measurement_time.filter(|_| active),
             measurements: status.measurements,
             applies,
+            is_inconclusive: status.inconclusive_since.is_some(),
         }
     }
 
@@ -135,13 +139,4 @@ pub fn number(value: f64) -> String {
         1e-4..1000.0 => rounded.to_string(),
         _ => format!("{rounded:e}"),
     }
-}
-
-/// Whether the message of a run or a stage is about a check. The hub names one as `check NAME of stage STAGE`.
-pub(super) fn is_named_in(message: &str) -> bool {
-    let mut rests = message.split("check ").skip(1);
-    rests.any(|rest| {
-        let after_name = rest.split_once(' ');
-        after_name.is_some_and(|(_, rest)| rest.starts_with("of stage "))
-    })
 }

@@ -121,36 +121,27 @@ fn checks_of_an_earlier_run_with_the_same_name_are_ignored() {
 
 #[test]
 fn only_a_run_that_is_stuck_on_a_check_suggests_to_skip_it() {
-    for (reason, message, expected) in [
-        ("UpdateRunStuck", STUCK, true),
-        ("UpdateRunWaiting", STUCK, false),
-        (
-            "UpdateRunStuck",
-            "Stage canary waits for check errors of stage canary and for check b of stage canary (x)",
-            false,
-        ),
-        (
-            "UpdateRunStuck",
-            "Stage canary waits because PlacementClass c does not exist",
-            false,
-        ),
-        (
-            "UpdateRunWaiting",
-            "Stage prod waits for dependency db to be ready on cluster b",
-            false,
-        ),
+    for (reason, is_inconclusive, expected) in [
+        ("UpdateRunStuck", true, true),
+        ("UpdateRunWaiting", true, false),
+        ("UpdateRunStuck", false, false),
     ] {
-        let text = show(&with_checks(
-            &at(0, &waits(reason, message)),
-            [&errors("canary", "Measuring")],
-        ));
+        let mut check = errors("canary", "Measuring");
+        let status = check.status.as_mut().unwrap();
+        status.inconclusive_since = status
+            .next_measurement_time
+            .clone()
+            .filter(|_| is_inconclusive);
+        let view = with_checks(&at(0, &waits(reason, "It waits")), [&check]);
+        assert!(view.waits_for_check());
+        let text = show(&view);
         assert_eq!(
             text.contains("windlass run skip web-3 errors canary -n shop\n"),
             expected,
             "{text}"
         );
         assert!(
-            text.contains(message) && !text.contains("approve"),
+            text.contains("It waits") && !text.contains("approve"),
             "{text}"
         );
     }

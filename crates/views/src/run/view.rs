@@ -12,8 +12,9 @@ use windlass_api::{Condition, ObjectKey, Time};
 use windlass_rollout::run::measured_stages;
 use windlass_status::{conditions, duration};
 
-use super::check::{self, Check};
+use super::check::Check;
 use super::state::{AutoRun, ClusterState, Phase, StageState, TaskState};
+use crate::legacy;
 use crate::placement::progress::why_unfinished;
 
 type List = Option<Vec<Condition>>;
@@ -126,8 +127,11 @@ pub struct Stage {
 impl Stage {
     /// Why the stage has failed, if a check is the cause. Its clusters don't show that, because they are updated.
     pub fn failed_check(&self) -> Option<&str> {
-        let is_cause = self.state == StageState::Failed && check::is_named_in(&self.message);
-        is_cause.then_some(&self.message)
+        let is_cause = match self.checks.as_slice() {
+            [] => legacy::names_check(&self.message),
+            all => all.iter().any(|check| check.state == CheckState::Failed),
+        };
+        (self.state == StageState::Failed && is_cause).then_some(&self.message)
     }
 }
 
@@ -187,16 +191,20 @@ impl View {
         stages.flat_map(|stage| stage.checks.iter().map(|check| (&*stage.name, check)))
     }
 
-    /// Whether the run waits for a metric check, according to its own status.
+    /// Whether the run waits for a metric check.
     pub fn waits_for_check(&self) -> bool {
-        matches!(self.state, Phase::Waiting | Phase::Stuck) && check::is_named_in(&self.message)
+        let is_measuring = match self.checks().next() {
+            None => legacy::names_check(&self.message),
+            Some(_) => self
+                .checks()
+                .any(|(_, check)| check.state == CheckState::Measuring),
+        };
+        matches!(self.state, Phase::Waiting | Phase::Stuck) && is_measuring
     }
 
-    /// Whether a skip of this check would help the run. Only the run's message tells what it is stuck on: a check that
-    /// can't be measured has its reason there, in parentheses.
-    pub fn is_stuck_on(&self, stage: &str, check: &Check) -> bool {
-        let named = format!("check {} of stage {stage} (", check.name);
-        self.state == Phase::Stuck && check.active && self.message.contains(&named)
+    /// Whether a skip of this check would help the run: it is stuck, and the check can't be measured.
+    pub fn is_stuck_on(&self, _stage: &str, check: &Check) -> bool {
+        self.state == Phase::Stuck && check.active && check.is_inconclusive
     }
 
     /// Gives each updating cluster the message from the placement's status, which says what it waits for.

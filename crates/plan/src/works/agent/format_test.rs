@@ -225,7 +225,24 @@ fn answer_counts_only_for_its_question() {
 }
 
 #[test]
-fn message_of_joined_shows_which_agent_reports() {
+fn reason_of_healthy_shows_which_agent_reports() {
+    for (reason, expected) in [
+        ("WindlassAgentHealthy", AgentKind::Windlass),
+        ("WindlassAgentUnhealthy", AgentKind::Windlass),
+        ("InternalMemberClusterHealthy", AgentKind::KubeFleet),
+    ] {
+        let conditions = ["Joined", "Healthy"].map(|type_| {
+            json!({"type": type_, "status": "True", "reason": reason, "message": "",
+                   "lastTransitionTime": "2026-01-01T00:00:00Z"})
+        });
+        let agent = json!({"type": "MemberAgent", "conditions": conditions});
+        let agent: AgentStatus = serde_json::from_value(agent).unwrap();
+        assert_eq!(AgentKind::of(Some(&[agent])), Some(expected), "{reason}");
+    }
+}
+
+#[test]
+fn agent_of_an_earlier_release_is_recognized_by_the_message_of_joined() {
     for (type_, message, expected) in [
         (
             "MemberAgent",
