@@ -117,7 +117,8 @@ impl Decisions {
         &self,
         placement: &Placement,
         queue: &Queue<ObjectKey>,
-        (asked, deadline): (Tick, Instant),
+        asked: Tick,
+        deadline: Instant,
         is_there: impl Fn() -> bool,
     ) -> Option<Arc<Decision>> {
         let (key, metadata) = (ObjectKey::of(placement), &placement.metadata);

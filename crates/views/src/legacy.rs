@@ -1,5 +1,5 @@
-//! Reads from messages what callers of earlier releases don't pass as objects. A user who may not read MetricChecks
-//! also gets this reading.
+//! Recognizes a check in the messages of a run whose MetricChecks are not at hand: a caller of an earlier release has
+//! not passed them, the user may not read them, or the placement no longer names their class.
 
 /// Whether the message of a run or a stage is about a check. The hub names one as `check NAME of stage STAGE`.
 pub fn names_check(message: &str) -> bool {

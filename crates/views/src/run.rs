@@ -11,6 +11,7 @@ use windlass_api::class::class_of;
 use windlass_api::scoped::{Placement, UpdateRun};
 
 use self::state::Phase;
+use crate::legacy;
 
 /// Whether a run has started and not ended, even if it is stopped. A run that starts later supersedes it.
 pub fn is_under_way(run: &UpdateRun) -> bool {
@@ -32,7 +33,7 @@ pub fn may_have_checks(run: &UpdateRun, placement: Option<&Placement>) -> bool {
     let of_run = run.status.iter().flat_map(|status| &status.conditions);
     placement.and_then(class_of).is_some()
         || state::AutoRun::of(run).is_some()
-        || of_run.flatten().any(|it| check::is_named_in(&it.message))
+        || of_run.flatten().any(|it| legacy::names_check(&it.message))
 }
 
 #[cfg(test)]

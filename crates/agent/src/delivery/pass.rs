@@ -242,7 +242,7 @@ impl Engine {
             .await?;
         match &loaded.order.task {
             Task::Deliver(version) => {
-                self.deliver(name, (loaded, version), &demand, reports_back)
+                self.deliver(name, loaded, version, &demand, reports_back)
                     .await
             }
             Task::Remove {
@@ -250,7 +250,7 @@ impl Engine {
                 placement_uid,
                 ..
             } => {
-                self.remove(name, (*mode, placement_uid.as_deref()), &*demand)
+                self.remove(name, *mode, placement_uid.as_deref(), &*demand)
                     .await
             }
             _ => Ok(unsupported("the agent does not know the hub's order")),
@@ -260,7 +260,8 @@ impl Engine {
     async fn deliver(
         &self,
         name: &str,
-        (loaded, version): (&Loaded, &Version),
+        loaded: &Loaded,
+        version: &Version,
         demand: &Arc<dyn Demand>,
         reports_back: bool,
     ) -> Result<Attempt, ApiError> {
@@ -317,7 +318,8 @@ impl Engine {
     async fn remove(
         &self,
         name: &str,
-        (mode, uid): (RemovalMode, Option<&str>),
+        mode: RemovalMode,
+        uid: Option<&str>,
         demand: &dyn Demand,
     ) -> Result<Attempt, ApiError> {
         {

@@ -11,7 +11,7 @@ use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::addon::placed::InlinePlacement;
 use windlass_api::addon::{Addon, RenderedEnvelope};
 use windlass_api::cause::Cause;
-use windlass_api::class::GateReason;
+use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::conditions::{Stage, Status, placement_scheduled};
 use windlass_api::placement::{PlacementStatus, RolloutStrategyType};
 use windlass_api::scoped::{Placement, Scope};
@@ -216,7 +216,8 @@ pub(super) fn state(world: &World, addon: &Addon, render: &str) -> Placed {
     let placed = match (reported(&placement, latest), latest) {
         (waits @ Placed::Progressing(_), Some((index, true))) => {
             let blocker = gates::blocker(&placement, index);
-            blocker.or_else(|| in_run(&placement)).unwrap_or(waits)
+            let why = blocker.or_else(|| in_run(&placement));
+            why.or_else(|| refused_apart(&placement)).unwrap_or(waits)
         }
         (Placed::Available(message), Some((index, true))) => {
             gates::unless_unverified(&placement, index, message)
@@ -232,7 +233,7 @@ fn in_run(placement: &Placement) -> Option<Placed> {
     let reason = GateReason::RunInProgress.as_str();
     let run = conditions
         .iter()
-        .find(|it| is_gate(it) && it.reason == reason)?;
+        .find(|it| GateCondition::parse(&it.type_).is_some() && it.reason == reason)?;
     blocked(placement).or_else(|| {
         let readiness = Readiness::reported(placement);
         let message = readiness.as_ref().map_or(&run.message, |it| &it.message);
@@ -286,23 +287,18 @@ fn reported(placement: &Placement, latest: Option<(u64, bool)>) -> Placed {
         condition.observed_generation != placement.metadata.generation
             && (is_stage(condition) || is_summary(condition))
     };
-    let refusal = refusal(placement);
-    let is_behind = observed != Some(index.to_string().as_str()) && refusal.is_none();
+    // With the External strategy, the observed index lags if the render fails before it reaches the clusters.
+    let is_refused = observed.is_some() && refusal(placement).is_some();
+    let is_behind = observed != Some(index.to_string().as_str()) && !is_refused;
     if is_behind || conditions.iter().any(is_old) {
         return Placed::Progressing(format!(
             "ClusterResourcePlacement {name} has not reported on this render yet."
         ));
     }
-    // Without a common index, only Ready and the entries name a failure, and KubeFleet's form has no Ready.
-    let refusal =
-        refusal.filter(|_| observed.is_none() && Readiness::reported(placement).is_none());
-    blocked(placement)
-        .or_else(|| refusal.map(|it| unfinished(&name, &it.type_, it)))
-        .unwrap_or_else(|| summarize(&name, conditions))
+    blocked(placement).unwrap_or_else(|| summarize(&name, conditions))
 }
 
-/// Under External, the condition of a cluster whose version has failed before it was sent. The placement's index then
-/// lags.
+/// Under External, the condition of a cluster whose version has failed before it was sent.
 fn refusal(placement: &Placement) -> Option<&Condition> {
     let is_external =
         rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External;
@@ -313,6 +309,17 @@ fn refusal(placement: &Placement) -> Option<&Condition> {
         .find_map(|(stage, condition)| {
             matches!(stage, Stage::Overridden | Stage::WorkSynchronized).then_some(condition)
         })
+}
+
+/// Such a failure while the clusters have no common index. Only Ready and the entries name it, and KubeFleet's form has
+/// no Ready.
+fn refused_apart(placement: &Placement) -> Option<Placed> {
+    let is_current = |it: &&Condition| it.observed_generation == placement.metadata.generation;
+    let failed = refusal(placement).filter(is_current)?;
+    match Readiness::reported(placement) {
+        Some(_) => blocked(placement),
+        None => Some(unfinished(&placement.name_any(), &failed.type_, failed)),
+    }
 }
 
 /// The placement's own summary, if it names a cause or an unreachable cluster.
@@ -535,12 +542,13 @@ mod tests {
         );
         apart.spec.strategy = serde_json::from_value(json!({"type": "External"})).unwrap();
         let failed = json!({"type": "Overridden", "status": "False", "reason": "OverriddenFailed", "message": "",
+            "observedGeneration": 2,
             "lastTransitionTime": "2026-01-01T00:00:00Z"});
         let status = apart.status.as_mut().unwrap();
         status.observed_resource_index = None;
         status.placement_statuses =
             serde_json::from_value(json!([{"clusterName": "a", "conditions": [failed]}])).unwrap();
-        let placed = reported(&apart, Some((3, true)));
+        let placed = refused_apart(&apart).unwrap();
         assert!(matches!(placed, Placed::Failing(why) if why.contains("Overridden is False")));
     }
 

@@ -190,8 +190,7 @@ impl AddonActor {
         {
             return Ok(Ok(()));
         }
-        self.renew(live, known, chosen, render_input, (&helm, digest))
-            .await
+        self.renew(live, known, chosen, render_input, &helm).await
     }
 
     /// Whether the hub now knows the scope of a kind whose scope the last render had to assume.
@@ -243,8 +242,9 @@ impl AddonActor {
         known: &mut AddonStatus,
         chosen: &Chosen,
         render_input: RenderInput,
-        (helm, digest): (&str, Digest),
+        helm: &str,
     ) -> Result<Result<(), Outcome>, ApiError> {
+        let digest = render_input.request.digest(helm);
         let made = match self
             .make(live, chosen, render_input.archive, helm, digest)
             .await?

@@ -16,7 +16,6 @@ use windlass_member::remove::{Progress, RemovalStep};
 use windlass_member::{Outcome, Removal};
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::report::{RemovalWait, Report, ignored};
-use windlass_plan::content::Content;
 use windlass_plan::placement::protection::level;
 use windlass_plan::removal;
 use windlass_plan::works::agent::order::{Order, Part, Task, Version, limits};
@@ -27,34 +26,20 @@ use windlass_plan::works::meta::WorkMeta;
 use windlass_plan::works::plan::{DesiredWorks, Item, Plan};
 use windlass_plan::works::read::{Seen, read};
 use windlass_render::deletion::{Protection, Want};
-use windlass_render::manifest::Manifest;
 use windlass_render::parent::{Parent, Rival};
-use windlass_render::revision::{Kept, Known, Unknown};
+use windlass_render::revision::{Kept, Unknown};
 use windlass_status::conditions::{find, status};
-use windlass_status::digest::Digest;
 
 use super::demand::Occasion;
-use super::health_rules::Chosen;
 use super::pull::works_for;
 use super::remove::until_reachable;
-use super::{Delivery, parent};
+use super::{Delivery, Sending, parent};
 use crate::pull::deliver::only_compares;
 use crate::pull::orders::Orders;
 use crate::worker::Next;
 
 /// When the hub checks an answer again that may change without an event.
 const LATER: Duration = Duration::from_secs(60);
-
-/// A version for one cluster.
-pub(super) struct Sending<'a> {
-    pub binding: &'a Arc<Binding>,
-    pub placement: &'a Placement,
-    pub content: &'a Arc<Content>,
-    pub manifests: &'a [Arc<Manifest>],
-    pub digest: Digest,
-    pub rules: &'a Chosen<'a>,
-    pub known: Known,
-}
 
 /// The state of an order.
 enum Heard {
@@ -70,13 +55,14 @@ impl Delivery {
     /// Writes the Works and the order of a binding if necessary, and copies the agent's report to the binding.
     pub(super) async fn deliver_to_agent(
         self: &Arc<Self>,
-        sending: Sending<'_>,
+        sending: &Sending<'_>,
     ) -> Result<Next, ApiError> {
-        let (binding, content, digest) = (sending.binding, sending.content, sending.digest);
+        let (binding, content, digest) = (sending.binding, &sending.content, sending.digest);
         let cluster = &binding.spec.target_cluster;
-        let (groups, places) = layout(sending.manifests);
+        let (groups, places) = layout(&sending.manifests);
         let mut desired = works_for(binding, Some(sending.placement), Some(content), groups);
-        desired.accepted.clone_from(&sending.known.accepted);
+        let known = self.known(sending);
+        desired.accepted.clone_from(&known.accepted);
         desired.report_back = self.report_back_strategy(&content.placement);
         if self.world.pull.agent(cluster).is_none()
             || !self.keep_name(binding, &mut desired).await?
@@ -94,8 +80,8 @@ impl Delivery {
                 .keep_version(binding, content, digest, &Kept { why, record })
                 .await;
         }
-        let version = Version::new(digest, sending.manifests, places, sending.known.clone());
-        let order = self.order_for(&sending, version, &desired, &plan);
+        let version = Version::new(digest, &sending.manifests, places, known);
+        let order = self.order_for(sending, version, &desired, &plan);
         match self.orders().write(&desired, &plan, &order.text()).await {
             Ok(true) => self.pull.expect_report(&ObjectKey::of(&**binding)),
             Ok(false) => {}
@@ -105,7 +91,7 @@ impl Delivery {
         let demand = self.demand(Arc::clone(binding), Occasion::Version(Arc::clone(content)));
         match self.hear(binding, head.as_deref(), &*demand).await? {
             Heard::Waits(left) => Ok(Next::After(left)),
-            Heard::Late => self.await_report(&sending, &desired, &plan).await,
+            Heard::Late => self.await_report(sending, &desired, &plan).await,
             Heard::Report(report, again) => {
                 // Surplus Works stay until this report, because they name the AppliedWorks that the agent takes over.
                 if matches!(report.state, State::Delivered(_)) {
@@ -113,7 +99,7 @@ impl Delivery {
                     surplus.retain(|work| plan.items.iter().all(|it| it.name != work.name_any()));
                     self.orders().delete(&surplus).await?;
                 }
-                let next = self.report_state(&sending, *report).await?;
+                let next = self.report_state(sending, *report).await?;
                 Ok(earlier(next, again))
             }
         }
@@ -168,7 +154,7 @@ impl Delivery {
         sending: &Sending<'_>,
         report: AgentReport,
     ) -> Result<Next, ApiError> {
-        let (content, digest) = (sending.content, sending.digest);
+        let (content, digest) = (&sending.content, sending.digest);
         let binding = &*self
             .record_data(sending.binding, report.data.as_ref())
             .await?;
@@ -186,10 +172,10 @@ impl Delivery {
             }
             State::Unreachable(why) => outcome.error = Some(ApiError::transient(why)),
             State::Unsupported(why) => outcome.unsupported = Some(why),
-            State::Delivered(results) => match results.manifests(sending.manifests) {
+            State::Delivered(results) => match results.manifests(&sending.manifests) {
                 Some(manifests) => {
                     outcome.manifests = manifests;
-                    outcome.differences = results.differences(sending.manifests);
+                    outcome.differences = results.differences(&sending.manifests);
                     diagnoses = results.diagnoses();
                     (outcome.leftovers, outcome.stuck) = (results.leftovers, results.stuck);
                 }
@@ -197,15 +183,7 @@ impl Delivery {
             },
             _ => outcome.unsupported = unfit(),
         }
-        sending.rules.hold(binding, digest, &mut outcome.manifests);
-        self.report(
-            binding,
-            content,
-            (digest, sending.rules),
-            &outcome,
-            &diagnoses,
-        )
-        .await
+        self.report(binding, sending, outcome, &diagnoses).await
     }
 
     /// Reports that the agent has not answered yet.
@@ -221,7 +199,7 @@ impl Delivery {
             is_current: false,
         });
         let reading = read(&seen.collect::<Vec<_>>(), only_compares(desired));
-        let about = About::Given(sending.digest, sending.content);
+        let about = About::Given(sending.digest, &sending.content);
         let fill = |report: &mut Report<'_>| {
             report.reading(reading, &[]);
             report.keep_rules();

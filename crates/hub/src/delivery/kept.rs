@@ -11,37 +11,31 @@ use windlass_cluster::ApiError;
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::kept::{explain, kept_record, reason_of, reported};
 use windlass_plan::binding_status::report::desired_digest;
-use windlass_plan::cluster::is_push;
 use windlass_plan::content::Content;
-use windlass_plan::overrides::permission::Effect;
 use windlass_plan::removal::Unproven;
 use windlass_render::revision::{Kept, Known, Revision, Unknown};
 use windlass_status::defaults::rollout_type;
 use windlass_status::digest::Digest;
 use windlass_status::kubefleet::ResourceHashes;
 
-use super::Delivery;
+use super::{Delivery, Sending};
+use crate::members::DeliveryKind;
 use crate::worker::Next;
 
 impl Delivery {
     /// The hub's records of a placement, for deciding whether the hub knows the version that a cluster runs.
-    pub(super) fn known(
-        &self,
-        binding: &Binding,
-        placement: &Placement,
-        content: &Content,
-        (digest, effect): (Digest, Effect),
-    ) -> Known {
+    pub(super) fn known(&self, sending: &Sending<'_>) -> Known {
+        let (binding, placement, content) = (sending.binding, sending.placement, &sending.content);
         let observed = binding.status.as_ref();
         let observed = observed.and_then(|status| status.observed_digest.as_deref());
         // If the status already reports this digest, the version is known. Otherwise, the cluster may have recorded the
         // same content under the hash of KubeFleet or of an earlier release.
-        let equal = if observed.is_some_and(|observed| digest.is(observed)) {
+        let equal = if observed.is_some_and(|observed| sending.digest.is(observed)) {
             Vec::new()
         } else {
             let ResourceHashes { kubefleet, earlier } = content.hashes;
             [kubefleet, earlier]
-                .map(|hash| desired_digest(binding, &hash.to_string(), effect))
+                .map(|hash| desired_digest(binding, &hash.to_string(), sending.effect))
                 .to_vec()
         };
         let groups = self.world.groups_of(&content.placement);
@@ -125,21 +119,18 @@ impl Delivery {
     ) -> Result<Next, ApiError> {
         let cluster = &binding.spec.target_cluster;
         let known = self.world.cluster(cluster);
-        let has_agent = known.is_some_and(|known| !is_push(&known));
-        let has_our_agent = has_agent && self.members.has_windlass_agent(cluster);
-        let orphans = if has_our_agent {
-            format!(
-                "to list the remaining objects, or to delete them and their data: windlass orphans --cluster \
-                 {cluster} --member-context CONTEXT"
-            )
-        } else if has_agent {
-            format!(
+        let kind = known.map(|known| self.members.delivery_kind(&known));
+        let list =
+            "to list the remaining objects, or to delete them and their data: windlass orphans";
+        let orphans = match kind {
+            None | Some(DeliveryKind::Push) => list.to_owned(),
+            Some(DeliveryKind::WindlassAgent) => {
+                format!("{list} --cluster {cluster} --member-context CONTEXT")
+            }
+            Some(DeliveryKind::KubeFleetAgent) => format!(
                 "to delete the remaining objects and their data, delete the Works of {placement} in namespace {}",
                 member_namespace(cluster)
-            )
-        } else {
-            "to list the remaining objects, or to delete them and their data: windlass orphans"
-                .to_owned()
+            ),
         };
         let (reason, note) = match why {
             Unproven::Selected => (
@@ -164,7 +155,7 @@ impl Delivery {
                 ),
             ),
         };
-        if has_our_agent && why != Unproven::Selected {
+        if kind == Some(DeliveryKind::WindlassAgent) && why != Unproven::Selected {
             self.withdraw_order(cluster, placement).await?;
         }
         let next = self.let_go(binding).await?;

@@ -13,6 +13,7 @@ use windlass_plan::works::plan::{Act, DesiredWorks, Item};
 use windlass_render::parent::Parent;
 
 use super::Delivery;
+use crate::members::DeliveryKind;
 use crate::members::migrate::Mode;
 use crate::members::pull::leave::is_purged;
 
@@ -118,19 +119,27 @@ impl Delivery {
     }
 
     /// Whether the hub (push) or the agent (pull) removes a binding's objects during a migration. `None` means wait.
-    pub(super) fn remover(&self, binding: &Binding, is_push: bool) -> Option<Mode> {
+    pub(super) fn remover(&self, binding: &Binding, kind: DeliveryKind) -> Option<DeliveryKind> {
         let cluster = &binding.spec.target_cluster;
         let placement = super::parent(binding);
         let known = self.world.cluster(cluster);
         let leaving = known.filter(|known| known.metadata.deletion_timestamp.is_some());
-        remover(&State {
-            now: if is_push { Mode::Push } else { Mode::Pull },
+        let mode = remover(&State {
+            now: if kind == DeliveryKind::Push {
+                Mode::Push
+            } else {
+                Mode::Pull
+            },
             to: self.changes_to(binding),
             purge: leaving.map(|leaving| is_purged(&leaving)),
             is_leaving: self.members.is_leave_requested(cluster),
             is_gone: self.members.agent_is_gone(cluster),
             has_works: !self.world.pull.works_of(cluster, &placement).is_empty(),
             has_credentials: self.members.has_credentials(cluster),
+        })?;
+        Some(match mode {
+            Mode::Push => DeliveryKind::Push,
+            Mode::Pull => kind,
         })
     }
 }

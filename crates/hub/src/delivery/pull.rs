@@ -26,26 +26,25 @@ use windlass_render::revision::{Kept, Unknown};
 use windlass_status::digest::Digest;
 
 use super::demand::Occasion;
-use super::health_rules::Chosen;
 use super::retain::{Verdicts, is_retention, report_deletions};
-use super::{Delivery, parent};
+use super::{Delivery, Sending, parent};
 use crate::mirror;
 use crate::pull::deliver::{Delivered, Removing};
-use crate::pull::withheld::with_placed;
 use crate::worker::Next;
 
 impl Delivery {
     /// Writes the Works of a binding if necessary, and copies their agent's report to the binding.
     pub(super) async fn deliver_pull(
         self: &Arc<Self>,
-        (binding, placement): (&Arc<Binding>, &Placement),
-        content: &Arc<Content>,
-        manifests: &[Arc<Manifest>],
-        (digest, rules): (Digest, &Chosen<'_>),
+        sending: &Sending<'_>,
     ) -> Result<Next, ApiError> {
+        let (binding, placement, content) = (sending.binding, sending.placement, &sending.content);
+        let (manifests, digest) = (&sending.manifests, sending.digest);
         let cluster = &binding.spec.target_cluster;
-        let hub = (&self.world.pull, &self.writer);
-        let sent = with_placed(hub, (cluster, &content.placement), manifests).await?;
+        let sent = self
+            .pull
+            .with_placed(cluster, &content.placement, manifests)
+            .await?;
         let mut desired = works_for(binding, Some(placement), Some(content), groups(&sent));
         desired.accepted = self.accepted(binding, placement, content);
         desired.report_back = self.report_back_strategy(&content.placement);
@@ -92,7 +91,7 @@ impl Delivery {
                     report.reading(reading, &refused(manifests));
                     report.check_against_works(differing.iter().map(|work| &**work));
                     report.leftovers(&verdicts.leftovers);
-                    rules.report_pull(report, manifests);
+                    sending.rules.report_pull(report, manifests);
                     report.reported_back(mirror::copy_result(copied.as_ref()));
                 };
                 let late = match is_complete {
@@ -146,9 +145,9 @@ impl Delivery {
         let placement = parent(binding);
         let key = ObjectKey::of(binding);
         let uid = live.and_then(ResourceExt::uid);
-        let of = (&placement, uid.as_deref());
+        let ending = || self.pull.ending(cluster, &placement, uid.as_deref(), what);
         self.pull.forget(&key);
-        let works = self.pull.ending(cluster, of, what);
+        let works = ending();
         if what == Removing::WorkOnly {
             self.pull.abandon_all(&works).await?;
         // While the cluster is away, somebody may still create a placement that wants the objects.
@@ -157,11 +156,7 @@ impl Delivery {
             let occasion = Occasion::Removal(cause);
             let demand = self.demand(Arc::new(binding.clone()), occasion);
             let verdicts = self
-                .end_works(
-                    (cluster, cause),
-                    &self.pull.carried(&works).await?,
-                    &*demand,
-                )
+                .end_works(cluster, cause, &self.pull.carried(&works).await?, &*demand)
                 .await?;
             if !verdicts.holds.is_empty() {
                 return self.report_holds(binding, &works, &verdicts).await;
@@ -170,7 +165,7 @@ impl Delivery {
                 self.wake_sharers(cluster, &placement);
             }
         }
-        let left = self.pull.ending(cluster, of, what);
+        let left = ending();
         if left.is_empty() {
             return self.let_go(binding).await;
         }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use kube::ResourceExt;
+use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
 use windlass_api::{ObjectKey, labels};
@@ -13,14 +14,13 @@ use windlass_member::{Member, Removal};
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::kept::has_other_placement;
 use windlass_plan::binding_status::report::RemovalWait;
-use windlass_plan::cluster::is_push;
 use windlass_plan::placement::protection::{holds, is_protected};
 use windlass_plan::removal;
 use windlass_plan::removal::{Fate, Unproven};
 
 use super::demand::Occasion;
 use super::{Delivery, parent};
-use crate::members::migrate::Mode;
+use crate::members::DeliveryKind;
 use crate::worker::Next;
 
 /// The finalizers of bindings: the hub's, and one of KubeFleet's scheduler.
@@ -54,8 +54,11 @@ impl Delivery {
             return self.let_go(binding).await;
         };
         let leaves = known.metadata.deletion_timestamp.is_some();
-        let takes_orders = !is_push(&known) && self.takes_orders(cluster, leaves);
-        if leaves && (is_push(&known) || takes_orders) && !self.members.is_asked_to_leave(cluster) {
+        let kind = self.delivery_of_removal(&known);
+        if leaves
+            && kind != DeliveryKind::KubeFleetAgent
+            && !self.members.is_asked_to_leave(cluster)
+        {
             // The cluster's actor checks whether a user requested the deletion, and then wakes this binding.
             return Ok(Next::Event);
         }
@@ -95,12 +98,14 @@ impl Delivery {
             // No event reports that the dependent stays after all.
             return Ok(Next::Backoff(None));
         }
-        match self.remover(binding, is_push(&known)) {
-            Some(Mode::Pull) if takes_orders => {
+        match self.remover(binding, kind) {
+            Some(DeliveryKind::WindlassAgent) => {
                 Box::pin(self.remove_by_agent(binding, live.as_deref(), mode)).await
             }
-            Some(Mode::Pull) => self.remove_pull(binding, live.as_deref(), mode).await,
-            Some(Mode::Push) => self.remove_push(binding, live.as_deref(), mode).await,
+            Some(DeliveryKind::KubeFleetAgent) => {
+                self.remove_pull(binding, live.as_deref(), mode).await
+            }
+            Some(DeliveryKind::Push) => self.remove_push(binding, live.as_deref(), mode).await,
             None => {
                 let message = format!("waiting for cluster {cluster} to change its delivery mode");
                 self.removing(binding, RemovalWait::Blocked(message)).await
@@ -108,12 +113,22 @@ impl Delivery {
         }
     }
 
-    /// Whether a cluster has the Windlass agent, and the hub has not asked it to leave. A leaving cluster's namespace
-    /// is not recreated, so without it no order reaches the agent.
-    fn takes_orders(&self, cluster: &str, leaves: bool) -> bool {
-        self.members.has_windlass_agent(cluster)
-            && !self.members.is_leave_requested(cluster)
-            && !(leaves && self.members.agent_is_gone(cluster))
+    /// How objects leave a cluster. The Windlass agent takes no orders once the hub has asked it to leave, and a leaving
+    /// cluster's namespace is not recreated. Then only its Works are left to remove.
+    fn delivery_of_removal(&self, cluster: &MemberCluster) -> DeliveryKind {
+        let (name, leaves) = (
+            cluster.name_any(),
+            cluster.metadata.deletion_timestamp.is_some(),
+        );
+        match self.members.delivery_kind(cluster) {
+            DeliveryKind::WindlassAgent
+                if self.members.is_leave_requested(&name)
+                    || leaves && self.members.agent_is_gone(&name) =>
+            {
+                DeliveryKind::KubeFleetAgent
+            }
+            kind => kind,
+        }
     }
 
     async fn remove_push(
@@ -130,7 +145,7 @@ impl Delivery {
         let occasion = Occasion::Removal(removal::cause(mode, live, binding));
         let demand = self.demand(Arc::new(binding.clone()), occasion);
         let step = self
-            .remove_from(&member, (binding, &*demand), live, mode)
+            .remove_from(&member, binding, &*demand, live, mode)
             .await?;
         let data = demand.take_data();
         let binding = &*self.record_data(binding, data.as_ref()).await?;
@@ -178,7 +193,8 @@ impl Delivery {
     async fn remove_from(
         self: &Arc<Self>,
         member: &Arc<Member>,
-        (binding, demand): (&Binding, &dyn Demand),
+        binding: &Binding,
+        demand: &dyn Demand,
         live: Option<&Placement>,
         mode: RemovalMode,
     ) -> Result<RemovalStep, ApiError> {

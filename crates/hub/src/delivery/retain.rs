@@ -54,7 +54,8 @@ impl Delivery {
     /// Decides whether each dropped manifest may be deleted. `desired` are those that the placement still places.
     async fn verdicts(
         &self,
-        (cluster, demand): (&str, &dyn Demand),
+        cluster: &str,
+        demand: &dyn Demand,
         dropped: &[Arc<Manifest>],
         desired: &[Arc<Manifest>],
         rollout: Rollout,
@@ -239,7 +240,7 @@ impl Delivery {
                 .flat_map(|group| group.manifests.clone())
                 .collect();
             verdicts = self
-                .verdicts((cluster, demand), &dropped, &placed, rollout)
+                .verdicts(cluster, demand, &dropped, &placed, rollout)
                 .await;
             desired = retain::with(&desired, &plan, &carried, &verdicts.staying);
         }
@@ -253,7 +254,8 @@ impl Delivery {
     /// Deletes the Works of a leaving placement, with those objects that may be deleted. Returns the verdicts.
     pub(super) async fn end_works(
         &self,
-        (cluster, cause): (&str, Cause),
+        cluster: &str,
+        cause: Cause,
         carried: &[Carried],
         demand: &dyn Demand,
     ) -> Result<Verdicts, ApiError> {
@@ -263,7 +265,7 @@ impl Delivery {
             .cloned()
             .collect();
         let verdicts = self
-            .verdicts((cluster, demand), &all, &[], Rollout::Available)
+            .verdicts(cluster, demand, &all, &[], Rollout::Available)
             .await;
         // Delete the objects even while their Namespace must wait. Otherwise two placements could deadlock.
         let waits_for_others =
@@ -281,9 +283,7 @@ impl Delivery {
                 kept: &verdicts.kept,
                 held: verdicts.holds.iter().map(|(id, _)| id).collect(),
             };
-            ending
-                .step((self.pull.caches(), &self.writer), carried)
-                .await?;
+            ending.step(&self.pull, carried).await?;
             report_deletions(demand, &verdicts.permits);
         }
         Ok(verdicts)

@@ -7,13 +7,13 @@ use windlass_api::conditions::{Stage, Status};
 use windlass_api::labels;
 use windlass_api::scoped::Binding;
 use windlass_plan::binding_status::running::correct;
-use windlass_plan::cluster::is_push;
 use windlass_plan::works::meta::WorkMeta;
 use windlass_render::revision::Revision;
 use windlass_status::conditions::{find, is_true, status};
 use windlass_status::defaults::EffectiveApply;
 
 use super::{Delivery, parent};
+use crate::members::DeliveryKind;
 
 impl Delivery {
     /// Sets the version that the cluster still runs in a status, if the desired version was not sent.
@@ -38,19 +38,28 @@ impl Delivery {
             let is_known = hashes.get(&revision.index)?.starts_with(&revision.hash);
             (is_known && revision.placement_uid == uid).then_some(revision.index)
         };
-        if is_push(&*self.world.cluster(cluster)?) {
-            let member = self.members.get(cluster)?;
-            return known_index(
-                member.applied_revision(&self.parent_of(cluster, placement), &uid)?,
-            );
+        let works = || self.world.pull.works_of(cluster, &placement);
+        match self.members.delivery_kind(&*self.world.cluster(cluster)?) {
+            DeliveryKind::Push => {
+                let parent = self.parent_of(cluster, placement.clone());
+                known_index(self.members.get(cluster)?.applied_revision(&parent, &uid)?)
+            }
+            DeliveryKind::WindlassAgent => known_index(
+                works()
+                    .iter()
+                    .find_map(|work| work.report()?.ok()?.running)?,
+            ),
+            DeliveryKind::KubeFleetAgent => {
+                let indexes: Option<Vec<u64>> = works()
+                    .iter()
+                    .map(|work| applied_index(work, &uid))
+                    .collect();
+                indexes?
+                    .into_iter()
+                    .max()
+                    .filter(|index| hashes.contains_key(index))
+            }
         }
-        let works = self.world.pull.works_of(cluster, &placement);
-        if self.members.has_windlass_agent(cluster) {
-            return known_index(works.iter().find_map(|work| work.report()?.ok()?.running)?);
-        }
-        let indexes = works.iter().map(|work| applied_index(work, &uid));
-        let newest = indexes.collect::<Option<Vec<u64>>>()?.into_iter().max();
-        newest.filter(|index| hashes.contains_key(index))
     }
 }
 

@@ -192,7 +192,14 @@ fn with_claim(
             "This hub manages the cluster".to_owned(),
         ),
     };
-    with(cluster, next, (CLAIMED, status, reason, message), now)
+    let condition = NewCondition {
+        type_: CLAIMED,
+        status,
+        reason,
+        message,
+        observed_generation: cluster.metadata.generation,
+    };
+    with(cluster, next, condition, now)
 }
 
 fn with_kept(
@@ -219,25 +226,25 @@ fn with_kept(
             (Status::False, "ObjectsNotKept", message)
         }
     };
-    with(cluster, next, (RELEASED, status, reason, message), now)
+    let condition = NewCondition {
+        type_: RELEASED,
+        status,
+        reason,
+        message,
+        observed_generation: cluster.metadata.generation,
+    };
+    with(cluster, next, condition, now)
 }
 
 /// The status with a condition set, or `None` if that changes nothing.
 fn with(
     cluster: &MemberCluster,
     next: Option<MemberClusterStatus>,
-    (type_, status, reason, message): (&str, Status, &str, String),
+    condition: NewCondition<'_>,
     now: Timestamp,
 ) -> Option<MemberClusterStatus> {
     let is_new = next.is_some();
     let mut next = next.or_else(|| cluster.status.clone()).unwrap_or_default();
-    let condition = NewCondition {
-        type_,
-        status,
-        reason,
-        message,
-        observed_generation: cluster.metadata.generation,
-    };
     let changes = set(next.conditions.get_or_insert_default(), condition, now);
     (changes || is_new).then_some(next)
 }

@@ -42,9 +42,9 @@ use windlass_plan::works::names as works;
 use windlass_status::conditions::{NewCondition, find, is_true, remove, set};
 use windlass_status::defaults::EffectiveApply;
 
-use super::Members;
 use super::leave::{After, Revoked, rights_stay};
 use super::pull::leave::reported_joined;
+use super::{DeliveryKind, Members};
 use crate::caches::BY_CLUSTER;
 use crate::worker::Next;
 
@@ -134,7 +134,8 @@ impl Members {
             None
         };
         let left = self.not_yet(name, |binding| {
-            binding.metadata.deletion_timestamp.is_some() || self.is_reported(name, binding)
+            binding.metadata.deletion_timestamp.is_some()
+                || self.is_reported(self.delivery_kind(&cluster), binding)
         });
         let joined = self
             .world
@@ -288,11 +289,12 @@ impl Members {
         }
     }
 
-    fn is_reported(&self, cluster: &str, binding: &Binding) -> bool {
+    fn is_reported(&self, kind: DeliveryKind, binding: &Binding) -> bool {
+        let cluster = &binding.spec.target_cluster;
         let works = placement_of(binding)
             .map(|placement| self.world.pull.works_of(cluster, &placement))
             .unwrap_or_default();
-        if self.has_windlass_agent(cluster) {
+        if kind == DeliveryKind::WindlassAgent {
             // It reports on the whole placement in the one Work that has the order.
             return works
                 .iter()

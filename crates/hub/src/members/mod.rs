@@ -7,6 +7,7 @@
 pub mod claims;
 mod connect;
 mod contact;
+mod delivery_kind;
 pub mod facts;
 mod failover;
 pub mod former;
@@ -43,6 +44,7 @@ use windlass_member::{Member, credentials};
 use windlass_plan::cluster::is_push;
 use windlass_status::digest::Digest;
 
+pub(crate) use self::delivery_kind::DeliveryKind;
 use self::former::Former;
 use self::migrate::Mode;
 use self::profiles::Profiles;

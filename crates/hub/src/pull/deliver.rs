@@ -33,8 +33,8 @@ const SLOWER: u32 = 3;
 /// Delivers bindings to agents through Works. Clones share their state.
 #[derive(Clone)]
 pub struct Pull {
-    caches: PullCaches,
-    writer: Writer,
+    pub(super) caches: PullCaches,
+    pub(super) writer: Writer,
     /// When the Works of a binding were last written, until there is a report.
     written: Arc<DashMap<ObjectKey, Instant>>,
     /// The moving average of the agents' response times, in milliseconds.
@@ -286,7 +286,7 @@ impl Pull {
         what: Removing,
     ) -> Result<BTreeSet<String>, ApiError> {
         self.written.remove(key);
-        let works = self.ending(cluster, (placement, uid), what);
+        let works = self.ending(cluster, placement, uid, what);
         for work in works {
             match what {
                 Removing::Content if work.metadata.deletion_timestamp.is_none() => {
@@ -296,7 +296,7 @@ impl Pull {
                 Removing::WorkOnly => abandon(&self.writer, &self.caches, &work).await?,
             }
         }
-        let left = self.ending(cluster, (placement, uid), what);
+        let left = self.ending(cluster, placement, uid, what);
         Ok(left.iter().map(|work| work.name_any()).collect())
     }
 
@@ -305,7 +305,8 @@ impl Pull {
     pub(crate) fn ending(
         &self,
         cluster: &str,
-        (placement, uid): (&ObjectKey, Option<&str>),
+        placement: &ObjectKey,
+        uid: Option<&str>,
         what: Removing,
     ) -> Vec<Arc<WorkMeta>> {
         let stays = |work: &WorkMeta| {

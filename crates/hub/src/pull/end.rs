@@ -22,8 +22,8 @@ use windlass_render::deletion::{Cause, Permit};
 use windlass_render::manifest::{Manifest, ManifestId};
 
 use super::abandon::abandon;
+use super::deliver::Pull;
 use super::left::Left;
-use crate::caches::works::PullCaches;
 
 /// The verdicts about all objects of some Works. Only those with a permit are deleted.
 pub(crate) struct Ending<'a> {
@@ -40,14 +40,9 @@ pub(crate) struct Ending<'a> {
 
 impl Ending<'_> {
     /// Takes the next step in ending the Works: shrinks, empties or deletes them.
-    pub async fn step(
-        &self,
-        (caches, writer): (&PullCaches, &Writer),
-        carried: &[Carried],
-    ) -> Result<(), ApiError> {
-        self.left(carried)
-            .record((caches, writer), self.cluster)
-            .await?;
+    pub async fn step(&self, pull: &Pull, carried: &[Carried]) -> Result<(), ApiError> {
+        let (caches, writer) = (&pull.caches, &pull.writer);
+        self.left(carried).record(pull, self.cluster).await?;
         let recorded = Left::on(caches, self.cluster);
         let may_return = matches!(self.cause, Cause::Deselected | Cause::Evicted);
         let permitted: HashSet<&ManifestId> = self.permits.iter().map(Permit::id).collect();

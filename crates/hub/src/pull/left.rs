@@ -8,8 +8,9 @@ use k8s_openapi::api::core::v1::Namespace;
 use kube::ResourceExt;
 use kube::core::PartialObjectMetaExt;
 use windlass_api::{ObjectKey, labels, names};
-use windlass_cluster::{ApiError, Writer};
+use windlass_cluster::ApiError;
 
+use super::deliver::Pull;
 use crate::caches::works::PullCaches;
 
 /// The names of the Works, and the Namespaces, in which objects were left on a cluster.
@@ -49,11 +50,8 @@ impl Left {
     }
 
     /// Adds these entries to the record of a cluster.
-    pub async fn record(
-        &self,
-        (caches, writer): (&PullCaches, &Writer),
-        cluster: &str,
-    ) -> Result<(), ApiError> {
+    pub async fn record(&self, pull: &Pull, cluster: &str) -> Result<(), ApiError> {
+        let (caches, writer) = (&pull.caches, &pull.writer);
         if self.0.is_subset(&Self::on(caches, cluster).0) {
             return Ok(());
         }

@@ -10,6 +10,6 @@ pub mod deliver;
 pub(crate) mod end;
 pub(crate) mod left;
 pub(crate) mod orders;
-pub(crate) mod withheld;
+mod withheld;
 
 pub use crate::caches::works::PullCaches;

@@ -56,7 +56,7 @@ pub fn of(picture: &Picture, latest: &LatestSnapshot, status: &PlacementStatus) 
     let strategy = Some(picture.strategy());
     let held = behind(&picture.bindings, latest, &picture.overrides, strategy);
     let (runs, gates) = (RunsPlan::default(), Report::default());
-    decide(picture, latest, &held, (&runs, &gates), status)
+    decide(picture, latest, &held, &runs, &gates, status)
 }
 
 /// The readiness of a plan's status. The picture includes the plan's writes.
@@ -70,7 +70,8 @@ pub(super) fn of_plan(
         picture,
         &plan.latest,
         &plan.bindings.held,
-        (&plan.runs, gates),
+        &plan.runs,
+        gates,
         status,
     )
 }
@@ -79,7 +80,8 @@ fn decide(
     picture: &Picture,
     latest: &LatestSnapshot,
     held: &BTreeSet<String>,
-    (runs, gates): (&RunsPlan, &Report),
+    runs: &RunsPlan,
+    gates: &Report,
     status: &PlacementStatus,
 ) -> Readiness {
     let reported = Readiness::of(&picture.placement, status);

@@ -268,7 +268,7 @@ pub fn roll_up(picture: &Picture, outcome: &Outcome<'_>) -> Aggregate {
     let mut digests = Digests::default();
     let facts = |binding: &Arc<Binding>| {
         let desired = digests.of(binding, &picture.groups, outcome.latest, &picture.overrides);
-        (desired, index_of((picture, outcome), binding, desired))
+        (desired, index_of(picture, outcome, binding, desired))
     };
     let facts: Vec<_> = picture.bindings.iter().map(facts).collect();
     let views = picture
@@ -302,7 +302,7 @@ pub fn roll_up(picture: &Picture, outcome: &Outcome<'_>) -> Aggregate {
         scope: Scope::of(&*picture.placement),
         generation: picture.placement.metadata.generation.unwrap_or_default(),
         strategy: rollout_type(spec.strategy.as_ref()),
-        mode: mode((picture, outcome)),
+        mode: mode(picture, outcome),
         policy: spec.policy.as_ref(),
         previous: picture.placement.status.as_ref(),
         scheduling: outcome.scheduling,
@@ -324,7 +324,7 @@ pub fn roll_up(picture: &Picture, outcome: &Outcome<'_>) -> Aggregate {
 
 /// The mode (apply or report differences) that the status reports. An undecided new generation does not change it,
 /// because the bindings have not changed.
-fn mode((picture, outcome): (&Picture, &Outcome<'_>)) -> Mode {
+fn mode(picture: &Picture, outcome: &Outcome<'_>) -> Mode {
     let wanted = picture.placement.spec.strategy.as_ref();
     let wanted = wanted.and_then(|strategy| strategy.apply_strategy.as_ref());
     let generation = picture.placement.metadata.generation;
@@ -340,7 +340,8 @@ fn mode((picture, outcome): (&Picture, &Outcome<'_>)) -> Mode {
 
 /// The index that a cluster's entry shows: the one that it runs, or in KubeFleet's form the one that it should run.
 fn index_of(
-    (picture, outcome): (&Picture, &Outcome<'_>),
+    picture: &Picture,
+    outcome: &Outcome<'_>,
     binding: &Binding,
     desired: Option<Digest>,
 ) -> Option<String> {

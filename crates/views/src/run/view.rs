@@ -13,7 +13,7 @@ use windlass_rollout::run::measured_stages;
 use windlass_status::{conditions, duration};
 
 use super::check::Check;
-use super::state::{AutoRun, ClusterState, Phase, StageState, TaskState};
+use super::state::{AutoRun, CheckState, ClusterState, Phase, StageState, TaskState};
 use crate::legacy;
 use crate::placement::progress::why_unfinished;
 

@@ -40,7 +40,7 @@ impl FleetDemand {
         all: &mut [Assessment],
     ) -> Result<(), ApiError> {
         let world = &self.delivery.world;
-        let moment = (world.decisions.tick(), clock::monotonic() + PATIENCE);
+        let (asked, deadline) = (world.decisions.tick(), clock::monotonic() + PATIENCE);
         let has_charts = world
             .placements
             .get(&self.placement)
@@ -59,10 +59,10 @@ impl FleetDemand {
             let queue = &world.queues.placements;
             match world
                 .decisions
-                .current(&placement, queue, moment, is_there)
+                .current(&placement, queue, asked, deadline, is_there)
                 .await
             {
-                Some(decision) => self.add_stakes((&placement, &decision), ids, all).await?,
+                Some(decision) => self.add_stakes(&placement, &decision, ids, all).await?,
                 None if is_there() => add_to_all(all, &Want::Undecided(key)),
                 None => {}
             }
@@ -94,7 +94,8 @@ impl FleetDemand {
 
     async fn add_stakes(
         &self,
-        (placement, decision): (&Placement, &Decision),
+        placement: &Placement,
+        decision: &Decision,
         ids: &[ManifestId],
         all: &mut [Assessment],
     ) -> Result<(), ApiError> {

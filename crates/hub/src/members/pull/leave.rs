@@ -20,8 +20,8 @@ use windlass_api::{ObjectKey, finalizers, labels, names};
 use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self, Instant};
 
-use super::super::Members;
 use super::super::leave::{placements, waited};
+use super::super::{DeliveryKind, Members};
 use super::{objects, status};
 use crate::caches::BY_CLUSTER;
 use crate::pull::abandon::abandon;
@@ -123,7 +123,7 @@ impl Members {
         let name = cluster.name_any();
         // An agent that was asked to leave for another reason no longer removes anything.
         let has_work = has_bindings && !self.is_leave_requested(&name);
-        let is_windlass = self.has_windlass_agent(&name);
+        let is_windlass = self.delivery_kind(cluster) == DeliveryKind::WindlassAgent;
         // If only the CustomResourceDefinition was deleted, the AppliedWorks must stay for the next MemberCluster.
         let has_work = has_work && (!is_windlass || self.find_out_who_asked(cluster).await?);
         let message = if has_work && is_purged(cluster) {

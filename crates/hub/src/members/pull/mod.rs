@@ -20,13 +20,12 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use windlass_api::member::MemberCluster;
 use windlass_api::pull::{InternalMemberCluster, MembershipState};
-use windlass_api::{ObjectKey, labels, names};
+use windlass_api::{ObjectKey, labels};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Cache};
-use windlass_plan::works::agent::AgentKind;
 
 use self::status::Facts;
-use super::Members;
+use super::{DeliveryKind, Members};
 use crate::heartbeat::{KnownSince, Verdict};
 use crate::observe::{Skipped, skipped};
 use crate::worker::Next;
@@ -45,8 +44,8 @@ pub(super) struct Agent {
     known_since: KnownSince,
     /// Whether the agent has been silent for too long.
     silent: bool,
-    /// Whether it was the Windlass agent at the last check.
-    is_windlass: bool,
+    /// The cluster's delivery at the last check.
+    kind: DeliveryKind,
     /// When the agent last made progress in leaving, and how many Works it had then.
     leave_progress: Option<(Instant, usize)>,
 }
@@ -160,7 +159,7 @@ impl Members {
         let mut wanted = objects::internal(cluster, MembershipState::Join);
         self.note_uids(cluster, &mut wanted);
         // KubeFleet's agent ignores the UIDs, so they alone are not worth a write.
-        let needs_uids = self.has_windlass_agent(&name)
+        let needs_uids = self.delivery_kind(cluster) == DeliveryKind::WindlassAgent
             || cluster.annotations().contains_key(labels::CLUSTER_UID);
         self.ensure(
             &pull.internal,
@@ -307,7 +306,7 @@ impl Members {
         *self.agents.entry(name.to_owned()).or_insert_with(|| Agent {
             known_since: KnownSince::now(),
             silent: false,
-            is_windlass: false,
+            kind: DeliveryKind::KubeFleetAgent,
             leave_progress: None,
         })
     }
@@ -326,10 +325,10 @@ impl Members {
         let period = Duration::from_secs(objects::period(cluster).unsigned_abs().into());
         let limit = self.policy.unhealthy_threshold.max(period * MISSED);
         let silent = last_heartbeat.verdict(now, limit) == Verdict::Silent;
-        let (known, is_windlass) = (self.agent(name), self.has_windlass_agent(name));
-        if silent != known.silent || is_windlass != known.is_windlass {
+        let (known, kind) = (self.agent(name), self.delivery_kind(cluster));
+        if silent != known.silent || kind != known.kind {
             if let Some(mut entry) = self.agents.get_mut(name) {
-                (entry.silent, entry.is_windlass) = (silent, is_windlass);
+                (entry.silent, entry.kind) = (silent, kind);
             }
             self.wake(name);
         }
@@ -340,30 +339,6 @@ impl Members {
         let check =
             last_heartbeat.until_silent(now, limit).unwrap_or(period) + Duration::from_millis(10);
         (silent.then_some(limit), check)
-    }
-
-    /// Whether a cluster has the Windlass agent. While the agent's report is lost, for example with its namespace, the
-    /// copy in the MemberCluster decides, and then the Works.
-    pub(crate) fn has_windlass_agent(&self, name: &str) -> bool {
-        let pull = &self.world.pull;
-        let reported = || AgentKind::of(pull.agent(name)?.status.as_ref()?.agent_status.as_deref());
-        let copied = || {
-            AgentKind::of(
-                self.world
-                    .cluster(name)?
-                    .status
-                    .as_ref()?
-                    .agent_status
-                    .as_deref(),
-            )
-        };
-        match reported().or_else(copied) {
-            Some(kind) => kind == AgentKind::Windlass,
-            None => {
-                let works = pull.works.in_namespace(&names::member_namespace(name));
-                works.iter().any(|work| work.order().is_some())
-            }
-        }
     }
 
     /// Whether a cluster's agent has stopped reporting.

@@ -1,0 +1,156 @@
+//! Finds out what a binding asks for, and whether it may be sent. This is the same for every delivery.
+
+use std::collections::BTreeMap;
+use std::ops::ControlFlow::{self, Break, Continue};
+use std::sync::Arc;
+use std::time::Duration;
+
+use kube::ResourceExt;
+use windlass_api::ObjectKey;
+use windlass_api::scoped::{Binding, Placement};
+use windlass_cluster::ApiError;
+use windlass_plan::binding_status::clock::About;
+use windlass_plan::binding_status::refused::UNCHANGED;
+use windlass_plan::binding_status::report::desired_digest;
+use windlass_plan::content::Content;
+use windlass_plan::loaded::LoadedAssignment;
+use windlass_plan::overrides::permission::{self, Effect};
+use windlass_plan::placement::protection::is_protected;
+use windlass_plan::render::Refusal;
+use windlass_render::manifest::Manifest;
+
+use super::health_rules::Chosen;
+use super::{Delivery, Sending};
+use crate::worker::Next;
+
+/// The result of a step, or what follows if the step has ended the reconcile.
+type Step<T> = Result<ControlFlow<Next, T>, ApiError>;
+
+/// The content of a snapshot for one cluster.
+pub(super) struct Overridden {
+    effect: Effect,
+    /// Whether an override snapshot that the binding refers to is missing.
+    incomplete: bool,
+    pub manifests: Result<Arc<[Arc<Manifest>]>, Refusal>,
+}
+
+impl Delivery {
+    /// The version to send. If there is none, the cluster keeps its current one.
+    pub(super) async fn prepare<'a>(
+        &self,
+        binding: &'a Arc<Binding>,
+        placement: &'a Placement,
+    ) -> Step<Sending<'a>> {
+        // The bindings of the placement are deleted next. Until then nothing is applied, so objects that are missing
+        // on the cluster are not recreated.
+        if placement.metadata.deletion_timestamp.is_some() {
+            // Without protection, the order to remove follows in a moment.
+            if is_protected(placement) {
+                self.pause_outdated_order(binding, placement).await?;
+            }
+            return Ok(Break(Next::Event));
+        }
+        if let Some(own) = self
+            .members
+            .own_cluster(&binding.spec.target_cluster)
+            .await?
+        {
+            self.refuse(binding, own.message).await?;
+            return Ok(Break(Next::Event));
+        }
+        match self.content_of(binding, placement).await? {
+            Continue(content) => self.render(binding, placement, content).await,
+            Break(next) => Ok(Break(next)),
+        }
+    }
+
+    /// The content of the snapshot that a binding names.
+    async fn content_of(&self, binding: &Binding, placement: &Placement) -> Step<Arc<Content>> {
+        let (key, name) = (
+            ObjectKey::of(placement),
+            &binding.spec.resource_snapshot_name,
+        );
+        let master = ObjectKey::namespaced(&key.namespace, name);
+        let (problem, next) = match self.contents.get(&master).await? {
+            Some(content) if content.placement == key => return Ok(Continue(content)),
+            // A user who can edit bindings must not get access to what other placements contain.
+            Some(_) => (
+                format!("belongs to another placement; name one of {key}"),
+                Next::Event,
+            ),
+            None => (
+                "does not exist or is not complete; name an existing one".to_owned(),
+                Next::Backoff(Some(Duration::from_secs(1))),
+            ),
+        };
+        self.pause_outdated_order(binding, placement).await?;
+        let message = format!("resource snapshot {name} {problem}; {UNCHANGED}");
+        self.refuse(binding, message).await?;
+        Ok(Break(next))
+    }
+
+    /// Applies the binding's overrides to the content, and chooses the health rules.
+    async fn render<'a>(
+        &self,
+        binding: &'a Arc<Binding>,
+        placement: &'a Placement,
+        content: Arc<Content>,
+    ) -> Step<Sending<'a>> {
+        let overridden = self.overridden(binding, &content);
+        // The placement's actor updates the permission when it is this cluster's turn, and that triggers a reconcile.
+        let waits = !overridden.incomplete && permission::must_wait(binding, overridden.effect);
+        self.members.note_held(&ObjectKey::of(&**binding), waits);
+        if waits || overridden.manifests.is_err() {
+            self.pause_outdated_order(binding, placement).await?;
+        }
+        if waits {
+            // Confirm the status now, because the hub sends no request that could update it.
+            self.confirm(binding);
+            return Ok(Break(Next::Event));
+        }
+        let effect = permission::granted(binding).unwrap_or(overridden.effect);
+        let digest = desired_digest(binding, &content.hash, effect);
+        let manifests = match overridden.manifests {
+            Ok(manifests) => manifests,
+            Err(refusal) => {
+                let about = About::Refused(digest, &content);
+                self.write_status(binding, about, |report| report.refused(&refusal))
+                    .await?;
+                return Ok(Break(Next::Event));
+            }
+        };
+        let Some(rules) = Chosen::of(&self.world.classes, placement, binding).await else {
+            return Ok(Break(Next::After(Duration::from_secs(1))));
+        };
+        Ok(Continue(Sending {
+            binding,
+            placement,
+            content,
+            manifests,
+            effect,
+            digest,
+            rules,
+        }))
+    }
+
+    pub(super) fn overridden(&self, binding: &Binding, content: &Content) -> Overridden {
+        let cluster = self.world.cluster(&binding.spec.target_cluster);
+        let none = BTreeMap::new();
+        let labels = cluster.as_deref().map_or(&none, ResourceExt::labels);
+        let find = |key| self.world.overrides.version_for(binding, key);
+        let loaded = LoadedAssignment::of(binding, content, labels, &find);
+        Overridden {
+            effect: loaded.effect(),
+            incomplete: !loaded.is_complete(),
+            manifests: loaded.manifests(&self.confinement),
+        }
+    }
+
+    /// Reports that the binding asks for nothing that could be sent.
+    async fn refuse(&self, binding: &Binding, message: String) -> Result<(), ApiError> {
+        let written = self.write_status(binding, About::Nothing, |report| {
+            report.sync_failed(message)
+        });
+        written.await.map(drop)
+    }
+}

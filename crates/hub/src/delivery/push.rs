@@ -1,0 +1,146 @@
+//! Delivery in push mode: the hub runs the apply engine, and reports what it returns.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use windlass_api::scoped::Binding;
+use windlass_api::{ObjectKey, names};
+use windlass_cluster::ApiError;
+use windlass_member::{Desired, Outcome};
+use windlass_plan::binding_status::clock::About;
+use windlass_plan::binding_status::report::ignored;
+use windlass_plan::placement::protection::is_protected;
+use windlass_plan::{report_back, shares};
+use windlass_render::cause::Diagnoses;
+
+use super::demand::Occasion;
+use super::{Delivery, Sending};
+use crate::mirror;
+use crate::worker::Next;
+
+impl Delivery {
+    /// Applies a version on the binding's cluster.
+    pub(super) async fn deliver_push(
+        self: &Arc<Self>,
+        sending: &Sending<'_>,
+    ) -> Result<Next, ApiError> {
+        let (binding, content, digest) = (sending.binding, &sending.content, sending.digest);
+        let cluster = &binding.spec.target_cluster;
+        let Some(member) = self.members.get(cluster) else {
+            return Ok(Next::Event);
+        };
+        let parent = self.parent_of(cluster, content.placement.clone());
+        let named = match self.absorb(&member, binding, &parent).await {
+            Ok(()) => member.work_name(&parent).await,
+            Err(error) => Err(error),
+        };
+        let work_name = match named {
+            Ok(work_name) => work_name,
+            Err(error) => return self.report_error(binding, sending, &error).await,
+        };
+        member.set_health_rules(&work_name, sending.rules.for_engine());
+        let desired = Desired {
+            work_name,
+            parent,
+            work_namespace: names::member_namespace(cluster),
+            digest,
+            strategy: binding.spec.apply_strategy.clone().unwrap_or_default(),
+            mirror: self.is_mirrored(&content.placement),
+            ignored: ignored(sending.placement),
+            is_protected: is_protected(sending.placement),
+            manifests: Arc::clone(&sending.manifests),
+        };
+        let known = self.known(sending);
+        let demand = self.demand(Arc::clone(binding), Occasion::Version(Arc::clone(content)));
+        let outcome = match member
+            .deliver_among(&desired, &known, &(Arc::clone(&demand) as _))
+            .await
+        {
+            Ok(outcome) => outcome,
+            Err(kept) => return self.keep_version(binding, content, digest, &kept).await,
+        };
+        let diagnoses = member.diagnoses(&desired.work_name);
+        let binding = self
+            .record_data(binding, demand.take_data().as_ref())
+            .await?;
+        self.report(&binding, sending, outcome, &diagnoses).await
+    }
+
+    /// Reports that a request to the cluster has failed.
+    async fn report_error(
+        &self,
+        binding: &Binding,
+        sending: &Sending<'_>,
+        error: &ApiError,
+    ) -> Result<Next, ApiError> {
+        if let ApiError::Rejected(why) = error {
+            let cluster = &binding.spec.target_cluster;
+            let message = format!("cluster {cluster} rejected the hub's request: {why}");
+            let about = About::NotTaken(sending.digest);
+            self.write_status(binding, about, |report| report.sync_failed(message))
+                .await?;
+            return Ok(Next::Backoff(error.retry_after()));
+        }
+        tracing::debug!(%error, "can't reach the cluster");
+        self.report_transient_error(binding, sending.digest, error)
+            .await?;
+        Ok(Next::Backoff(
+            error.retry_after().or(Some(Duration::from_secs(1))),
+        ))
+    }
+
+    /// Reports what the apply engine has returned, here or in the Windlass agent. `binding` may be newer than that of
+    /// `sending`.
+    pub(super) async fn report(
+        &self,
+        binding: &Binding,
+        sending: &Sending<'_>,
+        mut outcome: Outcome,
+        diagnoses: &Diagnoses,
+    ) -> Result<Next, ApiError> {
+        if let Some(error) = &outcome.error {
+            return self.report_error(binding, sending, error).await;
+        }
+        let (content, digest, rules) = (&sending.content, sending.digest, &sending.rules);
+        rules.hold(binding, digest, &mut outcome.manifests);
+        let copied = match self.is_mirrored(&content.placement) {
+            true if outcome.unsupported.is_none() => {
+                let key = ObjectKey::of(binding);
+                let statuses = report_back::of_outcome(&outcome.manifests);
+                let placed = shares::counted(binding, &content.manifests);
+                Some(
+                    self.report_back
+                        .copy(&key, &content.placement, &placed, statuses)
+                        .await,
+                )
+            }
+            _ => None,
+        };
+        let late = self
+            .write_status(binding, About::Given(digest, content), |report| {
+                match &outcome.unsupported {
+                    Some(why) => report.sync_failed(why.clone()),
+                    None => {
+                        let Outcome {
+                            manifests,
+                            differences,
+                            leftovers,
+                            stuck,
+                            ..
+                        } = &outcome;
+                        report.diagnosed(manifests, differences, leftovers, stuck, diagnoses);
+                        rules.report_push(report, manifests);
+                    }
+                }
+                report.reported_back(mirror::copy_result(copied.as_ref()));
+            })
+            .await?;
+        let again = match copied {
+            Some(Err(error)) => return Ok(Next::Backoff(error.retry_after())),
+            Some(Ok((_, again))) => again,
+            None => None,
+        };
+        let moments = outcome.retry.into_iter().chain(again).chain(late);
+        Ok(Next::Event.sooner(moments.min()))
+    }
+}
