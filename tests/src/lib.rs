@@ -67,6 +67,8 @@ pub struct Fleet {
     simulated: Option<Mutex<Simulated>>,
     /// The path of kubectl. Empty for a simulated fleet.
     kubectl: PathBuf,
+    /// The `windlass` binary for commands and new processes.
+    binary: PathBuf,
     reader: Mutex<reader::Reader>,
     hub: Option<HubProcess>,
     /// The processes of our agent, by member.
@@ -143,10 +145,16 @@ impl Fleet {
             dir,
             simulated: simulated.map(Mutex::new),
             kubectl,
+            binary: binary(),
             reader: Mutex::new(reader::Reader::new()),
             hub: None,
             agents: Mutex::default(),
         }
+    }
+
+    /// Runs later commands, hubs and agents with another binary. Those that run already keep theirs.
+    pub fn use_binary(&mut self, path: PathBuf) {
+        self.binary = path;
     }
 
     /// The path of a control plane's kubeconfig.
@@ -158,7 +166,7 @@ impl Fleet {
     /// A value for `PATH` that contains the binary and this fleet's kubectl, if it has one.
     #[must_use]
     pub fn path(&self) -> String {
-        let programs = [binary(), self.kubectl.clone()];
+        let programs = [self.binary.clone(), self.kubectl.clone()];
         let folders = programs.iter().filter_map(|program| program.parent());
         let folders: Vec<String> = folders.map(|folder| folder.display().to_string()).collect();
         let rest = std::env::var("PATH").unwrap_or_default();
@@ -228,7 +236,7 @@ impl Fleet {
     /// # Errors
     /// Everything that it printed, if it fails.
     pub fn windlass(&self, args: &[&str]) -> Result<String, String> {
-        let mut command = Command::new(binary());
+        let mut command = Command::new(&self.binary);
         command.args(args);
         run(command, None)
     }
@@ -271,7 +279,7 @@ impl Fleet {
             .create(true)
             .append(true)
             .open(self.dir.join(format!("{program}.log")));
-        let child = Command::new(binary())
+        let child = Command::new(&self.binary)
             .args([program, "--kubeconfig", &kubeconfig.to_string_lossy()])
             .args(["--metrics-bind-address", &format!("127.0.0.1:{port}")])
             .args(flags)

@@ -34,6 +34,12 @@ pub fn built(name: &str) -> PathBuf {
     located_by("hack/fleet", &["program", name])
 }
 
+/// The binary of the release that upgrades start from. The first call on a machine builds it.
+#[must_use]
+pub fn earlier_binary() -> PathBuf {
+    located_by("hack/earlier-binary", &[])
+}
+
 /// How the API servers of `hack/fleet` serve MutatingAdmissionPolicy.
 #[non_exhaustive]
 pub struct MutatingPolicies {

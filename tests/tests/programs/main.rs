@@ -17,6 +17,7 @@ mod pull;
 mod runs_cli;
 mod runtimes_placed;
 mod site;
+mod upgrade;
 
 fn main() -> std::process::ExitCode {
     windlass_tests::run_suites([
@@ -31,5 +32,6 @@ fn main() -> std::process::ExitCode {
         runs_cli::tests(),
         runtimes_placed::tests(),
         site::tests(),
+        upgrade::tests(),
     ])
 }
