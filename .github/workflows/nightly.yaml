@@ -31,6 +31,8 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+          # hack/earlier-binary builds an earlier commit.
+          fetch-depth: 0
       - uses: actions/setup-go@v6
         with:
           go-version-file: hack/fleetctl/go.mod
