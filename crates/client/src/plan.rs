@@ -28,7 +28,7 @@ use windlass_hub::preview::gates::GateState;
 use windlass_hub::preview::moves::Moves;
 use windlass_hub::preview::tenant::{self, Outline};
 use windlass_hub::preview::{self, HubState, Preview, Proposal};
-use windlass_plan::placement::forecast::Forecast;
+use windlass_plan::planner::forecast::Forecast;
 
 use self::files::Others;
 use self::gates::Gates;

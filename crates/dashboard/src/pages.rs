@@ -16,7 +16,7 @@ use windlass_client::objects::current;
 use windlass_cluster::{Cache, clock};
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::Scoped;
-use windlass_plan::placement::picture::Picture;
+use windlass_plan::planner::picture::Picture;
 use windlass_plan::snapshots::Groups;
 use windlass_render::manifest::ManifestId;
 use windlass_views::naming::placement_text;

@@ -64,7 +64,7 @@ impl Pull {
         what: Removing,
     ) -> Result<BTreeSet<String>, ApiError> {
         self.forget(key);
-        let works = self.ending(cluster, (placement, uid), what);
+        let works = self.ending(cluster, placement, uid, what);
         for work in works {
             match what {
                 Removing::Content if work.metadata.deletion_timestamp.is_none() => {
@@ -74,7 +74,7 @@ impl Pull {
                 Removing::WorkOnly => self.abandon_all(&[work]).await?,
             }
         }
-        let left = self.ending(cluster, (placement, uid), what);
+        let left = self.ending(cluster, placement, uid, what);
         Ok(left.iter().map(|work| work.name_any()).collect())
     }
 }

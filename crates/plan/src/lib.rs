@@ -10,6 +10,7 @@ pub mod content;
 pub mod demand;
 mod effect;
 pub mod identifier;
+mod legacy;
 pub mod lists;
 pub mod loaded;
 pub mod move_plan;

@@ -8,7 +8,7 @@ use windlass_api::text::{count, some_of};
 use windlass_hub::preview::{self, HubState};
 use windlass_member::diff::between;
 use windlass_member::preview::{ObjectPreview, Question};
-use windlass_plan::placement::bindings::apply_strategy;
+use windlass_plan::planner::bindings::apply_strategy;
 use windlass_render::deletion::holds_data;
 use windlass_render::differences::{FieldDiffs, WHOLE_OBJECT};
 use windlass_render::manifest::ManifestId;

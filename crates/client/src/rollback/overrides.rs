@@ -10,7 +10,7 @@ use windlass_api::scoped::Binding;
 use windlass_api::text::some_of;
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::owner::named_by;
-use windlass_plan::placement::history::History;
+use windlass_plan::planner::history::History;
 
 use crate::{Failure, api_failure};
 

@@ -22,7 +22,7 @@ use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
 use windlass_member::demand::{Assessment, Demand};
 use windlass_plan::content::Content;
-use windlass_plan::placement::protection::level;
+use windlass_plan::planner::protection::level;
 use windlass_render::data::DataReport;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
 use windlass_render::manifest::{Manifest, ManifestId};

@@ -14,7 +14,7 @@ use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self, Instant};
 use windlass_member::install::Rights;
 use windlass_plan::owner::placement_of;
-use windlass_plan::placement::waiting::wait_reason;
+use windlass_plan::planner::waiting::wait_reason;
 use windlass_plan::works::names as works;
 use windlass_render::parent::{Parent, Rival};
 

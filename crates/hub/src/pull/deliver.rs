@@ -32,8 +32,8 @@ const SLOWER: u32 = 3;
 /// Delivers bindings to agents through Works. Clones share their state.
 #[derive(Clone)]
 pub struct Pull {
-    caches: PullCaches,
-    writer: Writer,
+    pub(super) caches: PullCaches,
+    pub(super) writer: Writer,
     /// When the Works of a binding were last written, until there is a report.
     written: Arc<DashMap<ObjectKey, Instant>>,
     /// The moving average of the agents' response times, in milliseconds.
@@ -258,7 +258,8 @@ impl Pull {
     pub(crate) fn ending(
         &self,
         cluster: &str,
-        (placement, uid): (&ObjectKey, Option<&str>),
+        placement: &ObjectKey,
+        uid: Option<&str>,
         what: Removing,
     ) -> Vec<Arc<WorkMeta>> {
         let stays = |work: &WorkMeta| {

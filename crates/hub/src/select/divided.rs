@@ -9,7 +9,7 @@ use kube::{Api, ResourceExt};
 use parking_lot::Mutex;
 use windlass_api::ObjectKey;
 use windlass_cluster::ApiError;
-use windlass_plan::placement::picture::Picture;
+use windlass_plan::planner::picture::Picture;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::snapshots::Group;
 use windlass_plan::workloads::{Scale, Workloads, any_asks, needing_definitions};

@@ -6,7 +6,7 @@ use std::collections::HashSet;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
-use windlass_plan::placement::status::selected_before;
+use windlass_plan::planner::status::selected_before;
 use windlass_plan::selection::error::SelectError;
 use windlass_status::omissions::omitted_resources;
 

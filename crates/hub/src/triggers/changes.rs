@@ -11,7 +11,7 @@ use windlass_cluster::Change;
 use windlass_plan::binding_status::clock::{is_under_way, timeout_of};
 use windlass_plan::binding_status::report::ignored;
 use windlass_plan::owner::placement_of;
-use windlass_plan::placement::protection::{is_protected, level};
+use windlass_plan::planner::protection::{is_protected, level};
 use windlass_plan::removal::is_confirmed;
 use windlass_plan::report_back;
 use windlass_status::freshness::is_unreported;

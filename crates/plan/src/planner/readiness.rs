@@ -25,7 +25,7 @@ use windlass_aggregator::readiness::{Readiness, State, clear};
 use windlass_aggregator::summary::{PROGRESSING, READY_WHERE_REACHABLE};
 use windlass_api::Condition;
 use windlass_api::cause::Cause;
-use windlass_api::class::GateReason;
+use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::conditions::{RunCondition, RunReason, Status, placement_scheduled};
 use windlass_api::placement::PlacementStatus;
 use windlass_api::run::StageStatus;
@@ -36,11 +36,11 @@ use windlass_status::runs::stages;
 use super::bindings::behind;
 use super::gates::division_report;
 use super::gates::report::Report;
-use super::output::PlacementPlan;
-use super::output::RunsPlan;
+use super::output::{PlacementPlan, RunsPlan};
 use super::picture::{Picture, Writes};
 use super::protection::held_edit;
 use super::summary;
+use crate::legacy;
 use crate::snapshots::LatestSnapshot;
 
 /// The reason if the API server refuses to store the selected resources.
@@ -55,7 +55,7 @@ pub fn of(picture: &Picture, latest: &LatestSnapshot, status: &PlacementStatus) 
     let strategy = Some(picture.strategy());
     let held = behind(&picture.bindings, latest, &picture.overrides, strategy);
     let (runs, gates) = (RunsPlan::default(), Report::default());
-    decide(picture, latest, &held, (&runs, &gates), status)
+    decide(picture, latest, &held, &runs, &gates, status)
 }
 
 /// The readiness of a plan's status. The picture includes the plan's writes.
@@ -69,7 +69,8 @@ pub(super) fn of_plan(
         picture,
         &plan.latest,
         &plan.bindings.held,
-        (&plan.runs, gates),
+        &plan.runs,
+        gates,
         status,
     )
 }
@@ -78,7 +79,8 @@ fn decide(
     picture: &Picture,
     latest: &LatestSnapshot,
     held: &BTreeSet<String>,
-    (runs, gates): (&RunsPlan, &Report),
+    runs: &RunsPlan,
+    gates: &Report,
     status: &PlacementStatus,
 ) -> Readiness {
     let reported = Readiness::of(&picture.placement, status);
@@ -200,6 +202,40 @@ fn is_waiting(stage: &StageStatus) -> bool {
     progressing.is_some_and(|it| it.reason == RunReason::StageUpdatingWaiting.as_str())
 }
 
+/// Records which index the condition AutoRun reports as not rolled out. A plan that keeps that condition keeps this one.
+fn report_failed_index(
+    picture: &Picture,
+    latest: &LatestSnapshot,
+    gates: &Report,
+    status: &mut PlacementStatus,
+) {
+    let failed = GateReason::VersionNotRolledOut.as_str();
+    let list = status.conditions.get_or_insert_default();
+    if find(list, GateCondition::AutoRun.as_str()).is_none_or(|it| it.reason != failed) {
+        conditions::remove(list, failed);
+    } else if gates.auto_run.is_some() {
+        let new = conditions::NewCondition {
+            type_: failed,
+            status: Status::True,
+            reason: &format!("Index:{}", latest.index),
+            message: format!("The condition AutoRun is about index {}", latest.index),
+            observed_generation: picture.placement.metadata.generation,
+        };
+        conditions::set(list, new, picture.now);
+        windlass_aggregator::order(Scope::of(&*picture.placement), list);
+    }
+}
+
+/// The index that the condition AutoRun reports as not rolled out. The hub may have a newer snapshot by now.
+#[doc(hidden)]
+#[must_use]
+pub fn failed_index(list: &[Condition]) -> Option<u64> {
+    match find(list, GateReason::VersionNotRolledOut.as_str()) {
+        Some(found) => conditions::number(found, "Index"),
+        None => legacy::failed_index(find(list, GateCondition::AutoRun.as_str())?),
+    }
+}
+
 /// Adds the conditions of the gates to a status, and the readiness unless the status must look like KubeFleet's.
 pub(super) fn report(
     picture: &Picture,
@@ -208,6 +244,7 @@ pub(super) fn report(
     status: &mut PlacementStatus,
 ) {
     gates.write_to(picture, status);
+    report_failed_index(picture, &plan.latest, gates, status);
     gates.division.write_to(picture, status);
     super::health_rules::report(picture, status);
     match picture.status_form {

@@ -20,7 +20,7 @@ use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Cache, CacheOptions, Writer};
 use windlass_hub::caches::scoped::api_in;
-use windlass_plan::placement::waiting::wait_reason;
+use windlass_plan::planner::waiting::wait_reason;
 use windlass_render::data::only_retains;
 use windlass_rollout::is_over;
 use windlass_status::conditions::find;

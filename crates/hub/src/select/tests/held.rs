@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde_json::{Value, json};
 use windlass_api::labels;
 use windlass_api::scoped::Placement;
-use windlass_plan::placement::protection::Protected;
+use windlass_plan::planner::protection::Protected;
 use windlass_plan::snapshots::{Group, meta_of};
 
 use super::{Fixture, WIDGET, namespace};
