@@ -2,13 +2,14 @@
 
 use kube::{Api, Client};
 use serde::Serialize;
-use windlass_api::moves::{REBALANCE, Route, is_failed_over, is_moving_away};
+use windlass_api::moves::{REBALANCE, Route};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
 use windlass_hub::preview::{self, Proposal};
+use windlass_plan::record::{FAILED_OVER, MOVES_TO};
 
 use crate::{Failure, api_failure, objects};
 
@@ -46,7 +47,8 @@ impl Move {
                 .filter(|it| it.metadata.deletion_timestamp.is_none());
             staying.find(|binding| binding.spec.target_cluster == cluster)
         };
-        let serves = on(&route.to).is_some_and(|it| !is_failed_over(it) && !is_moving_away(it));
+        let serves =
+            on(&route.to).is_some_and(|it| !FAILED_OVER.is_set(it) && !MOVES_TO.is_set(it));
         let state = match (on(&route.from).is_some(), serves) {
             (_, false) => State::NotStarted,
             (true, true) => State::Added,

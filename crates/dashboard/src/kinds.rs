@@ -5,14 +5,13 @@ use k8s_openapi::api::core::v1::Event;
 use kube::ResourceExt;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository};
 use windlass_api::conditions::{SCHEDULED, Stage};
-use windlass_api::division::REPLICAS;
 use windlass_api::member::MemberCluster;
-use windlass_api::moves::FAILED_OVER;
 use windlass_api::scoped::{
     Binding, MetricCheck, Placement, PolicySnapshot, SnapshotMeta, UpdateRun,
 };
 use windlass_api::{Condition, ObjectKey, labels};
 use windlass_plan::owner::{placement_of, placement_of_run};
+use windlass_plan::record::{FAILED_OVER, REPLICAS};
 use windlass_render::data::DataRecord;
 
 use crate::feed::Watched;
@@ -55,7 +54,8 @@ impl Watched for Binding {
         let retains = !data.retained.is_empty() || data.remains.is_some();
         self.metadata.annotations.take_if(|all| {
             all.retain(|key, _| {
-                [REPLICAS, FAILED_OVER].contains(&key.as_str()) || retains && key == labels::DATA
+                [REPLICAS.annotation, FAILED_OVER.annotation].contains(&key.as_str())
+                    || retains && key == labels::DATA
             });
             all.is_empty()
         });

@@ -52,10 +52,9 @@ use windlass_cluster::{Cache, Change, Queue};
 use windlass_member::claim;
 use windlass_member::watches::Wake;
 use windlass_plan::cluster_change::ClusterChange;
-use windlass_plan::overrides::copies::OVERRIDE_COPIES;
 use windlass_plan::overrides::permission;
-use windlass_plan::overrides::pinned::CLUSTER_LABELS;
 use windlass_plan::owner::{named_by, parent_of_named, placement_of, placement_of_run};
+use windlass_plan::record::{CLUSTER_LABELS, OVERRIDE_COPIES, REPLACE_VERSION};
 use windlass_plan::removal::is_confirmed;
 use windlass_plan::selection::held::DELETE_HELD;
 use windlass_plan::selection::interest::Placements;
@@ -217,7 +216,6 @@ impl Triggers {
         let (Some(old), Some(new)) = (&change.old, &change.new) else {
             return true;
         };
-        let differs = |key: &str| old.annotations().get(key) != new.annotations().get(key);
         let own = &self.queues.own;
         old.spec != new.spec
             || old.metadata.deletion_timestamp != new.metadata.deletion_timestamp
@@ -225,7 +223,9 @@ impl Triggers {
             // Delivery waits for its finalizer, which is missing after a reinstallation.
             || old.finalizers().len() < new.finalizers().len()
             || permission::granted(old) != permission::granted(new)
-            || [labels::REPLACE_VERSION, CLUSTER_LABELS, OVERRIDE_COPIES].into_iter().any(differs)
+            || REPLACE_VERSION.differs(old, new)
+            || CLUSTER_LABELS.differs(old, new)
+            || OVERRIDE_COPIES.differs(old, new)
             || shares::differ(old, new)
             // The hub must correct a status that somebody else wrote.
             || old.status != new.status && !own.has(change, |new| new.status.as_ref())

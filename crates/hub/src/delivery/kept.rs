@@ -3,15 +3,16 @@
 
 use k8s_openapi::api::core::v1::Namespace;
 use kube::ResourceExt;
+use windlass_api::ObjectKey;
 use windlass_api::names::member_namespace;
 use windlass_api::placement::RolloutStrategyType;
 use windlass_api::scoped::{Binding, Placement};
-use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::kept::{explain, kept_record, reason_of, reported};
 use windlass_plan::binding_status::report::desired_digest;
 use windlass_plan::content::Content;
+use windlass_plan::record::REPLACE_VERSION;
 use windlass_plan::removal::Unproven;
 use windlass_render::revision::{Kept, Known, Revision, Unknown};
 use windlass_status::defaults::rollout_type;
@@ -65,7 +66,7 @@ impl Delivery {
         placement: &Placement,
         content: &Content,
     ) -> Option<String> {
-        let accepted = binding.annotations().get(labels::REPLACE_VERSION)?;
+        let accepted = REPLACE_VERSION.get(binding)?;
         let stays = match rollout_type(placement.spec.strategy.as_ref()) {
             RolloutStrategyType::RollingUpdate => {
                 let latest = self.world.groups_of(&content.placement).newest();
@@ -75,7 +76,7 @@ impl Delivery {
                 self.world.runs.leave(&content.placement, content.index)
             }
         };
-        stays.then(|| accepted.clone())
+        stays.then_some(accepted)
     }
 
     /// Reports that the cluster keeps its version. The hub checks again when that version, the placement or the

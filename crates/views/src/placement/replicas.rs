@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 use windlass_api::binding::BindingState;
-use windlass_api::division::{REPLICAS_DIVIDED, Shares};
-use windlass_api::moves::is_failed_over;
+use windlass_api::division::REPLICAS_DIVIDED;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::text;
+use windlass_plan::record::{self, shares_of};
 use windlass_status::conditions::find;
 
 /// The divided workloads of a placement, sorted by key. It is empty if the placement has none.
@@ -42,13 +42,13 @@ impl Replicas {
         for binding in bindings {
             let runs = binding.metadata.deletion_timestamp.is_none()
                 && !binding.spec.resource_snapshot_name.is_empty();
-            let Some(Ok(shares)) = Shares::of(binding).filter(|_| runs) else {
+            let Some(shares) = shares_of(binding).filter(|_| runs) else {
                 continue;
             };
             for (key, share) in shares.workloads {
                 let (workload, count) = (all.entry(key).or_default(), u64::from(share.count));
                 workload.sum += count;
-                if is_failed_over(binding) {
+                if record::FAILED_OVER.is_set(binding) {
                     workload.on_failed_clusters += count;
                 } else if binding.spec.state == BindingState::Unscheduled {
                     workload.on_deselected_clusters += count;

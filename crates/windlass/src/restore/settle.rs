@@ -6,21 +6,22 @@ use std::time::Duration;
 use kube::runtime::watcher;
 use kube::{Client, ResourceExt};
 use tokio::sync::Notify;
+use windlass_api::ObjectKey;
 use windlass_api::conditions::Stage;
 use windlass_api::scoped::Binding;
-use windlass_api::{ObjectKey, labels};
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Cache, CacheOptions, Writer};
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::binding_status::kept::kept_record;
+use windlass_plan::record::REPLACE_VERSION;
 use windlass_status::conditions::find;
 
 use super::Object;
 use super::kept::{Kept, name_of};
 use super::snapshots::content;
-use crate::kubernetes::{placement_selector, update};
+use crate::kubernetes::placement_selector;
 use crate::restore;
 
 /// How long the hub may take to detect that it has the same version as a cluster.
@@ -94,9 +95,10 @@ pub async fn mark(hub: &Writer, all: &[&Kept]) -> Result<usize, Failure> {
         let Some(mut live) = live.map_err(|error| failed(&error))? else {
             continue;
         };
-        if !update::annotate(&mut live, labels::REPLACE_VERSION, &kept.record) {
+        if REPLACE_VERSION.text(&live) == Some(&kept.record) {
             continue;
         }
+        REPLACE_VERSION.set(&mut live, Some(&kept.record));
         match hub.replace(&live).await {
             Ok(_) => {}
             Err(ApiError::Conflict(_)) => return Ok(marked),

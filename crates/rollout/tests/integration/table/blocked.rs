@@ -3,7 +3,7 @@
 use windlass_rollout::Readiness::{DiffReported, Failed, InProgress, Ready, Refused, Withheld};
 use windlass_rollout::RolloutBinding;
 
-use super::{limits, current, deleting, number, old, on, row, scheduled, unscheduled, waiting};
+use super::{current, deleting, limits, number, old, on, row, scheduled, unscheduled, waiting};
 
 #[test]
 fn binding_with_unknown_content_does_not_block_others() {

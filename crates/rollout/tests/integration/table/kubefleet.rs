@@ -2,7 +2,7 @@
 
 use windlass_rollout::Readiness::{DiffReported, Failed, InProgress, Ready};
 
-use super::{limits, current, deleting, number, old, on, quarter, row, scheduled, unscheduled};
+use super::{current, deleting, limits, number, old, on, quarter, row, scheduled, unscheduled};
 
 #[test]
 fn rolling_plan_handles_kubefleets_test_cases() {

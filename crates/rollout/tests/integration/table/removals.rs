@@ -3,7 +3,7 @@
 use windlass_rollout::Readiness::{Failed, InProgress, Ready, ReadyAt, Unreachable};
 use windlass_rollout::RolloutBinding;
 
-use super::{limits, LATER, current, number, old, quarter, row, scheduled, unscheduled};
+use super::{LATER, current, limits, number, old, quarter, row, scheduled, unscheduled};
 
 #[test]
 fn removal_uses_the_budget_only_for_clusters_that_may_serve() {

@@ -4,7 +4,7 @@ use jiff::SignedDuration;
 use windlass_rollout::Readiness::{Failed, InProgress, Ready, ReadyAt, Unreachable};
 use windlass_rollout::{RollingPlan, RollingView, RolloutBinding, plan_rolling};
 
-use super::{limits, LATER, NOW, current, number, old, plan, quarter, row, scheduled};
+use super::{LATER, NOW, current, limits, number, old, plan, quarter, row, scheduled};
 
 #[test]
 fn first_rollout_binds_all_clusters_at_once() {
