@@ -16,6 +16,7 @@ mod decide;
 mod decide_test;
 mod hub;
 mod inventory;
+mod legacy;
 mod name;
 mod once;
 mod origin;

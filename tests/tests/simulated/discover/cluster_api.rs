@@ -180,6 +180,10 @@ fn credentials_of_another_cluster_are_reported(Bed { fleet, .. }: &Bed) {
     fleet.await_reason("east", "Discovered", "ClusterChanged");
     let note = fleet.await_source_event("hub", "east", "ClusterChanged");
     assert!(note.contains("windlass join east --replace"), "{note}");
+    let annotations = fleet.get("hub", "membercluster east", "{.metadata.annotations}");
+    let annotations: serde_json::Value = serde_json::from_str(&annotations).unwrap();
+    let uid = fleet.get("member-1", "namespace kube-system", "{.metadata.uid}");
+    assert_eq!(annotations["windlass.dev/source-changed-from"], uid);
     assert!(!has_hub_account(fleet, "member-2"));
     fleet.apply("hub", &kubeconfig_secret(&fleet.admin_config("member-1")));
     fleet.await_reason("east", "Discovered", "SourceFound");

@@ -20,6 +20,9 @@ use crate::fleet::join::pull::DEFAULT_ACCOUNT;
 /// The longest name for which `fleet-member-NAME` is a valid namespace.
 const LONGEST_WITH_AGENT: usize = 50;
 
+/// The reason if a source leads to another cluster than its member.
+pub const CLUSTER_CHANGED: &str = "ClusterChanged";
+
 /// The parts of a MemberCluster that decisions depend on.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Member {
@@ -32,8 +35,15 @@ pub struct Member {
     pub is_leaving: bool,
     /// Whether its deletion would delete what runs there.
     pub would_purge: bool,
-    /// The message of its condition `Discovered`.
-    pub reported: Option<String>,
+    /// While its condition `Discovered` has the reason [`CLUSTER_CHANGED`], the UID that it had then. A replacement of
+    /// the cluster outdates that condition.
+    pub changed_from: Option<String>,
+}
+
+impl Member {
+    pub fn uid_or_unknown(&self) -> &str {
+        self.uid.as_deref().unwrap_or("unknown")
+    }
 }
 
 /// The proof that a source's cluster has joined.
@@ -111,11 +121,10 @@ pub fn decide(facts: &Facts<'_>) -> Step {
 }
 
 fn for_member(facts: &Facts<'_>, source: &Source, member: &Member) -> Step {
-    let changed = changed(facts, member);
     let known = known_uid(facts, source);
     let is_changed = match (known, &member.uid) {
         (Some(known), Some(uid)) => known != uid,
-        _ => member.reported.as_ref() == Some(&changed.message),
+        _ => member.changed_from.as_deref() == Some(member.uid_or_unknown()),
     };
     let unchecked = match &facts.identity {
         Identity::Unknown(why) if why.state == State::Failed && known.is_none() => Some(why),
@@ -129,7 +138,7 @@ fn for_member(facts: &Facts<'_>, source: &Source, member: &Member) -> Step {
         (Phase::Starting, Some(_)) if member.is_leaving => Step::Report(starting()),
         (_, Some(_)) if member.is_leaving && is_changed => Step::Report(still_leaving(member)),
         (_, Some(record)) if member.is_leaving => Step::Report(removed(record)),
-        _ if is_changed && !should_ask(facts, source) => Step::Hold(changed),
+        _ if is_changed && !should_ask(facts, source) => Step::Hold(changed(facts, member)),
         (Phase::Deleting, _) if facts.settings.mode != Mode::Watch => Step::Report(deleted()),
         (Phase::Deleting, _) if member.would_purge => Step::Hold(would_purge(member)),
         (Phase::Deleting, _) => Step::Leave,
@@ -310,14 +319,14 @@ fn missing(facts: &Facts<'_>, member: &Member) -> Outcome {
 
 /// The message has the member's UID, so that it no longer applies after the cluster was replaced.
 fn changed(facts: &Facts<'_>, member: &Member) -> Outcome {
-    let (name, uid) = (&member.name, member.uid.as_deref().unwrap_or("unknown"));
+    let (name, uid) = (&member.name, member.uid_or_unknown());
     // Many tools give all their contexts the same name.
     let add = match facts.settings.kind {
         kind @ Kind::Kubeconfig => format!("To add the cluster, {}. ", kind.how_to_rename()),
         _ => String::new(),
     };
     State::Refused.because(
-        "ClusterChanged",
+        CLUSTER_CHANGED,
         format!(
             "{} leads to another cluster than {name}, whose namespace kube-system has the UID {uid}; nothing was \
              changed. {add}To give the new cluster the name, labels and placements: windlass join {name} --replace \

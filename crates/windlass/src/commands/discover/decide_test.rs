@@ -114,10 +114,6 @@ fn step(words: &str) -> Step {
         has_agents: has("pull"),
     };
     let source = source(&has);
-    let reported = has("reported").then(|| match step("member record other") {
-        Step::Hold(outcome) => outcome.message,
-        other => panic!("{other:?}"),
-    });
     let member = Member {
         name: "old".into(),
         mark: None,
@@ -125,7 +121,7 @@ fn step(words: &str) -> Step {
         has_joined: !has("unfinished"),
         is_leaving: has("leaving") || has("leaving-namesake"),
         would_purge: has("purge"),
-        reported,
+        changed_from: has("reported").then(|| "same".into()),
     };
     let record = Record {
         name: "record".into(),

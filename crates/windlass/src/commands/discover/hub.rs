@@ -13,7 +13,8 @@ use windlass_api::{ObjectKey, labels};
 use windlass_cluster::{ApiError, Cache, CacheOptions, CacheSet, Change, Index, Writer, clock};
 use windlass_status::conditions::{self, NewCondition};
 
-use super::decide::{Member, Record};
+use super::decide::{CLUSTER_CHANGED, Member, Record};
+use super::legacy;
 use super::outcome::Outcome;
 use super::settings::{DISCOVERED_FROM, Settings};
 use super::source::Source;
@@ -22,6 +23,8 @@ use crate::kubernetes::update;
 
 /// The condition of a MemberCluster that says whether its source still describes it.
 const CONDITION: &str = "Discovered";
+/// The annotation of a MemberCluster with the UID that the reason [`CLUSTER_CHANGED`] is about.
+const CHANGED_FROM: &str = "windlass.dev/source-changed-from";
 /// The label of a record. Its value is the ID of the inventory.
 const INVENTORY: &str = "windlass.dev/inventory";
 /// Keys of a record, and names of indexes.
@@ -134,8 +137,14 @@ pub fn member(cluster: &MemberCluster) -> Member {
         has_joined: fleet::condition(cluster, "Joined").is_some_and(|one| one.status == "True"),
         is_leaving: cluster.metadata.deletion_timestamp.is_some(),
         would_purge: annotation(cluster, labels::PURGE).is_some(),
-        reported: fleet::condition(cluster, CONDITION).map(|one| one.message.clone()),
+        changed_from: changed_from(cluster),
     }
+}
+
+fn changed_from(cluster: &MemberCluster) -> Option<String> {
+    let reported =
+        fleet::condition(cluster, CONDITION).filter(|it| it.reason == CLUSTER_CHANGED)?;
+    annotation(cluster, CHANGED_FROM).or_else(|| legacy::changed_from(reported).map(str::to_owned))
 }
 
 fn record(stored: &ConfigMap) -> Record {
@@ -280,6 +289,18 @@ impl Hub {
         status: Status,
         outcome: &Outcome,
     ) -> Result<(), ApiError> {
+        // The annotation comes first, so that the condition never counts for another UID.
+        let uid = member(cached).uid_or_unknown().to_owned();
+        if outcome.reason == CLUSTER_CHANGED && cached.annotations().get(CHANGED_FROM) != Some(&uid)
+        {
+            let edit = |live: &mut MemberCluster| {
+                is_same(live, cached) && update::annotate(live, CHANGED_FROM, &uid)
+            };
+            if let Some(live) = update::change(&self.writer, None, &cached.name_any(), edit).await?
+            {
+                self.caches.members.observe(live);
+            }
+        }
         let set = |cluster: &mut MemberCluster| {
             let new = NewCondition {
                 type_: CONDITION,
