@@ -99,8 +99,8 @@ fn cases(dice: &mut Dice) -> Vec<Case> {
                     tool,
                     when,
                     is_enveloped: kind != "ClusterRole" && dice.roll(2) == 0,
-                    manifest: variant(dice, kind, (NAME, &name), false),
-                    other: variant(dice, kind, (NAME, &name), when == When::Between),
+                    manifest: variant(dice, kind, NAME, &name, false),
+                    other: variant(dice, kind, NAME, &name, when == When::Between),
                 });
             }
         }

@@ -28,12 +28,7 @@ impl Dice {
 }
 
 /// Builds a random variant. With `has_extra`, it gets a field that no other variant has.
-pub fn variant(
-    dice: &mut Dice,
-    kind: &str,
-    (namespace, name): (&str, &str),
-    has_extra: bool,
-) -> Value {
+pub fn variant(dice: &mut Dice, kind: &str, namespace: &str, name: &str, has_extra: bool) -> Value {
     let (version, mut object) = match kind {
         "Deployment" | "StatefulSet" => ("apps/v1", workload(dice, kind, name)),
         "Service" => ("v1", service(dice)),

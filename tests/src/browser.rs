@@ -176,7 +176,7 @@ impl Browser {
     }
 
     /// Acts on an element once it exists. A live update may replace the element between lookup and action.
-    fn act(&self, (using, value): (&str, &str), action: &str, body: &Value) {
+    fn act(&self, using: &str, value: &str, action: &str, body: &Value) {
         eventually(&format!("{action} on {value}"), || {
             let found = self.send(
                 Method::POST,
@@ -203,22 +203,18 @@ impl Browser {
     /// Clicks the first link or button in the page's content that has this text.
     pub fn click(&self, text: &str) {
         let path = format!("//main//*[self::a or self::button][normalize-space()='{text}']");
-        self.act(("xpath", &path), "click", &json!({}));
+        self.act("xpath", &path, "click", &json!({}));
     }
 
     /// Clicks the element that a CSS selector matches.
     pub fn click_on(&self, selector: &str) {
-        self.act(("css selector", selector), "click", &json!({}));
+        self.act("css selector", selector, "click", &json!({}));
     }
 
     /// Replaces the text of a field.
     pub fn fill(&self, selector: &str, text: &str) {
-        self.act(("css selector", selector), "clear", &json!({}));
-        self.act(
-            ("css selector", selector),
-            "value",
-            &json!({ "text": text }),
-        );
+        self.act("css selector", selector, "clear", &json!({}));
+        self.act("css selector", selector, "value", &json!({ "text": text }));
     }
 
     /// Sends key presses to the focused element.

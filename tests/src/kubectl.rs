@@ -19,10 +19,10 @@ const PAUSE: Duration = Duration::from_millis(50);
 const TABLE: &str = "application/json;as=Table;v=v1;g=meta.k8s.io,application/json";
 
 /// A command's result. The error is a message in kubectl's format.
-type Outcome<T> = Result<T, String>;
+type OrStderr<T> = Result<T, String>;
 
 /// Runs a command, and returns its output.
-pub(crate) async fn run(server: &mut Server, args: &str, input: Option<&str>) -> Outcome<String> {
+pub(crate) async fn run(server: &mut Server, args: &str, input: Option<&str>) -> OrStderr<String> {
     let args = Args::parse(args)?;
     let input = input.unwrap_or_default();
     server.user = args.value("--as").map(str::to_owned);
@@ -50,7 +50,7 @@ async fn send(
     path: &str,
     type_: &str,
     body: Option<&Value>,
-) -> Outcome<Value> {
+) -> OrStderr<Value> {
     let mut request = http::Request::builder()
         .method(verb)
         .uri(path)
@@ -138,13 +138,13 @@ async fn object(
     args: &Args,
     kind: &str,
     name: &str,
-) -> Outcome<(Kind, String)> {
+) -> OrStderr<(Kind, String)> {
     let kind = server.known(kind).await?;
     let path = format!("{}/{name}", folder(&kind, args));
     Ok((kind, path))
 }
 
-async fn get(server: &mut Server, args: &Args) -> Outcome<String> {
+async fn get(server: &mut Server, args: &Args) -> OrStderr<String> {
     if let Some(path) = args.value("--raw") {
         let answer = send(server, "GET", path, "", None).await?;
         return Ok(answer
@@ -198,7 +198,7 @@ async fn get(server: &mut Server, args: &Args) -> Outcome<String> {
     printed(&all, output)
 }
 
-fn printed(object: &Value, output: &str) -> Outcome<String> {
+fn printed(object: &Value, output: &str) -> OrStderr<String> {
     if let Some(template) = output.strip_prefix("jsonpath=") {
         let template =
             jsonpath::parse(template).ok_or_else(|| format!("{template} is not known here"))?;
@@ -277,7 +277,7 @@ fn table(answer: &Value, is_wide: bool) -> String {
 }
 
 /// `auth can-i VERB KIND[/NAME]`.
-async fn can_i(server: &mut Server, args: &Args) -> Outcome<String> {
+async fn can_i(server: &mut Server, args: &Args) -> OrStderr<String> {
     let [_, _, verb, what] = args.words.as_slice() else {
         return Err("auth can-i needs a verb and a kind".to_owned());
     };
@@ -301,7 +301,7 @@ async fn can_i(server: &mut Server, args: &Args) -> Outcome<String> {
 }
 
 /// The paths of the objects that a command names, or of all matching objects of a kind.
-async fn paths(server: &mut Server, args: &Args) -> Outcome<Vec<String>> {
+async fn paths(server: &mut Server, args: &Args) -> OrStderr<Vec<String>> {
     let mut paths = Vec::new();
     for (kind, name) in args.targets()? {
         let kind = server.known(&kind).await?;
@@ -319,7 +319,7 @@ async fn paths(server: &mut Server, args: &Args) -> Outcome<Vec<String>> {
     Ok(paths)
 }
 
-async fn wait(server: &mut Server, args: &Args) -> Outcome<String> {
+async fn wait(server: &mut Server, args: &Args) -> OrStderr<String> {
     let wanted = args.value("--for").ok_or("--for is needed")?.to_owned();
     let limit = args
         .duration("--timeout")
@@ -339,7 +339,7 @@ async fn wait(server: &mut Server, args: &Args) -> Outcome<String> {
     Ok("condition met\n".to_owned())
 }
 
-async fn holds(server: &Server, path: &str, wanted: &str) -> Outcome<bool> {
+async fn holds(server: &Server, path: &str, wanted: &str) -> OrStderr<bool> {
     let object = match send(server, "GET", path, "", None).await {
         Err(error) if error.contains("(NotFound)") && wanted == "delete" => {
             drop(error);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::Outcome;
+use super::OrStderr;
 
 /// The flags that take a value, each with its canonical name.
 const WITH_VALUE: [(&str, &str); 27] = [
@@ -42,7 +42,7 @@ pub(super) struct Args {
 }
 
 impl Args {
-    pub(super) fn parse(text: &str) -> Outcome<Self> {
+    pub(super) fn parse(text: &str) -> OrStderr<Self> {
         let mut parsed = Self {
             words: Vec::new(),
             flags: Vec::new(),
@@ -112,7 +112,7 @@ impl Args {
 
     /// The kinds and names that the command targets: `cm a b`, `cm/a`, or `cm,svc` for all objects of these kinds.
     /// Label arguments (`key=value`, `key-`) are skipped.
-    pub(super) fn targets(&self) -> Outcome<Vec<(String, Option<String>)>> {
+    pub(super) fn targets(&self) -> OrStderr<Vec<(String, Option<String>)>> {
         let words = self
             .words
             .iter()

@@ -7,14 +7,14 @@ use serde_json::{Value, json};
 use windlass_sim::text;
 
 use super::args::Args;
-use super::{Outcome, PATIENCE, PAUSE, object, paths, send};
+use super::{OrStderr, PATIENCE, PAUSE, object, paths, send};
 use crate::reader::Server;
 
 const JSON: &str = "application/json";
 const MERGE: &str = "application/merge-patch+json";
 
 /// Reads the objects from a file, standard input or a kustomization.
-fn documents(args: &Args, input: &str) -> Outcome<Vec<Value>> {
+fn documents(args: &Args, input: &str) -> OrStderr<Vec<Value>> {
     if let Some(folder) = args.value("-k") {
         return kustomized(Path::new(folder));
     }
@@ -26,7 +26,7 @@ fn documents(args: &Args, input: &str) -> Outcome<Vec<Value>> {
     }
 }
 
-fn read(text: &str) -> Outcome<Vec<Value>> {
+fn read(text: &str) -> OrStderr<Vec<Value>> {
     let mut found = Vec::new();
     for document in yaml_serde::Deserializer::from_str(text) {
         let document =
@@ -41,7 +41,7 @@ fn read(text: &str) -> Outcome<Vec<Value>> {
 }
 
 /// The resources of a kustomization. Patches and images are ignored, because no simulated suite tests them.
-fn kustomized(folder: &Path) -> Outcome<Vec<Value>> {
+fn kustomized(folder: &Path) -> OrStderr<Vec<Value>> {
     let path = folder.join("kustomization.yaml");
     let text =
         std::fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))?;
@@ -66,7 +66,7 @@ fn kustomized(folder: &Path) -> Outcome<Vec<Value>> {
 }
 
 /// Returns the object's collection path and name.
-async fn place(server: &mut Server, args: &Args, object: &Value) -> Outcome<(String, String)> {
+async fn place(server: &mut Server, args: &Args, object: &Value) -> OrStderr<(String, String)> {
     let (group, version) = text(object, "/apiVersion")
         .split_once('/')
         .unwrap_or(("", text(object, "/apiVersion")));
@@ -108,8 +108,8 @@ async fn each(
     args: &Args,
     input: &str,
     done: &str,
-    action: impl AsyncFn(&Server, &str, &str, &Value) -> Outcome<Value>,
-) -> Outcome<String> {
+    action: impl AsyncFn(&Server, &str, &str, &Value) -> OrStderr<Value>,
+) -> OrStderr<String> {
     let (mut output, mut wrong) = (String::new(), String::new());
     for document in documents(args, input)? {
         let result = match place(server, args, &document).await {
@@ -136,7 +136,7 @@ async fn each(
     }
 }
 
-pub(super) async fn apply(server: &mut Server, args: &Args, input: &str) -> Outcome<String> {
+pub(super) async fn apply(server: &mut Server, args: &Args, input: &str) -> OrStderr<String> {
     // A client-side apply overwrites the fields of other managers.
     let is_server_side = args.has("--server-side");
     let force = !is_server_side || args.has("--force-conflicts");
@@ -166,7 +166,7 @@ pub(super) async fn apply(server: &mut Server, args: &Args, input: &str) -> Outc
     .await
 }
 
-pub(super) async fn create(server: &mut Server, args: &Args, input: &str) -> Outcome<String> {
+pub(super) async fn create(server: &mut Server, args: &Args, input: &str) -> OrStderr<String> {
     let words: Vec<&str> = args.words.iter().skip(1).map(String::as_str).collect();
     let literals = || -> Value {
         let pairs = args
@@ -229,7 +229,7 @@ pub(super) async fn create(server: &mut Server, args: &Args, input: &str) -> Out
         .map(|object| told(&object, "created"))
 }
 
-pub(super) async fn replace(server: &mut Server, args: &Args, input: &str) -> Outcome<String> {
+pub(super) async fn replace(server: &mut Server, args: &Args, input: &str) -> OrStderr<String> {
     let query = query(args, "kubectl-replace");
     let subresource = args.value("--subresource");
     let subresource = subresource.map_or(String::new(), |it| format!("/{it}"));
@@ -258,7 +258,7 @@ pub(super) async fn replace(server: &mut Server, args: &Args, input: &str) -> Ou
     .await
 }
 
-pub(super) async fn delete(server: &mut Server, args: &Args, input: &str) -> Outcome<String> {
+pub(super) async fn delete(server: &mut Server, args: &Args, input: &str) -> OrStderr<String> {
     let paths = if args.value("-f").or(args.value("-k")).is_some() {
         let mut paths = Vec::new();
         for document in documents(args, input)? {
@@ -320,7 +320,7 @@ pub(super) async fn delete(server: &mut Server, args: &Args, input: &str) -> Out
 }
 
 /// The paths of the objects that a command names.
-async fn places(server: &mut Server, args: &Args) -> Outcome<Vec<String>> {
+async fn places(server: &mut Server, args: &Args) -> OrStderr<Vec<String>> {
     let mut paths = Vec::new();
     for (kind, name) in args.targets()? {
         let name = name.ok_or("which object?")?;
@@ -330,7 +330,7 @@ async fn places(server: &mut Server, args: &Args) -> Outcome<Vec<String>> {
     Ok(paths)
 }
 
-pub(super) async fn patch(server: &mut Server, args: &Args, input: &str) -> Outcome<String> {
+pub(super) async fn patch(server: &mut Server, args: &Args, input: &str) -> OrStderr<String> {
     let patch = args.value("-p").unwrap_or(input);
     let patch: Value =
         yaml_serde::from_str(patch).map_err(|error| format!("the patch can't be read: {error}"))?;
@@ -354,7 +354,7 @@ pub(super) async fn patch(server: &mut Server, args: &Args, input: &str) -> Outc
 }
 
 /// Labels and annotations: `key=value` sets one, `key-` removes it.
-pub(super) async fn mark(server: &mut Server, args: &Args) -> Outcome<String> {
+pub(super) async fn mark(server: &mut Server, args: &Args) -> OrStderr<String> {
     let (command, field) = match args.words[0].as_str() {
         "label" => ("kubectl-label", "labels"),
         _ => ("kubectl-annotate", "annotations"),
@@ -390,7 +390,7 @@ pub(super) async fn mark(server: &mut Server, args: &Args) -> Outcome<String> {
     Ok(output)
 }
 
-pub(super) async fn scale(server: &mut Server, args: &Args) -> Outcome<String> {
+pub(super) async fn scale(server: &mut Server, args: &Args) -> OrStderr<String> {
     let replicas = args.value("--replicas").unwrap_or_default().parse::<u32>();
     let patch = json!({ "spec": { "replicas": replicas.map_err(|_| "how many replicas?")? } });
     for path in places(server, args).await? {

@@ -216,8 +216,13 @@ fn workloads_stay_until_their_own_finalized_objects_are_gone(fleet: &Fleet) {
 
 fn a_resource_that_the_operator_owns_does_not_keep_it(fleet: &Fleet) {
     place_operator(fleet, "owner");
-    let operator = (&running("owner", "operator"), "deploy operator");
-    create_for(fleet, database("owner", "owner", "state"), operator);
+    let operator = running("owner", "operator");
+    create_for(
+        fleet,
+        database("owner", "owner", "state"),
+        &operator,
+        "deploy operator",
+    );
     start_deleting(fleet, "owner");
     is_deleted(fleet, "deploy operator", "owner");
     // The garbage collector of a real cluster may need half a minute to notice a new kind.

@@ -88,8 +88,8 @@ fn a_claim_is_found_through_several_owners(fleet: &Fleet) {
     let [main, other] = ["main", "other"].map(|name| database("shop", "deep", name));
     place(fleet, "deep", &[main.clone(), other]);
     let between = object("v1", "ConfigMap", "deep", "between");
-    create_for(fleet, between.clone(), (&main, MAIN));
-    create_for(fleet, claim("deep", "main-1"), (&between, "cm between"));
+    create_for(fleet, between.clone(), &main, MAIN);
+    create_for(fleet, claim("deep", "main-1"), &between, "cm between");
     let data = bind(fleet, "deep", "main-1");
     write(fleet, "deep", &[]);
     is_deleted(fleet, &database_in("shop", "other"), "deep");
@@ -104,7 +104,7 @@ fn the_owner_of_a_namespace_holds_its_data(fleet: &Fleet) {
     let named = database_in("tenant", "team");
     place(fleet, "tenants", &[kind.clone(), tenant.clone()]);
     let home = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "team"}});
-    create_for(fleet, home, (&tenant, &named));
+    create_for(fleet, home, &tenant, &named);
     fleet.apply(MEMBER, &claim("team", "data").to_string());
     let data = bind(fleet, "team", "data");
     write(fleet, "tenants", &[kind]);
@@ -270,7 +270,7 @@ fn a_resource_with_data_is_not_recreated_for_an_immutable_field(fleet: &mut Flee
             whole("fixed", "fixed")
         ),
     );
-    create_for(fleet, claim("fixed", "data"), (&version("a"), "cm anchor"));
+    create_for(fleet, claim("fixed", "data"), &version("a"), "cm anchor");
     let data = bind(fleet, "fixed", "data");
     is_ready(fleet, "fixed");
     fleet.kill_hub();

@@ -50,7 +50,7 @@ pub fn values_of(body: &[u8]) -> Result<Vec<f64>, &'static str> {
         );
     }
     let values = match body.data.ok_or(UNREADABLE)? {
-        Data::Scalar(sample) => vec![number(&sample)?],
+        Data::Scalar((_, value)) => vec![number(&value)?],
         Data::Vector(series) => {
             let values = series.iter().flatten().map(Series::number);
             values.collect::<Result<_, _>>()?
@@ -68,11 +68,12 @@ impl Series {
         if self.histogram.is_some() {
             return Err("the result is a histogram; use a function such as histogram_quantile");
         }
-        number(self.value.as_ref().ok_or(UNREADABLE)?)
+        let (_, value) = self.value.as_ref().ok_or(UNREADABLE)?;
+        number(value)
     }
 }
 
-fn number((_, value): &Sample) -> Result<f64, &'static str> {
+fn number(value: &str) -> Result<f64, &'static str> {
     value.parse().map_err(|_| UNREADABLE)
 }
 

@@ -149,7 +149,7 @@ impl Delivery {
     /// Reports that the binding asks for nothing that could be sent.
     async fn refuse(&self, binding: &Binding, message: String) -> Result<(), ApiError> {
         let written = self.write_status(binding, About::Nothing, |report| {
-            report.sync_failed(message)
+            report.sync_failed(message);
         });
         written.await.map(drop)
     }

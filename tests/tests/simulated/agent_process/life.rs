@@ -206,7 +206,7 @@ pub(super) fn agent_on_the_hubs_cluster_applies_nothing(fleet: &Fleet) {
     fleet.apply("hub", &cluster.to_string());
     fleet.apply(
         "hub",
-        &(app("source") + &placement("source", ("source", "NamespaceWithResources"), policy)),
+        &(app("source") + &placement("source", "source", "NamespaceWithResources", policy)),
     );
     for file in <[_; 2]>::from(fleet.agent_kubeconfigs("hub")) {
         std::fs::copy(fleet.kubeconfig("hub"), file).unwrap();

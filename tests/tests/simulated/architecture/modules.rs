@@ -17,7 +17,10 @@ struct Names {
 
 /// Finds the import cycles in a crate. Each cycle is a list of module names.
 pub fn cycles(source: &Path) -> Vec<Vec<String>> {
-    imports(source).iter().filter_map(cycle).collect()
+    imports(source)
+        .iter()
+        .filter_map(|(parent, edges)| cycle(parent, edges))
+        .collect()
 }
 
 /// For each module of a crate, returns the imports between its child modules.
@@ -244,7 +247,7 @@ fn resolve(path: &Module, names: &BTreeMap<&Module, Names>, steps: usize) -> Mod
 }
 
 /// A cycle among the children of a module, if there is one.
-fn cycle((parent, edges): (&Module, &BTreeMap<String, BTreeSet<String>>)) -> Option<Vec<String>> {
+fn cycle(parent: &Module, edges: &BTreeMap<String, BTreeSet<String>>) -> Option<Vec<String>> {
     let mut left = edges.clone();
     // Remove modules that import no remaining module, or that none imports. They can't be in a cycle.
     while let Some(outside) = left

@@ -42,7 +42,7 @@ pub fn set_up_as(suite: &str) -> Fixture {
 }
 
 fn whole(name: &str, namespace: &str) -> String {
-    placement(name, (namespace, "NamespaceWithResources"), CLUSTER)
+    placement(name, namespace, "NamespaceWithResources", CLUSTER)
 }
 
 /// The names of the objects in all Works of a placement.
@@ -180,7 +180,7 @@ fn namespace_deletion_waits_for_objects_of_another_placement(Fixture { agents, f
         "hub",
         &[
             app("home"),
-            placement("home", ("home", "NamespaceOnly"), CLUSTER),
+            placement("home", "home", "NamespaceOnly", CLUSTER),
             inside,
         ]
         .concat(),

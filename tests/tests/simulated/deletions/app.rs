@@ -43,7 +43,7 @@ pub fn app(name: &str) -> String {
 }
 
 /// A placement of a Namespace with a selection scope. `rest` is appended to its spec.
-pub fn placement(name: &str, (namespace, scope): (&str, &str), rest: &str) -> String {
+pub fn placement(name: &str, namespace: &str, scope: &str, rest: &str) -> String {
     format!(
         "---\n{{apiVersion: {GROUP}, kind: ClusterResourcePlacement, metadata: {{name: {name}}}, spec: {{
           resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {namespace}, selectionScope: {scope}}}],
@@ -53,7 +53,7 @@ pub fn placement(name: &str, (namespace, scope): (&str, &str), rest: &str) -> St
 
 /// A placement of a whole Namespace on the one cluster.
 pub fn whole(name: &str, namespace: &str) -> String {
-    placement(name, (namespace, "NamespaceWithResources"), CLUSTER)
+    placement(name, namespace, "NamespaceWithResources", CLUSTER)
 }
 
 /// Places [`app`] with a placement of the same name. Returns its [`uids`].

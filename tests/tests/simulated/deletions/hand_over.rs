@@ -52,7 +52,7 @@ pub fn a_split_placement_keeps_its_objects(fleet: &Fleet) {
         ("", "PersistentVolumeClaim"),
         ("apps", "Deployment"),
     ];
-    let narrowed = placement("split", ("split", "NamespaceOnly"), CLUSTER);
+    let narrowed = placement("split", "split", "NamespaceOnly", CLUSTER);
     fleet.apply("hub", &(inside("app", "split", &kinds, "") + &narrowed));
     eventually("the new placement is applied", || {
         let path = "{.status.conditions[?(@.type==\"ResourcePlacementApplied\")].status}";
@@ -78,7 +78,7 @@ pub fn objects_swapped_between_placements_are_not_recreated(fleet: &Fleet) {
     let objects = [namespace("swap"), config("swap", "x"), config("swap", "z")].concat();
     fleet.apply(
         "hub",
-        &(objects + &placement("swap", ("swap", "NamespaceOnly"), CLUSTER)),
+        &(objects + &placement("swap", "swap", "NamespaceOnly", CLUSTER)),
     );
     applied(fleet, "swap");
     fleet.apply("hub", &(of("a") + &of("b")));
@@ -100,7 +100,7 @@ pub fn objects_survive_until_their_new_placement_rolls_out(fleet: &Fleet) {
     let external = format!("{CLUSTER}, strategy: {{type: External}}");
     fleet.apply(
         "hub",
-        &placement("staged", ("rolling", "NamespaceWithResources"), &external),
+        &placement("staged", "rolling", "NamespaceWithResources", &external),
     );
     delete(fleet, "rolling");
     assert_eq!(uids(fleet, "rolling"), before);
@@ -110,7 +110,7 @@ pub fn objects_survive_until_their_new_placement_rolls_out(fleet: &Fleet) {
 }
 
 pub fn a_shared_namespace_is_deleted_with_the_last_placement(fleet: &Fleet) {
-    let only = |name| placement(name, ("shared", "NamespaceOnly"), CLUSTER);
+    let only = |name| placement(name, "shared", "NamespaceOnly", CLUSTER);
     fleet.apply("hub", &(namespace("shared") + &only("first")));
     applied(fleet, "first");
     let before = uid(fleet, "ns shared", "shared");
@@ -144,7 +144,7 @@ pub fn policy_typo_fixed_during_a_cluster_outage_deletes_nothing(fleet: &Fleet) 
         let policy = format!("policy: {{placementType: PickAll, affinity: {{clusterAffinity: {{
             requiredDuringSchedulingIgnoredDuringExecution: {{clusterSelectorTerms: [{{labelSelector:
             {{matchLabels: {{env: {cluster}}}}}}}]}}}}}}}}");
-        placement("typo", ("typo", "NamespaceWithResources"), &policy)
+        placement("typo", "typo", "NamespaceWithResources", &policy)
     };
     fleet.kubectl("hub", "label cluster member-1 env=prod --overwrite");
     fleet.apply("hub", &(app("typo") + &on("prod")));

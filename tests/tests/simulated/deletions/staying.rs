@@ -12,7 +12,8 @@ pub fn stateful_set_pvc_blocks_neither_eviction_nor_rescheduling(fleet: &Fleet) 
         selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, spec: {containers: [{name: c, image: i}]}}}}\n";
     let all = placement(
         "set",
-        ("set", "NamespaceWithResources"),
+        "set",
+        "NamespaceWithResources",
         "policy: {placementType: PickAll}",
     );
     fleet.apply("hub", &(namespace("set") + set + &all));
@@ -52,7 +53,7 @@ pub fn stateful_set_pvc_blocks_neither_eviction_nor_rescheduling(fleet: &Fleet) 
 }
 
 /// An override of one object on all clusters.
-fn override_of(namespace: &str, (group, kind, name): (&str, &str, &str), rule: &str) -> String {
+fn override_of(namespace: &str, group: &str, kind: &str, name: &str, rule: &str) -> String {
     format!(
         "---\n{{apiVersion: {GROUP}, kind: ResourceOverride, metadata: {{name: {name}, namespace: {namespace}}}, spec: {{
           placement: {{name: {namespace}}}, resourceSelectors: [{{group: '{group}', version: v1, kind: {kind}, name: {name}}}],
@@ -77,8 +78,8 @@ pub fn pvc_and_deployment_recreated_on_the_hub_are_not_replaced(fleet: &mut Flee
     let changes = [
         app("moved"),
         config("moved", "later"),
-        override_of("moved", ("", "PersistentVolumeClaim", "data"), class),
-        override_of("moved", ("apps", "Deployment", "web"), selector),
+        override_of("moved", "", "PersistentVolumeClaim", "data", class),
+        override_of("moved", "apps", "Deployment", "web", selector),
     ];
     fleet.apply("hub", &changes.concat());
     fleet.start_hub();
@@ -224,7 +225,7 @@ pub fn full_protection_blocks_deletions_by_envelopes_and_overrides(fleet: &Fleet
         "hub",
         "annotate crp all windlass.dev/deletion-protection=all",
     );
-    let leave_out = override_of("all", ("apps", "Deployment", "web"), "overrideType: Delete");
+    let leave_out = override_of("all", "apps", "Deployment", "web", "overrideType: Delete");
     fleet.apply("hub", &(envelope("new") + &leave_out));
     reports(fleet, "all", "ConfigMap all/old, which is protected");
     reports(fleet, "all", "Deployment all/web, which is protected");
@@ -277,7 +278,7 @@ pub fn override_expands_a_bound_pvc_in_place(fleet: &Fleet) {
         "jsonPatchOverrides: [{op: replace, path: /spec/resources/requests/storage, value: 2Gi}]";
     fleet.apply(
         "hub",
-        &override_of("grow", ("", "PersistentVolumeClaim", "data"), larger),
+        &override_of("grow", "", "PersistentVolumeClaim", "data", larger),
     );
     eventually("the claim asks for more", || {
         fleet.get(

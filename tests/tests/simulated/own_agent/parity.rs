@@ -255,7 +255,7 @@ fn start(fleet: &Fleet, case: &Case) {
         "strategy: {{rollingUpdate: {{maxUnavailable: 100%}}, applyStrategy: {{{}}}}}",
         case.strategy
     );
-    let placement = placement(name, (name, "NamespaceWithResources"), &rest);
+    let placement = placement(name, name, "NamespaceWithResources", &rest);
     fleet.apply("hub", &(namespace(name) + &case.objects + &placement));
 }
 

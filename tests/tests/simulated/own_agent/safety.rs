@@ -239,7 +239,7 @@ pub(super) fn colliding_placements_keep_their_objects_when_their_works_swap_name
         "{{apiVersion: {GROUP}, kind: ResourcePlacement, metadata: {{name: x, namespace: twins}},
           spec: {{resourceSelectors: [{{group: '', version: v1, kind: ConfigMap, name: c}}]}}}}"
     );
-    let cluster_scoped = placement("twins.x", ("twins", "NamespaceOnly"), CLUSTER);
+    let cluster_scoped = placement("twins.x", "twins", "NamespaceOnly", CLUSTER);
     fleet.apply(
         "hub",
         &(namespace("twins") + &config("twins", "c") + &cluster_scoped),

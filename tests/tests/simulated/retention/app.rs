@@ -159,7 +159,7 @@ pub fn bind(fleet: &Fleet, namespace: &str, name: &str) -> String {
 }
 
 /// Creates an object on the cluster that another one owns. `named` is how kubectl names the owner.
-pub fn create_for(fleet: &Fleet, mut owned: Value, (owner, named): (&Value, &str)) {
+pub fn create_for(fleet: &Fleet, mut owned: Value, owner: &Value, named: &str) {
     let metadata = &owner["metadata"];
     let uid = appears(
         fleet,
@@ -173,11 +173,11 @@ pub fn create_for(fleet: &Fleet, mut owned: Value, (owner, named): (&Value, &str
 
 /// Creates the bound claim `main-1` for the [`database`] `main`, and returns its UID.
 pub fn operate(fleet: &Fleet, group: &str, namespace: &str) -> String {
-    let owner = (
-        &database(group, namespace, "main"),
-        &*database_in(group, "main"),
+    let (owner, named) = (
+        database(group, namespace, "main"),
+        database_in(group, "main"),
     );
-    create_for(fleet, claim(namespace, "main-1"), owner);
+    create_for(fleet, claim(namespace, "main-1"), &owner, &named);
     bind(fleet, namespace, "main-1")
 }
 

@@ -245,7 +245,10 @@ impl Version {
                         let manifest = Manifest::of_snapshot(objects.get_mut(*at)?.next()?);
                         (manifest.from(0, envelopes.get(*at)?.clone()), Some(*at))
                     }
-                    Place::Refused(refused) => (stand_in(refused), None),
+                    Place::Refused(refused) => {
+                        let (id, envelope, problem) = (**refused).clone();
+                        (stand_in(id, envelope, problem), None)
+                    }
                 };
                 let uid = sources.next().filter(|uid| !uid.is_empty());
                 let manifest = Arc::new(manifest.made_from(uid.map(|uid| Source::new(uid, None))));
@@ -257,8 +260,7 @@ impl Version {
 }
 
 /// A manifest without content, for one that can't be delivered.
-fn stand_in(refused: &(ManifestId, Option<EnvelopeIdentifier>, Problem)) -> Manifest {
-    let (id, envelope, problem) = refused.clone();
+fn stand_in(id: ManifestId, envelope: Option<EnvelopeIdentifier>, problem: Problem) -> Manifest {
     let mut manifest = Manifest::of_snapshot(Value::Null).from(0, envelope.map(Arc::new));
     (manifest.id, manifest.problem) = (id, Some(problem));
     manifest
