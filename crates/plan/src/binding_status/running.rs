@@ -33,13 +33,14 @@ pub fn index(placement: &str, binding: &Binding, fresh: Freshness) -> Option<u64
     names::master_snapshot_index(placement, name)
 }
 
-/// Whether a cluster keeps a version whose index refers to different content on this hub.
+/// Whether a cluster keeps a version whose index refers to different content on this hub, or may do so at any moment:
+/// the next snapshot can get an index that the hub doesn't have, and no status can change in that same write.
 pub(crate) fn is_ambiguous(binding: &Binding, groups: &Groups) -> bool {
     let kept = kept_record(binding).and_then(|record| Record::parse(record).revision);
     kept.is_some_and(|kept| {
         let hashes = groups.hashes();
         let own = hashes.get(&kept.index);
-        own.is_some_and(|hash| !hash.starts_with(&kept.hash))
+        own.is_none_or(|hash| !hash.starts_with(&kept.hash))
     })
 }
 
