@@ -57,6 +57,17 @@ jobs:
       - run: rustup toolchain install
       - run: hack/test --kubernetes 1.36
 
+  # Each night starts at a seed that no other night reaches. A failure prints a short script that replays it.
+  simulation:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 150
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: rustup toolchain install
+      - run: WINDLASS_FIRST_SEED=$((GITHUB_RUN_NUMBER * 1000000)) hack/simulate --minutes 60
+
   deny:
     runs-on: ubuntu-24.04
     timeout-minutes: 30

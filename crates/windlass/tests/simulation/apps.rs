@@ -1,70 +1,25 @@
-//! The apps that users place, and checks of their state.
+//! The manifests that users write for an app.
 
-use std::sync::Arc;
+use std::time::Duration;
 
 use serde_json::{Value, json};
 use windlass_sim::{Server, text};
 
-use crate::fleet::{Fleet, HUB, MEMBERS, MISSING, apply, ask};
-use crate::invariants::{condition, is_app, version};
+use crate::fleet::{MEMBER_CLUSTERS, MISSING, address, apply, merge};
+use crate::oracle::rules::{Check, ERRORS, Rules, STAGES};
+use crate::script::{ClassState, Feature, Quality, Tuning};
+use crate::wish::Wish;
 
+pub const API: &str = "placement.kubernetes-fleet.io/v1beta1";
 const GROUP: &str = "/apis/placement.kubernetes-fleet.io/v1beta1";
-/// How many clusters a placement of type PickN asks for.
-pub const PICKED: usize = 2;
-/// The strategy of apps that are rolled out in stages.
-const STAGES: &str = "stages";
+pub const PROMETHEUS: &str = "prometheus";
 
-/// Why the hub can't build a version, so that no cluster gets it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fault {
-    Override,
-    Envelope,
-}
-
-impl Fault {
-    pub const ALL: [Self; 2] = [Self::Override, Self::Envelope];
-
-    /// Returns the path and the content of an object that causes this fault in a namespace.
-    fn object(self, namespace: &str) -> (String, Value) {
-        let (resource, mut object) = match self {
-            Self::Override => (
-                "resourceoverrides",
-                json!({ "kind": "ResourceOverride", "spec": {
-                "resourceSelectors": [{ "group": "apps", "version": "v1", "kind": "Deployment", "name": "app" }],
-                "policy": { "overrideRules": [{ "clusterSelector": { "clusterSelectorTerms": [] },
-                    "jsonPatchOverrides": [{ "op": "remove", "path": "/spec/missing" }] }] } } }),
-            ),
-            Self::Envelope => (
-                "resourceenvelopes",
-                json!({ "kind": "ResourceEnvelope", "data": { "a": {
-                "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": "a", "namespace": "elsewhere" } } } }),
-            ),
-        };
-        object["apiVersion"] = json!("placement.kubernetes-fleet.io/v1beta1");
-        object["metadata"] = json!({ "name": "fault" });
-        (
-            format!("{GROUP}/namespaces/{namespace}/{resource}/fault"),
-            object,
-        )
-    }
-}
-
-/// An app that users have placed.
-#[derive(Clone, Debug)]
-pub struct App {
-    pub name: String,
-    pub version: u64,
-    /// No cluster can pull the image of this version.
-    pub is_broken: bool,
-    pub fault: Option<Fault>,
-    /// The clusters that must have the app. `None` means any [`PICKED`] clusters.
-    pub clusters: Option<Vec<&'static str>>,
-    pub policy: Value,
-    /// Whether a user has deleted the app's ConfigMap on the hub.
-    pub is_incomplete: bool,
-    /// The number of the app's update runs so far. `None` if it uses a rolling update.
-    pub runs: Option<u64>,
-}
+/// A time zone, and the day and hour there when the simulation begins.
+const ZONES: [(&str, &str, u64); 3] = [
+    ("UTC", "Wed", 0),
+    ("Asia/Tokyo", "Wed", 9),
+    ("America/New_York", "Tue", 19),
+];
 
 pub fn path_of(resource: &str, name: &str) -> String {
     format!("{GROUP}/{resource}/{name}")
@@ -84,161 +39,404 @@ pub fn rolling(unavailable: &Value) -> Value {
     json!({ "type": "RollingUpdate", "rollingUpdate": { "maxUnavailable": unavailable } })
 }
 
-/// Writes a strategy with two stages. The first member is one stage. After an approval, the others follow one by one.
-pub fn write_stages(fleet: &Fleet) {
-    for (number, member) in MEMBERS.into_iter().enumerate() {
-        let stage = if number == 0 { "first" } else { "rest" };
-        let path = format!("/apis/cluster.kubernetes-fleet.io/v1beta1/memberclusters/{member}");
-        let labels = json!({ "metadata": { "labels": { "stage": stage } } });
-        let type_ = "application/merge-patch+json";
-        // The cluster may not have joined yet, so ignore errors.
-        ask(fleet.server(HUB), "PATCH", &path, type_, &labels);
-    }
-    let of = |stage: &str| json!({ "matchLabels": { "stage": stage } });
-    let strategy = json!({ "apiVersion": "placement.kubernetes-fleet.io/v1beta1",
-        "kind": "ClusterStagedUpdateStrategy", "metadata": { "name": STAGES }, "spec": { "stages": [
-            { "name": "first", "labelSelector": of("first"), "afterStageTasks": [{ "type": "Approval" }] },
-            { "name": "rest", "labelSelector": of("rest"), "maxConcurrency": 1 }] } });
-    fleet.apply(&path_of("clusterstagedupdatestrategies", STAGES), &strategy);
+pub fn write_class(hub: &Server, name: &str, spec: &Value) {
+    let class = class_object(name, spec);
+    apply(hub, &path(&class), &class);
 }
 
-impl App {
-    pub fn write_namespace(&self, fleet: &Fleet) {
-        let namespace =
-            json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": self.name } });
-        fleet.apply(&format!("/api/v1/namespaces/{}", self.name), &namespace);
+fn class_object(name: &str, spec: &Value) -> Value {
+    json!({ "apiVersion": "placement.windlass.dev/v1alpha1", "kind": "PlacementClass",
+        "metadata": { "name": name }, "spec": spec })
+}
+
+/// Sets an annotation of an object, or removes it with null.
+pub fn annotate(hub: &Server, path: &str, key: &str, value: &Value) {
+    merge(
+        hub,
+        path,
+        &json!({ "metadata": { "annotations": { key: value } } }),
+    );
+}
+
+/// Gives a cluster labels, if it is in the fleet.
+pub fn label(hub: &Server, member: &str, labels: &Value) {
+    let patch = json!({ "metadata": { "labels": labels } });
+    merge(hub, &format!("{MEMBER_CLUSTERS}/{member}"), &patch);
+}
+
+/// The path of an object's collection.
+pub fn collection(object: &Value) -> String {
+    let (version, kind) = (
+        text(object, "/apiVersion"),
+        text(object, "/kind").to_lowercase(),
+    );
+    let root = if version == "v1" { "api" } else { "apis" };
+    let plural = match kind.strip_suffix('y') {
+        Some(stem) => format!("{stem}ies"),
+        None if kind.ends_with('s') => format!("{kind}es"),
+        None => format!("{kind}s"),
+    };
+    match text(object, "/metadata/namespace") {
+        "" => format!("/{root}/{version}/{plural}"),
+        namespace => format!("/{root}/{version}/namespaces/{namespace}/{plural}"),
+    }
+}
+
+pub fn path(object: &Value) -> String {
+    format!("{}/{}", collection(object), text(object, "/metadata/name"))
+}
+
+/// An object that users apply if they want it, and otherwise delete.
+pub struct Manifest {
+    pub object: Value,
+    pub is_wanted: bool,
+}
+
+const fn when(is_wanted: bool, object: Value) -> Manifest {
+    Manifest { object, is_wanted }
+}
+
+pub fn gadget_definition() -> Value {
+    let schema = json!({ "type": "object", "x-kubernetes-preserve-unknown-fields": true });
+    json!({ "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
+        "metadata": { "name": "gadgets.example.com" },
+        "spec": { "group": "example.com", "scope": "Namespaced", "names": { "kind": "Gadget", "plural": "gadgets" },
+            "versions": [{ "name": "v1", "served": true, "storage": true, "subresources": { "status": {} },
+                "schema": { "openAPIV3Schema": schema } }] } })
+}
+
+fn with_labels(key: &str, operator: &str, values: &[&str]) -> Value {
+    json!({ "labelSelector": { "matchExpressions": [{ "key": key, "operator": operator, "values": values }] } })
+}
+
+impl Wish {
+    /// An object in the app's namespace. Without a default for the label, a cluster that leaves and joins again would
+    /// keep the number of its last override.
+    fn object(&self, version: &str, kind: &str, name: &str, mut rest: Value) -> Value {
+        (rest["apiVersion"], rest["kind"]) = (json!(version), json!(kind));
+        rest["metadata"] =
+            json!({ "name": name, "namespace": self.name, "labels": { "tuning": "0" } });
+        rest
     }
 
-    pub fn write(&self, fleet: &Fleet) {
-        let config = json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": "app" },
-            "data": { "version": self.version.to_string() } });
-        let labels = json!({ "app": "app" });
-        let deployment = json!({ "apiVersion": "apps/v1", "kind": "Deployment", "metadata": { "name": "app" },
-            "spec": { "replicas": 2, "selector": { "matchLabels": labels }, "template": { "metadata": { "labels": labels },
-                "spec": { "containers": [{ "name": "c", "image": self.image() }] } } } });
-        let namespace = &self.name;
-        for fault in Fault::ALL {
-            let (path, object) = fault.object(namespace);
-            match self.fault == Some(fault) {
-                true => fleet.apply(&path, &object),
-                false => fleet.delete(&path),
+    /// An object of the placement's scope.
+    pub fn scoped(&self, kind: &str, name: &str, spec: &Value) -> Value {
+        match self.has(Feature::Namespaced) {
+            true => {
+                json!({ "apiVersion": API, "kind": kind, "metadata": { "name": name, "namespace": self.name }, "spec": spec })
+            }
+            false => {
+                json!({ "apiVersion": API, "kind": format!("Cluster{kind}"), "metadata": { "name": name }, "spec": spec })
             }
         }
-        fleet.apply(
-            &format!("/api/v1/namespaces/{namespace}/configmaps/app"),
-            &config,
-        );
-        fleet.apply(
-            &format!("/apis/apps/v1/namespaces/{namespace}/deployments/app"),
-            &deployment,
-        );
     }
 
-    fn image(&self) -> String {
-        let name = if self.is_broken { MISSING } else { "i" };
-        format!("{name}:{}", self.version)
+    pub fn namespace(&self) -> Value {
+        json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": self.name, "labels": { "tuning": "0" } } })
     }
 
-    /// Writes the placement, and a disruption budget if its type is PickN.
-    pub fn write_placement(&self, fleet: &Fleet) {
-        let mut strategy = match self.runs {
-            Some(_) => json!({ "type": "External" }),
-            None => rolling(&json!(1)),
+    pub fn deployment(&self) -> Value {
+        let image = self.image();
+        let name = if image.quality == Quality::Missing {
+            MISSING
+        } else {
+            "i"
         };
-        // Nobody edits the members, so no fault may make the hub mistake its own writes for drift.
-        if self.name == "app-2" {
+        let container = json!({ "name": "c", "image": format!("{name}:{}", image.tag), "resources": { "requests": { "cpu": "1" } } });
+        let spec = json!({ "spec": { "replicas": self.total, "selector": { "matchLabels": { "app": "app" } },
+            "template": { "metadata": { "labels": { "app": "app", "tuning": "0" } }, "spec": { "containers": [container] } } } });
+        let mut deployment = self.object("apps/v1", "Deployment", "app", spec);
+        if self.is_divided() {
+            deployment["metadata"]["annotations"] =
+                json!({ "windlass.dev/divide-replicas": "true" });
+        }
+        deployment
+    }
+
+    /// Everything that makes a version.
+    pub fn content(&self) -> Vec<Manifest> {
+        let image = self.image();
+        let config = |name| {
+            self.object(
+                "v1",
+                "ConfigMap",
+                name,
+                json!({ "data": { "version": image.tag.to_string() } }),
+            )
+        };
+        let mut secret = self.object("v1", "Secret", "app", json!({}));
+        secret["metadata"]["labels"]["serial"] = json!(self.secret.to_string());
+        let claim = json!({ "spec": crate::sharing::objects::claim_spec("standard") });
+        let mut stray = config("stray");
+        stray["metadata"]["namespace"] = json!("elsewhere");
+        let envelope = |name, packed| {
+            self.object(
+                API,
+                "ResourceEnvelope",
+                name,
+                json!({ "data": { "a": packed } }),
+            )
+        };
+        let gadget = self.object(
+            "example.com/v1",
+            "Gadget",
+            "app",
+            json!({ "spec": { "version": image.tag } }),
+        );
+        let mut all = vec![when(true, self.namespace())];
+        all.extend(self.overrides());
+        all.extend([
+            when(
+                image.quality == Quality::BadEnvelope,
+                envelope("fault", stray),
+            ),
+            when(
+                self.has(Feature::Envelope),
+                envelope("parcel", config("packed")),
+            ),
+            when(
+                self.has(Feature::Claim),
+                self.object("v1", "PersistentVolumeClaim", "app", claim),
+            ),
+            when(self.app.has_gadget(), gadget),
+            when(true, secret),
+            when(self.has_config, config("app")),
+            when(true, self.deployment()),
+        ]);
+        all
+    }
+
+    fn overrides(&self) -> [Manifest; 3] {
+        let policy = |terms: Value, patch: Value| json!({ "overrideRules": [{ "clusterSelector": { "clusterSelectorTerms": terms }, "jsonPatchOverrides": [patch] }] });
+        let set = |path: &str, number: u64| json!({ "op": "add", "path": format!("{path}/metadata/labels/tuning"), "value": number.to_string() });
+        let own = |name: &str, policy: Value| {
+            let selector =
+                json!({ "group": "apps", "version": "v1", "kind": "Deployment", "name": "app" });
+            let spec = json!({ "spec": { "resourceSelectors": [selector], "policy": policy } });
+            self.object(
+                API,
+                "ResourceOverride",
+                &format!("{}-{name}", self.name),
+                spec,
+            )
+        };
+        let (number, kind) = self.tuning.unwrap_or((0, Tuning::All));
+        let terms =
+            (kind == Tuning::Production).then(|| with_labels("stage", "NotIn", &STAGES[..1]));
+        let wide = json!({ "apiVersion": API, "kind": "ClusterResourceOverride", "metadata": { "name": format!("{}-wide", self.name) },
+            "spec": { "clusterResourceSelectors": [{ "group": "", "version": "v1", "kind": "Namespace", "name": self.name }],
+                "policy": policy(json!([]), set("", self.cluster_tuning)) } });
+        let fails = policy(
+            json!([]),
+            json!({ "op": "remove", "path": "/spec/missing" }),
+        );
+        [
+            when(
+                self.image().quality == Quality::BadOverride,
+                own("fault", fails),
+            ),
+            when(
+                number > 0,
+                own(
+                    "tuning",
+                    policy(json!(Vec::from_iter(terms)), set("/spec/template", number)),
+                ),
+            ),
+            when(self.cluster_tuning > 0, wide),
+        ]
+    }
+
+    fn policy(&self) -> Value {
+        if self.has(Feature::Fixed) {
+            return json!({ "placementType": "PickFixed", "clusterNames": self.eligible() });
+        }
+        let required =
+            json!({ "clusterSelectorTerms": [with_labels("name", "In", &self.eligible())] });
+        let mut affinity = json!({ "requiredDuringSchedulingIgnoredDuringExecution": required });
+        let Some(count) = self.picks() else {
+            return json!({ "placementType": "PickAll", "affinity": { "clusterAffinity": affinity } });
+        };
+        let ranked = self.members.keys().zip([50, 40, 30, 20, 10]);
+        let preferred = ranked.map(|(name, weight)| json!({ "weight": weight, "preference": with_labels("name", "In", &[name]) }));
+        affinity["preferredDuringSchedulingIgnoredDuringExecution"] = preferred.collect();
+        json!({ "placementType": "PickN", "numberOfClusters": count.min(self.copies()), "affinity": { "clusterAffinity": affinity } })
+    }
+
+    fn selectors(&self) -> Vec<Value> {
+        if !self.has(Feature::Namespaced) {
+            return vec![
+                json!({ "group": "", "version": "v1", "kind": "Namespace", "name": self.name }),
+            ];
+        }
+        let mut kinds = vec![
+            ("apps", "v1", "Deployment"),
+            ("", "v1", "ConfigMap"),
+            ("", "v1", "Secret"),
+        ];
+        kinds.push((
+            "placement.kubernetes-fleet.io",
+            "v1beta1",
+            "ResourceEnvelope",
+        ));
+        kinds.extend(
+            self.has(Feature::Claim)
+                .then_some(("", "v1", "PersistentVolumeClaim")),
+        );
+        kinds.extend(
+            self.app
+                .has_gadget()
+                .then_some(("example.com", "v1", "Gadget")),
+        );
+        let selector =
+            |(group, version, kind)| json!({ "group": group, "version": version, "kind": kind });
+        kinds.into_iter().map(selector).collect()
+    }
+
+    pub fn placement(&self) -> Value {
+        let mut strategy = match self.app.is_staged() {
+            true => json!({ "type": "External" }),
+            false => {
+                json!({ "rollingUpdate": { "maxUnavailable": 1, "unavailablePeriodSeconds": 5 } })
+            }
+        };
+        if self.has(Feature::KeepsDrift) {
             strategy["applyStrategy"] = json!({ "whenToApply": "IfNotDrifted" });
         }
-        placement(fleet.server(HUB), &self.name, &self.policy, &strategy);
-        if self.clusters.is_none() {
-            let budget = json!({ "apiVersion": "placement.kubernetes-fleet.io/v1beta1",
-                "kind": "ClusterResourcePlacementDisruptionBudget", "metadata": { "name": self.name },
-                "spec": { "maxUnavailable": 1 } });
-            fleet.apply(
-                &path_of("clusterresourceplacementdisruptionbudgets", &self.name),
-                &budget,
-            );
-        }
-    }
-
-    /// Starts an update run, if the app uses them.
-    pub fn run(&mut self, fleet: &Fleet) {
-        let Some(runs) = &mut self.runs else { return };
-        *runs += 1;
-        let name = format!("{}-run-{runs}", self.name);
-        let run = json!({ "apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ClusterStagedUpdateRun",
-            "metadata": { "name": name }, "spec": { "placementName": self.name,
-                "stagedRolloutStrategyName": STAGES, "state": "Run" } });
-        fleet.apply(&path_of("clusterstagedupdateruns", &name), &run);
-    }
-
-    /// Whether one of the app's update runs is active.
-    pub fn has_run(&self, fleet: &Fleet) -> bool {
-        let runs = fleet
-            .server(HUB)
-            .objects("clusterstagedupdateruns.placement.kubernetes-fleet.io");
-        runs.iter().any(|run| {
-            let is_over =
-                |type_: &str| matches!(condition(&run["status"], type_), "True" | "False");
-            text(run, "/spec/placementName") == self.name
-                && condition(&run["status"], "Initialized") != "False"
-                && !is_over("Succeeded")
-        })
-    }
-
-    /// The members that have the app's current version.
-    pub fn members(&self, fleet: &Fleet) -> Vec<&'static str> {
-        let has = |member: &&str| {
-            ["configmaps", "deployments.apps"].iter().all(|resource| {
-                let objects = fleet.server(member).objects(resource);
-                objects.iter().any(|object| {
-                    // A cluster that has left keeps its objects, but they have no owner.
-                    let is_placed = object["metadata"]["ownerReferences"].is_array();
-                    text(object, "/metadata/namespace") == self.name
-                        && is_app(object)
-                        && is_placed
-                        && version(object) == self.version
-                })
-            })
+        let spec = json!({ "resourceSelectors": self.selectors(), "policy": self.policy(), "strategy": strategy });
+        let mut placement = self.scoped("ResourcePlacement", self.name, &spec);
+        let class = match self.class {
+            ClassState::Detached => None,
+            ClassState::Misnamed => Some("typo"),
+            _ => Some(self.name),
         };
-        MEMBERS.into_iter().filter(has).collect()
+        let base = self.has(Feature::Dependent).then_some("db");
+        for (key, value) in [
+            ("windlass.dev/class", class),
+            ("windlass.dev/depends-on", base),
+        ] {
+            if let Some(value) = value {
+                placement["metadata"]["annotations"][key] = json!(value);
+            }
+        }
+        placement
     }
 
-    /// Describes how the app differs from its desired state, if it does.
-    pub fn lacks(&self, fleet: &Fleet) -> Option<String> {
-        let (name, version) = (&self.name, self.version);
-        let placements = "clusterresourceplacements.placement.kubernetes-fleet.io";
-        let all = fleet.server(HUB).objects(placements);
-        let Some(placement) = all
+    /// The placement, and the objects that say how it rolls out.
+    pub fn rollout(&self, rules: &Rules) -> Vec<Manifest> {
+        let budget = json!({ "apiVersion": API, "kind": "ClusterResourcePlacementDisruptionBudget",
+            "metadata": { "name": self.name }, "spec": { "maxUnavailable": 1 } });
+        let is_staged = self.app.is_staged();
+        let own = self
+            .has(Feature::Namespaced)
+            .then(|| self.scoped("StagedUpdateStrategy", self.name, &self.stages()));
+        let others = [
+            when(
+                is_staged,
+                json!({ "apiVersion": API, "kind": "ClusterStagedUpdateStrategy", "metadata": { "name": self.name }, "spec": self.stages() }),
+            ),
+            when(
+                self.class != ClassState::Deleted,
+                class_object(self.name, &self.class_spec(rules)),
+            ),
+            when(self.has(Feature::Budget) && self.picks().is_some(), budget),
+            when(self.is_placed, self.placement()),
+        ];
+        own.map(|it| when(is_staged, it))
+            .into_iter()
+            .chain(others)
+            .collect()
+    }
+
+    fn stages(&self) -> Value {
+        let last = self.members.values().map(|it| it.stage).max().unwrap_or(0);
+        let approval = |feature| self.has(feature).then(|| json!({ "type": "Approval" }));
+        let stages = STAGES[..=last].iter().map(|name| {
+            let is_first = *name == STAGES[0];
+            let soak = self.has(Feature::Soak).then(|| json!({ "type": "TimedWait", "waitTime": "150s" }));
+            let after = approval(Feature::ApproveAfter).into_iter().chain(soak).filter(|_| is_first);
+            json!({ "name": name, "labelSelector": { "matchLabels": { "stage": name } }, "maxConcurrency": 1,
+                "beforeStageTasks": Vec::from_iter(approval(Feature::ApproveBefore)), "afterStageTasks": Vec::from_iter(after) })
+        });
+        json!({ "stages": Vec::from_iter(stages) })
+    }
+
+    fn class_spec(&self, rules: &Rules) -> Value {
+        let mut spec = json!({ "checks": Vec::from_iter(rules.checks.iter().map(check)), "windows": self.windows(rules) });
+        if self.has(Feature::AutoRuns) {
+            spec["autoRun"] = json!({ "strategyName": self.name });
+            if let Some(on_exceeded) = self.app.on_exceeded {
+                spec["autoRun"]["failureThreshold"] = json!({ "maxFailures": 0, "count": ["Unavailable"],
+                    "unavailableAfter": "2m", "onExceeded": on_exceeded });
+            }
+        }
+        if let Some(on_return) = self.app.on_return {
+            spec["failover"] =
+                json!({ "after": "30s", "returnAfter": "60s", "onReturn": on_return });
+        }
+        if self.is_divided() {
+            let ruled = self.members.iter().filter(|(_, it)| it.max != Some(0));
+            let rules = ruled.map(|(name, member)| {
+                let mut rule = with_labels("name", "In", &[name]);
+                rule["weight"] = json!(self.weights.get(name).unwrap_or(&1));
+                member
+                    .max
+                    .into_iter()
+                    .for_each(|max| rule["max"] = json!(max));
+                rule
+            });
+            spec["replicas"] = json!({ "clusters": Vec::from_iter(rules) });
+        }
+        if self.app.has_gadget() {
+            // Most of Flux's published rules have this form.
+            let all = |status| {
+                format!(
+                    "status.conditions.filter(e, e.type == 'Ready').all(e, e.status == '{status}')"
+                )
+            };
+            spec["healthRules"] = json!([{ "apiVersion": "example.com/v1", "kind": "Gadget", "failed": all("False"), "current": all("True") }]);
+        }
+        spec
+    }
+
+    fn windows(&self, rules: &Rules) -> Vec<Value> {
+        let (zone, day, hour) = ZONES[rules.allow.len() % ZONES.len()];
+        let clock =
+            |hour: u64, second: u64| format!("{hour:02}:{:02}:{:02}", second / 60, second % 60);
+        let allow = rules.allow.iter().map(|it| {
+            json!({ "kind": "Allow", "days": [day], "timeZone": zone, "from": clock(hour, it.start),
+                "duration": format!("{}s", it.end - it.start) })
+        });
+        let date = |second: u64| format!("2020-01-01T{}Z", clock(0, second));
+        let deny = rules
+            .deny
             .iter()
-            .find(|object| text(object, "/metadata/name") == name)
-        else {
-            return Some(format!("{name} has no placement"));
+            .map(|it| json!({ "kind": "Deny", "start": date(it.start), "end": date(it.end) }));
+        let edit = match self.class {
+            ClassState::Frozen => Some(
+                json!({ "kind": "Deny", "start": "2019-01-01T00:00:00Z", "end": "2099-01-01T00:00:00Z" }),
+            ),
+            ClassState::Invalid => Some(
+                json!({ "kind": "Deny", "from": "12:00", "duration": "1s", "timeZone": "Europe/Berlni" }),
+            ),
+            _ => None,
         };
-        if condition(&placement["status"], "ClusterResourcePlacementAvailable") != "True" {
-            return Some(format!("{name} is not available: {}", placement["status"]));
-        }
-        let snapshots = "clusterresourcesnapshots.placement.kubernetes-fleet.io";
-        let snapshots = fleet.server(HUB).objects(snapshots);
-        let is_latest = |object: &&Arc<Value>| {
-            let labels = &object["metadata"]["labels"];
-            labels["kubernetes-fleet.io/parent-CRP"] == *name
-                && labels["kubernetes-fleet.io/is-latest-snapshot"] == "true"
-        };
-        let latest = snapshots.iter().filter(is_latest).count();
-        if latest != 1 {
-            return Some(format!("{latest} snapshots of {name} are the latest"));
-        }
-        let there = self.members(fleet);
-        let is_right = match &self.clusters {
-            Some(clusters) => there == *clusters,
-            None => there.len() == PICKED,
-        };
-        (!is_right).then(|| {
-            format!(
-                "{name} version {version} is on {there:?}, not on {:?}",
-                self.clusters
-            )
-        })
+        allow.chain(deny).chain(edit).collect()
     }
+}
+
+fn check(check: &Check) -> Value {
+    let (limit, value, cluster) = match check.name {
+        ERRORS => ("max", "0.01", r#",cluster="${MEMBER-CLUSTER-NAME}""#),
+        _ => ("min", "0.99", ""),
+    };
+    let labels = r#"app="${PLACEMENT-NAME}",stage="${STAGE-NAME}""#;
+    let seconds = |length: Duration| format!("{}s", length.as_secs());
+    let mut manifest = json!({ "name": check.name, "prometheus": { "url": address(PROMETHEUS) },
+        "query": format!("{}{{{labels}{cluster}}}", check.name), limit: value,
+        "initialDelay": seconds(check.initial_delay), "interval": seconds(check.interval),
+        "passes": check.passes, "maxFailures": check.max_failures });
+    if let Some(stage) = check.stage {
+        manifest["stages"] = json!([STAGES[stage]]);
+    }
+    manifest
 }

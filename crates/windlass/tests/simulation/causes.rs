@@ -12,8 +12,8 @@ use windlass_sim::{Server, text};
 
 use crate::alone;
 use crate::apps::rolling;
+use crate::fleet::options;
 use crate::fleet::{Fleet, HUB, Template, address, apply, ask, epoch};
-use crate::play::options;
 
 const BINDINGS: &str = "clusterresourcebindings.placement.kubernetes-fleet.io";
 const MEMBER: &str = "member-1";

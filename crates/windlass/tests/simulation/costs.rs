@@ -14,7 +14,7 @@ use windlass_sim::{Server, text};
 use crate::alone;
 use crate::apps::{placement, rolling};
 use crate::fleet::{HUB, apply, ask};
-use crate::invariants::condition;
+use crate::oracle::view::condition;
 use crate::scale::{PLACEMENTS, is_available, joined, start, write};
 
 const BINDINGS: &str = "clusterresourcebindings.placement.kubernetes-fleet.io";

@@ -8,22 +8,24 @@ use std::time::Duration;
 
 use http::Request;
 use jiff::Timestamp;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use windlass_cluster::clock;
-use windlass_cluster::simulated::{self, Process, Wire};
+use windlass_cluster::simulated::{self, Wire};
+use windlass_hub::{ApiFilter, HubOptions, StatusForm, Timing};
 use windlass_sim::{Answer, Backup, Node, Server, Workloads};
 
-use crate::agents::Agents;
-use crate::play;
-
 pub const HUB: &str = "hub";
-pub const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
+/// A fleet has the first few of these.
+pub const MEMBERS: [&str; 5] = ["member-1", "member-2", "member-3", "member-4", "member-5"];
+pub const MEMBER_CLUSTERS: &str = "/apis/cluster.kubernetes-fleet.io/v1beta1/memberclusters";
 /// How long pods take until they are ready.
 const READY_AFTER: Duration = Duration::from_secs(3);
 /// An image that no cluster can pull, in any version.
 pub const MISSING: &str = "missing";
 /// An upper bound on the number of an app's versions.
-const VERSIONS: u64 = 30;
+const VERSIONS: u64 = 100;
 
 /// A single-threaded runtime, whose clock advances when all tasks are idle.
 pub fn runtime() -> tokio::runtime::Runtime {
@@ -42,10 +44,19 @@ pub fn epoch() -> Timestamp {
 
 type Backups = BTreeMap<&'static str, Backup>;
 
-/// The initial state of a fleet.
-struct Joined {
+/// Who applies objects on a member.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Delivery {
+    #[default]
+    Push,
+    Agent,
+    KubeFleet,
+}
+
+/// The servers before any member has joined.
+struct Bare {
     servers: Backups,
-    /// They are the same with and without agents.
     kubeconfigs: Vec<(&'static str, Vec<u8>)>,
 }
 
@@ -64,7 +75,7 @@ impl Drop for Template {
 #[derive(Clone)]
 pub struct Fleet {
     servers: Arc<BTreeMap<&'static str, Server>>,
-    pub agents: Agents,
+    deliveries: Arc<Mutex<BTreeMap<&'static str, Delivery>>>,
 }
 
 /// Sends a request as an administrator, without injected faults. Returns whether it was rejected, and the response.
@@ -90,6 +101,17 @@ pub fn ask(server: &Server, method: &str, path: &str, type_: &str, body: &Value)
     (is_refused, answer)
 }
 
+/// Sends a merge patch. Returns whether the server has accepted it.
+pub fn merge(server: &Server, path: &str, patch: &Value) -> bool {
+    !ask(server, "PATCH", path, "application/merge-patch+json", patch).0
+}
+
+/// Deletes an object, if it is there.
+pub fn delete(server: &Server, path: &str) {
+    let options = json!({ "propagationPolicy": "Background" });
+    ask(server, "DELETE", path, "application/json", &options);
+}
+
 /// Applies an object as a user would.
 pub fn apply(server: &Server, path: &str, object: &Value) {
     let path = format!("{path}?fieldManager=me&force=true");
@@ -108,10 +130,9 @@ pub fn new_folder() -> PathBuf {
 }
 
 impl Template {
-    /// Creates the servers, and joins the members with `windlass join`.
     pub fn new() -> Self {
         let folder = new_folder();
-        for (name, text) in &joined(Agents::NONE).kubeconfigs {
+        for (name, text) in &bare().kubeconfigs {
             std::fs::write(folder.join(name), text).unwrap();
         }
         Self { folder }
@@ -121,46 +142,88 @@ impl Template {
         self.folder.join(HUB)
     }
 
-    /// A fleet in push mode.
+    /// A fleet of three members in push mode.
     pub fn fleet(&self) -> Fleet {
-        self.fleet_with(Agents::NONE)
+        self.fleet_with(&[Delivery::Push; 3])
     }
 
-    #[expect(
-        clippy::unused_self,
-        reason = "a fleet needs the kubeconfigs of a template"
-    )]
-    pub fn fleet_with(&self, agents: Agents) -> Fleet {
-        let servers = joined(agents).servers.iter().map(|(name, backup)| {
-            let server = Server::of(backup);
-            server.set_workloads(workloads(name));
-            (*name, server)
-        });
-        let servers = Arc::new(servers.collect());
-        Fleet { servers, agents }
+    /// A fleet with a member for each delivery. All have joined.
+    pub fn fleet_with(&self, deliveries: &[Delivery]) -> Fleet {
+        let deliveries = BTreeMap::from_iter(MEMBERS.into_iter().zip(deliveries.iter().copied()));
+        let joined = apart(async || join_all(&self.folder, &deliveries).await);
+        Fleet {
+            servers: Arc::new(start(joined.iter())),
+            deliveries: Arc::new(Mutex::new(deliveries)),
+        }
     }
 }
 
-/// The joined servers, which all tests share.
-fn joined(agents: Agents) -> &'static Joined {
-    static ALL: [OnceLock<Joined>; Agents::ALL.0 + 1] = [const { OnceLock::new() }; _];
-    let join = move || {
+/// Runs a future in its own thread, like every simulation.
+fn apart<T: Send>(what: impl AsyncFnOnce() -> T + Send) -> T {
+    std::thread::scope(|scope| {
+        let thread = std::thread::Builder::new().stack_size(16 << 20);
+        let run = thread.spawn_scoped(scope, || runtime().block_on(what()));
+        run.unwrap().join().unwrap()
+    })
+}
+
+fn start<'a>(
+    backups: impl Iterator<Item = (&'a &'static str, &'a Backup)>,
+) -> BTreeMap<&'static str, Server> {
+    let servers = backups.map(|(name, backup)| {
+        let server = Server::of(backup);
+        server.set_workloads(workloads(name));
+        (*name, server)
+    });
+    servers.collect()
+}
+
+async fn back_up(servers: &BTreeMap<&'static str, Server>) -> Backups {
+    clock::sleep(Duration::from_secs(1)).await;
+    let all = servers.iter();
+    all.map(|(name, server)| (*name, server.backup())).collect()
+}
+
+fn bare() -> &'static Bare {
+    static BARE: OnceLock<Bare> = OnceLock::new();
+    let create = async || {
+        // Simulate the clock and randomness, because names and tokens depend on them.
+        simulated::begin(epoch(), 0, BTreeMap::new());
         let folder = new_folder();
-        let servers = runtime().block_on(join_all(&folder, agents));
+        let members = MEMBERS.map(|name| (name, new_member(name, &folder)));
+        let servers = members.into_iter().chain([(HUB, new_hub(&folder))]);
+        let servers = back_up(&servers.collect()).await;
         let read = |name: &&'static str| (*name, std::fs::read(folder.join(name)).unwrap());
         let kubeconfigs = servers.keys().map(read).collect();
         drop(std::fs::remove_dir_all(&folder));
-        Joined {
+        simulated::end();
+        Bare {
             servers,
             kubeconfigs,
         }
     };
-    // Like every simulation, this runs in its own thread.
-    let thread = std::thread::Builder::new().stack_size(16 << 20);
-    ALL[agents.0].get_or_init(|| thread.spawn(join).unwrap().join().unwrap())
+    BARE.get_or_init(|| apart(create))
 }
 
-fn workloads(name: &str) -> Workloads {
+pub fn options(kubeconfig: &Path) -> HubOptions {
+    HubOptions {
+        kubeconfig: Some(kubeconfig.to_owned()),
+        metrics_bind_address: None,
+        health_probe_bind_address: None,
+        hub_rate: None,
+        placement_workers: 4,
+        cluster_profiles: false,
+        status_form: StatusForm::default(),
+        member_unhealthy_threshold: Duration::from_secs(60),
+        force_delete_wait: Duration::from_secs(900),
+        filter: ApiFilter::default(),
+        leader_election_namespace: "fleet-system".to_owned(),
+        helm_binary: None,
+        leader_election: Some(Timing::default()),
+    }
+}
+
+pub fn workloads(name: &str) -> Workloads {
     Workloads {
         ready_after: (name != HUB).then_some(READY_AFTER),
         missing_images: (1..VERSIONS)
@@ -182,13 +245,17 @@ pub fn new_hub(folder: &Path) -> Server {
 /// The API server of a cluster with one node, and a kubeconfig for it in a folder.
 pub fn new_member(name: &str, folder: &Path) -> Server {
     let server = new_server(name, folder);
+    add_node(&server);
+    server
+}
+
+pub fn add_node(server: &Server) {
     server.add_node(&Node {
         name: "node-1",
         labels: &[],
         cpu: "64",
         memory: "64Gi",
     });
-    server
 }
 
 fn new_server(name: &str, folder: &Path) -> Server {
@@ -210,7 +277,7 @@ pub async fn join_pull(name: &str, folder: &Path) -> Result<(), String> {
     join_with(name, folder, &flags).await
 }
 
-async fn join_with(name: &str, folder: &Path, flags: &[&str]) -> Result<(), String> {
+pub async fn join_with(name: &str, folder: &Path, flags: &[&str]) -> Result<(), String> {
     let path = |name: &str| folder.join(name).display().to_string();
     let (hub, member) = (path(HUB), path(name));
     let mut words = vec!["windlass", "join", name, "--quiet"];
@@ -220,14 +287,20 @@ async fn join_with(name: &str, folder: &Path, flags: &[&str]) -> Result<(), Stri
     done.map_err(|error| error.to_string())
 }
 
-async fn join_all(folder: &Path, agents: Agents) -> Backups {
-    // Simulate the clock and randomness, because names and tokens depend on them.
-    simulated::begin(epoch(), 0, BTreeMap::new());
-    let members = MEMBERS.map(|name| (name, new_member(name, folder)));
-    let servers: BTreeMap<&str, Server> = members
-        .into_iter()
-        .chain([(HUB, new_hub(folder))])
-        .collect();
+/// Adds a member for KubeFleet's agent, as the manual says.
+pub fn join_kubefleet(name: &str, hub: &Server, member: &Server) {
+    let definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
+    member.put(definitions, &windlass_api::crd::applied_work().unwrap());
+    let cluster = json!({ "apiVersion": "cluster.kubernetes-fleet.io/v1beta1", "kind": "MemberCluster",
+        "metadata": { "name": name },
+        "spec": { "identity": { "kind": "User", "name": name }, "heartbeatPeriodSeconds": 15 } });
+    hub.put(MEMBER_CLUSTERS, &cluster);
+}
+
+async fn join_all(folder: &Path, deliveries: &BTreeMap<&'static str, Delivery>) -> Backups {
+    let all = bare().servers.iter();
+    simulated::begin(epoch(), u64::MAX - 1, BTreeMap::new());
+    let servers = start(all.filter(|(name, _)| **name == HUB || deliveries.contains_key(*name)));
     let wires = servers.iter().map(|(name, server)| {
         let server = server.clone();
         let wire: Wire = Arc::new(move |request| {
@@ -238,29 +311,45 @@ async fn join_all(folder: &Path, agents: Agents) -> Backups {
     });
     // Use a seed that no simulation uses, so that no later object gets the UID of a template object.
     simulated::begin(epoch(), u64::MAX, wires.collect());
-    for name in MEMBERS {
-        match agents.has(name) {
-            true => join_pull(name, folder).await.unwrap(),
-            false => join(name, folder).await,
+    for (name, delivery) in deliveries {
+        match delivery {
+            Delivery::Push => join(name, folder).await,
+            Delivery::Agent => join_pull(name, folder).await.unwrap(),
+            Delivery::KubeFleet => join_kubefleet(name, &servers[HUB], &servers[name]),
         }
     }
-    clock::sleep(Duration::from_secs(1)).await;
-    let backups = servers
-        .iter()
-        .map(|(name, server)| (*name, server.backup()));
-    let backups = backups.collect();
-    // Trigger the process's one-time initialization here, so that the first seed runs like the later ones.
-    if agents == Agents::NONE {
-        let (process, options) = (Process::default(), play::options(&folder.join(HUB)));
-        drop(process.run(windlass_hub::run(options, std::future::pending())));
-        clock::sleep(Duration::from_secs(30)).await;
-        process.kill();
-    }
+    let backups = back_up(&servers).await;
     simulated::end();
     backups
 }
 
 impl Fleet {
+    pub fn members(&self) -> Vec<&'static str> {
+        self.deliveries.lock().keys().copied().collect()
+    }
+
+    /// The member with this name, if there is one.
+    pub fn member(&self, name: &str) -> Option<&'static str> {
+        let found = self.servers.get_key_value(name);
+        found.map(|(name, _)| *name).filter(|name| *name != HUB)
+    }
+
+    /// How users last wanted a member to get its objects.
+    pub fn delivery(&self, member: &str) -> Delivery {
+        self.deliveries.lock()[member]
+    }
+
+    pub fn set_delivery(&self, member: &'static str, delivery: Delivery) {
+        self.deliveries.lock().insert(member, delivery);
+    }
+
+    /// The members with our agent.
+    pub fn agents(&self) -> Vec<&'static str> {
+        let mut members = self.members();
+        members.retain(|it| self.delivery(it) == Delivery::Agent);
+        members
+    }
+
     pub fn server(&self, name: &str) -> &Server {
         &self.servers[name]
     }
@@ -276,13 +365,6 @@ impl Fleet {
 
     /// Deletes an object on the hub, if it is there.
     pub fn delete(&self, path: &str) {
-        let options = json!({ "propagationPolicy": "Background" });
-        ask(
-            self.server(HUB),
-            "DELETE",
-            path,
-            "application/json",
-            &options,
-        );
+        delete(self.server(HUB), path);
     }
 }

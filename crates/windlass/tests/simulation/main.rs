@@ -10,37 +10,23 @@ mod agents;
 mod apps;
 mod causes;
 mod costs;
-mod failover;
+mod expected;
+mod flapping;
 mod fleet;
-mod gates;
-mod invariants;
 mod net;
-mod operate;
-mod others;
-mod outages;
-mod play;
+mod oracle;
 mod scale;
 mod scenes;
+mod script;
+mod seeds;
 mod sharing;
+mod wish;
+mod world;
 
 use std::cell::Cell;
-use std::collections::BTreeMap;
-use std::fmt::Display;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
-use std::time::Duration;
-
-use windlass_cluster::clock;
-
-use crate::fleet::Template;
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
-
-/// The default number of seeds.
-const SEEDS: u64 = 21;
-/// A seed that exercises most of the code, with clusters in both modes.
-const WARM_UP: u64 = 5011;
 
 fn number(variable: &str) -> Option<u64> {
     let text = std::env::var(variable).ok()?;
@@ -63,13 +49,8 @@ fn note_panics() {
     }));
 }
 
-/// Runs each seed in its own thread, because the order of a hash map depends on how many maps the thread has created.
-fn run(seed: u64, template: &Arc<Template>, is_loud: bool) -> Result<u64, String> {
-    let template = Arc::clone(template);
-    alone(async move || play::play(&template, seed, is_loud).await)
-}
-
-/// Runs a future in its own thread, with its own virtual time.
+/// Runs a future in its own thread, with its own virtual time. The order of a hash map depends on how many maps its
+/// thread has created.
 fn alone<T, F>(what: impl FnOnce() -> F + Send + 'static) -> Result<T, String>
 where
     T: Send + 'static,
@@ -88,95 +69,6 @@ where
     run.unwrap()
         .join()
         .unwrap_or_else(|_| Err("it has panicked".to_owned()))
-}
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum AfterFailure {
-    Stop,
-    GoOn,
-}
-
-impl AfterFailure {
-    fn chosen() -> Self {
-        match number("WINDLASS_GO_ON") {
-            Some(1) => Self::GoOn,
-            _ => Self::Stop,
-        }
-    }
-}
-
-/// Runs the seeds that the environment asks for, on all cores. Returns the failures by seed.
-fn run_seeds<E: Send>(
-    default: u64,
-    after: AfterFailure,
-    failure_of: impl Fn(u64) -> Option<E> + Sync,
-) -> BTreeMap<u64, E> {
-    let first = number("WINDLASS_FIRST_SEED").unwrap_or(1);
-    let minutes = number("WINDLASS_MINUTES");
-    let count = match minutes {
-        Some(_) => u64::MAX,
-        None => number("WINDLASS_SEEDS").unwrap_or(default),
-    };
-    let seeds = Mutex::new((first..).take(usize::try_from(count).unwrap()));
-    let begun = clock::monotonic();
-    let is_over =
-        || minutes.is_some_and(|minutes| begun.elapsed() > Duration::from_secs(60 * minutes));
-    let (done, stops) = (AtomicU64::new(0), AtomicBool::new(false));
-    let failures = Mutex::new(BTreeMap::new());
-    std::thread::scope(|scope| {
-        for _ in 0..std::thread::available_parallelism().map_or(1, usize::from) {
-            scope.spawn(|| {
-                while !stops.load(Ordering::Relaxed) && !is_over() {
-                    let Some(seed) = seeds.lock().unwrap().next() else {
-                        break;
-                    };
-                    done.fetch_add(1, Ordering::Relaxed);
-                    if let Some(why) = failure_of(seed) {
-                        stops.store(after == AfterFailure::Stop, Ordering::Relaxed);
-                        failures.lock().unwrap().insert(seed, why);
-                    }
-                }
-            });
-        }
-    });
-    let done = done.into_inner();
-    println!("{done} seeds in {:.0} s", begun.elapsed().as_secs_f64());
-    failures.into_inner().unwrap()
-}
-
-fn assert_no_failures(failures: &BTreeMap<u64, impl Display>) {
-    let lines = failures
-        .iter()
-        .map(|(seed, why)| format!("WINDLASS_SEED={seed}: {why}"));
-    assert!(
-        failures.is_empty(),
-        "{}",
-        lines.collect::<Vec<_>>().join("\n")
-    );
-}
-
-/// `WINDLASS_SEED` replays one seed and prints all events. `WINDLASS_SEEDS` sets the number of seeds,
-/// `WINDLASS_MINUTES` the duration, and `WINDLASS_FIRST_SEED` the first seed.
-#[test]
-fn fleet_converges_and_invariants_hold_under_random_faults() {
-    note_panics();
-    let template = Arc::new(Template::new());
-    // Trigger the process's one-time initialization first. Otherwise it would change the order of one seed's hash maps.
-    run(WARM_UP, &template, false).unwrap();
-    if let Some(seed) = number("WINDLASS_SEED") {
-        run(seed, &template, true).unwrap();
-        return;
-    }
-    let failures = run_seeds(SEEDS, AfterFailure::chosen(), |seed| {
-        run(seed, &template, false).err()
-    });
-    assert_no_failures(&failures);
-    let again = run(WARM_UP, &template, false);
-    assert_eq!(
-        again,
-        run(WARM_UP, &template, false),
-        "a seed runs the same way every time"
-    );
 }
 
 /// `WINDLASS_CLUSTERS` and `WINDLASS_PLACEMENTS` set the fleet's size.

@@ -17,8 +17,9 @@ use parking_lot::{Mutex, MutexGuard};
 use windlass_cluster::clock;
 use windlass_cluster::simulated::{Process, Random, Wire};
 
-use crate::agents::conduct::{Conduct, message_in};
 use crate::fleet::{Fleet, HUB, address};
+use crate::oracle::conduct::{Conduct, message_in};
+use crate::script::Setting;
 
 type Error = Box<dyn std::error::Error + Send + Sync>;
 
@@ -86,6 +87,8 @@ struct State {
     apart: Option<(Process, &'static str)>,
     /// The number of writes, without heartbeats.
     writes: u64,
+    /// The number of those that a server has accepted, without dry runs and measurements.
+    changes: u64,
     /// A hash of all requests so far.
     course: u64,
 }
@@ -128,10 +131,16 @@ fn is_heartbeat(path: &str) -> bool {
         || path.contains("memberclusters/") && path.ends_with("/status")
 }
 
+/// Whether a write changes something, and would not be repeated while a run waits.
+fn is_lasting(uri: &http::Uri) -> bool {
+    let is_dry = uri.query().is_some_and(|it| it.contains("dryRun"));
+    !is_dry && !is_heartbeat(uri.path()) && !uri.path().contains("metricchecks/")
+}
+
 impl Net {
-    pub fn new(seed: u64, is_loud: bool) -> Self {
-        let mut random = Random(seed);
-        let faults = one_of(&mut random, &[None, Some(200), Some(50), Some(15)]);
+    pub fn new(setting: &Setting, is_loud: bool) -> Self {
+        let random = Random(setting.dice);
+        let faults = Some(setting.faults).filter(|it| *it > 0);
         Self {
             state: Mutex::new(State {
                 random,
@@ -143,6 +152,7 @@ impl Net {
                 parts_from: None,
                 apart: None,
                 writes: 0,
+                changes: 0,
                 course: 0,
             }),
             conduct: Mutex::default(),
@@ -190,14 +200,11 @@ impl Net {
         };
     }
 
-    /// Stops injecting faults.
+    /// Stops the faults of single requests, and the crashes.
     pub fn heal(&self) {
         let mut state = self.state();
         (state.faults, state.dies_in) = (None, None);
         state.agent_dies_in.clear();
-        state.cuts.clear();
-        drop(state);
-        self.part(None);
     }
 
     /// Cuts off a single process from a server. `None` ends the partition.
@@ -233,6 +240,22 @@ impl Net {
 
     pub fn writes(&self) -> u64 {
         self.state().writes
+    }
+
+    pub fn changes(&self) -> u64 {
+        self.state().changes
+    }
+
+    /// Counts a write that has not come through this network.
+    pub fn count_change(&self) {
+        let mut state = self.state();
+        state.writes += 1;
+        state.changes += 1;
+    }
+
+    /// Lets one in this many requests hit a fault, and returns the setting until now.
+    pub fn set_faults(&self, faults: Option<u64>) -> Option<u64> {
+        std::mem::replace(&mut self.state().faults, faults)
     }
 
     /// A hash that identifies this sequence of requests.
@@ -352,6 +375,8 @@ impl Net {
         if is_change || fate != Fate::Arrives {
             self.note(|| format!("{} {fate:?} {}", what(), response.status()));
         }
+        let is_accepted = is_write && response.status().is_success();
+        self.state().changes += u64::from(is_accepted && is_lasting(&parts.uri));
         if name == HUB {
             self.hub_has_answered(fleet, &parts, &body, response.status());
         }

@@ -12,9 +12,9 @@ use windlass_cluster::simulated::{self, Process, Wire};
 use windlass_sim::{Server, text};
 
 use crate::apps::{placement, rolling};
+use crate::fleet::options;
 use crate::fleet::{HUB, address, apply, epoch, new_folder, new_hub, new_member, runtime};
-use crate::invariants::condition;
-use crate::play::options;
+use crate::oracle::view::condition;
 
 pub const PLACEMENTS: &str = "clusterresourceplacements.placement.kubernetes-fleet.io";
 /// The number of clusters that each app is on.

@@ -1,17 +1,16 @@
-//! Regression tests, which replay past failures step by step.
+//! Regression tests that need more than a script: they replay past failures step by step.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde_json::json;
-use windlass_cluster::{clock, simulated};
+use windlass_cluster::clock;
 use windlass_sim::Workloads;
 
-use crate::agents::Agents;
 use crate::alone;
-use crate::apps::{App, Fault};
-use crate::fleet::{HUB, MEMBERS, Template};
-use crate::play::Play;
+use crate::fleet::{HUB, Template};
+use crate::oracle::view;
+use crate::script::Script;
+use crate::world::World;
 
 async fn until(what: &str, mut is_so: impl FnMut() -> bool) {
     for _ in 0..60_000 {
@@ -23,64 +22,50 @@ async fn until(what: &str, mut is_so: impl FnMut() -> bool) {
     panic!("{what}: in vain");
 }
 
-/// Sets up a hub and an app for all members, without faults.
-fn begin(template: &Template, agents: Agents) -> Play {
-    let mut play = Play::new(
-        template,
-        1,
-        agents,
-        std::env::var_os("WINDLASS_LOUD").is_some(),
-    );
-    play.net.heal();
-    play.supervise(0);
-    let app = App {
-        name: "app-1".to_owned(),
-        version: 1,
-        is_broken: false,
-        fault: None,
-        clusters: Some(MEMBERS.to_vec()),
-        policy: json!({ "placementType": "PickAll" }),
-        is_incomplete: false,
-        runs: None,
-    };
-    (play.apps, play.made) = (vec![app], 1);
-    play
-}
-
-/// Plays a scene and the ending, in push mode and with agents.
-fn in_both_modes(scene: impl AsyncFn(&mut Play) + Copy + Send + 'static) {
-    let template = Arc::new(Template::new());
-    for agents in [Agents::NONE, Agents::ALL] {
-        let template = Arc::clone(&template);
-        let played = alone(async move || {
-            let mut play = begin(&template, agents);
-            scene(&mut play).await;
-            let ended = play.ending().await;
-            simulated::end();
-            ended
-        });
-        assert_eq!(played, Ok(()), "{agents:?}");
+async fn take(world: &mut World, steps: &str) {
+    for step in steps.replace(", ", "\n").parse::<Script>().unwrap().steps {
+        world.take(step).await;
     }
 }
 
-fn write(play: &Play) {
-    play.apps[0].write_namespace(&play.fleet);
-    play.apps[0].write(&play.fleet);
-    play.apps[0].write_placement(&play.fleet);
+async fn until_ready(world: &World) {
+    let stage = &world.stage;
+    until("all have it", || {
+        stage.oracle.lack(&stage.fleet, "web").is_none()
+    })
+    .await;
+}
+
+/// Plays a scene and the ending with an app for three members, in push mode and with agents.
+fn in_both_modes(scene: impl AsyncFn(&mut World) + Copy + Send + 'static) {
+    let template = Arc::new(Template::new());
+    for delivery in ["push", "agent"] {
+        let script = format!("given member delivery={delivery}\n").repeat(3) + "given web late";
+        let template = Arc::clone(&template);
+        let played = alone(async move || {
+            let is_loud = std::env::var_os("WINDLASS_LOUD").is_some();
+            let mut world = World::new(&template, &script.parse().unwrap(), is_loud);
+            world.begin().await;
+            scene(&mut world).await;
+            Ok(world.end().await.verdicts.violations)
+        });
+        assert_eq!(played, Ok(Vec::new()), "{delivery}");
+    }
 }
 
 /// The status used to show the index of a version that no cluster got.
 #[test]
 fn status_never_claims_a_version_that_failed_to_render() {
-    for fault in Fault::ALL {
-        in_both_modes(async move |play| {
-            write(play);
-            until("all have it", || play.apps[0].lacks(&play.fleet).is_none()).await;
-            (play.apps[0].version, play.apps[0].fault) = (2, Some(fault));
-            play.apps[0].write(&play.fleet);
+    for quality in ["bad-override", "bad-envelope"] {
+        in_both_modes(async move |world| {
+            take(world, "web place").await;
+            until_ready(world).await;
+            take(world, &format!("web publish quality={quality}")).await;
             until("the status reports the fault", || {
-                let lacks = play.apps[0].lacks(&play.fleet);
-                lacks.is_some_and(|lacks| lacks.contains("nothing was changed on the cluster"))
+                let placement = view::placement(world.stage.fleet.server(HUB), "web").unwrap();
+                placement["status"]
+                    .to_string()
+                    .contains("nothing was changed on the cluster")
             })
             .await;
         });
@@ -90,22 +75,16 @@ fn status_never_claims_a_version_that_failed_to_render() {
 /// The restored claim has the signature of an earlier hub process. The hub used to mistake that for a copy of itself.
 #[test]
 fn restored_member_is_not_mistaken_for_claimed_by_another_hub() {
-    in_both_modes(async |play| {
-        write(play);
-        until("all have it", || play.apps[0].lacks(&play.fleet).is_none()).await;
-        let saved = play.fleet.server("member-2").backup();
+    in_both_modes(async |world| {
+        take(world, "web place").await;
+        until_ready(world).await;
         // Kill the hub, so that the next process signs the claim.
-        play.net.kill_in(0);
-        for version in 2..4 {
-            play.apps[0].version = version;
-            play.apps[0].write(&play.fleet);
-            until("all have the next version", || {
-                play.apps[0].lacks(&play.fleet).is_none()
-            })
-            .await;
+        take(world, "fleet back-up, fleet crash writes=0").await;
+        for _ in 0..2 {
+            take(world, "web publish quality=good").await;
+            until_ready(world).await;
         }
-        play.invariants.release("app-1");
-        play.replace("member-2", &saved).await;
+        take(world, "member-2 restore").await;
     });
 }
 
@@ -113,32 +92,32 @@ fn restored_member_is_not_mistaken_for_claimed_by_another_hub() {
 /// only the third was in progress, and updated it while another one was unavailable.
 #[test]
 fn hub_restored_during_a_rollout_respects_max_unavailable() {
-    in_both_modes(async |play| {
-        clock::sleep(Duration::from_secs(10)).await;
-        play.fleet.server("member-3").set_frozen(true);
-        write(play);
-        until("two have it", || {
-            play.apps[0].members(&play.fleet).len() == 2
-        })
+    in_both_modes(async |world| {
+        take(world, "member-3 fail how=hangs seconds=999, web place, web await member=1, web await member=2").await;
+        take(
+            world,
+            "fleet wait seconds=5, fleet back-up, member-3 recover",
+        )
         .await;
-        clock::sleep(Duration::from_secs(5)).await;
-        let saved = play.fleet.server(HUB).backup();
-        play.fleet.server("member-3").set_frozen(false);
-        until("all have it", || play.apps[0].lacks(&play.fleet).is_none()).await;
-        play.invariants.is_whole("app-1", false);
-        for member in MEMBERS {
-            play.fleet.server(member).set_workloads(Workloads {
+        until_ready(world).await;
+        let (fleet, oracle) = (world.stage.fleet.clone(), Arc::clone(&world.stage.oracle));
+        for member in fleet.members() {
+            fleet.server(member).set_workloads(Workloads {
                 ready_after: Some(Duration::from_secs(60)),
                 ..Workloads::default()
             });
         }
-        play.apps[0].version = 2;
-        play.apps[0].write(&play.fleet);
+        take(world, "web publish quality=good").await;
+        let wish = oracle.wish("web").unwrap();
         until("two have the next version", || {
-            play.apps[0].members(&play.fleet).len() == 2
+            let copies = view::copies(&fleet, &wish);
+            copies
+                .values()
+                .filter(|it| it.version.image == wish.image().tag)
+                .count()
+                == 2
         })
         .await;
-        play.replace(HUB, &saved).await;
-        write(play);
+        take(world, "fleet restore seconds=0").await;
     });
 }

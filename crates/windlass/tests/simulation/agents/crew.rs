@@ -11,6 +11,7 @@ use windlass_cluster::simulated::Random;
 use super::pod::Pod;
 use crate::fleet::{Fleet, HUB, new_folder};
 use crate::net::{Net, Observer, once_in, one_of};
+use crate::script::{Setting, Trait};
 
 /// The longest partition, in milliseconds.
 const LONGEST_CUT: u64 = 90_000;
@@ -31,21 +32,22 @@ impl Drop for Crew {
 }
 
 impl Crew {
-    /// Starts the agents. Most have one replica without an election, because Leases make a simulation much slower.
-    pub fn start(fleet: &Fleet, net: &Arc<Net>, seed: u64) -> Self {
+    /// Starts a kubelet on each member, which runs our agent while it is installed.
+    pub fn start(fleet: &Fleet, net: &Arc<Net>, setting: &Setting) -> Self {
         let mut crew = Self {
             fleet: fleet.clone(),
             net: Arc::clone(net),
-            random: Random(seed ^ 0xa9e0_7000),
+            random: Random(setting.dice ^ 0xa9e0_7000),
             folder: new_folder(),
             pods: Tasks::default(),
             faults: Tasks::default(),
         };
-        for member in fleet.agents.members() {
-            let replicas = one_of(&mut crew.random, &[1, 1, 1, 1, 1, 2]);
+        for member in fleet.members() {
+            let elects = setting.with.contains(&Trait::Elections) && once_in(&mut crew.random, 2);
+            let replicas = 1 + u8::from(elects);
             for replica in 0..replicas {
                 let (net, mut pod) = (Arc::clone(net), crew.pod(member));
-                pod.elects = replicas > 1;
+                pod.elects = elects;
                 crew.pods.spawn("kubelet", async move {
                     let ended = |how| net.note(|| format!("agent {replica} of {member} {how}"));
                     pod.run(|it| net.add_agent(member, it), ended).await;
@@ -59,12 +61,10 @@ impl Crew {
         Pod::new(member, self.fleet.server(member), self.folder.clone())
     }
 
-    /// Starts the faults that hit only agents. In some seeds, there are none.
+    /// Starts the faults that hit only our agents.
     pub fn disturb(&mut self, observer: &Arc<impl Observer>) {
-        let Some(pause) = one_of(&mut self.random, &[None, Some(40_000), Some(200_000)]) else {
-            return;
-        };
-        for member in self.fleet.agents.members() {
+        let pause = one_of(&mut self.random, &[40_000, 200_000]);
+        for member in self.fleet.agents() {
             let (net, observer) = (Arc::clone(&self.net), Arc::clone(observer));
             let mut random = Random(self.random.next());
             self.faults.spawn("faults of an agent", async move {
@@ -76,9 +76,12 @@ impl Crew {
         }
     }
 
-    /// Starts no more faults. [`Net::heal`] ends the current ones.
+    /// Starts no more faults, and ends the current ones.
     pub fn calm_down(&mut self) {
         self.faults = Tasks::default();
+        for member in self.fleet.members() {
+            self.net.cut_agent(member, None);
+        }
     }
 }
 

@@ -12,11 +12,11 @@ use windlass_cluster::process::Tasks;
 use windlass_cluster::simulated::{Process, Wire};
 use windlass_sim::{Server, text};
 
-use super::conduct::is_periodic;
 use super::pod::Pod;
 use crate::alone;
 use crate::apps::{placement, rolling};
 use crate::fleet::{HUB, join_pull};
+use crate::oracle::conduct::is_periodic;
 use crate::scale::{PLACEMENTS, is_available, servers, start, write};
 
 /// How long a request takes.

@@ -5,14 +5,13 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use windlass_cluster::clock;
-use windlass_plan::works::agent::order::Task;
 use windlass_sim::text;
 
 use super::Crew;
-use super::conduct::{WORKS, order_of};
 use crate::fleet::{HUB, ask};
-use crate::invariants::condition;
 use crate::net::once_in;
+use crate::oracle::conduct::{WORKS, has_task};
+use crate::oracle::view::condition;
 
 /// An idle agent must send only heartbeats and watches for this long.
 const REST: Duration = Duration::from_secs(60);
@@ -53,7 +52,12 @@ impl Crew {
     /// Stops the hub's API server for good, and edits the placed Deployments before and after a restart of the agents.
     /// The agents must repair them, and delete nothing.
     pub async fn repair_without_hub(&mut self) -> Result<(), String> {
-        let drifts = Vec::from_iter(self.fleet.agents.members().flat_map(|it| self.placed(it)));
+        let drifts = Vec::from_iter(
+            self.fleet
+                .agents()
+                .into_iter()
+                .flat_map(|it| self.placed(it)),
+        );
         if drifts.is_empty() {
             return self.conduct();
         }
@@ -64,10 +68,9 @@ impl Crew {
         }
         let before = self.owned();
         self.repair(&drifts, REPAIR).await?;
-        self.fleet
-            .agents
-            .members()
-            .for_each(|it| self.net.kill_agent(it));
+        for member in self.fleet.agents() {
+            self.net.kill_agent(member);
+        }
         self.repair(&drifts, REPAIR_AFTER_RESTART).await?;
         match before.difference(&self.owned()).next() {
             Some(lost) => Err(format!("without the hub, {lost} is deleted or released")),
@@ -100,7 +103,7 @@ impl Crew {
         let works = self.fleet.server(HUB).objects(WORKS);
         let works = works.iter().filter(|work| {
             work["metadata"]["namespace"] == format!("fleet-member-{member}")
-                && order_of(work).is_some_and(|order| matches!(order.task, Task::Deliver(_)))
+                && has_task(work, "Deliver")
                 && condition(&work["status"], "Applied") == "True"
                 && work["spec"]["applyStrategy"]["whenToApply"] != "IfNotDrifted"
         });
@@ -121,7 +124,7 @@ impl Crew {
     /// The objects with an owner on the clusters with an agent.
     fn owned(&self) -> BTreeSet<String> {
         let mut all = BTreeSet::new();
-        for member in self.fleet.agents.members() {
+        for member in self.fleet.agents() {
             let resources = [
                 "namespaces",
                 "configmaps",

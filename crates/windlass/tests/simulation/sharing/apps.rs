@@ -4,13 +4,12 @@ use std::collections::BTreeSet;
 
 use windlass_cluster::clock;
 
-use super::course::{Course, Deleted};
-use super::model::{Life, Spot};
+use super::course::{Deleted, Sharing};
 use super::objects::{Key, Kind, OPERATOR, Object, PACKED_PART, PARTS};
-use super::oracle::REORDERING;
 use super::placements::{ENVS, Effect, Override, Protection};
-use crate::fleet::MEMBERS;
 use crate::net::{once_in, one_of};
+use crate::oracle::deletions::REORDERING;
+use crate::oracle::deletions::model::{Life, Spot};
 
 /// Optional objects. Half of the apps have them.
 const OPTIONAL: [&[(Kind, &str)]; 6] = [
@@ -27,7 +26,7 @@ const OPTIONAL: [&[(Kind, &str)]; 6] = [
     &[(Kind::Claim, "files")],
 ];
 
-impl Course {
+impl Sharing {
     /// Creates the operator of Databases. Some operators have a Database of their own.
     pub fn create_operator(&mut self) {
         self.edit("creates the operator", |model| {
@@ -192,7 +191,9 @@ impl Course {
         let is_unsigned = once_in(&mut self.random, 2);
         if is_unsigned {
             let accepting = once_in(&mut self.random, 2).then(|| self.any_member());
-            for member in MEMBERS
+            for member in self
+                .fleet
+                .members()
                 .into_iter()
                 .filter(|member| Some(*member) != accepting)
             {
@@ -306,10 +307,7 @@ impl Course {
         }
         let mut deleted = Deleted::default();
         self.edit(&format!("deletes Namespace {app}"), |model| {
-            let spots = model
-                .overrides
-                .keys()
-                .flat_map(|key| MEMBERS.map(|member| (member, key.clone())));
+            let spots = model.overrides.keys().flat_map(|key| model.spots(key));
             let is_pinned = |(member, key): &Spot| {
                 key.app == *app && model.effect(member, key) == Some(Effect::Replicas)
             };

@@ -7,9 +7,9 @@ use windlass_cluster::clock;
 use windlass_sim::Server;
 
 use super::objects::{FINALIZER, Key, Kind, claim_spec, is_bound, is_guarded, is_terminating};
-use super::oracle::Oracle;
-use crate::fleet::{Fleet, MEMBERS, ask};
+use crate::fleet::{Fleet, ask};
 use crate::net::Net;
+use crate::oracle::deletions::Deletions;
 
 /// How often the controllers look at their cluster.
 const PERIOD: Duration = Duration::from_secs(1);
@@ -27,10 +27,10 @@ enum Content {
     New(Value),
 }
 
-pub async fn run(fleet: &Fleet, net: &Net, oracle: &Oracle) {
+pub async fn run(fleet: &Fleet, net: &Net, oracle: &Deletions) {
     loop {
         clock::sleep(PERIOD).await;
-        for member in MEMBERS {
+        for member in fleet.members() {
             let server = fleet.server(member);
             for change in [operate(server), bind(server)].into_iter().flatten() {
                 if send(server, &change) {

@@ -1,26 +1,26 @@
-//! One simulation: a few apps, and random user actions with pauses and faults between them.
+//! The users of apps whose placements share objects.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use serde_json::{Value, json};
-use windlass_cluster::clock::{self, Instant};
-use windlass_cluster::simulated::{self, Process, Random};
-use windlass_hub::{ApiFilter, HubOptions};
+use windlass_cluster::clock;
+use windlass_cluster::simulated::Random;
+use windlass_hub::ApiFilter;
 
 use super::controllers;
-use super::finding::Finding;
-use super::model::{Flags, Model};
 use super::objects::{Key, Kind, Object, WIDGET_CRD, crd};
-use super::oracle::Oracle;
 use super::placements::{ENVS, Override, Spec};
-use crate::agents::{Agents, Crew};
-use crate::fleet::{Fleet, HUB, MEMBERS, Template, apply, ask, epoch};
+use crate::fleet::{Fleet, HUB, apply, ask};
 use crate::net::{Net, once_in, one_of};
-use crate::play::options;
+use crate::oracle::deletions::Deletions;
+use crate::oracle::deletions::finding::Finding;
+use crate::oracle::deletions::model::{Flags, Model};
+use crate::script::{Rearrangement, Setting, Trait};
+use crate::world::Stage;
+use crate::world::hubs::Hubs;
+use crate::world::troubles::Troubles;
 
 /// The contents of a Namespace that a user has deleted on the hub.
 #[derive(Default)]
@@ -29,39 +29,23 @@ pub struct Deleted {
     pub overrides: BTreeMap<Key, Override>,
 }
 
-pub struct Course {
+pub struct Sharing {
     pub fleet: Fleet,
     pub net: Arc<Net>,
-    pub crew: Crew,
-    pub oracle: Arc<Oracle>,
+    pub oracle: Arc<Deletions>,
     pub random: Random,
-    /// The running hub processes.
-    hubs: Arc<Mutex<Vec<Process>>>,
+    hubs: Hubs,
+    pub troubles: Troubles,
+    /// Whether the wall clock may skip hours between two steps.
+    pub may_skip: bool,
     /// The last number that was used in a name or as a version.
     counter: u64,
-    /// When the latest outage of each server ends.
-    pub away_until: BTreeMap<&'static str, Instant>,
     /// The correct settings of placements that have a typo.
     pub mistyped: BTreeMap<String, Spec>,
     pub deleted_apps: BTreeMap<String, Deleted>,
 }
 
-/// Returns a hash of all requests, and the first violation.
-pub async fn play(template: &Template, seed: u64, is_loud: bool) -> (u64, Option<Finding>) {
-    let mut course = Course::new(template, seed, is_loud);
-    course.begin(&template.kubeconfig()).await;
-    for _ in 0..2 + course.random.below(7) {
-        if course.finding().is_none() {
-            while course.step().await.is_none() {}
-            course.pause().await;
-        }
-    }
-    let finding = course.ending().await.err();
-    simulated::end();
-    (course.net.course(), finding)
-}
-
-fn filter(flags: Flags) -> ApiFilter {
+pub fn filter(flags: Flags) -> ApiFilter {
     match flags {
         Flags::Default => ApiFilter::default(),
         Flags::EnableWorkload => ApiFilter::default().with_hub_workloads(true),
@@ -72,35 +56,24 @@ fn filter(flags: Flags) -> ApiFilter {
     }
 }
 
-impl Course {
-    fn new(template: &Template, seed: u64, is_loud: bool) -> Self {
-        simulated::begin(epoch(), seed, BTreeMap::new());
-        let (fleet, net, oracle) = (
-            template.fleet_with(Agents::of(seed)),
-            Arc::new(Net::new(seed, is_loud)),
-            Arc::default(),
-        );
-        simulated::begin(epoch(), seed, net.wires(&fleet, &oracle));
+impl Sharing {
+    pub fn new(stage: &Stage, hubs: &Hubs, troubles: &Troubles, setting: &Setting) -> Self {
         Self {
-            crew: Crew::start(&fleet, &net, seed),
-            fleet,
-            net,
-            oracle,
-            random: Random(seed ^ 0x5a4e_d000),
-            hubs: Arc::default(),
+            fleet: stage.fleet.clone(),
+            net: Arc::clone(&stage.net),
+            oracle: Arc::clone(&stage.oracle.deletions),
+            random: Random(setting.dice ^ 0x5a4e_d000),
+            hubs: hubs.clone(),
+            troubles: troubles.clone(),
+            may_skip: setting.with.contains(&Trait::LooseClock),
             counter: 0,
-            away_until: BTreeMap::new(),
             mistyped: BTreeMap::new(),
             deleted_apps: BTreeMap::new(),
         }
     }
 
-    async fn begin(&mut self, kubeconfig: &Path) {
-        // The oracle is strictest on a network without faults.
-        if once_in(&mut self.random, 2) {
-            self.net.heal();
-        }
-        self.crew.disturb(&self.oracle);
+    /// Starts the clusters' controllers, and places a few apps.
+    pub async fn begin(&mut self) {
         let (oracle, fleet) = (Arc::clone(&self.oracle), self.fleet.clone());
         drop(clock::spawn(
             "oracle",
@@ -122,11 +95,8 @@ impl Course {
             self.fleet
                 .apply(&Key::definition().path(), &crd(Kind::Database));
         }
-        for (member, env) in MEMBERS.into_iter().zip([ENVS[0], ENVS[0], ENVS[1]]) {
-            self.label_cluster(member, env);
-        }
-        for number in 0..=self.random.below(4) / 3 {
-            self.supervise(number, kubeconfig.to_owned());
+        for (member, env) in self.fleet.members().into_iter().zip([0, 1, 0, 0, 1]) {
+            self.label_cluster(member, ENVS[env]);
         }
         self.sleep(1000, 2000).await;
         if has_operator {
@@ -135,86 +105,54 @@ impl Course {
         for _ in 0..=self.random.below(4) / 3 {
             self.create_app();
         }
-        self.sleep(5000, 40_000).await;
-    }
-
-    /// Starts a hub with the current flags whenever the last one has ended.
-    fn supervise(&self, number: u64, kubeconfig: PathBuf) {
-        let (net, oracle, hubs) = (
-            Arc::clone(&self.net),
-            Arc::clone(&self.oracle),
-            Arc::clone(&self.hubs),
-        );
-        drop(clock::spawn("supervisor", async move {
-            loop {
-                let (process, filter) = (Process::default(), filter(oracle.state().model.flags));
-                hubs.lock().push(process.clone());
-                let options = HubOptions {
-                    filter,
-                    ..options(&kubeconfig)
-                };
-                let ended = process
-                    .run(windlass_hub::run(options, std::future::pending()))
-                    .await;
-                process.kill();
-                net.note(|| format!("hub {number} ends: {:?}", ended.ok()));
-                clock::sleep(Duration::from_secs(1)).await;
-            }
-        }));
     }
 
     pub fn kill_hubs(&self) {
         self.oracle.state().restarted = Some(clock::monotonic());
-        std::mem::take(&mut *self.hubs.lock())
-            .iter()
-            .for_each(Process::kill);
+        self.hubs.kill();
     }
 
-    /// Takes a random step. Returns none if that step is not possible now.
-    async fn step(&mut self) -> Option<()> {
-        match self.random.below(58) {
-            0 | 1 => self.change_object(),
-            2 => self.add_object(),
-            3 => self.delete_object().await,
-            4 | 5 | 53 | 54 => self.release().await,
-            6 | 7 => self.recreate_claim().await,
-            8 => self.replace_object(),
-            9 | 10 => self.toggle_override(),
-            11..=13 => self.delete_app(),
-            14 => self.restore_app(),
-            15 | 16 => self.rename().await,
-            17 | 18 => self.split().await,
-            19 => self.merge().await,
-            20 => self.move_object(),
-            21 => self.share_namespace(),
-            22 => self.change_policy(),
-            23..=25 => self.mistype_policy().await,
-            26 => self.delete_any_placement(),
-            27 => self.orphan(),
-            28 => self.unprotect_any(),
-            29 => self.relabel_cluster(),
-            30 | 31 => self.drain().await,
-            32 | 33 => self.toggle_crd().await,
-            34 | 35 => self.change_flags(),
-            36 | 37 => self.add_foreign_object().await,
-            38 => self.any_outage().await,
-            39 | 40 => self.mistype_selectors().await,
-            41 | 42 => self.narrow().await,
-            43..=45 => self.repack().await,
-            46..=48 => self.mislabel().await,
-            49 | 50 => self.override_data().await,
-            51 | 52 => self.delete_operator().await,
-            55 | 56 => self.relapse().await,
-            _ => {
-                self.net.kill_in(self.random.below(20));
-                Some(())
-            }
+    /// Returns none if the step is not possible now.
+    pub async fn step(&mut self, what: Rearrangement, dice: u64) -> Option<()> {
+        use Rearrangement as It;
+        self.random = Random(dice);
+        match what {
+            It::ChangeObject => self.change_object(),
+            It::AddObject => self.add_object(),
+            It::DeleteObject => self.delete_object().await,
+            It::Release => self.release().await,
+            It::RecreateClaim => self.recreate_claim().await,
+            It::ReplaceObject => self.replace_object(),
+            It::ToggleOverride => self.toggle_override(),
+            It::DeleteApp => self.delete_app(),
+            It::RestoreApp => self.restore_app(),
+            It::Rename => self.rename().await,
+            It::Split => self.split().await,
+            It::Merge => self.merge().await,
+            It::MoveObject => self.move_object(),
+            It::ShareNamespace => self.share_namespace(),
+            It::ChangePolicy => self.change_policy(),
+            It::MistypePolicy => self.mistype_policy().await,
+            It::DeletePlacement => self.delete_any_placement(),
+            It::Orphan => self.orphan(),
+            It::Unprotect => self.unprotect_any(),
+            It::RelabelCluster => self.relabel_cluster(),
+            It::Drain => self.drain().await,
+            It::ToggleCrd => self.toggle_crd().await,
+            It::ChangeFlags => self.change_flags(),
+            It::AddForeignObject => self.add_foreign_object().await,
+            It::MistypeSelectors => self.mistype_selectors().await,
+            It::Narrow => self.narrow().await,
+            It::Repack => self.repack().await,
+            It::Mislabel => self.mislabel().await,
+            It::OverrideData => self.override_data().await,
+            It::DeleteOperator => self.delete_operator().await,
+            It::Relapse => self.relapse().await,
         }
     }
 
     pub fn finding(&self) -> Option<Finding> {
-        let of_agent = || self.crew.conduct().err().map(Finding::other);
-        self.oracle.state().finding.clone().or_else(of_agent)
+        self.oracle.state().finding.clone()
     }
 
     /// Sleeps for a random number of milliseconds.
@@ -258,7 +196,7 @@ impl Course {
     }
 
     pub fn any_member(&mut self) -> &'static str {
-        one_of(&mut self.random, &MEMBERS)
+        one_of(&mut self.random, &self.fleet.members())
     }
 
     /// Sends a merge patch to the hub. The object may be gone.

@@ -6,16 +6,16 @@ use std::time::Duration;
 use windlass_cluster::clock;
 use windlass_sim::text;
 
-use super::course::Course;
+use super::course::Sharing;
 use super::expiry::{stays_for_data, waits_for_retention};
-use super::finding::{Class, Finding};
-use super::model::{Flags, Life, Model, Placement, Reason, Selected, Spot};
 use super::objects::{Key, Kind, OVERRIDDEN_REPLICAS, immutable_field_of, owners_of, version_of};
-use super::oracle::State;
 use super::placements::{Effect, Policy, Protection, Scope, Spec};
-use crate::fleet::{HUB, MEMBERS};
-use crate::invariants::condition;
+use crate::fleet::HUB;
 use crate::net::once_in;
+use crate::oracle::deletions::State;
+use crate::oracle::deletions::finding::{Class, Finding};
+use crate::oracle::deletions::model::{Flags, Life, Model, Placement, Reason, Selected, Spot};
+use crate::oracle::view::condition;
 
 /// How long the hub may take to converge after the faults stop.
 const PATIENCE: Duration = Duration::from_secs(900);
@@ -24,18 +24,9 @@ const HESITATION: Duration = Duration::from_secs(30);
 /// An idle fleet must write nothing for this long.
 const REST: Duration = Duration::from_secs(65);
 
-impl Course {
+impl Sharing {
+    /// Must follow [`Self::correct_mistakes`].
     pub async fn ending(&mut self) -> Result<(), Finding> {
-        self.finding().map_or(Ok(()), Err)?;
-        if let Some(until) = self.away_until.values().max() {
-            clock::sleep_until(*until).await;
-        }
-        // The hub gets time to act on the mistakes before users correct them.
-        self.sleep(1000, 30_000).await;
-        self.net.note(|| "nothing fails any more".to_owned());
-        self.crew.calm_down();
-        self.net.heal();
-        self.correct_mistakes().await;
         self.settle().await?;
         if self.resolve_conflicts() {
             self.settle().await?;
@@ -58,11 +49,19 @@ impl Course {
             }
             self.settle().await?;
         }
-        if !self.may_retry() {
-            self.crew.rest().await.map_err(Finding::other)?;
+        self.finding().map_or(Ok(()), Err)
+    }
+
+    /// Takes back what would keep other apps from their clusters.
+    pub fn make_way(&self) {
+        if self.read(|model| model.flags != Flags::Default) {
+            self.restart_with(Flags::Default);
         }
-        self.finding().map_or(Ok(()), Err)?;
-        self.crew.repair_without_hub().await.map_err(Finding::other)
+        for member in self.fleet.members() {
+            if self.read(|model| model.clusters[member].is_tainted) {
+                self.uncordon(member);
+            }
+        }
     }
 
     pub fn names(&self, fits: impl Fn(&Placement) -> bool) -> Vec<String> {
@@ -77,11 +76,11 @@ impl Course {
         self.read(|model| model.kinds.keys().cloned().collect())
     }
 
-    async fn correct_mistakes(&mut self) {
+    pub async fn correct_mistakes(&mut self) {
         if once_in(&mut self.random, 3) {
             self.correct_typos();
         }
-        for member in MEMBERS {
+        for member in self.fleet.members() {
             self.accept_all_images(member);
         }
         for (key, rule) in self.read(|model| model.overrides.clone()) {
@@ -119,7 +118,9 @@ impl Course {
     /// Deletes the placements that select nothing, and resolves conflicts between the others. Returns whether there was
     /// anything to do.
     fn resolve_conflicts(&self) -> bool {
-        let mut found = false;
+        let holding = self.holding_conflicts();
+        holding.iter().for_each(|name| self.unprotect(name));
+        let mut found = !holding.is_empty();
         for name in self.names(Placement::is_live) {
             if self.read(|model| model.may_be_held(&model.placements[&name])) {
                 found = true;
@@ -154,7 +155,8 @@ impl Course {
                 })
             };
             let has = |member| stays.get(&(member, Key::namespace(app))) == Some(&Reason::Wanted);
-            MEMBERS
+            model
+                .members()
                 .into_iter()
                 .filter(|member| needs(member) && !has(*member))
                 .collect()
@@ -175,7 +177,7 @@ impl Course {
         }
         self.provide_operator();
         let begun = clock::monotonic();
-        let mut quiet = (self.net.writes(), begun);
+        let mut quiet = (self.writes(), begun);
         loop {
             clock::sleep(Duration::from_secs(5)).await;
             self.finding().map_or(Ok(()), Err)?;
@@ -183,8 +185,8 @@ impl Course {
                 self.remove_obstacles();
                 self.finalize_stranded();
             }
-            if self.net.writes() != quiet.0 {
-                quiet = (self.net.writes(), clock::monotonic());
+            if self.writes() != quiet.0 {
+                quiet = (self.writes(), clock::monotonic());
             }
             let lacks = self
                 .hanging()
@@ -194,17 +196,26 @@ impl Course {
             }
             if begun.elapsed() > PATIENCE {
                 let why = "the hub does not stop writing".to_owned();
-                let restless = (!self.may_retry()).then(|| Finding::new(Class::Other, why));
-                return lacks.or(restless).map_or(Ok(()), Err);
+                return Err(lacks.unwrap_or_else(|| Finding::other(why)));
             }
         }
     }
 
-    /// The hub retries a refused write for as long as the conflict lasts.
-    fn may_retry(&self) -> bool {
-        let model = &self.oracle.state().model;
-        let mut placements = model.placements.values();
-        placements.any(|placement| may_hold_conflict(model, placement))
+    /// The number of writes so far. The hub retries a refused write until users resolve its conflict, so while there
+    /// may be one, only accepted writes count.
+    fn writes(&self) -> u64 {
+        match self.holding_conflicts().is_empty() {
+            true => self.net.writes(),
+            false => self.net.changes(),
+        }
+    }
+
+    fn holding_conflicts(&self) -> Vec<String> {
+        self.read(|model| {
+            let all = model.placements.iter();
+            let holding = all.filter(|(_, it)| may_hold_conflict(model, it));
+            holding.map(|(name, _)| name.clone()).collect()
+        })
     }
 
     /// Deletes objects on the clusters that the hub must not delete, and that keep it from finishing.
@@ -330,7 +341,7 @@ fn must_be_available(model: &Model, placement: &Placement) -> bool {
 /// Classifies why a placement does not finish, from the state of its app's Namespace on the clusters.
 fn class_of_wait(state: &State, name: &str, placement: &Placement) -> Class {
     let app = &placement.spec.app;
-    let classes = MEMBERS.into_iter().filter_map(|member| {
+    let classes = state.model.members().into_iter().filter_map(|member| {
         let spot = (member, Key::namespace(app));
         let owners = owners_of(&state.seen.get(&spot)?.object);
         let has = |fits: fn(&Key) -> bool| {

@@ -6,19 +6,19 @@ use jiff::Timestamp;
 use serde_json::json;
 use windlass_cluster::clock;
 
-use super::course::Course;
-use super::finding::{Class, Finding};
-use super::model::{Model, Reason, Selected, Spot};
+use super::course::Sharing;
 use super::objects::{Key, Kind, OPERATOR, is_terminating, owners_of};
-use super::oracle::{RETENTION, State};
 use super::placements::{Policy, Protection, Scope, Spec};
-use crate::fleet::{MEMBERS, ask};
+use crate::fleet::ask;
+use crate::oracle::deletions::finding::{Class, Finding};
+use crate::oracle::deletions::model::{Model, Reason, Selected, Spot};
+use crate::oracle::deletions::{RETENTION, State};
 
 const RETAINED_SINCE: &str = "windlass.dev/retained-since";
 /// Hubs and agents restart this long before the last deadline, so that only a timer can make them meet it.
 const LEAD: Duration = Duration::from_secs(45);
 
-impl Course {
+impl Sharing {
     /// Lets every retention end. The annotations on the clusters can only shorten the time that this skips.
     pub fn end_retention(&self) {
         let mut state = self.oracle.state();
@@ -45,7 +45,7 @@ impl Course {
                         || placement.spec.protection == Protection::All)
             })
         };
-        let clusters = MEMBERS.into_iter();
+        let clusters = self.fleet.members().into_iter();
         let clusters = Vec::from_iter(clusters.filter(|it| self.read(|model| needed(model, it))));
         let stays = self.read(|model| model.demands().stays);
         let has =
@@ -85,7 +85,7 @@ impl Course {
             (Kind::Namespace, Class::Other),
         ];
         kinds.into_iter().find_map(|(kind, class)| {
-            MEMBERS.into_iter().find_map(|member| {
+            self.fleet.members().into_iter().find_map(|member| {
                 let all = self.fleet.server(member).objects(&kind.resource());
                 let key = Key::of(kind, all.iter().find(|it| is_terminating(it))?)?;
                 let text = format!("{key} is still being deleted on {member}");

@@ -6,7 +6,7 @@ use std::time::Duration;
 use jiff::SignedDuration;
 use windlass_cluster::simulated;
 
-use super::course::Course;
+use super::course::Sharing;
 use super::objects::{Key, OPERATOR, Object, PARTS};
 use super::placements::{Effect, Override, Scope};
 use crate::net::{once_in, one_of};
@@ -14,14 +14,15 @@ use crate::net::{once_in, one_of};
 /// How many minutes users may be away. The longest time is just within the retention.
 const ABSENCES: [u64; 4] = [60, 12 * 60, 20 * 60, 23 * 60 + 45];
 
-impl Course {
+impl Sharing {
     /// Lets a long time pass. To simulate it would take minutes, so the wall clock skips it. Timers don't follow that
     /// clock, so all hubs and agents restart.
     pub fn skip(&self, time: Duration) {
         self.net.note(|| format!("{time:?} pass"));
         self.kill_hubs();
-        let agents = self.fleet.agents.members();
-        agents.for_each(|member| self.net.kill_agent(member));
+        for member in self.fleet.members() {
+            self.net.kill_agent(member);
+        }
         simulated::jump(SignedDuration::try_from(time).unwrap());
     }
 
@@ -30,12 +31,12 @@ impl Course {
         if !once_in(&mut self.random, 4) {
             self.sleep(3000, 40_000).await;
             match self.random.below(8) {
-                0 => drop(self.any_outage().await),
+                0 => self.any_outage().await,
                 1 => self.kill_hubs(),
                 2 => self.net.kill_in(self.random.below(10)),
                 _ => {}
             }
-            if once_in(&mut self.random, 2) {
+            if self.may_skip && once_in(&mut self.random, 2) {
                 let minutes = one_of(&mut self.random, &ABSENCES);
                 self.skip(Duration::from_mins(minutes));
             }
@@ -108,8 +109,9 @@ impl Course {
 
     /// Makes and corrects the same mistake twice. Each time is within the retention, but the two together are not.
     pub async fn relapse(&mut self) -> Option<()> {
-        let (name, spec) =
-            self.any_placement(|spec| spec.scope == Scope::Whole && spec.app != OPERATOR)?;
+        let (name, spec) = self
+            .any_placement(|spec| spec.scope == Scope::Whole && spec.app != OPERATOR)
+            .filter(|_| self.may_skip)?;
         let is_in_policy = once_in(&mut self.random, 2);
         for _ in 0..2 {
             match is_in_policy {

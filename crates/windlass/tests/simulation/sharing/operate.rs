@@ -1,17 +1,17 @@
 //! Simulation steps for administrator actions and outages.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::json;
 use windlass_cluster::clock;
 
-use super::course::Course;
-use super::model::{Flags, Selected};
+use super::course::Sharing;
 use super::objects::{Key, Kind, Object, PLACEMENT_API, WIDGET_CRD, claim_spec, crd};
 use super::placements::{ENVS, Policy};
-use crate::fleet::{HUB, MEMBERS, apply, ask};
-use crate::net::{Observer, once_in, one_of};
+use crate::fleet::{HUB, apply, ask};
+use crate::net::{once_in, one_of};
+use crate::oracle::deletions::model::{Flags, Selected};
+use crate::script::Failure;
 
 const ADMISSION: &str = "/apis/admissionregistration.k8s.io/v1";
 
@@ -23,7 +23,7 @@ fn eviction_path(placement: &str, member: &str) -> String {
     format!("/apis/{PLACEMENT_API}/clusterresourceplacementevictions/{placement}-from-{member}")
 }
 
-impl Course {
+impl Sharing {
     pub fn label_cluster(&self, member: &'static str, env: &'static str) {
         self.edit(&format!("labels {member} with env={env}"), |model| {
             model.cluster(member).envs.push(env);
@@ -93,7 +93,7 @@ impl Course {
         }
     }
 
-    fn uncordon(&self, member: &'static str) {
+    pub fn uncordon(&self, member: &'static str) {
         self.edit(&format!("uncordons {member}"), |model| {
             model.cluster(member).is_tainted = false;
             for (name, placement) in &mut model.placements {
@@ -167,9 +167,7 @@ impl Course {
     }
 
     pub fn is_away(&self, server: &str) -> bool {
-        self.away_until
-            .get(server)
-            .is_some_and(|until| *until >= clock::monotonic())
+        self.troubles.of(server).is_some_and(Failure::is_silent)
     }
 
     pub fn refuse_unsigned_images(&self, member: &'static str) {
@@ -254,46 +252,20 @@ impl Course {
         Some(())
     }
 
-    pub async fn any_outage(&mut self) -> Option<()> {
-        let server = one_of(
-            &mut self.random,
-            &[HUB, HUB, MEMBERS[0], MEMBERS[1], MEMBERS[2]],
-        );
-        self.outage(server).await
+    pub async fn any_outage(&mut self) {
+        let member = self.any_member();
+        let server = one_of(&mut self.random, &[HUB, member]);
+        self.outage(server).await;
     }
 
-    /// Injects an outage: a server is down, hangs, or is unreachable for one hub. Users keep working if they can.
-    pub async fn outage(&mut self, name: &'static str) -> Option<()> {
-        if self.is_away(name) {
-            return None;
-        }
+    pub async fn outage(&mut self, server: &'static str) {
         // After five minutes, the hub no longer selects an unreachable cluster.
-        let is_long = name != HUB && once_in(&mut self.random, 4);
+        let is_long = server != HUB && once_in(&mut self.random, 4);
         let lasts = Duration::from_secs(if is_long { 380 } else { 10 } + self.random.below(80));
         let how = one_of(
             &mut self.random,
-            &["is down", "hangs", "is cut off from a hub"],
+            &[Failure::Down, Failure::Hangs, Failure::Cut],
         );
-        let (net, server) = (Arc::clone(&self.net), self.fleet.server(name).clone());
-        let set = move |fails: bool| {
-            net.note(|| format!("{name} {}", if fails { how } else { "is back" }));
-            match how {
-                "is down" => server.set_up(!fails),
-                "hangs" => server.set_frozen(fails),
-                _ => net.part(fails.then_some(name)),
-            }
-        };
-        set(true);
-        self.oracle.disturbed(name, lasts);
-        self.away_until
-            .insert(name, clock::monotonic() + lasts + Duration::from_millis(10));
-        let outage = clock::spawn("outage", async move {
-            clock::sleep(lasts).await;
-            set(false);
-        });
-        if name == HUB && how == "is down" {
-            outage.await.unwrap();
-        }
-        Some(())
+        self.troubles.fail(server, how, lasts).await;
     }
 }

@@ -4,18 +4,18 @@ use std::collections::BTreeSet;
 
 use serde_json::json;
 
-use super::course::Course;
-use super::model::{Life, Placement};
+use super::course::Sharing;
 use super::objects::{OPERATOR, Object, PARTS};
 use super::placements::{ENVS, PROTECTION, Policy, Protection, Scope, Spec};
-use crate::fleet::{HUB, MEMBERS, ask};
+use crate::fleet::{HUB, ask};
 use crate::net::{once_in, one_of};
+use crate::oracle::deletions::model::{Life, Placement};
 
 fn parts(parts: &[&'static str]) -> Scope {
     Scope::Parts(BTreeSet::from_iter(parts.iter().copied()))
 }
 
-impl Course {
+impl Sharing {
     /// Places a new app with one, two or three placements.
     pub fn place(&mut self, app: &str) {
         let protections = [Protection::True, Protection::All];
@@ -56,7 +56,8 @@ impl Course {
             _ => {
                 let left_out = self.any_member();
                 Policy::Fixed(
-                    MEMBERS
+                    self.fleet
+                        .members()
                         .into_iter()
                         .filter(|member| *member != left_out)
                         .collect(),
@@ -68,7 +69,9 @@ impl Course {
     pub fn create_placement(&mut self, spec: Spec) {
         let name = format!("placement-{}", self.next_number());
         self.edit(&format!("creates {name}: {spec:?}"), |model| {
-            model.placements.insert(name.clone(), Placement::new(spec));
+            model
+                .placements
+                .insert(name.clone(), Placement::new(spec, &self.fleet.members()));
         });
         self.write_placement(&name);
     }

@@ -1,0 +1,423 @@
+//! No step of the hub lowers the number of available copies or replicas below what the user asked for.
+//!
+//! | write | what must hold |
+//! |---|---|
+//! | updates a running copy | at most one copy is being updated, or enough others run |
+//! | deletes the binding of an available, undivided copy | another cluster has a binding and an available copy, and has not been down for long |
+//! | deletes an available, undivided copy | enough others are available. After an eviction, the budget holds |
+//! | lowers the sum of the bindings' counts, or of the available replicas | it is still the promised number |
+//! | deletes a dependency | the app that needs it is gone from that cluster, or is about to go |
+//! | ends a failover | the cluster has the overrides of those that did its work |
+//! | selects a cluster for PickN | it is healthy, if enough clusters are |
+//!
+//! The promised number is the last total that was available as a whole, or any lower one that a user has set since.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use windlass_cluster::clock::{self, Instant};
+
+use super::history::Cluster;
+use super::objects::{Objects, Part};
+use super::verdicts::{Rule, Situation, Verdicts};
+use super::view::{self, Bound, Copies};
+use super::{Licence, Replaced, Scene, Sight};
+use crate::script::{Failure, Feature, OnReturn, Tuning};
+use crate::wish::Wish;
+
+/// How long the hub may act on a total after a user has changed it again. A request takes up to 40 seconds.
+const STALE: Duration = Duration::from_secs(120);
+/// How long a cluster may have been down when the hub relies on it. This allows for a late answer to a probe, and for
+/// the delay of the write that precedes the deletion.
+const UNNOTICED: Duration = Duration::from_secs(55);
+
+pub struct Availability {
+    promised: u64,
+    /// When a user has last changed the total, or taken replicas away without notice.
+    scaled: Option<Instant>,
+    /// Why the counts on the hub may differ from those on the clusters, until the total is available again.
+    mismatch: Option<Situation>,
+    /// Whether any cluster's count has ever changed.
+    was_recounted: bool,
+    replaced: Option<Replaced>,
+    bindings: Vec<Bound>,
+    /// The clusters whose copy ran until the hub updated it, and doesn't run again yet.
+    updating: BTreeSet<Cluster>,
+    /// Since when the hub has reported each cluster as unhealthy.
+    unhealthy: BTreeMap<Cluster, Instant>,
+    /// The first clusters, to which the app must return. Empty once a user has moved it.
+    homes: Option<Vec<String>>,
+}
+
+fn sum(bindings: &[Bound]) -> u64 {
+    bindings.iter().map(Bound::count).sum()
+}
+
+fn available(copies: &Copies) -> u64 {
+    copies.values().map(|it| it.available).sum()
+}
+
+fn serving(copies: &Copies) -> usize {
+    copies.values().filter(|it| it.available > 0).count()
+}
+
+/// Whether Pods have died so recently that the hub may have decided without knowing.
+fn is_surprised(scene: &Scene<'_>) -> bool {
+    let mut all = scene.failures.values();
+    all.any(|it| {
+        matches!(it.how, Failure::Pods | Failure::Nodes) && it.since + UNNOTICED > scene.sent
+    })
+}
+
+impl Availability {
+    pub fn new(wish: &Wish) -> Self {
+        let runs = wish.has(Feature::Running) && wish.is_divided();
+        Self {
+            promised: if runs { wish.total } else { 0 },
+            scaled: None,
+            mismatch: runs.then_some(Situation::TakeoverOfRunningApp),
+            was_recounted: false,
+            replaced: None,
+            bindings: Vec::new(),
+            updating: BTreeSet::new(),
+            unhealthy: BTreeMap::new(),
+            homes: None,
+        }
+    }
+
+    pub fn expect(&mut self, old: &Wish, new: &Wish) {
+        if old.total != new.total {
+            self.scaled = Some(clock::monotonic());
+        }
+        self.promised = self.promised.min(new.total);
+        if !new.has_class() {
+            // The hub may cancel a move, or leave all copies where they are.
+            self.homes = Some(Vec::new());
+        }
+    }
+
+    pub fn allow(&mut self, licence: Licence) {
+        match licence {
+            Licence::GoBack => return,
+            Licence::Interrupt => return self.updating.clear(),
+            Licence::Remove(_) => (self.promised, self.scaled) = (0, Some(clock::monotonic())),
+            _ => {}
+        }
+        self.updating.clear();
+        self.homes = Some(Vec::new());
+    }
+
+    pub fn hub_is(&mut self, replaced: Replaced, bindings: Vec<Bound>) {
+        let counts =
+            |all: &[Bound]| Vec::from_iter(all.iter().map(|it| (it.cluster.clone(), it.count())));
+        if replaced == Replaced::Restored && counts(&bindings) != counts(&self.bindings) {
+            self.mismatch = Some(Situation::RestoredAfterScaling);
+            self.scaled = Some(clock::monotonic());
+        }
+        (self.replaced, self.bindings, self.homes) = (Some(replaced), bindings, Some(Vec::new()));
+        self.unhealthy.clear();
+    }
+
+    pub fn homes(&self) -> &[String] {
+        self.homes.as_deref().unwrap_or_default()
+    }
+
+    pub fn is_rebuilt_after_scaling(&self) -> bool {
+        self.was_recounted && self.replaced == Some(Replaced::Rebuilt)
+    }
+
+    /// The clusters on which the app runs, and is meant to stay.
+    pub fn staying(&self, objects: &Objects) -> Vec<Cluster> {
+        let clusters = objects
+            .seen
+            .keys()
+            .filter(|(_, part)| *part == Part::Workload);
+        let stays = |cluster: &Cluster| {
+            self.bindings
+                .iter()
+                .any(|it| it.cluster == *cluster && !it.is_leaving())
+        };
+        clusters
+            .map(|(cluster, _)| *cluster)
+            .filter(stays)
+            .collect()
+    }
+
+    pub(super) fn judge_dependents(
+        &self,
+        scene: &Scene<'_>,
+        before: &Copies,
+        objects: &Objects,
+        needed: &[Cluster],
+        verdicts: &mut Verdicts,
+    ) {
+        let situation = match objects.is_rebalanced() {
+            true => Some(Situation::RebalanceOfDependency),
+            false => scene
+                .wish
+                .app
+                .on_return
+                .map(|_| Situation::ReturnOfDependency),
+        };
+        for cluster in needed
+            .iter()
+            .filter(|it| before.contains_key(*it) && !objects.is_dismissed(it))
+        {
+            let moves = self
+                .bindings
+                .iter()
+                .any(|it| it.cluster == *cluster && it.is_leaving());
+            let stays = scene.copies.contains_key(cluster);
+            if moves || !stays {
+                verdicts.require_in(situation, Rule::DependencyRemoved, stays, || {
+                    format!("it is removed from {cluster}, where an app needs it")
+                });
+            }
+        }
+    }
+
+    pub(super) fn judge_copies(
+        &mut self,
+        scene: &Scene<'_>,
+        before: &Copies,
+        objects: &Objects,
+        verdicts: &mut Verdicts,
+    ) {
+        self.judge_updates(scene, before, verdicts);
+        let now = scene.copies;
+        let change = || format!("{before:?} became {now:?}");
+        let shrinks = |cluster: &&Cluster| {
+            now.get(*cluster).map(|it| it.replicas) < Some(before[*cluster].replicas)
+        };
+        for cluster in before
+            .keys()
+            .filter(shrinks)
+            .filter(|_| !is_surprised(scene))
+        {
+            if scene.wish.is_divided() {
+                let holds = available(now) >= available(before).min(self.promised);
+                verdicts.require_in(self.mismatch, Rule::ReplicasDrop, holds, || {
+                    format!(
+                        "fewer than {} replicas are available: {}",
+                        self.promised,
+                        change()
+                    )
+                });
+            } else {
+                let least = least_copies(scene, objects, cluster);
+                let holds = serving(now) >= serving(before).min(least);
+                verdicts.require(Rule::CopiesDrop, holds, || {
+                    format!("fewer than {least} copies are available: {}", change())
+                });
+            }
+        }
+        self.renew_promise(scene);
+    }
+
+    /// `maxUnavailable` is 1, and a run updates one cluster at a time.
+    fn judge_updates(&mut self, scene: &Scene<'_>, before: &Copies, verdicts: &mut Verdicts) {
+        // The hub doesn't wait for a cluster that keeps an unknown version, or whose work others do.
+        let counts = |cluster: &str| {
+            scene
+                .binding(cluster)
+                .is_some_and(|it| !it.keeps_version() && !it.is_failed_over() && !it.is_leaving())
+        };
+        self.updating
+            .retain(|it| counts(it) && scene.copies.get(it).is_some_and(|it| !it.runs));
+        for (cluster, now) in scene
+            .copies
+            .iter()
+            .filter(|(it, now)| counts(it) && !now.runs)
+        {
+            if before
+                .get(cluster)
+                .is_some_and(|it| it.runs && it.version != now.version)
+            {
+                self.updating.insert(cluster);
+                let running = scene.copies.values().filter(|it| it.runs).count();
+                let holds = self.updating.len() < 2 || running + 1 >= scene.wish.copies();
+                verdicts.require(Rule::TooManyUnavailable, holds, || {
+                    format!("it is updated on {:?} at once", self.updating)
+                });
+            }
+        }
+    }
+
+    fn renew_promise(&mut self, scene: &Scene<'_>) {
+        let total = scene.wish.total;
+        let is_due = self.scaled.is_none_or(|at| at.elapsed() > STALE);
+        if !scene.wish.is_divided() || !is_due || self.promised == total && self.mismatch.is_none()
+        {
+            return;
+        }
+        let is_delivered = |it: &Bound| {
+            let copy = scene.copies.get(&*it.cluster);
+            copy.is_some_and(|copy| (copy.replicas, copy.available) == (it.count(), it.count()))
+        };
+        if sum(scene.bindings) == total && scene.bindings.iter().all(is_delivered) {
+            (self.promised, self.mismatch) = (total, None);
+        }
+    }
+
+    pub(super) fn judge_bindings(
+        &mut self,
+        scene: &Scene<'_>,
+        sight: Sight,
+        objects: &Objects,
+        verdicts: &mut Verdicts,
+    ) {
+        let before = std::mem::replace(&mut self.bindings, scene.bindings.to_vec());
+        for cluster in scene.wish.members.keys() {
+            match view::health(scene.fleet, cluster) == "False" {
+                true => drop(
+                    self.unhealthy
+                        .entry(cluster)
+                        .or_insert_with(clock::monotonic),
+                ),
+                false => drop(self.unhealthy.remove(cluster)),
+            }
+        }
+        if sight == Sight::Backup {
+            return;
+        }
+        let (old, new) = (sum(&before), sum(scene.bindings));
+        verdicts.count(Situation::CountLowered, new < old);
+        if new < old && scene.wish.has_class() {
+            verdicts.require_in(
+                self.mismatch,
+                Rule::ReplicasDrop,
+                new >= self.promised,
+                || format!("the counts drop from {old} to {new} of {}", self.promised),
+            );
+        }
+        for now in scene.bindings {
+            match before.iter().find(|it| it.cluster == now.cluster) {
+                Some(old) => self.changed(scene, old, now, verdicts),
+                None => self.added(scene, now, verdicts),
+            }
+        }
+        for old in before
+            .iter()
+            .filter(|it| scene.binding(&it.cluster).is_none())
+        {
+            verdicts.count(Situation::CopyRemoved, !old.snapshot().is_empty());
+            if !scene.wish.is_divided()
+                && !objects.is_dismissed(&old.cluster)
+                && !is_surprised(scene)
+            {
+                removed(scene, old, verdicts);
+            }
+        }
+        let is_first = scene.bindings.len() == scene.wish.copies()
+            && !scene.bindings.iter().any(Bound::stands_in);
+        if is_first && scene.wish.app.on_return == Some(OnReturn::Return) {
+            self.homes.get_or_insert_with(|| {
+                scene.bindings.iter().map(|it| it.cluster.clone()).collect()
+            });
+        }
+    }
+
+    fn added(&self, scene: &Scene<'_>, binding: &Bound, verdicts: &mut Verdicts) {
+        verdicts.count(Situation::ReplacementAdded, binding.stands_in());
+        let is_healthy = |cluster: &&str| view::health(scene.fleet, cluster) == "True";
+        let healthy = scene.wish.eligible().into_iter().filter(is_healthy).count();
+        if scene.wish.picks().is_some_and(|it| healthy >= it) && !self.unhealthy.is_empty() {
+            let since = self.unhealthy.get(&*binding.cluster);
+            let holds = since.is_none_or(|it| *it + super::RACE > scene.sent);
+            let situation = (!binding.stands_in()).then_some(Situation::PlacedDuringFailure);
+            verdicts.require_in(situation, Rule::PlacedOnDeadCluster, holds, || {
+                format!(
+                    "it is placed on {}, which the hub knows to be unhealthy",
+                    binding.cluster
+                )
+            });
+        }
+    }
+
+    fn changed(&mut self, scene: &Scene<'_>, old: &Bound, now: &Bound, verdicts: &mut Verdicts) {
+        let (wish, fails) = (scene.wish, now.is_failed_over() && !old.is_failed_over());
+        self.was_recounted |= old.count() != now.count() && old.count() > 0;
+        verdicts.count(Situation::ReplicasTakenOver, fails && wish.is_divided());
+        let is_updating = scene
+            .copies
+            .values()
+            .any(|it| it.version.image != wish.image().tag);
+        verdicts.count(
+            Situation::FailoverDuringRollingUpdate,
+            fails && is_updating && !wish.app.is_staged(),
+        );
+        let Some(own) = scene
+            .copies
+            .get(&*now.cluster)
+            .filter(|_| old.is_failed_over())
+        else {
+            return;
+        };
+        let others = scene
+            .bindings
+            .iter()
+            .filter(|it| it.cluster != now.cluster && !it.is_failed_over());
+        let others = Vec::from_iter(
+            others
+                .filter(|it| !scene.is_silent(&it.cluster))
+                .filter_map(|it| scene.copies.get(&*it.cluster)),
+        );
+        let is_even = wish.tuning.is_none_or(|(_, kind)| kind == Tuning::All);
+        let is_ahead = |it: &&view::Deployed| it.version > own.version && it.runs;
+        if is_even
+            && wish.has_class()
+            && wish.is_divided()
+            && !others.is_empty()
+            && others.iter().all(is_ahead)
+        {
+            let is_override = others
+                .iter()
+                .all(|it| it.version.image == own.version.image);
+            verdicts.require_in(
+                is_override.then_some(Situation::OverrideDuringFailover),
+                Rule::ReturnsOutdated,
+                now.is_failed_over(),
+                || {
+                    format!(
+                        "{} gets its replicas back with {:?}, which is outdated",
+                        now.cluster, own.version
+                    )
+                },
+            );
+        }
+    }
+}
+
+/// How many copies must be available after the one on this cluster is deleted.
+fn least_copies(scene: &Scene<'_>, objects: &Objects, cluster: &str) -> usize {
+    let has_budget = scene.wish.has(Feature::Budget)
+        && scene.wish.picks().is_some()
+        && scene.failures.is_empty();
+    let least = objects.licences(cluster).map(|licence| match licence {
+        Licence::Evict(_) if has_budget => scene.wish.copies().saturating_sub(1),
+        _ => 0,
+    });
+    least.min().unwrap_or(scene.wish.copies())
+}
+
+fn removed(scene: &Scene<'_>, binding: &Bound, verdicts: &mut Verdicts) {
+    let serves = |it: &Bound| {
+        scene
+            .copies
+            .get(&*it.cluster)
+            .is_some_and(|it| it.available > 0)
+    };
+    let is_long_down = |it: &Bound| {
+        let failure = scene.failures.get(&*it.cluster);
+        failure.is_some_and(|it| {
+            matches!(it.how, Failure::Down | Failure::Hangs) && it.since + UNNOTICED < scene.sent
+        })
+    };
+    let survives = scene
+        .bindings
+        .iter()
+        .any(|it| serves(it) && !is_long_down(it));
+    verdicts.require(Rule::CopiesDrop, survives || !serves(binding), || {
+        format!("the last available copy is given up: {:?}", scene.copies)
+    });
+}

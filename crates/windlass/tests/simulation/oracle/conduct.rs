@@ -1,0 +1,195 @@
+//! Checks the requests of agents. An agent may delete an object only after the hub has answered its question about
+//! that object, and an AppliedWork only after the hub has ordered its removal. A missing Work is neither.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use http::{Method, StatusCode, Uri};
+use serde_json::Value;
+use windlass_cluster::clock::{self, Instant};
+use windlass_sim::text;
+
+use super::view::items;
+use crate::fleet::{Fleet, HUB};
+
+pub const WORKS: &str = "works.placement.kubernetes-fleet.io";
+const ORDER: &str = "windlass.dev/order";
+const ANSWER: &str = "windlass.dev/answer";
+const HUB_NAMESPACE: &str = "fleet-system";
+/// The longest time for which an agent may act on an answer.
+const ANSWER_LASTS: Duration = Duration::from_secs(160);
+
+/// A member, and the resource, namespace and name of an object on it.
+type Spot = (String, String, String, String);
+
+#[derive(Default)]
+pub struct Conduct {
+    /// When the hub last answered a question about each object.
+    answered: BTreeMap<Spot, Instant>,
+    /// Objects that the hub has allowed to recreate.
+    replaced: BTreeSet<Spot>,
+    /// AppliedWorks whose removal the hub has ordered.
+    removed: BTreeSet<Spot>,
+    /// The last request of an agent that is neither a heartbeat nor a watch.
+    pub last_request: Option<(Instant, String)>,
+    /// The members whose agent got 401 for its last request to the hub.
+    pub locked_out: BTreeSet<&'static str>,
+    /// The first violation.
+    pub broken: Option<String>,
+}
+
+/// Whether an idle agent may send this request regularly.
+pub fn is_periodic(uri: &Uri) -> bool {
+    let path = uri.path();
+    uri.query().is_some_and(|it| it.contains("watch=true"))
+        || path.ends_with("/leases/windlass-agent")
+        || path == "/version"
+        || path.contains("/internalmemberclusters/") && path.ends_with("/status")
+}
+
+fn message(text: &Value) -> Option<Value> {
+    text.as_str()?.parse().ok()
+}
+
+/// Whether the order on a Work has this task: `Deliver` or `Remove`.
+pub fn has_task(work: &Value, task: &str) -> bool {
+    let order = message(&work["metadata"]["annotations"][ORDER]);
+    order.is_some_and(|order| order["task"][task].is_object())
+}
+
+/// The report, order or answer in a request for a Work, for the log.
+pub fn message_in(body: &[u8]) -> String {
+    let body: Value = serde_json::from_slice(body).unwrap_or_default();
+    let order = &body["metadata"]["annotations"][ORDER];
+    let all = [order, &body["status"]["report"], &body[0]["value"]];
+    format!(
+        "    {}",
+        all.into_iter().find_map(Value::as_str).unwrap_or_default()
+    )
+}
+
+fn spot(member: &str, id: &Value, name: &str) -> Spot {
+    let resource = text(id, "/kind").to_lowercase() + "s";
+    let namespace = text(id, "/namespace").to_owned();
+    (member.to_owned(), resource, namespace, name.to_owned())
+}
+
+fn spot_of_path(member: &str, path: &str) -> Spot {
+    let parts = Vec::from_iter(path.split('/'));
+    let (namespace, resource, name) = match parts[..] {
+        [.., "namespaces", namespace, resource, name] => (namespace, resource, name),
+        [.., resource, name] => ("", resource, name),
+        _ => panic!("{path} names no object"),
+    };
+    [member, resource, namespace, name]
+        .map(str::to_owned)
+        .into()
+}
+
+impl Conduct {
+    /// Records the orders and answers in a member's Works, after the hub has written to this path.
+    pub fn hub_has_written(&mut self, fleet: &Fleet, path: &str) {
+        let rest = path.split_once("/namespaces/fleet-member-");
+        let Some((member, _)) = rest.and_then(|(_, rest)| rest.split_once("/works")) else {
+            return;
+        };
+        let namespace = format!("fleet-member-{member}");
+        for work in fleet.server(HUB).objects(WORKS) {
+            if work["metadata"]["namespace"] != namespace {
+                continue;
+            }
+            if has_task(&work, "Remove") {
+                let applied = format!("/appliedworks/{}", text(&work, "/metadata/name"));
+                self.removed.insert(spot_of_path(member, &applied));
+            }
+            if path.ends_with(text(&work, "/metadata/name")) {
+                self.note_answer(member, &work);
+            }
+        }
+    }
+
+    fn note_answer(&mut self, member: &str, work: &Value) -> Option<()> {
+        let answer = message(&work["metadata"]["annotations"][ANSWER])?;
+        let report = message(&work["status"]["report"])?;
+        let question = report
+            .get("question")
+            .filter(|it| it["id"] == answer["question"])?;
+        for group in items(&question["objects"]) {
+            for name in items(&group[1]).filter_map(Value::as_str) {
+                let spot = spot(member, &group[0], name);
+                self.answered.insert(spot, clock::monotonic());
+            }
+        }
+        let replaced = items(&question["replaced"]).zip(items(&answer["replaced"]));
+        let allowed = replaced.filter(|(_, is_so)| **is_so == true);
+        let allowed = allowed.map(|(it, _)| spot(member, &it[0], text(&it[0], "/name")));
+        self.replaced.extend(allowed);
+        Some(())
+    }
+
+    /// Records the hub's response to the agent of a member.
+    pub fn agent_got(&mut self, member: &'static str, status: StatusCode) {
+        match status {
+            StatusCode::UNAUTHORIZED => self.locked_out.insert(member),
+            _ => self.locked_out.remove(member),
+        };
+    }
+
+    /// Checks a request that the agent of a member is sending.
+    pub fn agent_sends(&mut self, member: &str, server: &str, method: &Method, uri: &Uri) {
+        let (now, what) = (clock::monotonic(), || format!("{server} {method} {uri}"));
+        if !is_periodic(uri) {
+            self.last_request = Some((now, format!("the agent of {member} sends {}", what())));
+        }
+        if method != Method::DELETE {
+            return;
+        }
+        let spot = spot_of_path(server, uri.path());
+        let answered = self.answered.get(&spot);
+        let has_cause = spot.2 == HUB_NAMESPACE
+            || self.removed.contains(&spot)
+            || self.replaced.contains(&spot)
+            || answered.is_some_and(|at| now <= *at + ANSWER_LASTS);
+        if !has_cause {
+            let why = format!("the agent of {member} sends {} without a cause", what());
+            self.broken.get_or_insert(why);
+        }
+    }
+}
+
+#[test]
+fn only_an_order_or_a_recent_answer_is_a_cause_for_a_deletion() {
+    let config = "/api/v1/namespaces/app/configmaps/app";
+    let work = "/apis/placement.kubernetes-fleet.io/v1beta1/appliedworks/app-work";
+    // Columns: the member, the deleted object, seconds since the answer, whether it has a cause.
+    let rows = [
+        ("member-1", config, 160, true),
+        ("member-1", config, 161, false),
+        ("member-2", config, 0, false),
+        ("member-1", "/api/v1/namespaces/app", 0, false),
+        ("member-1", work, 1000, true),
+        ("member-2", work, 0, false),
+        (
+            "member-2",
+            "/api/v1/namespaces/fleet-system/secrets/copy",
+            0,
+            true,
+        ),
+    ];
+    crate::fleet::runtime().block_on(async {
+        for (member, path, seconds, has_cause) in rows {
+            let mut conduct = Conduct::default();
+            conduct
+                .answered
+                .insert(spot_of_path("member-1", config), clock::monotonic());
+            conduct.removed.insert(spot_of_path("member-1", work));
+            clock::sleep(Duration::from_secs(seconds)).await;
+            conduct.agent_sends(member, member, &Method::DELETE, &Uri::from_static(path));
+            assert_eq!(
+                conduct.broken.is_none(),
+                has_cause,
+                "{member} {path} {seconds}"
+            );
+        }
+    });
+}

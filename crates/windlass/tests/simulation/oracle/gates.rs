@@ -1,0 +1,276 @@
+//! No cluster gets a version past a gate that has failed or was not measured.
+//!
+//! A cluster may only run what its binding has had. A fault can delay that for any time, so the other rules judge the
+//! moment when the hub changed the binding.
+
+mod checks;
+mod intent;
+mod runs;
+mod tests;
+
+use super::history::{Assigned, Assigner, Cluster, Entry, Event, Origin, Past, Phase, RACE};
+use super::rules::Rules;
+use super::verdicts::{Rule, Situation, Verdicts};
+use crate::script::{ClassState, Feature, OnExceeded};
+use crate::wish::{Version, Wish};
+
+/// One entry, and what came before it.
+pub struct Case<'a> {
+    pub rules: &'a Rules,
+    pub wish: &'a Wish,
+    pub past: Past<'a>,
+    /// The history of the app's dependency.
+    pub base: Option<Past<'a>>,
+    pub entry: &'a Entry,
+    pub verdicts: Verdicts,
+}
+
+impl Case<'_> {
+    fn count(&mut self, situation: Situation, occurs: bool) {
+        self.verdicts.count(situation, occurs);
+    }
+
+    fn require(&mut self, rule: Rule, holds: bool, otherwise: &str) {
+        self.require_in(None, rule, holds, otherwise);
+    }
+
+    fn require_in(
+        &mut self,
+        situation: Option<Situation>,
+        rule: Rule,
+        holds: bool,
+        otherwise: &str,
+    ) {
+        let text = || format!("{otherwise}: {:?}", self.entry.event);
+        self.verdicts.require_in(situation, rule, holds, text);
+    }
+
+    pub fn judge(mut self) -> Verdicts {
+        match &self.entry.event {
+            Event::Assigned(assigned) if assigned.by != Assigner::Backup => self.assigned(assigned),
+            Event::Run(run) => self.run(run),
+            Event::Renumbered { cluster, run } => self.renumbered(cluster, run),
+            Event::Deployed {
+                cluster, version, ..
+            } => {
+                let is_known = self.was_assigned(cluster, *version);
+                self.require(
+                    Rule::NeverAssigned,
+                    is_known,
+                    "a cluster has a version that its binding never had",
+                );
+            }
+            Event::Sample(sample) => self.measures_what_is_there(sample),
+            Event::FailedOver(cluster, true) => self.failed_over(cluster),
+            Event::Published(_) | Event::Edited => self.edited(),
+            _ => {}
+        }
+        self.verdicts
+    }
+
+    fn was_assigned(&self, cluster: Cluster, version: Version) -> bool {
+        let mut all = self.past.assignments();
+        all.any(|(_, it)| it.cluster == cluster && it.version == version)
+            || self.past.has(&Event::Forgotten(cluster, version))
+    }
+
+    /// The states in which the hub may have seen the class.
+    fn classes(&self) -> Vec<ClassState> {
+        self.past
+            .values_since(self.entry.since, |event| match event {
+                Event::Class(state) => Some(*state),
+                _ => None,
+            })
+    }
+
+    fn is_open(&self) -> bool {
+        let is_open = self.rules.is_open(self.entry.since, self.entry.at);
+        self.classes().iter().any(|class| match class {
+            ClassState::Frozen => false,
+            ClassState::Detached => true,
+            _ => is_open,
+        })
+    }
+
+    fn assigned(&mut self, assigned: &Assigned) {
+        let (is_open, is_staged) = (self.is_open(), self.wish.app.is_staged());
+        let goes_back = if is_staged {
+            self.is_rollback(assigned)
+        } else {
+            self.is_return(assigned)
+        };
+        self.count(Situation::RolledBack, goes_back && is_staged);
+        let is_replacement = self.is_replacement(assigned);
+        self.count(
+            Situation::ExceptionOutsideWindow,
+            !is_open && (goes_back || is_replacement),
+        );
+        if goes_back {
+            return;
+        }
+        self.require(
+            Rule::WindowClosed,
+            is_open || is_replacement,
+            "a binding changes outside a window",
+        );
+        let before = self.entry.at.saturating_sub(RACE);
+        self.count(
+            Situation::WaitedForWindow,
+            is_open && !self.rules.is_open(before, before),
+        );
+        let retunes = assigned
+            .before
+            .is_some_and(|it| it.tuning != assigned.version.tuning);
+        self.count(Situation::OverrideRolledOut, retunes);
+        // A lost cluster follows its replacement, which has passed the gates.
+        if assigned.by != Assigner::Move || assigned.before.is_none() {
+            self.class_is_usable();
+            self.base_is_ready(assigned);
+        }
+        match &assigned.by {
+            _ if !is_staged => {}
+            Assigner::Run(uid) => self.assigned_by_run(assigned, uid),
+            _ if is_replacement && !self.is_last_success(assigned) => self.has_not_failed(assigned),
+            Assigner::Move => {}
+            _ => {
+                self.count(Situation::FirstVersionWithoutRun, true);
+                self.require(
+                    Rule::WrongVersion,
+                    assigned.before.is_none(),
+                    "a binding changes without a run",
+                );
+                let is_right = self.is_last_success(assigned);
+                self.require(
+                    Rule::WrongVersion,
+                    is_right,
+                    "a new cluster gets another version than the last success",
+                );
+            }
+        }
+    }
+
+    /// Whether a run gives a cluster a version from before that run, because it has failed or because a user rolls back.
+    fn is_rollback(&self, assigned: &Assigned) -> bool {
+        let Assigner::Run(uid) = &assigned.by else {
+            return false;
+        };
+        let Some((created, run)) = self.past.run(uid).next() else {
+            return false;
+        };
+        let has_failed = self.wish.app.on_exceeded == Some(OnExceeded::Rollback)
+            && self
+                .past
+                .run(uid)
+                .any(|(_, it)| it.phase == Phase::RollingBack);
+        let earlier = || self.past.assignments().filter(|(at, _)| *at <= created);
+        let mut own = earlier()
+            .filter(|(_, it)| it.cluster == assigned.cluster)
+            .peekable();
+        // A cluster that has come during the run has no version of its own to go back to.
+        let is_new = own.peek().is_none() || self.past.events_since(created).any(|it| {
+            matches!(it, Event::Assigned(it) if it.cluster == assigned.cluster && it.before.is_none())
+        });
+        let was_anywhere = earlier().any(|(_, it)| it.version.image == assigned.version.image);
+        let was_here = own.any(|(_, it)| it.version == assigned.version);
+        run.origin == Origin::Rollback || has_failed && (was_here || is_new && was_anywhere)
+    }
+
+    /// Whether a rolling update returns a cluster to its previous available version.
+    fn is_return(&self, assigned: &Assigned) -> bool {
+        if assigned.before.is_none() || !self.past.was_ready(assigned.cluster, assigned.version) {
+            return false;
+        }
+        let changes = self.past.assignments().rev();
+        for (_, change) in changes.filter(|(_, it)| it.cluster == assigned.cluster) {
+            if change.before == Some(assigned.version) {
+                return true;
+            }
+            if change.was_available || change.before.is_none() {
+                break;
+            }
+        }
+        false
+    }
+
+    /// Whether a binding gets the version of one that was lost, on its own cluster or on another one.
+    fn is_replacement(&self, assigned: &Assigned) -> bool {
+        let changes = || self.past.assignments().map(|(_, it)| it);
+        let own = changes().rfind(|it| it.cluster == assigned.cluster);
+        let has_vacancy = self.wish.picks().is_some()
+            && self
+                .past
+                .all()
+                .any(|it| matches!(it.event, Event::Dismissed | Event::Unbound(_)));
+        let is_known = changes().any(|it| it.version.image == assigned.version.image);
+        match assigned.by {
+            Assigner::Move => is_known,
+            _ if assigned.before.is_some() => false,
+            _ => own.is_some_and(|it| it.version == assigned.version) || has_vacancy && is_known,
+        }
+    }
+
+    fn class_is_usable(&mut self) {
+        use ClassState::{Deleted, Invalid, Misnamed};
+        let is_usable = |it: &ClassState| !matches!(it, Deleted | Invalid | Misnamed);
+        let states = Vec::from_iter(self.classes().iter().map(is_usable));
+        self.count(Situation::WaitedForClass, states == [true, false]);
+        self.require(
+            Rule::ClassUnusable,
+            states.contains(&true),
+            "a binding changes while its class can't be used",
+        );
+    }
+
+    /// The dependency must have been ready on the cluster with the version that its binding has.
+    fn base_is_ready(&mut self, assigned: &Assigned) {
+        let Some(base) = self.base.filter(|_| self.wish.has(Feature::Dependent)) else {
+            return;
+        };
+        let (cluster, since) = (assigned.cluster, self.entry.since);
+        let versions = base.values_since(since, |event| match event {
+            Event::Assigned(it) if it.cluster == cluster => Some(Some(it.version)),
+            Event::Unbound(of) if *of == cluster => Some(None),
+            _ => None,
+        });
+        let states = base.values_since(since, |event| match event {
+            Event::Deployed {
+                cluster: of,
+                is_ready,
+                ..
+            } if *of == cluster => Some(*is_ready),
+            _ => None,
+        });
+        self.count(Situation::WaitedForDependency, states == [true, false]);
+        let is_ready = versions
+            .iter()
+            .flatten()
+            .any(|it| base.was_ready(cluster, *it));
+        self.require(
+            Rule::DependencyNotReady,
+            is_ready,
+            "a binding changes before its dependency is ready",
+        );
+        self.base_is_upgraded_first(assigned, base);
+    }
+
+    /// The versions that the hub may have known as the last one that succeeded.
+    fn last_successes(&self) -> Vec<Version> {
+        self.past
+            .values_since(self.entry.since, |event| match event {
+                Event::Run(run)
+                    if run.phase == Phase::Succeeded && run.origin != Origin::CatchUp =>
+                {
+                    run.version
+                }
+                _ => None,
+            })
+    }
+
+    /// An override may spare a cluster, or apply to no cluster of the run.
+    fn is_last_success(&self, assigned: &Assigned) -> bool {
+        let is_uneven = self.wish.tuning.is_some();
+        self.last_successes()
+            .iter()
+            .any(|it| *it == assigned.version || is_uneven && it.image == assigned.version.image)
+    }
+}

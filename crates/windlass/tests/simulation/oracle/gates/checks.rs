@@ -1,0 +1,270 @@
+//! Whether the checks of a run's stages have passed, according to the answers of Prometheus.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::Case;
+use crate::fleet::HUB;
+use crate::oracle::history::{
+    Assigned, Assigner, Cluster, Entry, Event, Origin, RACE, Run, Sample, Time, Verdict,
+};
+use crate::oracle::rules::{Check, ERRORS, STAGES};
+use crate::oracle::verdicts::{Rule, Situation};
+use crate::script::{ClassState, Failure};
+
+/// After this time, no query that was planned before a failover is under way.
+const REPLANNED: Duration = Duration::from_secs(20);
+/// A pass counts this long after the next measurement is due.
+const GRACE: Duration = Duration::from_secs(5);
+/// The hub stores times in whole seconds, and a query takes a moment.
+const ROUNDING: Duration = Duration::from_millis(1100);
+
+/// The answers about one cluster that the hub may have counted, oldest first.
+type Series = Vec<(Time, Verdict)>;
+
+impl<'a> Case<'a> {
+    /// Judges a run that changes a cluster of the stage `next`, or that succeeds.
+    pub(super) fn gates_are_open(&mut self, run: &Run, next: Option<usize>) {
+        if !self.is_checked(run) {
+            return;
+        }
+        let changes = self.past.all().filter_map(|entry| {
+            let (cluster, uid) = match &entry.event {
+                Event::Assigned(Assigned {
+                    cluster,
+                    by: Assigner::Run(run),
+                    ..
+                })
+                | Event::Renumbered { cluster, run } => (*cluster, run),
+                _ => return None,
+            };
+            let mut states = self.past.run(uid).filter(|_| *uid == run.uid);
+            states.find_map(|(_, it)| Some((it.clusters.get(cluster)?.stage, entry.at)))
+        });
+        let changes: Vec<_> = changes.collect();
+        // The checks of a stage apply until a later stage changes a cluster.
+        let first = changes.iter().map(|(stage, _)| *stage).max().unwrap_or(0);
+        for stage in first..next.unwrap_or(STAGES.len()) {
+            let changed = changes.iter().rfind(|(of, _)| *of == stage);
+            let changed = changed.map_or(self.past.created(run), |(_, at)| *at);
+            for check in self.checks_of(stage) {
+                let judged = self.measured(run, stage).into_iter().map(|cluster| {
+                    let series = self.series(run, check, cluster, changed);
+                    let is_open = self.gate_is_open(check, &series, next.is_some());
+                    is_open.map_err(|why| format!("check {} {why} on {cluster}", check.name))
+                });
+                // A query for the whole stage has no series for a cluster without Pods.
+                let judged = judged.reduce(if check.name == ERRORS {
+                    Result::and
+                } else {
+                    Result::or
+                });
+                let why = judged.and_then(Result::err);
+                self.require(
+                    Rule::CheckNotPassed,
+                    why.is_none(),
+                    why.as_deref().unwrap_or_default(),
+                );
+            }
+        }
+    }
+
+    /// Whether the class's checks apply to a run.
+    fn is_checked(&self, run: &Run) -> bool {
+        let classes = self
+            .past
+            .values_since(self.past.created(run), |event| match event {
+                Event::Class(state) => Some(*state),
+                _ => None,
+            });
+        self.wish.app.has_checks()
+            && !classes.contains(&ClassState::Detached)
+            && !self.past.has(&Event::Skipped(run.name.clone()))
+    }
+
+    /// A run that has changed a cluster may succeed only if a check has seen that change.
+    pub(super) fn was_measured(&mut self, run: &Run) {
+        let changes = self
+            .past
+            .changes_by(run)
+            .filter_map(|(_, it)| Some((it.before?, it.version)));
+        let changes = Vec::from_iter(changes);
+        if changes.is_empty() || run.origin == Origin::CatchUp || !self.is_checked(run) {
+            return;
+        }
+        let changes_image = changes.iter().any(|(old, new)| old.image != new.image);
+        let shows_change = |sample: &Sample| {
+            let seen = sample.version.filter(|_| sample.verdict == Verdict::Good);
+            let mut versions = changes.iter().map(|(_, new)| *new);
+            seen.is_some_and(|seen| {
+                versions.any(|it| it == seen || changes_image && it.image == seen.image)
+            })
+        };
+        let created = self.past.created(run);
+        let mut samples = self.past.samples().filter(|(entry, _)| entry.at >= created);
+        let is_measured = samples.any(|(_, it)| shows_change(it));
+        let is_unchanged = |canary| {
+            self.past.changes_by(run).all(|(_, it)| {
+                it.cluster != canary || it.version.tuning < run.version.unwrap().tuning
+            })
+        };
+        let unchanged = (!changes_image && run.in_stage(0).all(is_unchanged))
+            .then_some(Situation::CanaryUnchanged);
+        let situation = self.missing_canary(run).or(unchanged);
+        self.require_in(
+            situation,
+            Rule::Unmeasured,
+            is_measured,
+            "a run succeeds, and no check has seen its change",
+        );
+    }
+
+    /// A version with bad metrics must not reach a second cluster of a stage before the first one was measured.
+    pub(super) fn is_measured_in_time(&mut self, run: &Run, assigned: &Assigned) {
+        let stage = run.clusters[assigned.cluster].stage;
+        let is_beside = |it: &Assigned| {
+            run.in_stage(stage).any(|of| of == it.cluster) && self.wish.is_bad(it.version)
+        };
+        let first = self.past.changes_by(run).find(|(_, it)| is_beside(it));
+        if let Some((changed, _)) =
+            first.filter(|_| self.is_checked(run) && self.checks_of(stage).next().is_some())
+        {
+            let is_measured = self
+                .past
+                .samples()
+                .any(|(entry, it)| entry.at > changed && it.stage == stage);
+            let why = "a bad version reaches a second cluster of a stage before the first one was measured";
+            self.require_in(
+                Some(Situation::BadVersionInLongStage),
+                Rule::MeasuredTooLate,
+                is_measured,
+                why,
+            );
+        }
+    }
+
+    /// A check must not wait for a cluster whose work others have taken over.
+    pub(super) fn measures_what_is_there(&mut self, sample: &Sample) {
+        let since = self.entry.since.saturating_sub(REPLANNED);
+        let states = self.past.values_since(since, |event| match event {
+            Event::FailedOver(of, is_so) if *of == sample.cluster => Some(*is_so),
+            _ => None,
+        });
+        let is_old = self
+            .past
+            .events_since(since)
+            .all(|it| !matches!(it, Event::FailedOver(..)));
+        let is_gone = self
+            .past
+            .failures(sample.cluster, since)
+            .iter()
+            .all(|it| it.is_some_and(Failure::is_silent));
+        if sample.check == ERRORS && states == [true] && is_old && is_gone {
+            let why = "a check asks for a cluster that has failed over";
+            self.require_in(
+                Some(Situation::FailoverOfMeasuredCluster),
+                Rule::MeasuresLostCluster,
+                false,
+                why,
+            );
+        }
+    }
+
+    fn checks_of(&self, stage: usize) -> impl Iterator<Item = &'a Check> + use<'a> {
+        let checks = self.rules.checks.iter();
+        checks.filter(move |it| it.stage.is_none_or(|only| only == stage))
+    }
+
+    /// The clusters of a stage. Those that were lost count only if no other remains.
+    fn measured(&self, run: &Run, stage: usize) -> Vec<Cluster> {
+        let (lost, remain): (Vec<_>, Vec<_>) =
+            run.in_stage(stage).partition(|it| self.is_lost(run, it));
+        if remain.is_empty() { lost } else { remain }
+    }
+
+    fn series(&self, run: &Run, check: &Check, cluster: Cluster, changed: Time) -> Series {
+        let samples = self.past.samples().filter(|(entry, sample)| {
+            let is_due = entry.at + ROUNDING >= changed + check.initial_delay;
+            is_due && sample.check == check.name && sample.cluster == cluster
+        });
+        let counted = samples.filter(|(entry, sample)| match sample.verdict {
+            Verdict::Good => sample.version == Some(run.clusters[cluster].version),
+            _ => entry.at > changed && !self.may_be_lost(entry),
+        });
+        counted
+            .map(|(entry, sample)| (entry.at, sample.verdict))
+            .collect()
+    }
+
+    /// Whether a fault may have kept the hub from storing a measurement.
+    fn may_be_lost(&self, sample: &Entry) -> bool {
+        let soon = sample.at..=sample.at + RACE;
+        sample.since + RACE < sample.at
+            || self.past.all().any(|it| {
+                soon.contains(&it.at) && matches!(it.event, Event::HubDied | Event::Trouble(HUB))
+            })
+    }
+
+    /// The gate must have been open at some moment at which the hub may have decided. The end of a run needs no fresh
+    /// pass, because the run removes deselected clusters after its last stage.
+    fn gate_is_open(
+        &mut self,
+        check: &Check,
+        series: &Series,
+        needs_fresh: bool,
+    ) -> Result<(), &'static str> {
+        let since = self.entry.since;
+        let known = series.partition_point(|(at, _)| *at <= since);
+        let verdict = |end: usize| {
+            let is_fresh =
+                |at: Time| !needs_fresh || at + check.interval + GRACE + ROUNDING >= since;
+            match series[..end].last() {
+                _ if failures(&series[..end]) > check.max_failures => Err("has failed"),
+                _ if passes(check, &series[..end]) < check.passes => Err("has too few passes"),
+                Some((at, Verdict::Good)) if is_fresh(*at) => Ok(()),
+                _ => Err("has no fresh pass"),
+            }
+        };
+        (known..=series.len())
+            .map(verdict)
+            .reduce(Result::or)
+            .unwrap()?;
+        let has = |verdict| series.iter().any(|(_, it)| *it == verdict);
+        self.count(Situation::PassedGate, true);
+        self.count(Situation::PassedGateAfterFailure, has(Verdict::Bad));
+        self.count(Situation::PassedGateAfterNoData, has(Verdict::NoData));
+        self.count(Situation::PassedGateAfterOutage, has(Verdict::Error));
+        Ok(())
+    }
+
+    /// Whether a check of one stage has had more bad measurements than it allows.
+    pub(super) fn has_failed_check(&self, since: Time) -> bool {
+        let has_failed = |check: &Check, stage: usize| {
+            let bad = self.past.samples().filter(|(entry, sample)| {
+                let is_it = sample.check == check.name && sample.stage == stage;
+                is_it && entry.at >= since && sample.verdict == Verdict::Bad
+            });
+            // The queries of one measurement arrive together.
+            let measurements: BTreeSet<_> = bad.map(|(entry, _)| entry.at).collect();
+            measurements.len() as u64 > check.max_failures
+        };
+        let mut checks = self.rules.checks.iter();
+        checks.any(|check| (0..STAGES.len()).any(|stage| has_failed(check, stage)))
+    }
+}
+
+fn failures(series: &[(Time, Verdict)]) -> u64 {
+    series.iter().filter(|(_, it)| *it == Verdict::Bad).count() as u64
+}
+
+/// The consecutive passes at the end of a series that are an interval apart. A failed query doesn't interrupt them.
+fn passes(check: &Check, series: &[(Time, Verdict)]) -> u64 {
+    let answers = series.iter().rev().filter(|(_, it)| *it != Verdict::Error);
+    let (mut count, mut later) = (0, Time::MAX);
+    for (at, _) in answers.take_while(|(_, it)| *it == Verdict::Good) {
+        if *at + check.interval <= later.saturating_add(ROUNDING) {
+            (count, later) = (count + 1, *at);
+        }
+    }
+    count
+}

@@ -1,0 +1,272 @@
+//! What happened to an app, as its users, the API servers and the fake Prometheus saw it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::script::{ClassState, Failure};
+use crate::wish::Version;
+
+/// The time since the simulation began.
+pub type Time = Duration;
+pub type Cluster = &'static str;
+
+/// The hub needs at most this long to react to a change, if nothing fails.
+pub const RACE: Duration = Duration::from_secs(2);
+
+#[derive(Clone, Debug)]
+pub struct Entry {
+    /// When it happened. For a write, when the hub sent it.
+    pub at: Time,
+    /// The hub knew everything that happened before this time, and decided after it.
+    pub since: Time,
+    pub event: Event,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub enum Event {
+    /// A user has applied this image. A revert applies an image again.
+    Published(u64),
+    /// A user has changed another part of the version.
+    Edited,
+    Class(ClassState),
+    /// A user has approved a stage of the run with this name.
+    Approved {
+        run: String,
+        stage: usize,
+    },
+    /// A user has skipped a check of the run with this name.
+    Skipped(String),
+    /// A user has asked for the app's removal from a cluster.
+    Dismissed,
+    /// A request to this server has hit a fault.
+    Trouble(&'static str),
+    /// A cluster has failed, or has recovered.
+    Failure(Cluster, Option<Failure>),
+    HubDied,
+    Assigned(Assigned),
+    /// A binding has had this version, but a restore has made the hub forget that.
+    Forgotten(Cluster, Version),
+    /// The run with this UID has given a binding other snapshots with the same image and overrides.
+    Renumbered {
+        cluster: Cluster,
+        run: String,
+    },
+    /// Other clusters have started or stopped to do the work of this one.
+    FailedOver(Cluster, bool),
+    /// The binding of this cluster is deleted.
+    Unbound(Cluster),
+    /// The app has changed on a cluster.
+    Deployed {
+        cluster: Cluster,
+        version: Version,
+        is_ready: bool,
+    },
+    Run(Run),
+    Sample(Sample),
+}
+
+/// A binding has got another version.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Assigned {
+    pub cluster: Cluster,
+    pub version: Version,
+    /// The binding's version until then.
+    pub before: Option<Version>,
+    /// Whether the binding reported that version as available.
+    pub was_available: bool,
+    pub by: Assigner,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Assigner {
+    /// The run with this UID.
+    Run(String),
+    /// A move has added the binding, or lets it follow its replacement.
+    Move,
+    /// A user has restored the binding.
+    Backup,
+    Other,
+}
+
+/// The state of an update run.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Run {
+    pub uid: String,
+    pub name: String,
+    pub origin: Origin,
+    /// The clusters that the run has not skipped. Empty until it is initialized.
+    pub clusters: BTreeMap<Cluster, Turn>,
+    /// The version with the latest overrides that any cluster gets.
+    pub version: Option<Version>,
+    pub phase: Phase,
+    /// Whether the run's conditions say that a check has failed.
+    pub blames_check: bool,
+}
+
+/// A cluster's part in a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Turn {
+    pub stage: usize,
+    pub version: Version,
+}
+
+impl Run {
+    pub fn in_stage(&self, stage: usize) -> impl Iterator<Item = Cluster> {
+        let all = self
+            .clusters
+            .iter()
+            .filter(move |(_, it)| it.stage == stage);
+        all.map(|(cluster, _)| *cluster)
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Origin {
+    NewVersion,
+    CatchUp,
+    User,
+    Rollback,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Phase {
+    Created,
+    Active,
+    Stuck,
+    RollingBack,
+    Succeeded,
+    Failed,
+    /// Another run has taken over, or the run could not be initialized.
+    Abandoned,
+    Deleted,
+}
+
+impl Phase {
+    pub const fn is_over(self) -> bool {
+        !matches!(
+            self,
+            Self::Created | Self::Active | Self::Stuck | Self::RollingBack
+        )
+    }
+}
+
+/// What Prometheus has answered about one cluster.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Sample {
+    pub check: &'static str,
+    pub stage: usize,
+    pub cluster: Cluster,
+    /// What really ran there.
+    pub version: Option<Version>,
+    pub verdict: Verdict,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    Good,
+    Bad,
+    NoData,
+    Error,
+}
+
+/// The entries about one app, in the order in which the servers handled them.
+#[derive(Clone, Copy)]
+pub struct Past<'a>(pub &'a [Entry]);
+
+impl<'a> Past<'a> {
+    pub fn all(self) -> impl DoubleEndedIterator<Item = &'a Entry> {
+        self.0.iter()
+    }
+
+    pub fn has(self, event: &Event) -> bool {
+        self.all().any(|entry| entry.event == *event)
+    }
+
+    pub fn events_since(self, time: Time) -> impl Iterator<Item = &'a Event> {
+        let entries = self.all().filter(move |entry| entry.at >= time);
+        entries.map(|entry| &entry.event)
+    }
+
+    pub fn runs(self) -> impl DoubleEndedIterator<Item = (Time, &'a Run)> {
+        self.all().filter_map(|entry| match &entry.event {
+            Event::Run(run) => Some((entry.at, run)),
+            _ => None,
+        })
+    }
+
+    /// The states of one run.
+    pub fn run(self, uid: &str) -> impl DoubleEndedIterator<Item = (Time, &'a Run)> {
+        self.runs().filter(move |(_, run)| run.uid == uid)
+    }
+
+    pub fn created(self, run: &Run) -> Time {
+        self.run(&run.uid).next().map_or(Time::MAX, |(at, _)| at)
+    }
+
+    /// The run that was created last, in its current state.
+    pub fn last_run(self) -> Option<&'a Run> {
+        let runs = self.runs().map(|(_, run)| run);
+        runs.max_by_key(|run| self.created(run))
+    }
+
+    pub fn assignments(self) -> impl DoubleEndedIterator<Item = (Time, &'a Assigned)> {
+        self.all().filter_map(|entry| match &entry.event {
+            Event::Assigned(assigned) => Some((entry.at, assigned)),
+            _ => None,
+        })
+    }
+
+    pub fn changes_by(self, run: &Run) -> impl DoubleEndedIterator<Item = (Time, &'a Assigned)> {
+        let all = self.assignments();
+        all.filter(|(_, it)| matches!(&it.by, Assigner::Run(uid) if *uid == run.uid))
+    }
+
+    pub fn publications(self) -> impl DoubleEndedIterator<Item = (Time, u64)> {
+        self.all().filter_map(|entry| match entry.event {
+            Event::Published(image) => Some((entry.at, image)),
+            _ => None,
+        })
+    }
+
+    pub fn samples(self) -> impl DoubleEndedIterator<Item = (&'a Entry, &'a Sample)> {
+        self.all().filter_map(|entry| match &entry.event {
+            Event::Sample(sample) => Some((entry, sample)),
+            _ => None,
+        })
+    }
+
+    pub fn was_ready(self, cluster: Cluster, version: Version) -> bool {
+        self.has(&Event::Deployed {
+            cluster,
+            version,
+            is_ready: true,
+        })
+    }
+
+    /// The failures that a cluster has had since a time.
+    pub fn failures(self, cluster: Cluster, since: Time) -> Vec<Option<Failure>> {
+        let mut all = self.values_since(since, |event| match event {
+            Event::Failure(of, how) if *of == cluster => Some(*how),
+            _ => None,
+        });
+        let mut earlier = self.all().filter(|it| it.at < since);
+        if !earlier.any(|it| matches!(it.event, Event::Failure(of, _) if of == cluster)) {
+            all.push(None);
+        }
+        all
+    }
+
+    /// The values that something has had since a time, latest first. `read` says which events change it.
+    pub fn values_since<T>(self, since: Time, read: impl Fn(&'a Event) -> Option<T>) -> Vec<T> {
+        let mut values = Vec::new();
+        for entry in self.all().rev() {
+            if let Some(value) = read(&entry.event) {
+                values.push(value);
+                if entry.at < since {
+                    break;
+                }
+            }
+        }
+        values
+    }
+}

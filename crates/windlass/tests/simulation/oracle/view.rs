@@ -1,0 +1,232 @@
+//! Reads objects from the API servers, as a user would.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde_json::Value;
+use windlass_sim::{Server, text};
+
+use super::history::Phase;
+use crate::fleet::{Delivery, Fleet, HUB};
+use crate::wish::{Version, Wish};
+
+pub const GADGETS: &str = "gadgets.example.com";
+
+pub fn items(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
+}
+
+/// A condition of a status, or null.
+pub fn find<'a>(status: &'a Value, type_: &str) -> &'a Value {
+    let found = items(&status["conditions"]).find(|it| it["type"] == type_);
+    found.unwrap_or(&Value::Null)
+}
+
+/// The status of a condition: `True`, `False`, `Unknown`, or empty if it is missing.
+pub fn condition<'a>(status: &'a Value, type_: &str) -> &'a str {
+    text(find(status, type_), "/status")
+}
+
+pub fn is_deleted(object: &Value) -> bool {
+    object["metadata"]["deletionTimestamp"].is_string()
+}
+
+pub fn name_of(object: &Value) -> &str {
+    text(object, "/metadata/name")
+}
+
+/// The placement that a binding or a snapshot belongs to.
+pub fn parent_of(object: &Value) -> &str {
+    let name = &object["metadata"]["labels"]["kubernetes-fleet.io/parent-CRP"];
+    name.as_str().unwrap_or_default()
+}
+
+/// The objects of both scopes on the hub, such as `resourcebindings` and `clusterresourcebindings`.
+pub fn of_both_scopes(hub: &Server, resource: &str) -> Vec<Arc<Value>> {
+    let list = |scope| hub.objects(&format!("{scope}{resource}.placement.kubernetes-fleet.io"));
+    ["cluster", ""].map(list).concat()
+}
+
+pub fn placement(hub: &Server, app: &str) -> Option<Arc<Value>> {
+    let mut all = of_both_scopes(hub, "resourceplacements").into_iter();
+    all.find(|it| name_of(it) == app)
+}
+
+/// Whether a placement is `Ready` in its current generation.
+pub fn is_ready(placement: &Value) -> bool {
+    let status = &placement["status"];
+    condition(status, "Ready") == "True"
+        && status["observedGeneration"] == placement["metadata"]["generation"]
+}
+
+pub fn member_cluster(hub: &Server, member: &str) -> Option<Arc<Value>> {
+    let all = hub.objects("memberclusters.cluster.kubernetes-fleet.io");
+    all.into_iter().find(|it| name_of(it) == member)
+}
+
+/// The status of a member's condition `Healthy`.
+pub fn health(fleet: &Fleet, member: &str) -> String {
+    let cluster = member_cluster(fleet.server(HUB), member).filter(|it| !is_deleted(it));
+    cluster.map_or_else(String::new, |it| {
+        condition(&it["status"], "Healthy").to_owned()
+    })
+}
+
+pub fn runs_of(hub: &Server, app: &str) -> Vec<Arc<Value>> {
+    let mut runs = of_both_scopes(hub, "stagedupdateruns");
+    runs.retain(|it| it["spec"]["placementName"] == app && !is_deleted(it));
+    runs
+}
+
+/// An update run of the app that has not ended.
+pub fn open_run(hub: &Server, app: &str) -> Option<Arc<Value>> {
+    let mut runs = runs_of(hub, app).into_iter();
+    runs.rfind(|it| !phase(&it["status"]).is_over())
+}
+
+pub fn phase(status: &Value) -> Phase {
+    match (
+        condition(status, "Initialized"),
+        condition(status, "Succeeded"),
+    ) {
+        ("False", _) => Phase::Abandoned,
+        _ if condition(status, "Superseded") == "True" => Phase::Abandoned,
+        (_, "True") => Phase::Succeeded,
+        (_, "False") => Phase::Failed,
+        _ if status["rollbackStatus"].is_array() => Phase::RollingBack,
+        _ if find(status, "Progressing")["reason"] == "UpdateRunStuck" => Phase::Stuck,
+        ("True", _) => Phase::Active,
+        _ => Phase::Created,
+    }
+}
+
+/// A binding that is not being deleted.
+#[derive(Clone, Debug)]
+pub struct Bound {
+    pub cluster: String,
+    pub object: Arc<Value>,
+}
+
+impl Bound {
+    fn annotation(&self, name: &str) -> Option<&str> {
+        self.object["metadata"]["annotations"][format!("windlass.dev/{name}")].as_str()
+    }
+
+    pub fn snapshot(&self) -> &str {
+        text(&self.object, "/spec/resourceSnapshotName")
+    }
+
+    /// Its count of divided replicas.
+    pub fn count(&self) -> u64 {
+        let record = self
+            .annotation("replicas")
+            .map(|it| it.parse::<Value>().unwrap());
+        let workload = format!("Deployment.apps/{}/app", parent_of(&self.object));
+        let count = record.unwrap_or_default()["workloads"][workload]["count"].as_u64();
+        count.unwrap_or_default()
+    }
+
+    /// Whether a failover or a rebalance has added it.
+    pub fn stands_in(&self) -> bool {
+        self.annotation("replaces").is_some()
+    }
+
+    pub fn is_failed_over(&self) -> bool {
+        self.annotation("failed-over").is_some()
+    }
+
+    /// Whether a move, an eviction or a rollout is about to remove it.
+    pub fn is_leaving(&self) -> bool {
+        self.annotation("moves-to")
+            .or(self.annotation("evicting"))
+            .is_some()
+            || self.object["spec"]["state"] == "Unscheduled"
+    }
+
+    /// The UID of the run that has changed it last.
+    pub fn run(&self) -> Option<&str> {
+        self.annotation("update-run")
+    }
+
+    /// Whether its cluster keeps a version that the hub doesn't know.
+    pub fn keeps_version(&self) -> bool {
+        condition(&self.object["status"], "VersionKept") == "True"
+    }
+}
+
+pub fn bindings(hub: &Server, app: &str) -> Vec<Bound> {
+    let all = of_both_scopes(hub, "resourcebindings").into_iter();
+    let own = all.filter(|it| parent_of(it) == app && !is_deleted(it));
+    let bound = |object: Arc<Value>| Bound {
+        cluster: text(&object, "/spec/targetCluster").to_owned(),
+        object,
+    };
+    own.map(bound).collect()
+}
+
+/// The object of an app with this name.
+pub fn object(server: &Server, resource: &str, app: &str, name: &str) -> Option<Arc<Value>> {
+    let mut all = server.objects(resource).into_iter();
+    all.find(|it| name_of(it) == name && it["metadata"]["namespace"] == app)
+}
+
+/// The tag of the image that an object belongs to.
+pub fn image_of(object: &Value) -> u64 {
+    let image = text(
+        &object["spec"]["template"]["spec"]["containers"][0],
+        "/image",
+    );
+    let tag = image.rsplit_once(':').map(|(_, tag)| tag);
+    let given = tag.unwrap_or_else(|| text(object, "/data/version"));
+    given.parse().unwrap_or_default()
+}
+
+/// An app's Deployment on a cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Deployed {
+    pub version: Version,
+    pub replicas: u64,
+    /// Available replicas of any version, without those that are about to stop.
+    pub available: u64,
+    /// Whether all replicas are updated and available.
+    pub runs: bool,
+    /// Whether it runs, and the app's custom resource is ready, too.
+    pub is_ready: bool,
+}
+
+pub type Copies = BTreeMap<&'static str, Deployed>;
+
+pub fn deployed(fleet: &Fleet, wish: &Wish, member: &str) -> Option<Deployed> {
+    let found = object(fleet.server(member), "deployments.apps", wish.name, "app")?;
+    let number = |of: &Value| of.as_u64().unwrap_or_default();
+    let (status, replicas) = (&found["status"], number(&found["spec"]["replicas"]));
+    let tuning = |of: &Value| text(of, "/metadata/labels/tuning").parse().unwrap_or(0);
+    let available = number(&status["availableReplicas"]).min(replicas);
+    let runs = status["observedGeneration"] == found["metadata"]["generation"]
+        && number(&status["updatedReplicas"]) >= replicas
+        && status["unavailableReplicas"].is_null()
+        && available == replicas;
+    // KubeFleet's agent evaluates no health rules.
+    let has_rule = wish.app.has_gadget() && fleet.delivery(member) != Delivery::KubeFleet;
+    let gadget_works = || {
+        object(fleet.server(member), GADGETS, wish.name, "app").is_some_and(|it| {
+            it["status"]["observedGeneration"] == it["metadata"]["generation"]
+                && condition(&it["status"], "Ready") == "True"
+        })
+    };
+    Some(Deployed {
+        version: Version {
+            image: image_of(&found),
+            tuning: tuning(&found).max(tuning(&found["spec"]["template"])),
+        },
+        replicas,
+        available,
+        runs,
+        is_ready: runs && (!has_rule || gadget_works()),
+    })
+}
+
+pub fn copies(fleet: &Fleet, wish: &Wish) -> Copies {
+    let copy = |member: &&'static str| Some((*member, deployed(fleet, wish, member)?));
+    wish.members.keys().filter_map(copy).collect()
+}

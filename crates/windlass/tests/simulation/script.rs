@@ -1,0 +1,428 @@
+//! A script says what a simulation does: the set-up, and then the steps. It is plain data.
+//!
+//! | module | what it does |
+//! |---|---|
+//! | `text` | writes and reads its text form |
+//! | `draw` | turns a seed into a script |
+//! | `shrink` | makes a failing script shorter |
+//!
+//! A step that is not possible, such as one for a cluster that doesn't exist, does nothing. So every part of a script
+//! is a script, too.
+
+pub mod draw;
+pub mod shrink;
+pub mod text;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::fleet::Delivery;
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Script {
+    pub fleet: Setting,
+    pub members: Vec<Member>,
+    pub apps: BTreeMap<Name, App>,
+    pub steps: Vec<Step>,
+}
+
+/// What concerns the whole fleet.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
+pub struct Setting {
+    /// Decides the delays and the faults of requests, and small choices of users.
+    pub dice: u64,
+    /// One in this many requests hits a fault. 0 means none.
+    pub faults: u64,
+    /// Users approve a stage after this many seconds.
+    pub approval: u64,
+    pub with: BTreeSet<Trait>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Trait {
+    /// Two hubs, which elect a leader. So does an agent with two replicas. Leases make a simulation much slower.
+    Elections,
+    /// Agents are killed and cut off at random.
+    AgentFaults,
+    /// The wall clock may jump, or skip hours. Windows and checks can't be judged then.
+    LooseClock,
+    /// There are apps with several placements, which users rearrange.
+    Sharing,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
+pub struct Member {
+    pub delivery: Delivery,
+    /// Its stage in update runs. 0 is the canary.
+    pub stage: usize,
+    /// The most replicas of a divided app that it may get. With 0, no rule of the class matches it.
+    pub max: Option<u64>,
+}
+
+/// The apps that have one placement each, with any features.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Name {
+    Db,
+    Web,
+}
+
+impl Name {
+    pub const ALL: [Self; 2] = [Self::Db, Self::Web];
+
+    /// The name of the app's namespace, placement, class and strategy.
+    pub const fn text(self) -> &'static str {
+        match self {
+            Self::Db => "db",
+            Self::Web => "web",
+        }
+    }
+
+    pub fn of(text: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|it| it.text() == text)
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
+pub struct App {
+    pub with: BTreeSet<Feature>,
+    /// The N of PickN, which prefers low numbers. Without it, the type is PickAll.
+    pub pick: Option<usize>,
+    /// Turns failover on.
+    pub on_return: Option<OnReturn>,
+    /// Gives automatic runs a failure threshold.
+    pub on_exceeded: Option<OnExceeded>,
+    /// The total of replicas to divide.
+    pub divide: Option<u64>,
+    /// How many passes a check needs after the first one.
+    pub more_passes: u64,
+    pub max_failures: u64,
+    pub initial_delay: u64,
+}
+
+impl App {
+    pub fn has(&self, feature: Feature) -> bool {
+        self.with.contains(&feature)
+    }
+
+    /// Whether the strategy is External.
+    pub fn is_staged(&self) -> bool {
+        self.has(Feature::ManualRuns) || self.has(Feature::AutoRuns)
+    }
+
+    pub fn has_checks(&self) -> bool {
+        self.has(Feature::ClusterCheck) || self.has(Feature::StageCheck)
+    }
+
+    pub fn has_windows(&self) -> bool {
+        self.has(Feature::AllowWindows) || self.has(Feature::DenyWindows)
+    }
+
+    /// Whether the app has a custom resource, with a health rule.
+    pub fn has_gadget(&self) -> bool {
+        self.has(Feature::SlowOperator) || self.has(Feature::DoubtingOperator)
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Feature {
+    /// A ResourcePlacement.
+    Namespaced,
+    /// PickFixed, of the clusters that PickN or PickAll would choose.
+    Fixed,
+    /// The policy excludes the canaries.
+    NoCanary,
+    ManualRuns,
+    AutoRuns,
+    ApproveBefore,
+    ApproveAfter,
+    /// The first stage has a waiting time.
+    Soak,
+    ClusterCheck,
+    StageCheck,
+    /// The checks name the first stage.
+    CheckCanary,
+    AllowWindows,
+    DenyWindows,
+    /// It depends on `db`.
+    Dependent,
+    Claim,
+    Envelope,
+    Budget,
+    /// `whenToApply: IfNotDrifted`. Nobody edits the members, so no fault may make the hub see drift.
+    KeepsDrift,
+    /// The operator of its custom resource takes 20 s to notice a change.
+    SlowOperator,
+    /// That operator reports `Ready: False` for 20 s after a change.
+    DoubtingOperator,
+    /// It already runs on the first cluster, without a placement.
+    Running,
+    /// A step places it.
+    Late,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum OnReturn {
+    Return,
+    Stay,
+    Both,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum OnExceeded {
+    Stop,
+    Rollback,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Step {
+    App(Name, Act),
+    /// Members have numbers from 1.
+    Member(usize, Incident),
+    Fleet(Happening),
+    /// The number decides the details, such as which placement is renamed.
+    Shared(Rearrangement, u64),
+}
+
+/// What a user does with an app.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "verb", rename_all = "kebab-case")]
+pub enum Act {
+    Place,
+    Remove,
+    Publish {
+        quality: Quality,
+    },
+    /// Applies the image before the current one.
+    Revert,
+    /// Changes only a Secret.
+    Rotate,
+    Override {
+        kind: Tuning,
+        quality: Quality,
+    },
+    Scale {
+        total: u64,
+    },
+    Weigh {
+        member: usize,
+        weight: u64,
+    },
+    /// Lets the policy exclude a cluster. With 0, it excludes none.
+    Exclude {
+        member: usize,
+    },
+    DropConfig,
+    /// Creates somebody else's object in the app's namespace.
+    Stranger {
+        member: usize,
+    },
+    Class {
+        edit: ClassState,
+    },
+    /// Creates a run for the latest version. That is also how to retry one.
+    Run,
+    Rollback,
+    StopRun,
+    ResumeRun,
+    DeleteRun,
+    DeleteBinding {
+        member: usize,
+    },
+    Evict {
+        member: usize,
+    },
+    Rebalance {
+        from: usize,
+        to: usize,
+    },
+    /// Waits until a cluster is ready with the latest version.
+    Await {
+        member: usize,
+    },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Quality {
+    Good,
+    /// The Pods become ready, but their metrics are bad.
+    Bad,
+    /// No cluster can pull the image.
+    Missing,
+    /// The version comes with an override that fails.
+    BadOverride,
+    /// The version comes with an invalid envelope.
+    BadEnvelope,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Tuning {
+    /// A ResourceOverride for all clusters.
+    All,
+    /// The same override, but not for canaries.
+    Production,
+    /// A ClusterResourceOverride.
+    Namespace,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ClassState {
+    Sound,
+    /// It has a Deny window without an end in sight.
+    Frozen,
+    Deleted,
+    /// A time zone has a typo.
+    Invalid,
+    /// The placement's annotation has a typo.
+    Misnamed,
+    /// The placement names no class.
+    Detached,
+}
+
+/// What happens to a member.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "verb", rename_all = "kebab-case")]
+pub enum Incident {
+    Fail {
+        how: Failure,
+        seconds: u64,
+    },
+    /// Ends its failure early.
+    Recover,
+    /// Somebody sets `windlass.dev/lost`.
+    DeclareLost,
+    Leave,
+    Join,
+    Migrate {
+        to: Delivery,
+    },
+    /// Restores its API server from the last backup.
+    Restore,
+    /// Prometheus has a fault. Some faults concern only this cluster.
+    Metrics {
+        fault: MetricFault,
+        seconds: u64,
+    },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Failure {
+    Down,
+    Hangs,
+    /// Its agent, or else one hub process, is cut off.
+    Cut,
+    /// No new Pod fits.
+    Full,
+    /// The Pods die, and no new one fits.
+    Pods,
+    /// All nodes are gone, but the API server answers.
+    Nodes,
+}
+
+impl Failure {
+    pub const fn is_silent(self) -> bool {
+        matches!(self, Self::Down | Self::Hangs | Self::Cut)
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum MetricFault {
+    Unavailable,
+    Refuses,
+    Hangs,
+    Empty,
+    NotANumber,
+    /// The values of the cluster are bad, whatever runs there.
+    Spike,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "verb", rename_all = "kebab-case")]
+pub enum Happening {
+    Wait {
+        seconds: u64,
+    },
+    /// Waits until nothing changes any more, and judges that state.
+    Rest,
+    /// A hub dies at a write, after this many more.
+    Crash {
+        writes: u64,
+    },
+    /// The hubs restart at once.
+    Restart,
+    /// The hub's API server fails.
+    Outage {
+        how: Failure,
+        seconds: u64,
+    },
+    Jump {
+        seconds: i64,
+    },
+    /// Takes etcd backups of all servers.
+    BackUp,
+    /// Restores the hub's API server from the last backup. After this long, users apply their manifests.
+    Restore {
+        seconds: u64,
+    },
+    /// Replaces the hub's API server with an empty one, and creates its objects again.
+    Rebuild {
+        from: Saved,
+    },
+}
+
+/// What a backup of objects contains.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Saved {
+    /// What the manual lists.
+    Manifests,
+    /// Also bindings, snapshots, runs and evictions.
+    Everything,
+}
+
+/// What a user does with apps whose placements share objects.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Rearrangement {
+    ChangeObject,
+    AddObject,
+    DeleteObject,
+    Release,
+    RecreateClaim,
+    ReplaceObject,
+    ToggleOverride,
+    DeleteApp,
+    RestoreApp,
+    Rename,
+    Split,
+    Merge,
+    MoveObject,
+    ShareNamespace,
+    ChangePolicy,
+    MistypePolicy,
+    DeletePlacement,
+    Orphan,
+    Unprotect,
+    RelabelCluster,
+    Drain,
+    ToggleCrd,
+    ChangeFlags,
+    AddForeignObject,
+    MistypeSelectors,
+    Narrow,
+    Repack,
+    Mislabel,
+    OverrideData,
+    DeleteOperator,
+    Relapse,
+}

@@ -1,0 +1,483 @@
+//! Turns a seed into a script.
+//!
+//! An even seed draws everything. An odd one varies a script of the folder `scripts`: it adds features, and continues
+//! with random steps. Those scripts lead to situations that pure chance reaches too seldom.
+
+use windlass_cluster::simulated::Random;
+
+use super::{
+    Act, App, ClassState, Failure, Feature, Happening, Incident, Member, MetricFault, Name,
+    OnExceeded, OnReturn, Quality, Rearrangement, Saved, Script, Setting, Step, Trait, Tuning,
+    text,
+};
+use crate::fleet::Delivery;
+use crate::net::{once_in, one_of};
+use crate::number;
+
+/// What every seed must have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Focus {
+    None,
+    Sharing,
+    Gates,
+    Failover,
+}
+
+impl Focus {
+    pub fn chosen() -> Self {
+        match std::env::var("WINDLASS_FOCUS").as_deref() {
+            Err(_) => Self::None,
+            Ok("sharing") => Self::Sharing,
+            Ok("gates") => Self::Gates,
+            Ok("failover") => Self::Failover,
+            Ok(other) => panic!("WINDLASS_FOCUS={other} is not sharing, gates or failover"),
+        }
+    }
+}
+
+pub fn script(seed: u64, focus: Focus) -> Script {
+    let mut draw = Draw {
+        random: Random(seed ^ 0x5eed_0000),
+        script: Script::default(),
+    };
+    let steps = if focus == Focus::None && seed % 2 == 1 {
+        let names = text::names();
+        draw.vary(&names[usize::try_from(seed / 2).unwrap() % names.len()]);
+        1 + draw.random.below(4)
+    } else {
+        draw.set_up(focus);
+        4 + draw.random.below(9)
+    };
+    draw.script.fleet.dice = seed;
+    if let Some(count) = number("WINDLASS_AGENTS") {
+        for (at, member) in (0..).zip(&mut draw.script.members) {
+            member.delivery = if at < count {
+                Delivery::Agent
+            } else {
+                Delivery::Push
+            };
+        }
+    }
+    (0..steps).for_each(|_| draw.steps());
+    draw.script
+}
+
+struct Draw {
+    random: Random,
+    script: Script,
+}
+
+/// Features that change no script's course, with the chance of each as 1 in this number.
+const ASIDES: [(Feature, u64); 4] = [
+    (Feature::Namespaced, 3),
+    (Feature::Envelope, 3),
+    (Feature::Budget, 3),
+    (Feature::KeepsDrift, 5),
+];
+const GATES: [(Feature, u64); 7] = [
+    (Feature::ApproveBefore, 6),
+    (Feature::ApproveAfter, 3),
+    (Feature::Soak, 3),
+    (Feature::ClusterCheck, 2),
+    (Feature::StageCheck, 3),
+    (Feature::CheckCanary, 2),
+    (Feature::DoubtingOperator, 12),
+];
+const OTHERS: [(Feature, u64); 8] = [
+    (Feature::Fixed, 6),
+    (Feature::NoCanary, 12),
+    (Feature::AllowWindows, 6),
+    (Feature::DenyWindows, 6),
+    (Feature::Claim, 5),
+    (Feature::SlowOperator, 12),
+    (Feature::Running, 10),
+    (Feature::ClusterCheck, 16),
+];
+
+impl Draw {
+    fn once_in(&mut self, times: u64) -> bool {
+        once_in(&mut self.random, times)
+    }
+
+    fn one_of<T: Copy>(&mut self, choices: &[T]) -> T {
+        one_of(&mut self.random, choices)
+    }
+
+    fn features(&mut self, chances: &[(Feature, u64)]) -> Vec<Feature> {
+        let drawn = chances.iter().filter(|(_, times)| self.once_in(*times));
+        drawn.map(|(feature, _)| *feature).collect()
+    }
+
+    fn has(&self, it: Trait) -> bool {
+        self.script.fleet.with.contains(&it)
+    }
+
+    fn vary(&mut self, name: &str) {
+        self.script = text::read(name);
+        let asides = self.features(&ASIDES);
+        if let Some(web) = self.script.apps.get_mut(&Name::Web) {
+            web.with.extend(asides);
+        }
+        for at in 0..self.script.members.len() {
+            if self.script.members[at].delivery == Delivery::Push && self.once_in(3) {
+                self.script.members[at].delivery = Delivery::Agent;
+            }
+        }
+    }
+
+    fn set_up(&mut self, focus: Focus) {
+        let shares = focus == Focus::Sharing || focus == Focus::None && self.once_in(4);
+        self.script.fleet = Setting {
+            // The oracle is strictest on a network without faults.
+            faults: self.one_of(&[0, 0, 0, 200, 50, 15]),
+            approval: self.one_of(&[1, 10, 40]),
+            ..Setting::default()
+        };
+        let traits = [
+            (Trait::Sharing, shares),
+            (Trait::Elections, self.once_in(6)),
+            (Trait::AgentFaults, self.once_in(3)),
+        ];
+        let traits = traits.into_iter().filter(|(_, is_drawn)| *is_drawn);
+        self.script.fleet.with.extend(traits.map(|(it, _)| it));
+        self.members();
+        if !shares || self.once_in(2) {
+            let mut web = self.app(focus);
+            if self.once_in(3) {
+                let mut db = self.app(Focus::None);
+                if !self.once_in(4) {
+                    web.with.insert(Feature::Dependent);
+                    // A ResourcePlacement can't depend on one in another namespace.
+                    db.with.remove(&Feature::Namespaced);
+                }
+                // A dependent app waits wherever its dependency is not, so both get the same clusters.
+                let is_policy = |it: &Feature| matches!(it, Feature::Fixed | Feature::NoCanary);
+                db.with.retain(|it| !is_policy(it));
+                db.with.extend(web.with.iter().copied().filter(is_policy));
+                db.pick = web.pick.filter(|_| self.once_in(2));
+                self.script.apps.insert(Name::Db, db);
+            }
+            self.script.apps.insert(Name::Web, web);
+        }
+        let mut apps = self.script.apps.values();
+        if !apps.any(|app| app.has_checks() || app.has_windows()) {
+            self.script.fleet.with.insert(Trait::LooseClock);
+        }
+        let seconds = self.one_of(&[5, 40, 90]);
+        self.fleet(Happening::Wait { seconds });
+    }
+
+    fn members(&mut self) {
+        use Delivery::{Agent, KubeFleet, Push};
+        let kinds: &[Delivery] = match self.random.below(6) {
+            0 | 1 => &[Push],
+            2 => &[Agent],
+            // The model of shared objects promises more than KubeFleet's agent can.
+            3 | 4 if !self.has(Trait::Sharing) => &[Push, Agent, KubeFleet, KubeFleet],
+            _ => &[Push, Agent],
+        };
+        let mut stage = 0;
+        for at in 0..self.one_of(&[2, 3, 3, 3, 4, 5]) {
+            stage += usize::from(at > 0 && stage < 2 && self.once_in(4) != (stage == 0));
+            let member = Member {
+                delivery: self.one_of(kinds),
+                stage,
+                max: self.once_in(8).then(|| self.one_of(&[0, 2, 4])),
+            };
+            self.script.members.push(member);
+        }
+        let last = self.script.members.last_mut().unwrap();
+        last.stage = last.stage.max(1);
+    }
+
+    fn app(&mut self, focus: Focus) -> App {
+        use OnReturn::{Both, Return, Stay};
+        let mut app = App::default();
+        app.with.extend(self.features(&ASIDES));
+        app.with.extend(self.features(&OTHERS));
+        if focus == Focus::Gates || !self.once_in(3) {
+            let is_manual = focus != Focus::Gates && self.once_in(3);
+            let runs = if is_manual {
+                Feature::ManualRuns
+            } else {
+                Feature::AutoRuns
+            };
+            app.with.insert(runs);
+            app.with.extend(self.features(&GATES));
+            let thresholds = [None, Some(OnExceeded::Stop), Some(OnExceeded::Rollback)];
+            app.on_exceeded = self.one_of(&thresholds).filter(|_| !is_manual);
+        }
+        if app.has_checks() {
+            app.more_passes = self.random.below(3);
+            app.max_failures = self.random.below(3);
+            app.initial_delay = self.one_of(&[0, 0, 15]);
+        }
+        let fails_over = focus == Focus::Failover || self.once_in(2);
+        app.on_return = fails_over.then(|| self.one_of(&[Return, Return, Stay, Both]));
+        app.divide = self.once_in(3).then(|| 6 + self.random.below(12));
+        let picks = fails_over && app.divide.is_none() || self.once_in(2);
+        let most = self.script.members.len() - 1;
+        app.pick = picks.then(|| self.one_of(&[1, 2, 2, 3]).min(most));
+        app
+    }
+
+    fn member(&mut self) -> usize {
+        // The canary, which PickN also prefers, matters most.
+        let any = 1 + self.random.below(self.script.members.len() as u64);
+        self.one_of(&[
+            1,
+            usize::try_from(any).unwrap(),
+            usize::try_from(any).unwrap(),
+        ])
+    }
+
+    fn fleet(&mut self, happening: Happening) {
+        self.script.steps.push(Step::Fleet(happening));
+    }
+
+    fn pause(&mut self) {
+        let most = self.one_of(&[2, 20, 60, 120]);
+        let seconds = self.random.below(most);
+        if self.once_in(8) {
+            self.fleet(Happening::Rest);
+        } else if seconds > 0 {
+            self.fleet(Happening::Wait { seconds });
+        }
+    }
+
+    /// Adds a step or a few that belong together, and a pause.
+    fn steps(&mut self) {
+        if self.once_in(6) {
+            let writes = self.random.below(25);
+            self.fleet(Happening::Crash { writes });
+        }
+        let names = Vec::from_iter(self.script.apps.keys().copied());
+        match self.random.below(10) {
+            0 | 1 => self.incident(),
+            2 => self.happening(),
+            roll if self.has(Trait::Sharing) && (names.is_empty() || roll < 7) => {
+                let step = Step::Shared(self.one_of(&REARRANGEMENTS), self.random.below(1000));
+                self.script.steps.push(step);
+            }
+            _ => {
+                let any = self.one_of(&names);
+                let name = self.one_of(&[any, names[names.len() - 1]]);
+                self.acts(name);
+            }
+        }
+        self.pause();
+    }
+
+    fn acts(&mut self, name: Name) {
+        let app = self.script.apps[&name].clone();
+        let act = loop {
+            if let Some(act) = self.act(&app) {
+                break act;
+            }
+        };
+        self.script.steps.push(Step::App(name, act));
+        let is_version = matches!(
+            act,
+            Act::Publish { .. } | Act::Revert | Act::Override { .. }
+        );
+        let edit = ClassState::Sound;
+        let sequel = match act {
+            _ if is_version => return self.follow_version(name, &app),
+            Act::Class { .. } => Act::Class { edit },
+            Act::StopRun => Act::ResumeRun,
+            Act::Remove => Act::Place,
+            _ => return,
+        };
+        if !self.once_in(3) {
+            self.pause();
+            self.script.steps.push(Step::App(name, sequel));
+        }
+    }
+
+    /// Rolls a version out. Often a cluster fails as soon as it has it.
+    fn follow_version(&mut self, name: Name, app: &App) {
+        if app.has(Feature::ManualRuns) {
+            self.script.steps.push(Step::App(name, Act::Run));
+        }
+        if self.once_in(if app.on_return.is_some() { 2 } else { 5 }) {
+            let seconds = self.one_of(&[2, 7, 12, 40]);
+            self.fleet(Happening::Wait { seconds });
+            self.incident();
+        }
+    }
+
+    /// Returns none if the app lacks a feature for the act that was drawn.
+    fn act(&mut self, app: &App) -> Option<Act> {
+        use ClassState::{Deleted, Detached, Frozen, Invalid, Misnamed};
+        use Quality::{Bad, BadEnvelope, BadOverride, Good, Missing};
+        let (member, is_divided) = (self.member(), app.divide.is_some());
+        let publish = |quality| Act::Publish { quality };
+        Some(match self.random.below(36) {
+            0..=4 => publish(Good),
+            5..=7 if app.has_checks() => publish(Bad),
+            8 | 9 => publish(self.one_of(&[Missing, Missing, BadOverride, BadEnvelope])),
+            10 | 11 => Act::Revert,
+            12 => Act::Rotate,
+            13..=15 => Act::Override {
+                kind: self.one_of(&[Tuning::All, Tuning::Production, Tuning::Namespace]),
+                quality: self.one_of(&[Good, Good, Bad]),
+            },
+            16..=18 if is_divided => Act::Scale {
+                total: 1 + self.random.below(24),
+            },
+            19 if is_divided => Act::Weigh {
+                member,
+                weight: 1 + self.random.below(3),
+            },
+            20 => Act::Exclude { member },
+            21 => self.one_of(&[Act::DropConfig, Act::Stranger { member }, Act::Remove]),
+            22..=24 => Act::Class {
+                edit: self.one_of(&[Frozen, Frozen, Deleted, Invalid, Misnamed, Detached]),
+            },
+            25 if app.is_staged() => Act::Run,
+            26 | 27 if app.is_staged() => Act::Rollback,
+            28 if app.is_staged() => Act::StopRun,
+            29 if app.is_staged() => Act::DeleteRun,
+            30 if !app.is_staged() => Act::DeleteBinding { member },
+            31 | 32 => Act::Evict { member },
+            33 | 34 if app.pick.is_some() => Act::Rebalance {
+                from: member,
+                to: self.script.members.len(),
+            },
+            35 => Act::Await { member },
+            _ => return None,
+        })
+    }
+
+    fn incident(&mut self) {
+        use Failure::{Cut, Down, Full, Hangs, Nodes, Pods};
+        use MetricFault::{Empty, NotANumber, Refuses, Spike, Unavailable};
+        let (member, shares) = (self.member(), self.has(Trait::Sharing));
+        let incident = match self.random.below(12) {
+            0 if !shares => Incident::Leave,
+            1 | 2 => Incident::Migrate {
+                to: self.one_of(&[Delivery::Push, Delivery::Agent]),
+            },
+            3 | 4 if self.script.apps.values().any(App::has_checks) => Incident::Metrics {
+                fault: self.one_of(&[
+                    Unavailable,
+                    Refuses,
+                    MetricFault::Hangs,
+                    Empty,
+                    NotANumber,
+                    Spike,
+                ]),
+                // A run is stuck after 5 minutes without data.
+                seconds: self.one_of(&[20, 60, 400]),
+            },
+            _ => Incident::Fail {
+                how: self.one_of(&[Down, Down, Hangs, Hangs, Cut, Cut, Full, Pods, Nodes]),
+                // After five minutes, the hub no longer selects an unreachable cluster.
+                seconds: self.one_of(&[20, 120, 200, 380]) + self.random.below(60),
+            },
+        };
+        self.script.steps.push(Step::Member(member, incident));
+        let sequel = match incident {
+            Incident::Leave => Incident::Join,
+            Incident::Fail { .. } if self.once_in(8) => Incident::DeclareLost,
+            Incident::Fail { seconds, .. } if self.once_in(2) => {
+                return self.fleet(Happening::Wait {
+                    seconds: seconds.min(110),
+                });
+            }
+            _ => return,
+        };
+        self.pause();
+        self.script.steps.push(Step::Member(member, sequel));
+    }
+
+    fn happening(&mut self) {
+        // The model of shared objects doesn't know restores.
+        let restores = !self.has(Trait::Sharing);
+        let happening = match self.random.below(8) {
+            0..=3 if restores => {
+                self.fleet(Happening::BackUp);
+                let names = Vec::from_iter(self.script.apps.keys().copied());
+                for _ in 0..=self.random.below(2) {
+                    let name = self.one_of(&names);
+                    self.acts(name);
+                    self.pause();
+                }
+                if self.once_in(4) {
+                    let step = Step::Member(self.member(), Incident::Restore);
+                    return self.script.steps.push(step);
+                }
+                if self.once_in(2) {
+                    self.fleet(Happening::Restart);
+                }
+                Happening::Restore {
+                    seconds: self.one_of(&[1, 15, 60]),
+                }
+            }
+            4 if restores => Happening::Rebuild {
+                from: self.one_of(&[Saved::Manifests, Saved::Everything]),
+            },
+            5 if restores && self.has(Trait::LooseClock) => Happening::Jump {
+                seconds: self.random.below(900).cast_signed() - 300,
+            },
+            _ => Happening::Outage {
+                how: self.one_of(&[Failure::Down, Failure::Hangs, Failure::Cut]),
+                seconds: 10 + self.random.below(80),
+            },
+        };
+        self.fleet(happening);
+    }
+}
+
+/// Some are listed several times, because they are often impossible, or have many variants.
+const REARRANGEMENTS: [Rearrangement; 40] = {
+    use Rearrangement::{
+        AddForeignObject, AddObject, ChangeFlags, ChangeObject, ChangePolicy, DeleteApp,
+        DeleteObject, DeleteOperator, DeletePlacement, Drain, Merge, Mislabel, MistypePolicy,
+        MistypeSelectors, MoveObject, Narrow, Orphan, OverrideData, RecreateClaim, RelabelCluster,
+        Relapse, Release, Rename, Repack, ReplaceObject, RestoreApp, ShareNamespace, Split,
+        ToggleCrd, ToggleOverride, Unprotect,
+    };
+    [
+        AddForeignObject,
+        AddObject,
+        ChangeFlags,
+        ChangeObject,
+        ChangePolicy,
+        DeleteApp,
+        DeleteApp,
+        DeleteObject,
+        DeleteOperator,
+        DeletePlacement,
+        Drain,
+        Merge,
+        Mislabel,
+        Mislabel,
+        MistypePolicy,
+        MistypePolicy,
+        MistypeSelectors,
+        MoveObject,
+        Narrow,
+        Narrow,
+        Orphan,
+        OverrideData,
+        RecreateClaim,
+        RelabelCluster,
+        Relapse,
+        Release,
+        Release,
+        Release,
+        Rename,
+        Rename,
+        Repack,
+        Repack,
+        ReplaceObject,
+        RestoreApp,
+        ShareNamespace,
+        Split,
+        Split,
+        ToggleCrd,
+        ToggleOverride,
+        Unprotect,
+    ]
+};

@@ -1,0 +1,268 @@
+//! Plays a script: one fleet, its hubs and agents, its users and its faults.
+//!
+//! | module | what it does |
+//! |---|---|
+//! | `hubs` | runs the hub's processes |
+//! | `clerk` | does what happens by itself: approvals, volumes, and the operator of a custom resource |
+//! | `prometheus` | answers metric checks |
+//! | `troubles` | lets servers fail and recover |
+//! | `users`, `members`, `restores` | take the steps of a script |
+//! | `ending` | stops the faults, and follows the advice in the statuses until everything is ready |
+
+mod clerk;
+mod ending;
+pub mod hubs;
+mod members;
+mod prometheus;
+mod restores;
+pub mod troubles;
+mod users;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::SignedDuration;
+use windlass_cluster::clock;
+use windlass_cluster::simulated::{self, Random};
+use windlass_sim::Backup;
+
+use self::clerk::Clerk;
+use self::hubs::Hubs;
+use self::prometheus::Prometheus;
+use self::troubles::Troubles;
+use crate::agents::{Crew, kubefleet};
+use crate::apps::PROMETHEUS;
+use crate::expected::is_expected;
+use crate::fleet::{Delivery, Fleet, HUB, MEMBERS, Template, address, epoch};
+use crate::net::Net;
+use crate::oracle::verdicts::{Rule, Situation, Verdicts, Violation};
+use crate::oracle::{Oracle, Sight};
+use crate::script::{Happening, Script, Step, Trait};
+use crate::sharing::Sharing;
+
+/// What all parts of a simulation share.
+#[derive(Clone)]
+pub struct Stage {
+    pub fleet: Fleet,
+    pub net: Arc<Net>,
+    pub oracle: Arc<Oracle>,
+}
+
+/// The result of a script.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Played {
+    /// A hash of all requests.
+    pub course: u64,
+    pub verdicts: Verdicts,
+}
+
+pub struct World {
+    pub stage: Stage,
+    script: Script,
+    crew: Crew,
+    hubs: Hubs,
+    troubles: Troubles,
+    clerk: Arc<Clerk>,
+    prometheus: Arc<Prometheus>,
+    sharing: Option<Sharing>,
+    random: Random,
+    /// The last number that an image, an override or a name has got.
+    counter: u64,
+    kubeconfig: PathBuf,
+    /// The last etcd backups.
+    saved: BTreeMap<&'static str, Backup>,
+    /// The hub's API server before the first placement. It is useless after a cluster has changed its delivery.
+    empty: Option<Backup>,
+    /// Whether objects may be on clusters that the hub doesn't know about.
+    has_orphans: bool,
+    /// The members whose migration has not ended.
+    migrating: BTreeSet<&'static str>,
+}
+
+pub async fn play(template: &Template, script: &Script, is_loud: bool) -> Played {
+    let mut world = World::new(template, script, is_loud);
+    world.begin().await;
+    for step in &script.steps {
+        if !world.has_failed() {
+            world.take(*step).await;
+        }
+    }
+    world.end().await
+}
+
+impl World {
+    /// Creates an idle fleet, before any step.
+    pub fn new(template: &Template, script: &Script, is_loud: bool) -> Self {
+        let setting = &script.fleet;
+        simulated::begin(epoch(), setting.dice, BTreeMap::new());
+        let fleet =
+            template.fleet_with(&Vec::from_iter(script.members.iter().map(|it| it.delivery)));
+        let net = Arc::new(Net::new(setting, is_loud));
+        let oracle = Arc::new(Oracle::new(Arc::clone(&net)));
+        let stage = Stage { fleet, net, oracle };
+        let troubles = Troubles::new(&stage);
+        let prometheus = Arc::new(Prometheus {
+            stage: stage.clone(),
+            troubles: troubles.clone(),
+            state: parking_lot::Mutex::default(),
+        });
+        let mut wires = stage.net.wires(&stage.fleet, &stage.oracle);
+        wires.insert(address(PROMETHEUS), prometheus.wire());
+        simulated::begin(epoch(), setting.dice, wires);
+        let hubs = Hubs::start(&stage, &template.kubeconfig(), setting);
+        let shares = setting.with.contains(&Trait::Sharing);
+        Self {
+            script: script.clone(),
+            crew: Crew::start(&stage.fleet, &stage.net, setting),
+            sharing: shares.then(|| Sharing::new(&stage, &hubs, &troubles, setting)),
+            clerk: Clerk::start(&stage, setting),
+            hubs,
+            troubles,
+            prometheus,
+            random: Random(setting.dice ^ 0x5eed),
+            counter: 1,
+            kubeconfig: template.kubeconfig(),
+            saved: BTreeMap::new(),
+            empty: None,
+            has_orphans: false,
+            migrating: BTreeSet::new(),
+            stage,
+        }
+    }
+
+    /// Starts the agents' faults, and places the apps.
+    pub async fn begin(&mut self) {
+        if self.script.fleet.with.contains(&Trait::AgentFaults) {
+            self.crew.disturb(&self.stage.oracle);
+        }
+        for member in self.stage.fleet.members() {
+            if self.stage.fleet.delivery(member) == Delivery::KubeFleet {
+                kubefleet::start(&self.stage, &self.troubles, member);
+            }
+        }
+        self.label_members();
+        self.install_definitions();
+        self.empty = Some(self.hub().backup());
+        // The first plan should find all clusters.
+        clock::sleep(Duration::from_secs(10)).await;
+        for name in Vec::from_iter(self.script.apps.keys().copied()) {
+            self.create(name).await;
+        }
+        if let Some(sharing) = &mut self.sharing {
+            sharing.begin().await;
+        }
+    }
+
+    fn hub(&self) -> &windlass_sim::Server {
+        self.stage.fleet.server(HUB)
+    }
+
+    fn member(&self, number: usize) -> Option<&'static str> {
+        self.stage
+            .fleet
+            .member(MEMBERS.get(number.checked_sub(1)?)?)
+    }
+
+    fn note(&self, text: impl FnOnce() -> String) {
+        self.stage.net.note(text);
+    }
+
+    fn next_number(&mut self) -> u64 {
+        self.counter += 1;
+        self.counter
+    }
+
+    pub async fn take(&mut self, step: Step) {
+        self.note(|| format!("STEP {step}"));
+        match step {
+            Step::App(name, act) => drop(self.act(name, act).await),
+            Step::Member(number, incident) => {
+                if let Some(member) = self.member(number) {
+                    self.suffer(member, incident).await;
+                }
+            }
+            Step::Fleet(happening) => self.happen(happening).await,
+            Step::Shared(what, dice) => {
+                if let Some(sharing) = &mut self.sharing
+                    && sharing.step(what, dice).await.is_some()
+                {
+                    self.stage.oracle.count(Situation::SharedStep);
+                }
+            }
+        }
+        self.stage.oracle.look(&self.stage.fleet, Sight::All);
+    }
+
+    async fn happen(&mut self, happening: Happening) {
+        match happening {
+            Happening::Wait { seconds } => clock::sleep(Duration::from_secs(seconds)).await,
+            Happening::Rest => self.rest().await,
+            Happening::Crash { writes } => self.stage.net.kill_in(writes),
+            Happening::Outage { how, seconds } => {
+                self.troubles
+                    .fail(HUB, how, Duration::from_secs(seconds))
+                    .await
+            }
+            Happening::Jump { seconds } => simulated::jump(SignedDuration::from_secs(seconds)),
+            Happening::BackUp => self.back_up(),
+            Happening::Restart => self.hubs.kill(),
+            Happening::Restore { seconds } => self.restore(Duration::from_secs(seconds)).await,
+            Happening::Rebuild { from } => self.rebuild(from).await,
+        }
+    }
+
+    /// Whether a rule is broken in a way that is not expected.
+    fn has_failed(&self) -> bool {
+        let oracle = &self.stage.oracle;
+        if let Err(why) = self.crew.conduct() {
+            oracle.violate(Violation::new(Rule::AgentMisbehaves, why));
+        }
+        if let Some(finding) = self.sharing.as_ref().and_then(Sharing::finding) {
+            oracle.violate(Violation::new(Rule::SharedObjectLost, finding.to_string()));
+        }
+        !oracle.verdicts().violations.iter().all(is_expected)
+    }
+
+    pub async fn end(mut self) -> Played {
+        if !self.has_failed()
+            && let Err(violation) = self.ending().await
+        {
+            self.stage.oracle.violate(violation);
+        }
+        self.has_failed();
+        simulated::end();
+        Played {
+            course: self.stage.net.course(),
+            verdicts: self.stage.oracle.verdicts(),
+        }
+    }
+
+    /// Runs a command, and returns its error. A user interrupts one that hangs.
+    async fn windlass(&self, command: &str) -> Result<(), String> {
+        let hub = self.kubeconfig.display().to_string();
+        let words = Vec::from_iter(
+            ["windlass"]
+                .into_iter()
+                .chain(command.split(' '))
+                .chain(["--kubeconfig", &hub]),
+        );
+        let done =
+            tokio::time::timeout(Duration::from_secs(150), windlass_cli::execute(&words)).await;
+        let done = done.map_or_else(
+            |_| Err("it hangs".to_owned()),
+            |it| it.map_err(|why| why.to_string()),
+        );
+        self.note(|| format!("USER windlass {command}: {done:?}"));
+        done
+    }
+
+    /// The flag with a user's own credentials for a member.
+    fn credentials(&self, member: &str) -> String {
+        format!(
+            "--member-kubeconfig={}",
+            self.kubeconfig.with_file_name(member).display()
+        )
+    }
+}

@@ -1,0 +1,141 @@
+//! What happens each second without a step: users approve stages, claims get volumes, an operator reports on its
+//! custom resource, and the oracle sees Pods that have become available.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use serde_json::{Value, json};
+use windlass_cluster::clock::{self, Instant};
+use windlass_sim::{Server, text};
+
+use super::Stage;
+use crate::apps::path;
+use crate::fleet::{HUB, merge};
+use crate::oracle::Sight;
+use crate::oracle::history::Event;
+use crate::oracle::rules::STAGES;
+use crate::oracle::view::{self, GADGETS, condition};
+use crate::script::{Feature, Setting};
+use crate::wish::Wish;
+
+/// How long the operator lags or doubts after a change.
+const OPERATOR_NEEDS: Duration = Duration::from_secs(20);
+
+pub struct Clerk {
+    stage: Stage,
+    /// How long users take to approve a stage.
+    pub approval: Mutex<Duration>,
+    /// When each generation of an object was first seen.
+    seen: Mutex<BTreeMap<String, Instant>>,
+}
+
+impl Clerk {
+    pub fn start(stage: &Stage, setting: &Setting) -> Arc<Self> {
+        let clerk = Arc::new(Self {
+            stage: stage.clone(),
+            approval: Mutex::new(Duration::from_secs(setting.approval)),
+            seen: Mutex::default(),
+        });
+        let own = Arc::clone(&clerk);
+        drop(clock::spawn("clerk", async move {
+            loop {
+                clock::sleep(Duration::from_secs(1)).await;
+                own.work();
+            }
+        }));
+        clerk
+    }
+
+    fn work(&self) {
+        let Stage { fleet, oracle, .. } = &self.stage;
+        for wish in oracle.wishes() {
+            for member in fleet.members() {
+                if wish.has(Feature::Claim) {
+                    bind(fleet.server(member), &wish);
+                }
+                if wish.app.has_gadget() {
+                    self.operate(fleet.server(member), &wish);
+                }
+            }
+        }
+        self.approve();
+        oracle.look(fleet, Sight::Members);
+    }
+
+    fn age(&self, object: &Value) -> Duration {
+        let key = format!(
+            "{} {}",
+            object["metadata"]["uid"], object["metadata"]["generation"]
+        );
+        self.seen
+            .lock()
+            .entry(key)
+            .or_insert_with(clock::monotonic)
+            .elapsed()
+    }
+
+    fn approve(&self) {
+        let hub = self.stage.fleet.server(HUB);
+        for request in view::of_both_scopes(hub, "approvalrequests") {
+            if !condition(&request["status"], "Approved").is_empty()
+                || self.age(&request) < *self.approval.lock()
+            {
+                continue;
+            }
+            let approved = json!({ "type": "Approved", "status": "True", "reason": "Seen", "message": "",
+                "observedGeneration": 1, "lastTransitionTime": clock::now().to_string() });
+            if merge(
+                hub,
+                &(path(&request) + "/status"),
+                &json!({ "status": { "conditions": [approved] } }),
+            ) {
+                let run = text(&request, "/spec/parentStageRollout").to_owned();
+                let stage = STAGES
+                    .iter()
+                    .position(|it| request["spec"]["targetStage"] == *it)
+                    .unwrap();
+                self.stage
+                    .oracle
+                    .add_to_all(&Event::Approved { run, stage });
+            }
+        }
+    }
+
+    fn operate(&self, server: &Server, wish: &Wish) {
+        let Some(gadget) = view::object(server, GADGETS, wish.name, "app") else {
+            return;
+        };
+        let generation = &gadget["metadata"]["generation"];
+        let ready = match *generation == 1 || self.age(&gadget) >= OPERATOR_NEEDS {
+            true => "True",
+            false if wish.has(Feature::SlowOperator) => return,
+            false => "False",
+        };
+        let status = json!({ "observedGeneration": generation, "conditions": [{ "type": "Ready", "status": ready }] });
+        if gadget["status"] != status {
+            merge(
+                server,
+                &(path(&gadget) + "/status"),
+                &json!({ "status": status }),
+            );
+        }
+    }
+}
+
+fn bind(server: &Server, wish: &Wish) {
+    let claim = view::object(server, "persistentvolumeclaims", wish.name, "app");
+    if let Some(claim) = claim.filter(|it| it["status"]["phase"] != "Bound") {
+        merge(
+            server,
+            &path(&claim),
+            &json!({ "spec": { "volumeName": claim["metadata"]["uid"] } }),
+        );
+        merge(
+            server,
+            &(path(&claim) + "/status"),
+            &json!({ "status": { "phase": "Bound" } }),
+        );
+    }
+}

@@ -1,0 +1,51 @@
+//! Runs the hubs, and starts each again when it has ended, like a process supervisor.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use windlass_cluster::clock;
+use windlass_cluster::simulated::Process;
+
+use super::Stage;
+use crate::fleet::options;
+use crate::oracle::history::Event;
+use crate::script::{Setting, Trait};
+use crate::sharing::filter;
+
+#[derive(Clone, Default)]
+pub struct Hubs(Arc<Mutex<Vec<Process>>>);
+
+impl Hubs {
+    pub fn start(stage: &Stage, kubeconfig: &Path, setting: &Setting) -> Self {
+        let (hubs, elects) = (Self::default(), setting.with.contains(&Trait::Elections));
+        for number in 0..=u8::from(elects) {
+            let (hubs, stage, mut options) = (hubs.clone(), stage.clone(), options(kubeconfig));
+            options.leader_election.take_if(|_| !elects);
+            drop(clock::spawn("supervisor", async move {
+                loop {
+                    let process = Process::default();
+                    hubs.0.lock().push(process.clone());
+                    options.filter = filter(stage.oracle.deletions.state().model.flags);
+                    let ended = process
+                        .run(windlass_hub::run(options.clone(), std::future::pending()))
+                        .await;
+                    process.kill();
+                    stage
+                        .net
+                        .note(|| format!("hub {number} ends: {:?}", ended.ok()));
+                    stage.oracle.add_to_all(&Event::HubDied);
+                    clock::sleep(Duration::from_secs(1)).await;
+                }
+            }));
+        }
+        hubs
+    }
+
+    pub fn kill(&self) {
+        std::mem::take(&mut *self.0.lock())
+            .iter()
+            .for_each(Process::kill);
+    }
+}

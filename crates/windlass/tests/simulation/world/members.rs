@@ -1,0 +1,148 @@
+//! What happens to members: they fail, leave, join, and change their delivery.
+
+use std::time::Duration;
+
+use serde_json::json;
+use windlass_cluster::clock;
+
+use super::World;
+use super::prometheus::Glitch;
+use crate::apps::{annotate, label};
+use crate::fleet::{Delivery, MEMBER_CLUSTERS, join_kubefleet};
+use crate::oracle::Licence;
+use crate::oracle::rules::STAGES;
+use crate::oracle::verdicts::Situation;
+use crate::oracle::view;
+use crate::script::Incident;
+
+pub const LOST: &str = "windlass.dev/lost";
+const IMAGE: &str = "--image=windlass:1";
+
+impl World {
+    pub(super) async fn suffer(&mut self, member: &'static str, incident: Incident) {
+        match incident {
+            Incident::Fail { how, seconds } => {
+                self.troubles
+                    .fail(member, how, Duration::from_secs(seconds))
+                    .await
+            }
+            Incident::Recover => self.troubles.recover(member),
+            Incident::DeclareLost => annotate(
+                self.hub(),
+                &format!("{MEMBER_CLUSTERS}/{member}"),
+                LOST,
+                &json!("true"),
+            ),
+            Incident::Leave if self.migrating.is_empty() => {
+                self.has_orphans = true;
+                self.allow_all(Licence::Remove(Some(member)));
+                drop(
+                    self.windlass(&format!("leave {member} --timeout=60s"))
+                        .await,
+                );
+            }
+            Incident::Join => self.join_missing().await,
+            Incident::Migrate { to } if self.may_migrate(member, to) => {
+                // A backup from before has the wrong credentials.
+                (self.saved, self.empty) = Default::default();
+                self.stage.fleet.set_delivery(member, to);
+                self.migrating.insert(member);
+                self.migrate(member).await;
+            }
+            Incident::Restore => self.restore_member(member).await,
+            Incident::Metrics { fault, seconds } => {
+                let until = clock::monotonic() + Duration::from_secs(seconds);
+                self.prometheus.state.lock().glitch = Some(Glitch {
+                    fault,
+                    cluster: member,
+                    until,
+                });
+            }
+            Incident::Leave | Incident::Migrate { .. } => {}
+        }
+    }
+
+    pub(super) fn allow_all(&self, licence: Licence) {
+        for wish in self.stage.oracle.wishes() {
+            self.stage.oracle.allow(wish.name, licence);
+        }
+    }
+
+    /// Our agent replaces KubeFleet's in another way than with `migrate`.
+    fn may_migrate(&self, member: &str, to: Delivery) -> bool {
+        let from = self.stage.fleet.delivery(member);
+        from != to
+            && (from == Delivery::Push && to == Delivery::Agent || to == Delivery::Push)
+            && !self.migrating.contains(member)
+            && self.troubles.of(member).is_none()
+            && view::health(&self.stage.fleet, member) == "True"
+    }
+
+    /// Starts a migration, or follows it again.
+    pub(super) async fn migrate(&mut self, member: &'static str) {
+        let to = match self.stage.fleet.delivery(member) {
+            Delivery::Push => "push".to_owned(),
+            _ => format!("pull {IMAGE}"),
+        };
+        let command = format!(
+            "migrate {member} --timeout=30s {} --to {to}",
+            self.credentials(member)
+        );
+        if self.windlass(&command).await.is_ok() {
+            self.stage.oracle.count(Situation::Migrated);
+            self.migrating.remove(member);
+        }
+    }
+
+    pub(super) fn label_members(&self) {
+        for (name, member) in self
+            .stage
+            .fleet
+            .members()
+            .into_iter()
+            .zip(&self.script.members)
+        {
+            label(
+                self.hub(),
+                name,
+                &json!({ "name": name, "stage": STAGES[member.stage] }),
+            );
+        }
+    }
+
+    /// Joins the clusters that are not in the fleet, or whose status asks for it. A backup may have outdated credentials.
+    pub(super) async fn join_missing(&self) {
+        for member in self.stage.fleet.members() {
+            let delivery = self.stage.fleet.delivery(member);
+            let asks = view::member_cluster(self.hub(), member).is_none_or(|it| match delivery {
+                // An agent can't tell the hub that its token is rejected, but its log says so.
+                Delivery::Agent => self.stage.net.conduct().locked_out.contains(member),
+                _ => it["status"].to_string().contains("windlass join"),
+            });
+            if asks && !self.migrating.contains(member) {
+                self.join(member, delivery).await;
+            }
+        }
+        self.label_members();
+    }
+
+    async fn join(&self, member: &'static str, delivery: Delivery) {
+        let command = format!("join {member} --quiet {}", self.credentials(member));
+        let command = match delivery {
+            Delivery::KubeFleet => {
+                return join_kubefleet(member, self.hub(), self.stage.fleet.server(member));
+            }
+            Delivery::Agent => format!("{command} --pull --no-wait {IMAGE}"),
+            Delivery::Push => command,
+        };
+        // The hub may have been rebuilt while the cluster was leaving.
+        if self
+            .windlass(&command)
+            .await
+            .is_err_and(|why| why.contains("--take-over"))
+        {
+            drop(self.windlass(&format!("{command} --take-over")).await);
+        }
+        self.stage.net.conduct().locked_out.remove(member);
+    }
+}

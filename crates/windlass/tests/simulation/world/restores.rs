@@ -1,0 +1,272 @@
+//! Backups and restores of API servers, and the removal of what they leave behind.
+
+use std::time::Duration;
+
+use serde_json::Value;
+use windlass_cluster::clock;
+use windlass_sim::{Backup, text};
+
+use super::World;
+use crate::apps::{collection, path};
+use crate::fleet::{Delivery, HUB, delete};
+use crate::net::once_in;
+use crate::oracle::history::Event;
+use crate::oracle::view::{self, name_of, parent_of};
+use crate::oracle::{Licence, Replaced, Sight};
+use crate::script::{Failure, Feature, Saved};
+use crate::wish::Wish;
+
+/// The minimum time to set up an API server. Hubs rely on that (`crates/cluster/src/cache/outage.rs`).
+const SETTING_UP: Duration = Duration::from_secs(5);
+const APPLIED_WORKS: &str = "appliedworks.placement.kubernetes-fleet.io";
+/// What the manual says to leave out of a backup.
+const HISTORY: [&str; 6] = [
+    "resourcebindings",
+    "resourcesnapshots",
+    "schedulingpolicysnapshots",
+    "stagedupdateruns",
+    "approvalrequests",
+    "resourceplacementevictions",
+];
+
+/// Returns an object as a backup tool restores it: as a new object, without its status.
+fn restored(object: &Value) -> Option<Value> {
+    let mut object = Some(object.clone()).filter(|it| !view::is_deleted(it))?;
+    let metadata = object.get_mut("metadata")?.as_object_mut()?;
+    for field in [
+        "uid",
+        "resourceVersion",
+        "creationTimestamp",
+        "generation",
+        "managedFields",
+    ] {
+        metadata.remove(field);
+    }
+    object.as_object_mut()?.remove("status");
+    Some(object)
+}
+
+impl World {
+    pub(super) fn back_up(&mut self) {
+        if self.migrating.is_empty() {
+            self.saved = self
+                .stage
+                .fleet
+                .servers()
+                .map(|(name, it)| (name, it.backup()))
+                .collect();
+            self.stage.oracle.backed_up();
+        }
+    }
+
+    /// Stops an API server, and starts it from a backup after a delay.
+    async fn replace(&mut self, name: &'static str, backup: &Backup) {
+        self.troubles.recover(name);
+        self.has_orphans = true;
+        let server = self.stage.fleet.server(name);
+        self.stage.oracle.fails(name, Failure::Down, SETTING_UP);
+        server.set_up(false);
+        clock::sleep(SETTING_UP).await;
+        server.restore(backup);
+        server.set_up(true);
+        self.stage.oracle.recovers(name);
+    }
+
+    /// The hub must then deliver the current versions again.
+    pub(super) async fn restore_member(&mut self, member: &'static str) {
+        let Some(saved) = self.saved.remove(member) else {
+            return;
+        };
+        for wish in self.stage.oracle.wishes() {
+            self.stage.oracle.guard_stranger(wish.name, member, None);
+        }
+        self.allow_all(Licence::Remove(Some(member)));
+        self.replace(member, &saved).await;
+    }
+
+    /// Does what the manual asks for before a restore, and notes the limits that it names.
+    async fn prepare(&self) {
+        for member in self.stage.fleet.members() {
+            if self.stage.fleet.delivery(member) == Delivery::KubeFleet {
+                // The hub can't see what such a cluster has, so its agent delivers whatever the hub then says.
+                self.troubles
+                    .fail(member, Failure::Cut, Duration::from_secs(60))
+                    .await;
+                self.allow_all(Licence::Remove(Some(member)));
+            }
+        }
+        for wish in self.stage.oracle.wishes() {
+            self.note_unrecorded(&wish);
+        }
+    }
+
+    /// If the hub crashes before it records a delivery, and its API server is then restored, it mistakes that delivery
+    /// for the previous version.
+    fn note_unrecorded(&self, wish: &Wish) {
+        for binding in view::bindings(self.hub(), wish.name) {
+            let member = self.stage.fleet.member(&binding.cluster).unwrap();
+            let works = self.stage.fleet.server(member).objects(APPLIED_WORKS);
+            let work = works.iter().find(|it| name_of(it) == work_of(wish));
+            let recorded =
+                work.and_then(|it| text(it, "/status/digest").split('/').nth(5)?.parse().ok());
+            if recorded < binding.object["metadata"]["generation"].as_i64() {
+                self.stage
+                    .oracle
+                    .allow(wish.name, Licence::Remove(Some(member)));
+            }
+        }
+    }
+
+    pub(super) async fn restore(&mut self, pause: Duration) {
+        let Some(saved) = self.saved.remove(HUB) else {
+            return;
+        };
+        self.prepare().await;
+        self.replace(HUB, &saved).await;
+        self.stage
+            .oracle
+            .hub_is(&self.stage.fleet, Replaced::Restored);
+        self.note_evictions();
+        clock::sleep(pause).await;
+        self.apply_again().await;
+    }
+
+    /// The hub may execute the evictions that a restore has brought back.
+    fn note_evictions(&self) {
+        for eviction in view::of_both_scopes(self.hub(), "resourceplacementevictions") {
+            let member = self
+                .stage
+                .fleet
+                .member(text(&eviction, "/spec/clusterName"))
+                .unwrap();
+            self.stage.oracle.allow(
+                text(&eviction, "/spec/placementName"),
+                Licence::Evict(member),
+            );
+        }
+    }
+
+    /// Replaces the hub's API server with an empty one, and restores its objects one by one.
+    pub(super) async fn rebuild(&mut self, from: Saved) {
+        let Some(empty) = self.empty.clone() else {
+            return;
+        };
+        self.saved.remove(HUB);
+        let mut all = self.objects(from);
+        self.prepare().await;
+        self.replace(HUB, &empty).await;
+        self.stage
+            .oracle
+            .hub_is(&self.stage.fleet, Replaced::Rebuilt);
+        for namespace in self.stage.oracle.wishes().iter().map(Wish::namespace) {
+            self.hub().put(&collection(&namespace), &namespace);
+        }
+        while !all.is_empty() {
+            let object =
+                all.swap_remove(usize::try_from(self.random.below(all.len() as u64)).unwrap());
+            self.hub().put(&collection(&object), &object);
+            self.stage.oracle.look(&self.stage.fleet, Sight::Backup);
+            if once_in(&mut self.random, 4) {
+                clock::sleep(Duration::from_millis(self.random.below(2000))).await;
+            }
+        }
+        self.note_evictions();
+        self.apply_again().await;
+    }
+
+    /// The objects in a backup of the hub.
+    fn objects(&self, from: Saved) -> Vec<Value> {
+        let wishes = self.stage.oracle.wishes();
+        let manifests = wishes
+            .iter()
+            .flat_map(|it| it.content().into_iter().chain(it.rollout(&self.rules(it))));
+        let get = |it: &Value| {
+            crate::fleet::ask(
+                self.hub(),
+                "GET",
+                &path(it),
+                "application/json",
+                &Value::Null,
+            )
+            .1
+        };
+        let mut all = Vec::from_iter(
+            manifests
+                .filter(|it| it.is_wanted)
+                .map(|it| get(&it.object)),
+        );
+        for resource in HISTORY.iter().filter(|_| from == Saved::Everything) {
+            all.extend(
+                view::of_both_scopes(self.hub(), resource)
+                    .iter()
+                    .map(|it| Value::clone(it)),
+            );
+        }
+        all.iter().filter_map(restored).collect()
+    }
+
+    /// Users apply their current manifests, in any order.
+    async fn apply_again(&mut self) {
+        for wish in self.stage.oracle.wishes() {
+            if once_in(&mut self.random, 2) {
+                self.configure(&wish);
+                clock::sleep(Duration::from_millis(self.random.below(2000))).await;
+            }
+            self.publish(&wish, Event::Published(wish.image().tag));
+            self.configure(&wish);
+        }
+    }
+
+    /// Deletes what an app has on clusters without a binding. A cluster that leaves keeps its objects, a restored hub
+    /// may pick other clusters, and the hub never deletes what was there before it.
+    pub(super) async fn delete_orphans(&self, wish: &Wish) {
+        let mut bindings = view::of_both_scopes(self.hub(), "resourcebindings");
+        bindings.retain(|it| parent_of(it) == wish.name);
+        let has_placement = view::placement(self.hub(), wish.name).is_some();
+        for member in self.stage.fleet.members() {
+            let own = bindings
+                .iter()
+                .find(|it| it["spec"]["targetCluster"] == member);
+            if has_placement && own.is_some() || !(self.has_orphans || wish.has(Feature::Running)) {
+                continue;
+            }
+            let server = self.stage.fleet.server(member);
+            let work = server
+                .objects(APPLIED_WORKS)
+                .into_iter()
+                .find(|it| name_of(it) == work_of(wish));
+            if work.is_some() || view::deployed(&self.stage.fleet, wish, member).is_some() {
+                self.stage
+                    .oracle
+                    .allow(wish.name, Licence::Remove(Some(member)));
+            }
+            match (work, own) {
+                (Some(work), _) if self.stage.fleet.delivery(member) == Delivery::KubeFleet => {
+                    delete(server, &path(&work))
+                }
+                (Some(work), _) => {
+                    let command = format!(
+                        "orphans delete {} --cluster {member} --yes {}",
+                        name_of(&work),
+                        self.credentials(member)
+                    );
+                    drop(self.windlass(&command).await);
+                }
+                // `windlass orphans` lists such bindings.
+                (None, Some(binding)) => self.stage.fleet.delete(&path(binding)),
+                (None, None) if wish.has(Feature::Namespaced) => {
+                    delete(server, &path(&wish.deployment()))
+                }
+                (None, None) => delete(server, &path(&wish.namespace())),
+            }
+        }
+    }
+}
+
+/// The name of an app's first AppliedWork.
+fn work_of(wish: &Wish) -> String {
+    match wish.has(Feature::Namespaced) {
+        true => format!("{0}.{0}-work", wish.name),
+        false => format!("{}-work", wish.name),
+    }
+}
