@@ -189,7 +189,8 @@ pub fn text(switches: &[Switch]) -> String {
                 &line(details),
             ]));
         };
-        let is_quiet = |effect: &&Effect| effect.message == UNCHANGED;
+        let is_quiet =
+            |effect: &&Effect| effect.action == Action::TakeOver && effect.fields.is_empty();
         let (quiet, others): (Vec<_>, Vec<_>) = objects.iter().partition(is_quiet);
         for effect in others {
             let action = match effect.action {

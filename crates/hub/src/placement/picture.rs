@@ -10,7 +10,6 @@ use windlass_cluster::{ApiError, clock};
 use windlass_plan::packing::{Places, needs_places};
 use windlass_plan::planner::output::{Missing, PlacementPlan};
 use windlass_plan::planner::picture::Picture;
-use windlass_plan::planner::protection::hold_edit;
 use windlass_plan::planner::runs::wants_latest;
 use windlass_plan::planner::status::contents_shown;
 use windlass_plan::planner::status_copy::problem;
@@ -110,6 +109,7 @@ impl Actor {
             aborted: None,
             content_error: None,
             is_rejected: false,
+            is_edit_held: false,
         }
     }
 
@@ -122,6 +122,7 @@ impl Actor {
                 picture: &state.picture,
                 gates: &gates,
                 others: state.clusters.others(),
+                is_edit_held: state.is_edit_held,
             });
             let mut plan = planned.placement;
             state.gated = planned.gates;
@@ -220,8 +221,9 @@ impl Actor {
         let Some(message) = held.await? else {
             return self.add_selection(state, found).await;
         };
-        let why = hold_edit(picture, message);
-        self.keep_decision(state, why).await;
+        picture.kept = Some(message.clone());
+        self.keep_decision(state, SelectError::User(message)).await;
+        state.is_edit_held = true;
         Ok(())
     }
 

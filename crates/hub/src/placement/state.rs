@@ -37,6 +37,8 @@ pub(super) struct State {
     pub(super) content_error: Option<ApiError>,
     /// The API server rejects the decisions, so the status reports why they don't apply.
     pub(super) is_rejected: bool,
+    /// The selectors find nothing, and that edit is held.
+    pub(super) is_edit_held: bool,
 }
 
 impl State {

@@ -30,6 +30,8 @@ pub struct Input<'a> {
     pub gates: &'a Gates,
     /// With these, the picture needs only the clusters that have bindings.
     pub others: Option<&'a OtherClusters>,
+    /// Whether the selection counts as unknown because an edit is held ([`crate::selection::emptied`]).
+    pub is_edit_held: bool,
 }
 
 impl<'a> Input<'a> {
@@ -40,6 +42,7 @@ impl<'a> Input<'a> {
             picture,
             gates,
             others: None,
+            is_edit_held: false,
         }
     }
 }

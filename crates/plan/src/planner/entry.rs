@@ -43,6 +43,7 @@ pub fn plan(input: Input<'_>) -> Plan {
         return plan;
     }
     let (placement, report) = (&mut plan.placement, &mut plan.gates.report);
+    report.is_edit_held = input.is_edit_held;
     report.retained = retention::message(&input.picture.bindings);
     let active = retention::active(input.picture);
     let after = after(&active, &placement.bindings);

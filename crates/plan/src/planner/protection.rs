@@ -23,8 +23,6 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_render::deletion::Protection;
 use windlass_render::manifest::{Manifest, ManifestId};
 
-use super::picture::Picture;
-use crate::selection::error::SelectError;
 use crate::selection::held::some_of;
 use crate::selection::order;
 use crate::selection::outcome::{Selection, hash_of};
@@ -89,23 +87,6 @@ pub fn holds(placement: &Placement, cluster: &MemberCluster) -> bool {
     is_protected(placement)
         && placement.metadata.deletion_timestamp.is_some()
         && cluster.metadata.deletion_timestamp.is_none()
-}
-
-/// Reports a held edit ([`crate::selection::emptied`]) in a picture. Returns why nothing is decided meanwhile.
-#[doc(hidden)]
-pub fn hold_edit(picture: &mut Picture, message: String) -> SelectError {
-    picture.kept = Some(message.clone());
-    picture.idle = vec![message.clone()];
-    SelectError::User(message)
-}
-
-/// The message from [`hold_edit`]. Selectors that can't be used find nothing out, so only such an edit is both a
-/// user's error and a list of idle selectors.
-pub(super) fn held_edit(picture: &Picture) -> Option<&str> {
-    match &picture.unselected {
-        Some(SelectError::User(why)) if !picture.idle.is_empty() => Some(why),
-        _ => None,
-    }
 }
 
 /// The resources to place.

@@ -38,9 +38,9 @@ use super::gates::division_report;
 use super::gates::report::Report;
 use super::output::{PlacementPlan, RunsPlan};
 use super::picture::{Picture, Writes};
-use super::protection::held_edit;
 use super::summary;
 use crate::legacy;
+use crate::selection::error::SelectError;
 use crate::snapshots::LatestSnapshot;
 
 /// The reason if the API server refuses to store the selected resources.
@@ -84,9 +84,12 @@ fn decide(
     status: &PlacementStatus,
 ) -> Readiness {
     let reported = Readiness::of(&picture.placement, status);
-    if picture.unselected.is_some() {
-        let held = |why| Readiness::new(State::Stalled, NO_RESOURCE_SELECTED, why);
-        return held_edit(picture).map_or(reported, held);
+    match &picture.unselected {
+        Some(SelectError::User(why)) if gates.is_edit_held => {
+            return Readiness::new(State::Stalled, NO_RESOURCE_SELECTED, why);
+        }
+        Some(_) => return reported,
+        None => {}
     }
     if let Some(why) = &picture.refused {
         return Readiness::new(State::Stalled, SNAPSHOT_REJECTED, why);

@@ -12,6 +12,7 @@ use super::context::Context;
 use super::stored::StoredBinding;
 use super::version::Version;
 use crate::overrides::resolved::Lists;
+use crate::overrides::version::Version as OverrideVersion;
 use crate::owner::{named_by, parent_of_named};
 
 /// The version of `source` for another cluster; none if it has no version, or its snapshot is lost. If that cluster
@@ -90,7 +91,7 @@ impl Translation<'_> {
             named,
             others
                 .into_iter()
-                .chain(current.map(|it| it.key()))
+                .chain(current.map(OverrideVersion::key))
                 .collect(),
         )
     }

@@ -113,7 +113,7 @@ impl<'a> Next<'a> {
         self.record.cluster_labels = None;
         match &update.origin {
             Origin::RollingUpdate(_) if self.context.gates.is_empty() => {
-                self.record.way_back = None
+                self.record.way_back = None;
             }
             // If only the names of the snapshots change, the cluster keeps the version that it can return to.
             Origin::RollingUpdate(_) if !is_new => {}

@@ -2,23 +2,6 @@
 
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 
-/// Paths that start with one of these are not checked.
-const UNCHECKED: &[&str] = &[
-    "crates/agent/",
-    "crates/aggregator/",
-    "crates/client/src/plan",
-    "crates/gates/",
-    "crates/hub/",
-    "crates/plan/",
-    "crates/rollout/",
-    "crates/sim/",
-    "crates/windlass/src/commands/plan",
-    "crates/windlass/src/commands/wait",
-    "crates/windlass/tests/simulation/",
-    "e2e/",
-    "tests/",
-];
-
 struct Function {
     name: String,
     is_pub: bool,
@@ -109,9 +92,6 @@ pub fn only_released_functions_have_tuples_as_parameters() {
     let mut found = Vec::new();
     for file in files {
         let path = file.strip_prefix(&root).unwrap().display().to_string();
-        if UNCHECKED.iter().any(|start| path.starts_with(start)) {
-            continue;
-        }
         let is_listed = |name: &str| {
             let folder = path
                 .split_once("/src/")

@@ -30,9 +30,8 @@ pub fn plan_gated(
     gates: &Gates,
 ) -> (PlacementPlan, GatePlan) {
     let plan = planner::plan(Input {
-        picture,
-        gates,
         others,
+        ..Input::new(picture, gates)
     });
     (plan.placement, plan.gates)
 }

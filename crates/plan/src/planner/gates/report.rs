@@ -71,6 +71,8 @@ pub struct Report {
     pub held: Held,
     pub division: DivisionReport,
     pub moves: MoveReport,
+    /// The selectors find nothing, and that edit is held.
+    pub is_edit_held: bool,
     /// The message about retained objects.
     pub retained: Option<String>,
 }

@@ -13,7 +13,7 @@ use windlass_api::{ObjectKey, labels};
 use windlass_cluster::{ApiError, Cache, CacheOptions, CacheSet, Change, Index, Writer, clock};
 use windlass_status::conditions::{self, NewCondition};
 
-use super::decide::{CLUSTER_CHANGED, Member, Record};
+use super::decide::{CLUSTER_CHANGED, JoinProof, Member};
 use super::legacy;
 use super::outcome::SourceOutcome;
 use super::settings::{DISCOVERED_FROM, Settings};
@@ -147,8 +147,8 @@ fn changed_from(cluster: &MemberCluster) -> Option<String> {
     annotation(cluster, CHANGED_FROM).or_else(|| legacy::changed_from(reported).map(str::to_owned))
 }
 
-fn record(stored: &ConfigMap) -> Record {
-    Record {
+fn record(stored: &ConfigMap) -> JoinProof {
+    JoinProof {
         name: stored.name_any(),
         cluster: entry(stored, CLUSTER).unwrap_or_default(),
         uid: entry(stored, UID),
