@@ -176,4 +176,14 @@ pub const EXPECTED: &[Expected] = &[
         rule: Rule::DependencyRemoved,
         situation: Situation::RebalanceOfDependency,
     },
+    Expected {
+        name: "restore-repeats-first-rollout",
+        rule: Rule::TooManyUnavailable,
+        situation: Situation::RestoredBeforeFirstVersion,
+    },
+    Expected {
+        name: "restore-unnoticed-without-election",
+        rule: Rule::FalseReady,
+        situation: Situation::RestoreUnnoticed,
+    },
 ];

@@ -397,7 +397,10 @@ impl Net {
         }
         clock::sleep(after).await;
         match fate {
-            Fate::Unanswered => Err("the connection was closed".into()),
+            // No answer outlives its connection, either.
+            _ if fate == Fate::Unanswered || server.epoch() != epoch => {
+                Err("the connection was closed".into())
+            }
             _ => Ok(response.map(|body| {
                 let net = Arc::clone(self);
                 Box::new(Cable { net, name, body }) as Box<DynBody>

@@ -69,6 +69,8 @@ pub enum Licence {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Replaced {
     Restored,
+    /// Restored, under a hub process that goes on.
+    Unnoticed,
     Rebuilt,
 }
 
@@ -98,8 +100,10 @@ impl Scene<'_> {
         self.failures.get(cluster).map(|it| it.how)
     }
 
+    /// Whether a cluster doesn't answer the hub. After a restore, it may also reject the hub's credentials.
     fn is_silent(&self, cluster: &str) -> bool {
         self.failure(cluster).is_some_and(Failure::is_silent)
+            || view::health(self.fleet, cluster) != "True"
     }
 }
 
@@ -111,6 +115,8 @@ struct Watched {
     recorder: Recorder,
     /// The recorder and the length of the history at the last backup.
     saved: Option<(Recorder, usize)>,
+    /// Whether the hub process has outlived a restore.
+    is_unaware: bool,
     copies: Copies,
     objects: Objects,
     availability: Availability,
@@ -161,6 +167,7 @@ impl Oracle {
             history: Vec::new(),
             recorder: Recorder::default(),
             saved: None,
+            is_unaware: false,
             copies: Copies::new(),
             objects: Objects::default(),
             availability: Availability::new(wish),
@@ -251,7 +258,9 @@ impl Oracle {
         };
         let verdicts = case.judge();
         self.include(&mut state.verdicts, verdicts, app);
-        state.apps.get_mut(app).unwrap().history.push(entry);
+        let watched = state.apps.get_mut(app).unwrap();
+        watched.is_unaware &= entry.event != Event::HubDied;
+        watched.history.push(entry);
     }
 
     fn include(&self, all: &mut Verdicts, new: Verdicts, app: &str) {
@@ -303,10 +312,13 @@ impl Oracle {
         for watched in self.state.lock().apps.values_mut() {
             watched.statuses.forget();
             let bindings = view::bindings(fleet.server(HUB), watched.wish.name);
-            watched.availability.hub_is(replaced, bindings);
-            if replaced == Replaced::Restored {
+            watched
+                .availability
+                .hub_is(replaced, bindings, &watched.copies);
+            if replaced != Replaced::Rebuilt {
                 watched.rewind();
             }
+            watched.is_unaware = replaced == Replaced::Unnoticed;
         }
         self.look(fleet, Sight::Backup);
     }
@@ -367,7 +379,8 @@ impl Oracle {
         for wish in self.wishes().iter().filter(|it| it.is_placed) {
             let mut verdicts = Verdicts::default();
             self.at_rest(fleet, wish.name, |watched, scene| {
-                watched.statuses.are_exact(scene, &mut verdicts);
+                let situation = watched.is_unaware.then_some(Situation::RestoreUnnoticed);
+                watched.statuses.are_exact(scene, situation, &mut verdicts);
                 rest::judge(
                     scene,
                     Past(&watched.history),

@@ -374,6 +374,8 @@ pub enum Happening {
     Restore {
         seconds: u64,
     },
+    /// The same, but nobody restarts a hub without leader election, which doesn't end by itself.
+    RestoreUnnoticed,
     /// Replaces the hub's API server with an empty one, and creates its objects again.
     Rebuild {
         from: Saved,

@@ -19,6 +19,8 @@ use crate::{alone, note_panics, number};
 
 /// So many seeds must reach every [`Situation`]. Fewer reach the rare ones only by chance.
 const SEEDS_FOR_ALL: u64 = 500;
+/// After this time, a script counts as short enough. `WINDLASS_SHRINK=1` continues with it.
+const SHRINKING: Duration = Duration::from_mins(3);
 /// A script that uses most of the code.
 const WARM_UP: &str = "given fleet elections faults=200 dice=1\ngiven member\ngiven member delivery=agent stage=1\n\
     given web auto-runs cluster-check envelope divide=4 on-return=Return\nweb await member=2\nweb override kind=all quality=good";
@@ -76,10 +78,13 @@ fn on_all_cores<T>(items: impl Iterator<Item = T> + Send, work: impl Fn(T) -> bo
     });
 }
 
-/// The shortest script that breaks a rule in the same way, with its violation.
+/// A short script that breaks a rule in the same way, with its violation.
 fn shrunk(template: &Arc<Template>, script: Script, violation: &Violation) -> String {
-    let mut last = violation.clone();
+    let (mut last, begun) = (violation.clone(), clock::monotonic());
     let script = shrink(script, |script| {
+        if begun.elapsed() > SHRINKING {
+            return false;
+        }
         let violations = quietly(template, script).verdicts.violations;
         let found = violations.into_iter().find(|it| it.is_like(violation));
         found.map(|it| last = it).is_some()

@@ -38,7 +38,7 @@ use crate::expected::is_expected;
 use crate::fleet::{Delivery, Fleet, HUB, MEMBERS, Template, address, epoch};
 use crate::net::Net;
 use crate::oracle::verdicts::{Rule, Situation, Verdicts, Violation};
-use crate::oracle::{Oracle, Sight};
+use crate::oracle::{Oracle, Replaced, Sight};
 use crate::script::{Happening, Script, Step, Trait};
 use crate::sharing::Sharing;
 
@@ -208,7 +208,14 @@ impl World {
             Happening::Jump { seconds } => simulated::jump(SignedDuration::from_secs(seconds)),
             Happening::BackUp => self.back_up(),
             Happening::Restart => self.hubs.kill(),
-            Happening::Restore { seconds } => self.restore(Duration::from_secs(seconds)).await,
+            Happening::Restore { seconds } => {
+                self.restore(Replaced::Restored, Duration::from_secs(seconds))
+                    .await;
+            }
+            Happening::RestoreUnnoticed => {
+                self.restore(Replaced::Unnoticed, Duration::from_secs(10))
+                    .await
+            }
             Happening::Rebuild { from } => self.rebuild(from).await,
         }
     }

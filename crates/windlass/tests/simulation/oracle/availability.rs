@@ -43,6 +43,8 @@ pub struct Availability {
     bindings: Vec<Bound>,
     /// The clusters whose copy ran until the hub updated it, and doesn't run again yet.
     updating: BTreeSet<Cluster>,
+    /// The clusters that had no version in the backup that was restored, and have not been updated since.
+    forgotten: BTreeSet<Cluster>,
     /// Since when the hub has reported each cluster as unhealthy.
     unhealthy: BTreeMap<Cluster, Instant>,
     /// The first clusters, to which the app must return. Empty once a user has moved it.
@@ -80,6 +82,7 @@ impl Availability {
             replaced: None,
             bindings: Vec::new(),
             updating: BTreeSet::new(),
+            forgotten: BTreeSet::new(),
             unhealthy: BTreeMap::new(),
             homes: None,
         }
@@ -107,10 +110,20 @@ impl Availability {
         self.homes = Some(Vec::new());
     }
 
-    pub fn hub_is(&mut self, replaced: Replaced, bindings: Vec<Bound>) {
+    pub fn hub_is(&mut self, replaced: Replaced, bindings: Vec<Bound>, copies: &Copies) {
+        let has_version = |cluster: &Cluster| {
+            bindings
+                .iter()
+                .any(|it| it.cluster == *cluster && !it.snapshot().is_empty())
+        };
+        let forgotten = copies
+            .keys()
+            .copied()
+            .filter(|it| replaced != Replaced::Rebuilt && !has_version(it));
+        self.forgotten = forgotten.collect();
         let counts =
             |all: &[Bound]| Vec::from_iter(all.iter().map(|it| (it.cluster.clone(), it.count())));
-        if replaced == Replaced::Restored && counts(&bindings) != counts(&self.bindings) {
+        if replaced != Replaced::Rebuilt && counts(&bindings) != counts(&self.bindings) {
             self.mismatch = Some(Situation::RestoredAfterScaling);
             self.scaled = Some(clock::monotonic());
         }
@@ -236,7 +249,11 @@ impl Availability {
                 self.updating.insert(cluster);
                 let running = scene.copies.values().filter(|it| it.runs).count();
                 let holds = self.updating.len() < 2 || running + 1 >= scene.wish.copies();
-                verdicts.require(Rule::TooManyUnavailable, holds, || {
+                let situation = self
+                    .forgotten
+                    .remove(cluster)
+                    .then_some(Situation::RestoredBeforeFirstVersion);
+                verdicts.require_in(situation, Rule::TooManyUnavailable, holds, || {
                     format!("it is updated on {:?} at once", self.updating)
                 });
             }
@@ -397,7 +414,20 @@ fn least_copies(scene: &Scene<'_>, objects: &Objects, cluster: &str) -> usize {
         Licence::Evict(_) if has_budget => scene.wish.copies().saturating_sub(1),
         _ => 0,
     });
-    least.min().unwrap_or(scene.wish.copies())
+    // A move owes nothing for a copy that has no part in it, and doesn't serve for its own reasons.
+    let serves = |it: &Bound| {
+        scene
+            .copies
+            .get(&*it.cluster)
+            .is_some_and(|it| it.available > 0)
+    };
+    let idle = scene
+        .bindings
+        .iter()
+        .filter(|it| !objects.has_moved(&it.cluster) && !serves(it));
+    least
+        .min()
+        .unwrap_or_else(|| scene.wish.copies().saturating_sub(idle.count()).max(1))
 }
 
 fn removed(scene: &Scene<'_>, binding: &Bound, verdicts: &mut Verdicts) {

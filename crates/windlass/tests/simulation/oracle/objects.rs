@@ -91,6 +91,11 @@ impl Objects {
         })
     }
 
+    /// Whether a cluster has failed over, or has replaced another one.
+    pub fn has_moved(&self, cluster: &str) -> bool {
+        self.moved.contains(cluster)
+    }
+
     pub fn is_dismissed(&self, cluster: &str) -> bool {
         self.licences(cluster).next().is_some()
     }

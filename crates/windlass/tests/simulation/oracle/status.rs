@@ -140,7 +140,12 @@ impl Statuses {
         }
     }
 
-    pub(super) fn are_exact(&self, scene: &Scene<'_>, verdicts: &mut Verdicts) {
+    pub(super) fn are_exact(
+        &self,
+        scene: &Scene<'_>,
+        situation: Option<Situation>,
+        verdicts: &mut Verdicts,
+    ) {
         let Some(placement) = view::placement(scene.fleet.server(HUB), scene.wish.name) else {
             return;
         };
@@ -167,7 +172,7 @@ impl Statuses {
             let (there, latest) = (scene.copies.get(cluster), scene.wish.version(cluster));
             let is_right =
                 scene.is_silent(cluster) || there.is_some_and(|it| it.version == latest && it.runs);
-            verdicts.require(Rule::FalseReady, is_right, || {
+            verdicts.require_in(situation, Rule::FalseReady, is_right, || {
                 format!("it is Ready, and {cluster} has {there:?} instead of {latest:?}")
             });
         }

@@ -78,7 +78,8 @@ situations! {
         NoRoomForReplicas VersionWithdrawn EditAfterRollback ChecksOfRollingUpdate BadVersionInLongStage
         DependencyChanged RevertAfterRollback RevertAfterFailure RetryFailed OperatorLags OperatorDoubts
         AgentSilent NodesLost PlacedDuringFailure FailoverOfBrokenVersion ReplacementFull ReplacementWithoutRule
-        TakeoverOfRunningApp RestoredAfterScaling ClassDetached RebalanceOfDependency;
+        TakeoverOfRunningApp RestoredAfterScaling ClassDetached RebalanceOfDependency RestoredBeforeFirstVersion
+        RestoreUnnoticed;
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -42,13 +42,14 @@ pub fn script(seed: u64, focus: Focus) -> Script {
     };
     let steps = if focus == Focus::None && seed % 2 == 1 {
         let names = text::names();
-        draw.vary(&names[usize::try_from(seed / 2).unwrap() % names.len()]);
+        let turn = usize::try_from(seed / 2).unwrap();
+        draw.vary(&names[turn % names.len()], (turn / names.len()) as u64);
         1 + draw.random.below(4)
     } else {
         draw.set_up(focus);
+        draw.script.fleet.dice = seed;
         4 + draw.random.below(9)
     };
-    draw.script.fleet.dice = seed;
     if let Some(count) = number("WINDLASS_AGENTS") {
         for (at, member) in (0..).zip(&mut draw.script.members) {
             member.delivery = if at < count {
@@ -112,8 +113,12 @@ impl Draw {
         self.script.fleet.with.contains(&it)
     }
 
-    fn vary(&mut self, name: &str) {
+    /// The variation doesn't depend on the other scripts, so a new one leaves those of the ordinary tests as they are.
+    fn vary(&mut self, name: &str, round: u64) {
+        let hash = |sum: u64, byte| sum.wrapping_mul(31).wrapping_add(u64::from(byte));
+        self.random = Random(name.bytes().fold(round, hash));
         self.script = text::read(name);
+        self.script.fleet.dice = self.random.below(1_000_000);
         let asides = self.features(&ASIDES);
         if let Some(web) = self.script.apps.get_mut(&Name::Web) {
             web.with.extend(asides);
@@ -407,9 +412,6 @@ impl Draw {
                     let step = Step::Member(self.member(), Incident::Restore);
                     return self.script.steps.push(step);
                 }
-                if self.once_in(2) {
-                    self.fleet(Happening::Restart);
-                }
                 Happening::Restore {
                     seconds: self.one_of(&[1, 15, 60]),
                 }
@@ -420,6 +422,7 @@ impl Draw {
             5 if restores && self.has(Trait::LooseClock) => Happening::Jump {
                 seconds: self.random.below(900).cast_signed() - 300,
             },
+            6 => Happening::Restart,
             _ => Happening::Outage {
                 how: self.one_of(&[Failure::Down, Failure::Hangs, Failure::Cut]),
                 seconds: 10 + self.random.below(80),

@@ -13,7 +13,7 @@ use crate::net::once_in;
 use crate::oracle::history::Event;
 use crate::oracle::view::{self, name_of, parent_of};
 use crate::oracle::{Licence, Replaced, Sight};
-use crate::script::{Failure, Feature, Saved};
+use crate::script::{Failure, Feature, Saved, Trait};
 use crate::wish::Wish;
 
 /// The minimum time to set up an API server. Hubs rely on that (`crates/cluster/src/cache/outage.rs`).
@@ -117,18 +117,24 @@ impl World {
         }
     }
 
-    pub(super) async fn restore(&mut self, pause: Duration) {
+    pub(super) async fn restore(&mut self, how: Replaced, pause: Duration) {
         let Some(saved) = self.saved.remove(HUB) else {
             return;
         };
         self.prepare().await;
         self.replace(HUB, &saved).await;
-        self.stage
-            .oracle
-            .hub_is(&self.stage.fleet, Replaced::Restored);
+        self.hub_is(how);
         self.note_evictions();
         clock::sleep(pause).await;
         self.apply_again().await;
+    }
+
+    /// A leader ends when it finds an older Lease. The manual says to restart a hub that has none.
+    fn hub_is(&self, how: Replaced) {
+        if how != Replaced::Unnoticed && !self.script.fleet.with.contains(&Trait::Elections) {
+            self.hubs.kill();
+        }
+        self.stage.oracle.hub_is(&self.stage.fleet, how);
     }
 
     /// The hub may execute the evictions that a restore has brought back.
@@ -155,9 +161,7 @@ impl World {
         let mut all = self.objects(from);
         self.prepare().await;
         self.replace(HUB, &empty).await;
-        self.stage
-            .oracle
-            .hub_is(&self.stage.fleet, Replaced::Rebuilt);
+        self.hub_is(Replaced::Rebuilt);
         for namespace in self.stage.oracle.wishes().iter().map(Wish::namespace) {
             self.hub().put(&collection(&namespace), &namespace);
         }

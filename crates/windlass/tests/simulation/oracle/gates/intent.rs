@@ -54,7 +54,7 @@ impl Case<'_> {
             return;
         };
         let begun = self.past.created(rollback);
-        let is_undone = published < begun
+        let is_undone = published <= begun
             && self
                 .past
                 .changes_by(rollback)
@@ -63,7 +63,10 @@ impl Case<'_> {
                 .past
                 .runs()
                 .all(|(at, it)| at < begun || it.origin != Origin::User);
-        let is_edited = self.past.events_since(begun).any(|it| *it == Event::Edited);
+        let is_edited = self
+            .past
+            .events_since(published)
+            .any(|it| *it == Event::Edited);
         let situation = is_edited.then_some(Situation::EditAfterRollback);
         let why = "an automatic run brings back an image that a person has rolled back";
         self.require_in(
