@@ -36,6 +36,8 @@ pub(super) struct FetchedObject {
     key: ObjectKey,
     uid: Option<String>,
     version: Option<String>,
+    /// The version that the watch had reported when the object was fetched.
+    watched: Option<String>,
     /// The object's manifest, or `None` if the object is skipped.
     pub(super) manifest: Option<Arc<Manifest>>,
     /// Whether Kubernetes' own controllers created the object.
@@ -81,7 +83,7 @@ struct Fetched {
 
 enum Request<'a> {
     Get(&'a Chosen, &'a Meta),
-    List(&'a Chosen, HashSet<String>),
+    List(&'a Chosen, HashMap<String, &'a Meta>),
 }
 
 impl Store {
@@ -110,7 +112,10 @@ impl Store {
             }
             // A list also returns objects that are not needed or were fetched before.
             if missing.len() > LIST_ABOVE && missing.len() * 4 >= of_kind.population {
-                let names = missing.iter().map(|meta| meta.name_any()).collect();
+                let names = missing
+                    .iter()
+                    .map(|&meta| (meta.name_any(), meta))
+                    .collect();
                 requests.push(Request::List(of_kind, names));
             } else {
                 requests.extend(missing.into_iter().map(|meta| Request::Get(of_kind, meta)));
@@ -247,7 +252,7 @@ impl Store {
             .entries
             .get(&*chosen.kind)?
             .get(&ObjectKey::of(meta))?;
-        entry.is_at_least(meta).then(|| Arc::clone(entry))
+        entry.covers(meta).then(|| Arc::clone(entry))
     }
 
     async fn send(&self, request: Request<'_>) -> Result<Vec<Arc<FetchedObject>>, SelectError> {
@@ -265,7 +270,7 @@ impl Store {
                         )
                     })?;
                 Ok(live
-                    .map(|live| self.keep(chosen, &live))
+                    .map(|live| self.keep(chosen, meta, &live))
                     .into_iter()
                     .collect())
             }
@@ -276,7 +281,7 @@ impl Store {
     async fn list(
         &self,
         chosen: &Chosen,
-        names: &HashSet<String>,
+        names: &HashMap<String, &Meta>,
     ) -> Result<Vec<Arc<FetchedObject>>, SelectError> {
         let api = self.api(chosen);
         let mut params = ListParams::default().limit(PAGE);
@@ -286,11 +291,9 @@ impl Store {
                 .list(&params)
                 .await
                 .map_err(|error| refused(&chosen.resource.plural, error))?;
-            let wanted = page
-                .items
-                .into_iter()
-                .filter(|live| names.contains(&live.name_any()));
-            entries.extend(wanted.map(|live| self.keep(chosen, &live)));
+            let keep =
+                |live: &DynamicObject| Some(self.keep(chosen, names.get(&live.name_any())?, live));
+            entries.extend(page.items.iter().filter_map(keep));
             match page.metadata.continue_.filter(|token| !token.is_empty()) {
                 Some(token) => params = params.continue_token(&token),
                 None => return Ok(entries),
@@ -307,7 +310,7 @@ impl Store {
         }
     }
 
-    fn keep(&self, chosen: &Chosen, live: &DynamicObject) -> Arc<FetchedObject> {
+    fn keep(&self, chosen: &Chosen, meta: &Meta, live: &DynamicObject) -> Arc<FetchedObject> {
         let key = ObjectKey::of(live);
         let (uid, version) = (live.uid(), live.resource_version());
         // The object may have changed since its metadata was seen.
@@ -351,6 +354,7 @@ impl Store {
             key: key.clone(),
             uid,
             version,
+            watched: meta.resource_version(),
             manifest: same.or(manifest),
             is_by_controllers: written.is_by_controllers(),
             is_hand_written,
@@ -363,20 +367,16 @@ impl Store {
 }
 
 impl FetchedObject {
-    /// Whether this entry has the version in `meta`, or a later one that the watch has not reported yet.
-    fn is_at_least(&self, meta: &Meta) -> bool {
-        let number = |version: &str| version.parse::<u64>().ok();
-        let later = |mine: &str, theirs: &str| match (number(mine), number(theirs)) {
-            (Some(mine), Some(theirs)) => mine >= theirs,
-            _ => mine == theirs,
+    /// Whether this entry has the version in `meta`, or a later one that the watch has not reported yet. If the watch
+    /// reports an earlier version than before, the server was restored, and the entry has content that it no longer has.
+    fn covers(&self, meta: &Meta) -> bool {
+        let theirs = &meta.metadata.resource_version;
+        let number = |version: &Option<String>| version.as_ref()?.parse::<u64>().ok();
+        let is_covered = match (number(&self.watched), number(theirs), number(&self.version)) {
+            (Some(watched), Some(theirs), Some(mine)) => (watched..=mine).contains(&theirs),
+            _ => false,
         };
-        let theirs = meta.metadata.resource_version.as_deref();
-        self.uid == meta.metadata.uid
-            && self
-                .version
-                .as_deref()
-                .zip(theirs)
-                .is_some_and(|(mine, theirs)| later(mine, theirs))
+        self.uid == meta.metadata.uid && theirs.is_some() && (self.version == *theirs || is_covered)
     }
 }
 

@@ -42,11 +42,6 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::FailoverOfMeasuredCluster,
     },
     Expected {
-        name: "replicas-return-to-old-override",
-        rule: Rule::ReturnsOutdated,
-        situation: Situation::OverrideDuringFailover,
-    },
-    Expected {
         name: "rebuild-freezes-divided-app",
         rule: Rule::KeptWithoutCause,
         situation: Situation::RebuiltAfterScaling,
@@ -180,10 +175,5 @@ pub const EXPECTED: &[Expected] = &[
         name: "restore-repeats-first-rollout",
         rule: Rule::TooManyUnavailable,
         situation: Situation::RestoredBeforeFirstVersion,
-    },
-    Expected {
-        name: "restore-unnoticed-without-election",
-        rule: Rule::FalseReady,
-        situation: Situation::RestoreUnnoticed,
     },
 ];
