@@ -2,10 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use kube_core::ResourceExt;
 use serde::{Deserialize, Serialize};
-
-use crate::scoped::Binding;
 
 /// Annotation on a workload, set to `true`: the clusters share its replicas, if the placement's class has `replicas`.
 pub const DIVIDE_REPLICAS: &str = "windlass.dev/divide-replicas";
@@ -53,12 +50,4 @@ pub struct Share {
     /// that scaling doesn't rewrite all. It doesn't affect the cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub total: Option<u32>,
-}
-
-impl Shares {
-    /// The record on a binding; none if it has none.
-    #[must_use]
-    pub fn of(binding: &Binding) -> Option<Result<Self, serde_json::Error>> {
-        Some(serde_json::from_str(binding.annotations().get(REPLICAS)?))
-    }
 }

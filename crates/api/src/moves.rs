@@ -4,7 +4,8 @@
 use kube_core::ResourceExt;
 use serde::{Deserialize, Serialize};
 
-use crate::scoped::{Binding, Placement};
+pub use crate::compat::moves::*;
+use crate::scoped::Placement;
 use crate::words::words;
 
 /// Condition of an unhealthy MemberCluster. Its placements fail over once it has been True for their `after`.
@@ -111,18 +112,6 @@ impl Route {
             to: to.to_owned(),
         }
     }
-}
-
-/// Whether other clusters do the work of a binding's cluster.
-#[must_use]
-pub fn is_failed_over(binding: &Binding) -> bool {
-    binding.annotations().contains_key(FAILED_OVER)
-}
-
-/// Whether a move removes a binding as soon as that is safe.
-#[must_use]
-pub fn is_moving_away(binding: &Binding) -> bool {
-    binding.annotations().contains_key(MOVES_TO)
 }
 
 words! {

@@ -87,6 +87,18 @@ impl Delivery {
             let why = Unproven::OtherPlacement;
             return self.keep_objects(binding, &placement, why).await;
         }
+        self.remove_in_turn(binding, live.as_deref(), kind, mode)
+            .await
+    }
+
+    /// Removes the objects once the placements that depend on them have left the cluster.
+    async fn remove_in_turn(
+        self: &Arc<Self>,
+        binding: &Binding,
+        placement: Option<&Placement>,
+        kind: DeliveryKind,
+        mode: RemovalMode,
+    ) -> Result<Next, ApiError> {
         if matches!(mode, RemovalMode::Placement | RemovalMode::Purge)
             && let Some(dependent) = self.leaving_dependent(binding)
         {
@@ -100,13 +112,12 @@ impl Delivery {
         }
         match self.remover(binding, kind) {
             Some(DeliveryKind::WindlassAgent) => {
-                Box::pin(self.remove_by_agent(binding, live.as_deref(), mode)).await
+                Box::pin(self.remove_by_agent(binding, placement, mode)).await
             }
-            Some(DeliveryKind::KubeFleetAgent) => {
-                self.remove_pull(binding, live.as_deref(), mode).await
-            }
-            Some(DeliveryKind::Push) => self.remove_push(binding, live.as_deref(), mode).await,
+            Some(DeliveryKind::KubeFleetAgent) => self.remove_pull(binding, placement, mode).await,
+            Some(DeliveryKind::Push) => self.remove_push(binding, placement, mode).await,
             None => {
+                let cluster = &binding.spec.target_cluster;
                 let message = format!("waiting for cluster {cluster} to change its delivery mode");
                 self.removing(binding, RemovalWait::Blocked(message)).await
             }

@@ -27,6 +27,7 @@ use windlass_plan::planner::gates::{Gates, Source};
 use windlass_plan::workloads::Workloads;
 
 use super::live::list;
+use super::tenant::Visible;
 use super::{HubState, division, stored};
 use crate::addons::gates::copy;
 use crate::caches::addons::name_of;
@@ -140,22 +141,44 @@ pub async fn read(
     }
 }
 
-/// The gates of a placement as it is on the hub; none if the user may not read all that they refer to.
+/// What a user can know about the gates of a placement as it is on the hub.
+#[doc(hidden)]
+pub struct VisibleGates {
+    /// None if the user may not read all that they refer to.
+    pub gates: Option<Gates>,
+    /// The divided workloads, with their current totals.
+    pub workloads: Arc<Workloads>,
+}
+
+/// Reads as much as the user may. Afterwards, scaling a divided workload makes no new version in `visible`.
 ///
 /// # Errors
 /// The hub did not answer.
 #[doc(hidden)]
-pub async fn read_if_allowed(
+pub async fn read_visible(
     client: &Client,
-    live: &mut HubState,
-) -> Result<Option<Gates>, ApiError> {
-    let placement = Arc::clone(&live.picture.placement);
-    let state = read(client, live, Proposed::default()).await?;
-    live.picture.placement = placement;
-    Ok(state
-        .warnings
-        .is_empty()
-        .then(|| forecast::gates(&live.picture, &state)))
+    visible: &mut Visible,
+) -> Result<VisibleGates, ApiError> {
+    let live = &mut visible.state;
+    let (mut gates, mut workloads) = (None, None);
+    // A user who can't read the clusters has only placeholders for them, on which no gate can be judged.
+    if visible.refusal.is_none() {
+        let placement = Arc::clone(&live.picture.placement);
+        let state = read(client, live, Proposed::default()).await?;
+        let has_class = class_of(&*live.picture.placement) == class_of(&*placement);
+        live.picture.placement = placement;
+        gates = state
+            .warnings
+            .is_empty()
+            .then(|| forecast::gates(&live.picture, &state));
+        workloads = has_class.then(|| state.workloads.unwrap_or_default());
+    }
+    // The totals can be read only once, because that replaces them with those of the snapshot.
+    let workloads = match workloads {
+        Some(workloads) => workloads,
+        None => division::ignore_scaling(client, live).await?,
+    };
+    Ok(VisibleGates { gates, workloads })
 }
 
 impl GateState {

@@ -106,23 +106,13 @@ pub(super) async fn read_with(
     };
     let (overrides, pending, meant) = match &selection {
         Ok(selection) => {
-            let caches = CacheSet::default();
-            let source = match sight {
-                Sight::Fleet => Overrides::read_only(client, &caches),
-                Sight::Namespace => Overrides::in_namespace(client, &caches, &key.namespace),
-            };
-            let synced = synced(&caches, &source).await;
-            caches.stop();
-            synced?;
+            let source = read_overrides(client, sight, &key).await?;
             overrides(&source, &key, selection, &held, &bindings, &clusters)
         }
         Err(_) => (Resolved::default(), Vec::new(), Vec::new()),
     };
-    let unreachable = clusters
-        .iter()
-        .filter(|cluster| !answers(cluster))
-        .map(|cluster| cluster.name_any())
-        .collect();
+    let silent = clusters.iter().filter(|cluster| !answers(cluster));
+    let unreachable = silent.map(|cluster| cluster.name_any()).collect();
     let mut picture = Picture::of(Arc::new(placement), clock::now());
     match &selection {
         Ok(selection) => {
@@ -449,14 +439,25 @@ async fn find(
     }
 }
 
-/// Waits until the caches have the overrides.
-async fn synced(caches: &CacheSet, overrides: &Overrides) -> Result<(), ApiError> {
-    tokio::select! {
+/// Lists the overrides that the user may read.
+async fn read_overrides(
+    client: &Client,
+    sight: Sight,
+    key: &ObjectKey,
+) -> Result<Overrides, ApiError> {
+    let caches = CacheSet::default();
+    let overrides = match sight {
+        Sight::Fleet => Overrides::read_only(client, &caches),
+        Sight::Namespace => Overrides::in_namespace(client, &caches, &key.namespace),
+    };
+    let listed = tokio::select! {
         biased;
         () = caches.wait_synced() => Ok(()),
         error = overrides.refusal() => Err(error),
         () = clock::sleep(LONGEST) => Err(ApiError::transient(caches.unsynced().join("; "))),
-    }
+    };
+    caches.stop();
+    listed.map(|()| overrides)
 }
 
 /// The effect of overrides on the selected resources once each override has a snapshot, which ones have none yet, and

@@ -396,3 +396,41 @@ fn refused(what: &str, error: kube::Error) -> SelectError {
         retry: error.is_transient(),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn fetched_object_counts_from_the_watched_version_to_its_own() {
+        // Columns: the version that the watch had reported, the fetched one, the one that it reports now, and the result.
+        for (watched, fetched, now, expected) in [
+            ("5", "7", "4", false),
+            ("5", "7", "5", true),
+            ("5", "7", "7", true),
+            ("5", "7", "8", false),
+            ("9", "3", "9", false),
+            ("9", "3", "3", true),
+            ("a", "b", "a", false),
+            ("a", "b", "b", true),
+        ] {
+            let entry = FetchedObject {
+                kind: Arc::new(GroupVersionKind::gvk("", "v1", "ConfigMap")),
+                key: ObjectKey::cluster("c"),
+                uid: Some("u".to_owned()),
+                version: Some(fetched.to_owned()),
+                watched: Some(watched.to_owned()),
+                manifest: None,
+                is_by_controllers: false,
+                is_hand_written: false,
+                former: None,
+                left_out: Vec::new(),
+            };
+            let meta = json!({"metadata": {"uid": "u", "resourceVersion": now}});
+            let found = entry.covers(&serde_json::from_value(meta).unwrap());
+            assert_eq!(found, expected, "{watched} {fetched} {now}");
+        }
+    }
+}

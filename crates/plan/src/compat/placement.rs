@@ -4,6 +4,19 @@ pub mod bindings;
 pub mod plan;
 pub mod runs;
 
+use std::borrow::Cow;
+
+use crate::planner::picture::Picture;
+
+/// The plans of a rollout alone have always ignored that the selection is unknown.
+fn selected(picture: &Picture) -> Cow<'_, Picture> {
+    let mut picture = Cow::Borrowed(picture);
+    if picture.unselected.is_some() {
+        picture.to_mut().unselected = None;
+    }
+    picture
+}
+
 /// Which evictions of a placement can be carried out now, and what is reported for the others.
 pub mod evictions {
     pub use crate::planner::evictions::{
@@ -26,7 +39,9 @@ pub mod forecast {
     /// As [`super::plan::rollout`], with the placement's gates.
     #[must_use]
     pub fn rollout(picture: &Picture, gates: &Gates) -> PlacementPlan {
-        decide(Input::new(picture, gates), ROLLOUT).placement
+        let mut plan = decide(Input::new(&super::selected(picture), gates), ROLLOUT).placement;
+        plan.policy.status = None;
+        plan
     }
 }
 

@@ -1,7 +1,8 @@
 //! Plans the snapshots, bindings, update runs and status of one placement. [`plan`] is the only entry.
 //!
 //! The planner has one value per cluster (`cluster`). The list in `steps` refines these values, and `writes` turns them
-//! into bindings. Nothing here is public API; `crate::compat` has the names that releases have promised.
+//! into bindings. This module is no public API. But the items that `crate::compat` exports were released, so they
+//! can't change.
 
 mod auto_run;
 pub mod bindings;

@@ -97,8 +97,8 @@ pub(super) fn add_roles(bindings: &[Arc<Binding>], decisions: &mut [ClusterDecis
         let roles = [
             replaces.map(|(home, it)| format!("; replaces cluster {home} (reason {})", it.reason)),
             FAILED_OVER
-                .get(binding)
-                .map(|at| format!("; failed over at {at:.0}")),
+                .text(binding)
+                .map(|at| format!("; failed over at {at}")),
             MOVES_TO
                 .get(binding)
                 .map(|to| format!("; moves to cluster {to}")),

@@ -50,6 +50,7 @@ pub(super) fn follows(
         return copy.version == source.version;
     };
     let wanted = version_for(context, source, copy.cluster, Some(has));
+    // If the snapshot is lost, its name is all that is known.
     wanted.map_or(has.snapshot == other.snapshot, |it| has.matches(&it))
 }
 

@@ -8,7 +8,7 @@ use super::{auto_run, division, evictions, holds, moves, rolling, runs, scheduli
 
 pub(crate) type Step = for<'a> fn(&'a Context<'a>, &mut Draft<'a>);
 
-pub(super) const STEPS: &[Step] = &[
+pub(crate) const STEPS: &[Step] = &[
     // Selects and deselects clusters.
     scheduling::assign_roles,
     // Notes what would hold a change back. Later steps ask `ClusterPlan::may`.

@@ -7,7 +7,6 @@ mod gates;
 mod replicas;
 mod tolerance;
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures::TryStreamExt;
@@ -23,12 +22,12 @@ use windlass_client::{Failure, api_failure, objects};
 use windlass_cluster::{ApiError, clock};
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
+use windlass_hub::preview::Proposal;
+use windlass_hub::preview::gates::read_visible;
 use windlass_hub::preview::tenant::{self, Visible};
-use windlass_hub::preview::{self, Proposal};
 use windlass_plan::planner::gates::Gates;
 use windlass_plan::planner::tried::is_latest_tried;
 use windlass_plan::planner::{self, Input, Plan, readiness};
-use windlass_plan::workloads::Workloads;
 use windlass_views::naming;
 use windlass_views::table::line;
 
@@ -204,8 +203,26 @@ async fn confirmed(
         exists: true,
         filter: filter.clone(),
     };
-    match Found::read(hub, proposal).await {
-        Ok(found) => Ok(compared(&found, reported, tolerance)),
+    let read = async {
+        let mut visible = tenant::read(hub, proposal).await?;
+        let known = read_visible(hub, &mut visible).await?;
+        Ok::<_, ApiError>((visible, known))
+    };
+    match read.await {
+        Ok((visible, known)) => {
+            let was_ready = reported.state == State::Ready;
+            let found = compared(&visible, known.gates.as_ref(), reported, tolerance);
+            let unsettled = replicas::unsettled(&visible.state.picture, &known.workloads);
+            Ok(
+                match unsettled.filter(|_| was_ready || found.state == State::Ready) {
+                    Some(workload) => waiting(&format!(
+                        "The hub has not divided the {} replicas of {} yet; check that it runs",
+                        workload.total, workload.key
+                    )),
+                    None => found,
+                },
+            )
+        }
         Err(error) if error.is_outage() => Ok(waiting(error.message())),
         Err(ApiError::Rejected(why)) => {
             Err(format!("{why}; to read only the placement, use --status-only").into())
@@ -214,36 +231,16 @@ async fn confirmed(
     }
 }
 
-/// The current objects on the hub, as far as the user may read them.
-struct Found {
-    visible: Visible,
-    /// None if the user may not read the class or the dependencies. Their state then comes from the status.
-    gates: Option<Gates>,
-    workloads: Arc<Workloads>,
-}
-
-impl Found {
-    async fn read(hub: &Client, proposal: Proposal) -> Result<Self, ApiError> {
-        let mut visible = tenant::read(hub, proposal).await?;
-        let gates = match visible.refusal {
-            None => preview::gates::read_if_allowed(hub, &mut visible.state).await?,
-            Some(_) => None,
-        };
-        let workloads = match gates.as_ref().and_then(|it| it.workloads.clone()) {
-            Some(workloads) => workloads,
-            None => preview::ignore_scaling(hub, &mut visible.state).await?,
-        };
-        Ok(Self {
-            visible,
-            gates,
-            workloads,
-        })
-    }
-}
-
-fn compared(found: &Found, reported: Readiness, tolerance: Tolerance) -> Readiness {
-    let (state, unknown) = (&found.visible.state, Gates::default());
-    let input = Input::new(&state.picture, found.gates.as_ref().unwrap_or(&unknown));
+/// Compares the reported readiness with that of a plan. If the user may not read the gates, their state comes from the
+/// status.
+fn compared(
+    visible: &Visible,
+    known: Option<&Gates>,
+    reported: Readiness,
+    tolerance: Tolerance,
+) -> Readiness {
+    let (state, unknown) = (&visible.state, Gates::default());
+    let input = Input::new(&state.picture, known.unwrap_or(&unknown));
     let Plan {
         placement: plan,
         gates: gated,
@@ -264,14 +261,7 @@ fn compared(found: &Found, reported: Readiness, tolerance: Tolerance) -> Readine
     if let Some(running) = gates::during_run(&state.picture, &reported) {
         return running;
     }
-    let unsettled = replicas::unsettled(&state.picture, &found.workloads);
-    if let Some(workload) = unsettled.filter(|_| reported.state == State::Ready) {
-        return waiting(&format!(
-            "The hub has not divided the {} replicas of {} yet; check that it runs",
-            workload.total, workload.key
-        ));
-    }
-    if found.visible.refusal.is_some() {
+    if visible.refusal.is_some() {
         // Without the clusters, only the hub can tell how far the rollout is.
         return match tenant::is_status_current(state) || reported.state != State::Ready {
             true => reported,
@@ -288,12 +278,12 @@ fn compared(found: &Found, reported: Readiness, tolerance: Tolerance) -> Readine
             total: counts.total,
         },
     );
-    // Without the gates, a plan has no such stall. A version that has failed its last check is available everywhere, too.
+    // A version that has failed may be available everywhere, or be blocked, so the plan need not show that stall.
     let is_stall_current = match GateReason::parse(&reported.reason) {
         Some(GateReason::VersionNotRolledOut) => is_latest_tried(&state.picture, &plan.latest),
-        _ => planned.state != State::Ready,
+        _ => known.is_none() && planned.state != State::Ready,
     };
-    if found.gates.is_none() && gates::is_stall(&reported) && is_stall_current {
+    if gates::is_stall(&reported) && is_stall_current {
         return reported;
     }
     if is_silent || planned.state == reported.state {

@@ -29,6 +29,7 @@ pub struct Desired<'a> {
 /// Decides which bindings to create, replace and delete.
 #[must_use]
 pub fn plan(picture: &Picture, desired: &Desired<'_>) -> BindingPlan {
+    let picture = &*super::selected(picture);
     let (gates, active) = (Gates::default(), retention::active(picture));
     let input = Input::new(picture, &gates);
     let context = &Context::new(input, &active, desired.latest, desired.policy_snapshot);

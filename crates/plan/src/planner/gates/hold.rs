@@ -52,11 +52,15 @@ impl Hold {
         }
     }
 
-    /// What an update run waits for before it changes this one cluster. It learns of the other gates from the class.
+    /// What an update run waits for before it changes the cluster. The text completes a sentence that ends with "waits".
+    #[allow(clippy::match_same_arms, reason = "the reasons differ")]
     pub fn awaited(&self) -> Option<&str> {
         match self {
             Self::Dependency(what) => Some(what),
-            _ => None,
+            // These hold the whole run, with its checks and removals (`GatedRun::gates`).
+            Self::ClassProblem | Self::DependencyProblem | Self::Window => None,
+            // These arise only in a rolling update, or after the run's step.
+            Self::Overrides | Self::Move | Self::Turn | Self::Count => None,
         }
     }
 }

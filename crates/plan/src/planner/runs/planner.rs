@@ -26,6 +26,7 @@ use crate::planner::cluster::Clusters;
 use crate::planner::context::Context;
 use crate::planner::gates::auto_run_record::is_catch_up;
 use crate::planner::gates::hold::Hold;
+use crate::planner::gates::is_rollback;
 use crate::planner::output::sooner;
 use crate::planner::protection::would_hold;
 use crate::planner::stored::StoredBinding;
@@ -178,6 +179,8 @@ impl<'a> RunPlanner<'a> {
         let mut wake_at = None;
         if let Some((gated, status)) = GatedRun::of(self.context, run).zip(run.status.as_ref()) {
             (exceptions.gates, wake_at) = gated.gates(status);
+        }
+        if !self.awaited.is_empty() && !is_rollback(run, &self.facts.picture.bindings) {
             exceptions.gates.clusters.clone_from(&self.awaited);
         }
         let mut plan = advance_with(&view, &exceptions, self.facts.picture.now);

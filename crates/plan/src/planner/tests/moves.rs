@@ -5,6 +5,7 @@
 )]
 
 mod failover;
+mod holds;
 mod properties;
 mod rebalance;
 mod replicas;

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use kube_core::ResourceExt;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use windlass_api::division::{DIVIDE_REPLICAS, Shares};
+use windlass_api::division::DIVIDE_REPLICAS;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::scoped::Binding;
 use windlass_gates::{Class, Problem};
@@ -16,11 +16,13 @@ use windlass_status::conditions::find;
 use windlass_status::digest::Digest;
 
 use crate::content::{Content, hashes_of};
-use crate::placement::plan::{Missing, PlacementPlan, plan_gated};
 use crate::planner::bindings::digest_of;
 use crate::planner::forecast::add_snapshots;
 use crate::planner::gates::Gates;
+use crate::planner::output::{Missing, PlacementPlan};
 use crate::planner::picture::Picture;
+use crate::planner::{Input, plan};
+use crate::record::shares_of;
 use crate::workloads::{Scale, Workloads};
 
 const NOW: Timestamp = Timestamp::constant(1_750_000_000, 0);
@@ -166,7 +168,7 @@ impl Fleet {
         let picture = &mut self.picture;
         picture.contents.clear();
         let plan = loop {
-            let plan = plan_gated(picture, None, &gates).0;
+            let plan = plan(Input::new(picture, &gates)).placement;
             let Some(Missing::Content(name)) = plan.missing else {
                 break plan;
             };
@@ -257,7 +259,7 @@ impl Fleet {
             let Some(binding) = bindings.find(|it| it.spec.target_cluster == *name) else {
                 return ".".to_owned();
             };
-            let record = Shares::of(binding).and_then(Result::ok);
+            let record = shares_of(binding);
             let share = record.and_then(|record| record.workloads.into_values().next());
             share.map_or("-".to_owned(), |share| share.count.to_string())
         };

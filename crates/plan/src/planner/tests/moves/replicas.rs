@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-use windlass_api::division::Shares;
 use windlass_api::moves::{REBALANCE, Route};
 use windlass_status::runs::clusters;
 
 use super::world::{RETURN_AFTER, World, parse, pick, pick_among, selector};
+use crate::record::shares_of;
 use crate::workloads::{Scale, Workloads};
 
 /// An available placement of one divided Deployment. The weights of `e`, `d` and the others are 3, 2 and 1.
@@ -31,7 +31,7 @@ pub fn divided(spec: Value, failover: Value, total: u32) -> World {
 /// Each cluster with its count, such as `d4 e6`.
 pub fn counts(world: &World) -> String {
     let counts = world.picture.bindings.iter().map(|binding| {
-        let shares = Shares::of(binding).map(Result::unwrap).unwrap_or_default();
+        let shares = shares_of(binding).unwrap_or_default();
         let count: u32 = shares.workloads.values().map(|it| it.count).sum();
         format!("{}{count}", binding.spec.target_cluster)
     });

@@ -13,9 +13,9 @@ const ALL: &[&str] = &["a", "b", "c", "d", "e"];
 fn roll_out(world: &mut World) {
     world.settle();
     if world.picture.is_external() {
-        world
-            .ended
-            .extend(world.picture.runs.drain(..).map(|it| it.run));
+        // The user deletes a run that has not ended.
+        let open = world.picture.runs.drain(..);
+        world.ended.extend(open.map(|it| it.run));
         world.start_run(&[ALL], json!({}));
     }
 }

@@ -22,12 +22,13 @@ use crate::brake::Brake;
 use crate::content::{Content, hashes_of};
 use crate::overrides::resolved::Resolved;
 use crate::overrides::version::Version;
-use crate::placement::plan::{Missing, PlacementPlan, plan_gated};
 use crate::planner::bindings::digest_of;
 use crate::planner::forecast::add_snapshots;
 use crate::planner::gates::{GatePlan, Gates};
 use crate::planner::open::OpenRun;
+use crate::planner::output::{Missing, PlacementPlan};
 use crate::planner::picture::Picture;
+use crate::planner::{self, Input};
 
 const START: Timestamp = Timestamp::constant(1_750_000_000, 0);
 /// The defaults of `after` and `returnAfter`, in seconds.
@@ -207,9 +208,9 @@ impl World {
         picture.is_current = Some(true);
         picture.contents.clear();
         loop {
-            let (plan, gated) = plan_gated(&self.picture, None, &self.gates);
-            let Some(Missing::Content(name)) = plan.missing.clone() else {
-                return (plan, gated);
+            let plan = planner::plan(Input::new(&self.picture, &self.gates));
+            let Some(Missing::Content(name)) = plan.placement.missing.clone() else {
+                return (plan.placement, plan.gates);
             };
             self.load(&name);
         }
