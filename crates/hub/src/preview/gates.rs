@@ -22,8 +22,9 @@ use windlass_gates::{Class, Problem};
 use windlass_health::Rules;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::placement_of_run;
+use windlass_plan::placement::gates::Source;
 use windlass_plan::planner::forecast;
-use windlass_plan::planner::gates::{Gates, Source};
+use windlass_plan::planner::gates::Gates;
 use windlass_plan::workloads::Workloads;
 
 use super::live::list;

@@ -47,7 +47,8 @@ pub mod forecast {
 
 /// What a placement's class and dependencies add to its picture and to its plan.
 pub mod gates {
-    pub use crate::planner::gates::{Due, GatePlan, Gates, Source, check_name, is_rollback};
+    pub use crate::planner::gates::source::Source;
+    pub use crate::planner::gates::{Due, GatePlan, Gates, check_name, is_rollback};
 }
 
 /// What the clusters of a placement ran earlier.

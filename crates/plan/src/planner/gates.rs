@@ -6,6 +6,7 @@ pub(super) mod hold;
 pub(super) mod move_report;
 pub(super) mod report;
 pub(super) mod runs;
+pub(crate) mod source;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,7 +16,7 @@ use windlass_api::ObjectKey;
 use windlass_api::binding::BindingState;
 use windlass_api::class::{class_of, dependencies_of};
 use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStrategy};
-use windlass_gates::dependencies::{Placements, resolve};
+use windlass_gates::dependencies::resolve;
 use windlass_gates::windows::Closed;
 use windlass_gates::{Class, Problem};
 use windlass_status::assignment::Assignment;
@@ -26,36 +27,13 @@ use self::auto_run_record::AutoRunRecord;
 use self::hold::Hold;
 use self::report::Report;
 pub use self::runs::{check_name, is_rollback};
+pub(crate) use self::source::Source;
 use super::picture::Picture;
 use crate::brake::Brake;
 use crate::move_plan::MovePlan;
 use crate::overrides::version::Version;
 use crate::removal::selected;
 use crate::workloads::Workloads;
-
-/// The objects that gates depend on.
-pub trait Source: Placements {
-    /// The class with this name.
-    ///
-    /// # Errors
-    /// It is missing or invalid, or can't be read.
-    fn class(&self, name: &str) -> Result<Arc<Class>, Problem>;
-    /// The bindings of a placement.
-    fn bindings(&self, placement: &ObjectKey) -> Vec<Arc<Binding>>;
-    /// All update runs of a placement, including those that have ended.
-    fn runs(&self, placement: &ObjectKey) -> Vec<Arc<UpdateRun>>;
-    /// The metric checks of an update run.
-    fn checks(&self, run: &UpdateRun) -> Vec<Arc<MetricCheck>>;
-    /// The update strategy with this key.
-    fn strategy(&self, key: &ObjectKey) -> Option<Arc<UpdateStrategy>>;
-    /// The override snapshot with this key.
-    fn override_snapshot(&self, key: &ObjectKey) -> Option<Version>;
-
-    /// The value of [`Gates::workloads`].
-    fn workloads(&self) -> Option<Arc<Workloads>> {
-        None
-    }
-}
 
 /// The part of a placement's picture that its class and dependencies need. By default it has neither.
 #[derive(Clone, Debug, Default)]
