@@ -186,4 +186,9 @@ pub const EXPECTED: &[Expected] = &[
         rule: Rule::FalseReady,
         situation: Situation::RestoreUnnoticed,
     },
+    Expected {
+        name: "scale-down-keeps-dead-replicas",
+        rule: Rule::ReplicasDrop,
+        situation: Situation::ScaledDownWithDeadReplicas,
+    },
 ];

@@ -396,7 +396,7 @@ impl Oracle {
     /// Describes how an app differs from its desired state, if it does.
     pub fn lack(&self, fleet: &Fleet, app: &str) -> Option<String> {
         self.at_rest(fleet, app, |watched, scene| {
-            rest::lack(scene, watched.availability.homes())
+            rest::lack(scene, &watched.availability)
         })
     }
 

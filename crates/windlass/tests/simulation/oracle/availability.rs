@@ -35,6 +35,8 @@ pub struct Availability {
     promised: u64,
     /// When a user has last changed the total, or taken replicas away without notice.
     scaled: Option<Instant>,
+    /// When a user has last lowered the total.
+    lowered: Option<Instant>,
     /// Why the counts on the hub may differ from those on the clusters, until the total is available again.
     mismatch: Option<Situation>,
     /// Whether any cluster's count has ever changed.
@@ -77,6 +79,7 @@ impl Availability {
         Self {
             promised: if runs { wish.total } else { 0 },
             scaled: None,
+            lowered: None,
             mismatch: runs.then_some(Situation::TakeoverOfRunningApp),
             was_recounted: false,
             replaced: None,
@@ -91,6 +94,9 @@ impl Availability {
     pub fn expect(&mut self, old: &Wish, new: &Wish) {
         if old.total != new.total {
             self.scaled = Some(clock::monotonic());
+        }
+        if new.total < old.total {
+            self.lowered = self.scaled;
         }
         self.promised = self.promised.min(new.total);
         if !new.has_class() {
@@ -135,8 +141,12 @@ impl Availability {
         self.homes.as_deref().unwrap_or_default()
     }
 
+    pub fn is_rebuilt(&self) -> bool {
+        self.replaced == Some(Replaced::Rebuilt)
+    }
+
     pub fn is_rebuilt_after_scaling(&self) -> bool {
-        self.was_recounted && self.replaced == Some(Replaced::Rebuilt)
+        self.was_recounted && self.is_rebuilt()
     }
 
     /// The clusters on which the app runs, and is meant to stay.
@@ -196,7 +206,7 @@ impl Availability {
         objects: &Objects,
         verdicts: &mut Verdicts,
     ) {
-        self.judge_updates(scene, before, verdicts);
+        self.judge_updates(scene, before, objects, verdicts);
         let now = scene.copies;
         let change = || format!("{before:?} became {now:?}");
         let shrinks = |cluster: &&Cluster| {
@@ -209,13 +219,22 @@ impl Availability {
         {
             if scene.wish.is_divided() {
                 let holds = available(now) >= available(before).min(self.promised);
-                verdicts.require_in(self.mismatch, Rule::ReplicasDrop, holds, || {
-                    format!(
-                        "fewer than {} replicas are available: {}",
-                        self.promised,
-                        change()
-                    )
-                });
+                let is_lowered = self.lowered.is_some_and(|at| at.elapsed() < STALE);
+                let has_dead = now.values().any(|it| it.available < it.replicas);
+                let situation =
+                    (is_lowered && has_dead).then_some(Situation::ScaledDownWithDeadReplicas);
+                verdicts.require_in(
+                    self.mismatch.or(situation),
+                    Rule::ReplicasDrop,
+                    holds,
+                    || {
+                        format!(
+                            "fewer than {} replicas are available: {}",
+                            self.promised,
+                            change()
+                        )
+                    },
+                );
             } else {
                 let least = least_copies(scene, objects, cluster);
                 let holds = serving(now) >= serving(before).min(least);
@@ -228,12 +247,20 @@ impl Availability {
     }
 
     /// `maxUnavailable` is 1, and a run updates one cluster at a time.
-    fn judge_updates(&mut self, scene: &Scene<'_>, before: &Copies, verdicts: &mut Verdicts) {
-        // The hub doesn't wait for a cluster that keeps an unknown version, or whose work others do.
+    fn judge_updates(
+        &mut self,
+        scene: &Scene<'_>,
+        before: &Copies,
+        objects: &Objects,
+        verdicts: &mut Verdicts,
+    ) {
+        // The hub doesn't wait for a cluster that keeps an unknown version, whose work others do, or that it has
+        // taken for empty.
         let counts = |cluster: &str| {
-            scene
-                .binding(cluster)
-                .is_some_and(|it| !it.keeps_version() && !it.is_failed_over() && !it.is_leaving())
+            !objects.is_dismissed(cluster)
+                && scene.binding(cluster).is_some_and(|it| {
+                    !it.keeps_version() && !it.is_failed_over() && !it.is_leaving()
+                })
         };
         self.updating
             .retain(|it| counts(it) && scene.copies.get(it).is_some_and(|it| !it.runs));

@@ -38,7 +38,7 @@ pub enum Event {
     Skipped(String),
     /// A user has asked for the app's removal from a cluster.
     Dismissed,
-    /// A request to this server has hit a fault.
+    /// A request to this server has hit a fault, or the cluster gets nothing because it keeps an unknown version.
     Trouble(&'static str),
     /// A cluster has failed, or has recovered.
     Failure(Cluster, Option<Failure>),

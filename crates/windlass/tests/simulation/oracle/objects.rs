@@ -138,9 +138,14 @@ impl Objects {
                 format!("somebody else's object on {cluster} is changed or gone")
             });
         }
-        if !self.removals.is_empty() && is_whole(scene) {
+        if !self.removals.is_empty() && self.is_only_where_bound(scene) && is_whole(scene) {
             self.removals.retain(|(_, at)| at.elapsed() < ACTED);
         }
+    }
+
+    fn is_only_where_bound(&self, scene: &Scene<'_>) -> bool {
+        let mut clusters = self.seen.keys().map(|(cluster, _)| scene.binding(cluster));
+        clusters.all(|it| it.is_some_and(|it| !it.is_leaving()))
     }
 
     fn may_go_back(&self, scene: &Scene<'_>, cluster: &str) -> bool {
@@ -174,7 +179,7 @@ fn on_clusters(scene: &Scene<'_>) -> BTreeMap<(Cluster, Part), Seen> {
     found
 }
 
-/// Whether the app is ready, is only where it belongs, and no eviction waits.
+/// Whether the app is ready, and no eviction waits.
 fn is_whole(scene: &Scene<'_>) -> bool {
     let (hub, app) = (scene.fleet.server(HUB), scene.wish.name);
     let evictions = hub.objects("clusterresourceplacementevictions.placement.kubernetes-fleet.io");
@@ -185,9 +190,5 @@ fn is_whole(scene: &Scene<'_>) -> bool {
     };
     scene.wish.is_placed
         && view::placement(hub, app).is_some_and(|it| view::is_ready(&it))
-        && scene
-            .copies
-            .keys()
-            .all(|it| scene.binding(it).is_some_and(|it| !it.is_leaving()))
         && !evictions.iter().any(|it| waits(it))
 }

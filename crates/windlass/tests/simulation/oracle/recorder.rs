@@ -19,6 +19,7 @@ struct Bound {
     version: Version,
     is_available: bool,
     is_failed_over: bool,
+    is_kept: bool,
     run: Option<String>,
 }
 
@@ -93,6 +94,7 @@ impl Recorder {
             is_available: available["status"] == "True"
                 && available["observedGeneration"] == object["metadata"]["generation"],
             is_failed_over: binding.is_failed_over(),
+            is_kept: binding.keeps_version(),
             run: binding.run().map(str::to_owned),
         })
     }
@@ -108,6 +110,9 @@ impl Recorder {
             let old = old.as_ref();
             if old.is_some_and(|old| old.is_failed_over) != now.is_failed_over {
                 events.push(Event::FailedOver(cluster, now.is_failed_over));
+            }
+            if now.is_kept && old.is_none_or(|old| !old.is_kept || old.version != now.version) {
+                events.push(Event::Trouble(cluster));
             }
             let is_other_run = old.is_none_or(|old| old.run != now.run);
             let is_open = |uid: &String| self.runs.get(uid).is_some_and(|it| !it.phase.is_over());

@@ -252,7 +252,7 @@ impl Rest<'_> {
 }
 
 /// Describes how an app differs from its desired state, if it does.
-pub(super) fn lack(scene: &Scene<'_>, homes: &[String]) -> Option<String> {
+pub(super) fn lack(scene: &Scene<'_>, availability: &Availability) -> Option<String> {
     let (hub, wish) = (scene.fleet.server(HUB), scene.wish);
     let placement = view::placement(hub, wish.name);
     if !wish.is_placed {
@@ -290,7 +290,7 @@ pub(super) fn lack(scene: &Scene<'_>, homes: &[String]) -> Option<String> {
     let Some(placement) = placement else {
         return Some("it has no placement".to_owned());
     };
-    let why = unfinished(scene, &placement).or_else(|| misplaced(scene, homes))?;
+    let why = unfinished(scene, &placement).or_else(|| misplaced(scene, availability))?;
     let ours = items(&placement["status"]["conditions"])
         .filter(|it| !text(it, "/type").contains("ResourcePlacement"));
     let messages = Vec::from_iter(
@@ -333,8 +333,8 @@ fn unfinished(scene: &Scene<'_>, placement: &Value) -> Option<String> {
     })
 }
 
-fn misplaced(scene: &Scene<'_>, homes: &[String]) -> Option<String> {
-    let (wish, bindings) = (scene.wish, scene.bindings);
+fn misplaced(scene: &Scene<'_>, availability: &Availability) -> Option<String> {
+    let (wish, bindings, homes) = (scene.wish, scene.bindings, availability.homes());
     let differs = |cluster: &&&str| match scene.binding(cluster) {
         Some(binding) => {
             let replicas = if wish.is_divided() {
@@ -346,7 +346,9 @@ fn misplaced(scene: &Scene<'_>, homes: &[String]) -> Option<String> {
         }
         None => scene.copies.contains_key(**cluster),
     };
-    let is_eligible = |it: &Bound| wish.eligible().contains(&&*it.cluster);
+    // A placement that is restored without its policy snapshots keeps its clusters, whatever its policy says.
+    let is_eligible =
+        |it: &Bound| availability.is_rebuilt() || wish.eligible().contains(&&*it.cluster);
     let clusters = Vec::from_iter(bindings.iter().map(|it| &it.cluster));
     Some(
         if bindings.len() < wish.copies()

@@ -79,7 +79,8 @@ situations! {
         DependencyChanged RevertAfterRollback RevertAfterFailure RetryFailed OperatorLags OperatorDoubts
         AgentSilent NodesLost PlacedDuringFailure FailoverOfBrokenVersion ReplacementFull ReplacementWithoutRule
         TakeoverOfRunningApp RestoredAfterScaling ClassDetached RebalanceOfDependency RestoredBeforeFirstVersion
-        RestoreUnnoticed;
+        RestoreUnnoticed
+        ScaledDownWithDeadReplicas;
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -119,6 +119,15 @@ impl Draw {
         self.random = Random(name.bytes().fold(round, hash));
         self.script = text::read(name);
         self.script.fleet.dice = self.random.below(1_000_000);
+        // A hub that outlives a restore is wrong in too many ways to tell them from other bugs.
+        if round > 0
+            && !self
+                .script
+                .steps
+                .contains(&Step::Fleet(Happening::RestoreUnnoticed))
+        {
+            self.enrich();
+        }
         let asides = self.features(&ASIDES);
         if let Some(web) = self.script.apps.get_mut(&Name::Web) {
             web.with.extend(asides);
@@ -128,6 +137,22 @@ impl Draw {
                 self.script.members[at].delivery = Delivery::Agent;
             }
         }
+    }
+
+    /// Adds any features and faults, although the script may then miss its situation.
+    fn enrich(&mut self) {
+        let more = self.app(Focus::None);
+        self.script.fleet.faults = self.one_of(&[0, 0, 200, 50]);
+        let Some(web) = self.script.apps.get_mut(&Name::Web) else {
+            return;
+        };
+        let is_staged = web.is_staged();
+        let fits =
+            |it: &Feature| !(is_staged && matches!(it, Feature::ManualRuns | Feature::AutoRuns));
+        web.with.extend(more.with.into_iter().filter(fits));
+        web.on_return = web.on_return.or(more.on_return);
+        web.divide = web.divide.or(more.divide);
+        web.pick = web.pick.or(more.pick);
     }
 
     fn set_up(&mut self, focus: Focus) {

@@ -231,10 +231,20 @@ impl World {
             let own = bindings
                 .iter()
                 .find(|it| it["spec"]["targetCluster"] == member);
-            if has_placement && own.is_some() || !(self.has_orphans || wish.has(Feature::Running)) {
+            let server = self.stage.fleet.server(member);
+            if !self.has_orphans && !wish.has(Feature::Running) {
                 continue;
             }
-            let server = self.stage.fleet.server(member);
+            if let Some(own) = own.filter(|_| has_placement) {
+                // A deleted binding stays while it retains a claim.
+                let copy = view::object(server, "deployments.apps", wish.name, "app");
+                if view::is_deleted(own)
+                    && copy.is_some_and(|it| it["metadata"]["ownerReferences"].is_null())
+                {
+                    delete(server, &path(&wish.deployment()));
+                }
+                continue;
+            }
             let work = server
                 .objects(APPLIED_WORKS)
                 .into_iter()

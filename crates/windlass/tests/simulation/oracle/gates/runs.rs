@@ -94,11 +94,15 @@ impl Case<'_> {
         if self.is_lost(run, cluster) {
             return;
         }
-        let lags = self
-            .wish
-            .has(Feature::SlowOperator)
-            .then_some(Situation::OperatorLags);
-        let was_ready = self.past.was_ready(cluster, run.clusters[cluster].version);
+        let (version, is_ready) = (run.clusters[cluster].version, false);
+        let has_pods = self.past.has(&Event::Deployed {
+            cluster,
+            version,
+            is_ready,
+        }) && !self.wish.is_missing(version.image);
+        let lags =
+            (has_pods && self.wish.has(Feature::SlowOperator)).then_some(Situation::OperatorLags);
+        let was_ready = self.past.was_ready(cluster, version);
         let why = format!("{cluster} has never been ready with the version");
         self.require_in(lags, Rule::EarlierStageNotReady, was_ready, &why);
         let failures = self
@@ -283,9 +287,7 @@ impl Case<'_> {
                 .any(|it| matches!(it, Event::Trouble(_) | Event::Unbound(_) | Event::Dismissed));
         let has_cause =
             !run.blames_check && (cannot_run || is_disturbed || self.has_lost_stage(run));
-        let doubts = self
-            .wish
-            .has(Feature::DoubtingOperator)
+        let doubts = (self.wish.has(Feature::DoubtingOperator) && !run.blames_check)
             .then_some(Situation::OperatorDoubts);
         self.require_in(
             doubts,
@@ -305,7 +307,11 @@ impl Case<'_> {
 
     /// The class's threshold promises a rollback after a failed check.
     fn rolls_back(&mut self, run: &Run) {
-        let has_changed = self.past.changes_by(run).any(|(_, it)| it.before.is_some());
+        let has_run = |it: &Assigned| {
+            it.before
+                .is_some_and(|old| self.past.was_ready(it.cluster, old))
+        };
+        let has_changed = self.past.changes_by(run).any(|(_, it)| has_run(it));
         if has_changed
             && self.wish.app.on_exceeded == Some(OnExceeded::Rollback)
             && self.wish.has(Feature::AutoRuns)
