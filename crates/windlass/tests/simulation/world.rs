@@ -203,7 +203,7 @@ impl World {
             Happening::Outage { how, seconds } => {
                 self.troubles
                     .fail(HUB, how, Duration::from_secs(seconds))
-                    .await
+                    .await;
             }
             Happening::Jump { seconds } => simulated::jump(SignedDuration::from_secs(seconds)),
             Happening::BackUp => self.back_up(),
@@ -214,7 +214,7 @@ impl World {
             }
             Happening::RestoreUnnoticed => {
                 self.restore(Replaced::Unnoticed, Duration::from_secs(10))
-                    .await
+                    .await;
             }
             Happening::Rebuild { from } => self.rebuild(from).await,
         }

@@ -181,9 +181,7 @@ impl World {
         let (mut changes, mut activity, mut runs) = (Steady::new(), Steady::new(), BTreeMap::new());
         while !self.has_failed() {
             self.join_missing().await;
-            for member in self.migrating.clone() {
-                self.migrate(member).await;
-            }
+
             clock::sleep(TICK).await;
             let (net, oracle) = (&self.stage.net, &self.stage.oracle);
             // The ending of shared objects demands more of their writes.
@@ -208,6 +206,9 @@ impl World {
                     self.follow_status(&wish, runs.entry(wish.name).or_default())
                         .await;
                 }
+            }
+            for member in self.migrating.clone().into_iter().filter(|_| is_calm) {
+                self.migrate(member).await;
             }
             if lacks.is_empty() && (idle >= REST || self.script.apps.is_empty()) {
                 break;

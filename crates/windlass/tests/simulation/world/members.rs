@@ -24,7 +24,7 @@ impl World {
             Incident::Fail { how, seconds } => {
                 self.troubles
                     .fail(member, how, Duration::from_secs(seconds))
-                    .await
+                    .await;
             }
             Incident::Recover => self.troubles.recover(member),
             Incident::DeclareLost => annotate(

@@ -256,7 +256,7 @@ impl World {
             }
             match (work, own) {
                 (Some(work), _) if self.stage.fleet.delivery(member) == Delivery::KubeFleet => {
-                    delete(server, &path(&work))
+                    delete(server, &path(&work));
                 }
                 (Some(work), _) => {
                     let command = format!(
@@ -269,7 +269,7 @@ impl World {
                 // `windlass orphans` lists such bindings.
                 (None, Some(binding)) => self.stage.fleet.delete(&path(binding)),
                 (None, None) if wish.has(Feature::Namespaced) => {
-                    delete(server, &path(&wish.deployment()))
+                    delete(server, &path(&wish.deployment()));
                 }
                 (None, None) => delete(server, &path(&wish.namespace())),
             }

@@ -77,7 +77,7 @@ impl Troubles {
             Failure::Down => server.set_up(false),
             Failure::Hangs => server.set_frozen(true),
             Failure::Cut if name == HUB || self.stage.fleet.delivery(name) == Delivery::Push => {
-                self.stage.net.part(Some(name))
+                self.stage.net.part(Some(name));
             }
             Failure::Cut => self.stage.net.cut_agent(name, Some(HUB)),
             Failure::Full | Failure::Pods => {

@@ -14,7 +14,7 @@ use crate::oracle::history::{Event, Phase};
 use crate::oracle::rules::Rules;
 use crate::oracle::view::{self, name_of};
 use crate::oracle::{Licence, STRANGER};
-use crate::script::{Act, ClassState, Feature, Name, Quality, Tuning};
+use crate::script::{Act, Feature, Name, Quality, Tuning};
 use crate::wish::{Image, Wish};
 
 pub const REBALANCE: &str = "windlass.dev/rebalance";
@@ -120,7 +120,7 @@ impl World {
             Act::Stranger { member } => self.add_stranger(&wish, self.member(member)?)?,
             Act::Run => self.run(&wish)?,
             Act::Rollback | Act::StopRun | Act::ResumeRun | Act::DeleteRun => {
-                self.steer(&wish, act).await?
+                self.steer(&wish, act).await?;
             }
             Act::DeleteBinding { member } => {
                 let member = self.member(member)?;
@@ -259,7 +259,7 @@ impl World {
 
     /// Only a ClusterResourcePlacement can be evicted.
     fn evict(&mut self, wish: &Wish, member: &'static str) -> Option<()> {
-        if wish.has(Feature::Namespaced) || wish.class == ClassState::Detached {
+        if wish.has(Feature::Namespaced) {
             return None;
         }
         let mut spec = json!({ "placementName": wish.name, "clusterName": member });
@@ -297,7 +297,7 @@ impl World {
         (!is_refused).then(|| {
             self.stage
                 .oracle
-                .guard_stranger(wish.name, member, Some(text(&made, "/metadata/uid")))
+                .guard_stranger(wish.name, member, Some(text(&made, "/metadata/uid")));
         })
     }
 }

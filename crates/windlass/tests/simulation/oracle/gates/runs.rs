@@ -34,7 +34,7 @@ impl Case<'_> {
             Phase::Deleted => self.count(Situation::RunDeleted, !before.phase.is_over()),
             Phase::Abandoned => self.count(Situation::Superseded, before.phase == Phase::Stuck),
             Phase::RollingBack | Phase::Failed if before.phase != Phase::RollingBack => {
-                self.failed(run, created)
+                self.failed(run, created);
             }
             Phase::Succeeded if run.origin != Origin::Rollback => {
                 let died = self
