@@ -8,6 +8,7 @@
 //! | has a stopped run | resume it |
 //! | has a stuck run that names `windlass run skip` | skip the check |
 //! | has a rebalance that can't continue, or an eviction that waits | withdraw it |
+//! | is `Ready`, and says that deselected clusters keep the app until their bindings are deleted | delete those |
 //! | waits for a run that no class starts | create one, at most [`RUNS`] times |
 
 use std::collections::BTreeMap;
@@ -234,7 +235,7 @@ impl World {
             return;
         };
         let status = &placement["status"];
-        self.withdraw_requests(wish, &placement);
+        self.remove_obstacles(wish, &placement);
         let is_kept = status.to_string().contains("windlass recover");
         let recover = format!(
             "recover {} --accept hub --timeout=40s",
@@ -292,10 +293,21 @@ impl World {
         view::phase(&run["status"]) == Phase::Stuck && is_outdated && !wish.has(Feature::AutoRuns)
     }
 
-    fn withdraw_requests(&self, wish: &Wish, placement: &Value) {
+    fn remove_obstacles(&self, wish: &Wish, placement: &Value) {
         if condition(&placement["status"], "Rebalance") == "False" {
             self.note(|| format!("USER withdraws {}", find(&placement["status"], "Rebalance")));
             annotate(self.hub(), &path(placement), REBALANCE, &Value::Null);
+        }
+        let keeps = placement["status"]
+            .to_string()
+            .contains("until you delete their bindings");
+        for binding in view::bindings(self.hub(), wish.name) {
+            if keeps
+                && view::is_ready(placement)
+                && binding.object["spec"]["state"] == "Unscheduled"
+            {
+                self.stage.fleet.delete(&path(&binding.object));
+            }
         }
         // If no cluster with a version would be left, the evictions wait forever.
         if view::bindings(self.hub(), wish.name)
