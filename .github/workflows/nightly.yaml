@@ -31,6 +31,8 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+          # hack/earlier-binary builds an earlier commit.
+          fetch-depth: 0
       - uses: actions/setup-go@v6
         with:
           go-version-file: hack/fleetctl/go.mod
@@ -77,3 +79,15 @@ jobs:
           persist-credentials: false
       - run: rustup toolchain install
       - run: hack/deny
+
+  semver:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+          # The script needs the commits of the releases.
+          fetch-depth: 0
+      - run: rustup toolchain install
+      - run: hack/semver

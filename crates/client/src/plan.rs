@@ -28,7 +28,7 @@ use windlass_hub::preview::gates::GateState;
 use windlass_hub::preview::moves::Moves;
 use windlass_hub::preview::tenant::{self, Outline};
 use windlass_hub::preview::{self, HubState, Preview, Proposal};
-use windlass_plan::placement::forecast::Forecast;
+use windlass_plan::planner::forecast::Forecast;
 
 use self::files::Others;
 use self::gates::Gates;
@@ -108,8 +108,8 @@ impl View {
         let (gates, about_gates) = read_gates(client, &mut live, input.for_gates, &others).await?;
         warnings.extend(about_gates);
         let mut view = match visible.refusal {
-            None => Self::of_fleet(client, (live, gates), others, own).await?,
-            Some(refusal) => Self::of_namespace(client, (live, gates), others, &refusal).await?,
+            None => Self::of_fleet(client, live, gates, others, own).await?,
+            Some(refusal) => Self::of_namespace(client, live, gates, others, &refusal).await?,
         };
         view.warnings.splice(..0, warnings);
         Ok(view)
@@ -118,11 +118,12 @@ impl View {
     /// Computes the part of a plan that does not depend on the clusters.
     async fn of_namespace(
         client: &Client,
-        (live, gates): (HubState, GateState),
+        live: HubState,
+        gates: GateState,
         others: Vec<Proposal>,
         refusal: &str,
     ) -> Result<Self, Failure> {
-        let (mut preview, forecast) = preview::preview_gated(&live, &gates, clock::now());
+        let (mut preview, forecast, _) = preview::preview_moves(&live, &gates, clock::now());
         // The stages of a run depend on the labels of the clusters.
         let has_runs = |it: &Forecast| it.run.is_some() || it.no_run.is_some();
         let run_unknown = gates.hides_run() || forecast.as_ref().is_some_and(has_runs);
@@ -142,7 +143,8 @@ impl View {
 
     async fn of_fleet(
         client: &Client,
-        (live, gates): (HubState, GateState),
+        live: HubState,
+        gates: GateState,
         others: Vec<Proposal>,
         own: Credentials,
     ) -> Result<Self, Failure> {
@@ -150,11 +152,11 @@ impl View {
         let simulate = move || {
             let (preview, forecast, moves) = preview::preview_moves(&live, &gates, clock::now());
             let is_held = forecast.as_ref().is_some_and(|it| it.holds_back);
-            let gates = Gates::of(forecast, gates.hides_run() && live.picture.is_external());
+            let shown = Gates::of(forecast, gates.hides_run() && live.picture.is_external());
             let decided = preview.decided.as_ref().filter(|_| !is_held);
-            let warning =
-                decided.and_then(|decided| preview::timing_warning(&live, &decided.rollout));
-            (preview, gates, moves, warning, live)
+            let warning = decided
+                .and_then(|decided| preview::depends_on_timing(&live, &gates, &decided.rollout));
+            (preview, shown, moves, warning, live)
         };
         let (preview, gates, moves, warning, live) =
             clock::spawn_blocking("plan", simulate).await?;
@@ -223,7 +225,7 @@ impl View {
                 let outline = self.outline.as_ref().map(outline::text).transpose()?;
                 let gates = self.gates.as_ref();
                 let after_outline = gates.filter(|_| outline.is_some()).map(|it| it.text(all));
-                text::of(&self.preview, (gates, &self.moves), &self.warnings, all)
+                text::of(&self.preview, gates, &self.moves, &self.warnings, all)
                     + &outline.unwrap_or_default()
                     + &after_outline.unwrap_or_default()
                     + &left_out::text(left_out, all)

@@ -17,7 +17,7 @@ use windlass_api::scoped::{Binding, Placement, Scope, Snapshot, UpdateRun, Updat
 use windlass_api::{ObjectKey, labels, text};
 use windlass_cluster::{ApiError, Writer};
 use windlass_hub::caches::scoped::{Scoped, api_in};
-use windlass_plan::placement::history::{History, OVERRIDES_BEFORE};
+use windlass_plan::planner::history::{History, OVERRIDES_BEFORE};
 use windlass_status::conditions::is_true;
 use windlass_status::digest::Digest;
 use windlass_views::placement::is_external;

@@ -5,9 +5,12 @@ pub mod brake;
 pub mod catalog;
 pub mod cluster;
 pub mod cluster_change;
+mod compat;
 pub mod content;
 pub mod demand;
+mod effect;
 pub mod identifier;
+mod legacy;
 pub mod lists;
 pub mod loaded;
 pub mod move_plan;
@@ -15,7 +18,10 @@ mod omission;
 pub mod overrides;
 pub mod owner;
 pub mod packing;
-pub mod placement;
+#[doc(hidden)]
+pub mod planner;
+#[doc(hidden)]
+pub mod record;
 pub mod removal;
 pub mod render;
 pub mod report_back;
@@ -24,3 +30,5 @@ pub mod shares;
 pub mod snapshots;
 pub mod workloads;
 pub mod works;
+
+pub use self::compat::placement;

@@ -6,6 +6,7 @@
 pub mod addon_transitions;
 pub mod assignment;
 pub mod clock;
+mod compat;
 pub mod conditions;
 pub mod defaults;
 pub mod digest;
@@ -15,6 +16,7 @@ pub mod health;
 pub mod health_rules;
 pub mod kstatus;
 pub mod kubefleet;
+mod legacy;
 pub mod managed_fields;
 pub mod omissions;
 pub mod processing;

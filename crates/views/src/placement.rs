@@ -22,7 +22,7 @@ use windlass_api::conditions::{
 use windlass_api::placement::{PerClusterPlacementStatus, RolloutStrategyType};
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{Condition, ObjectKey, text};
-use windlass_plan::placement::status::selected_before;
+use windlass_plan::planner::status::selected_before;
 use windlass_status::conditions::{find, is_true};
 use windlass_status::defaults::{placement_type, rollout_type};
 use windlass_status::omissions::omitted_available;

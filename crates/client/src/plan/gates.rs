@@ -4,7 +4,7 @@ use serde::Serialize;
 use windlass_api::IntOrString;
 use windlass_api::run::{FailureThreshold, OnExceeded, StageTask, TaskType};
 use windlass_api::text::{agree, count, list};
-use windlass_plan::placement::forecast::{Check, Forecast, Run, Stage};
+use windlass_plan::planner::forecast::{Check, Forecast, Run, Stage};
 use windlass_views::table::line;
 
 use super::names::names;

@@ -8,7 +8,7 @@ use windlass_api::text::{count, some_of};
 use windlass_hub::preview::{self, HubState};
 use windlass_member::diff::between;
 use windlass_member::preview::{ObjectPreview, Question};
-use windlass_plan::placement::bindings::apply_strategy;
+use windlass_plan::planner::bindings::apply_strategy;
 use windlass_render::deletion::holds_data;
 use windlass_render::differences::{FieldDiffs, WHOLE_OBJECT};
 use windlass_render::manifest::ManifestId;
@@ -189,7 +189,8 @@ pub fn text(switches: &[Switch]) -> String {
                 &line(details),
             ]));
         };
-        let is_quiet = |effect: &&Effect| effect.message == UNCHANGED;
+        let is_quiet =
+            |effect: &&Effect| effect.action == Action::TakeOver && effect.fields.is_empty();
         let (quiet, others): (Vec<_>, Vec<_>) = objects.iter().partition(is_quiet);
         for effect in others {
             let action = match effect.action {

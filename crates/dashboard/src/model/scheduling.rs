@@ -12,8 +12,8 @@ use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::snapshot::ClusterDecision;
 use windlass_api::{labels, text};
 use windlass_hub::preview::with_assumed_heartbeats;
-use windlass_plan::placement::picture::Picture;
-use windlass_plan::placement::plan::schedule_on;
+use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::scheduling;
 
 pub struct Scheduling {
     /// The scheduler's message about how many clusters match the policy.
@@ -34,7 +34,7 @@ pub fn of(mut picture: Picture, search: &str) -> Scheduling {
     let status = status.unwrap_or_default();
     picture.clusters = with_assumed_heartbeats(&picture.clusters, picture.now);
     // Use only the rejections of this computation. A cluster is shown as chosen only if the hub has recorded that.
-    let computed = schedule_on(&picture, &name).unselected;
+    let computed = scheduling::select(&picture, &name).unselected;
     let bindings = picture.bindings.iter().filter(|binding| {
         binding.metadata.deletion_timestamp.is_none()
             && binding.spec.state != BindingState::Unscheduled

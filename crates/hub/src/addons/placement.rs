@@ -12,9 +12,9 @@ use windlass_api::addon::placed::InlinePlacement;
 use windlass_api::addon::{Addon, RenderedEnvelope};
 use windlass_api::cause::Cause;
 use windlass_api::class::{GateCondition, GateReason};
-use windlass_api::conditions::Status;
+use windlass_api::conditions::{Stage, Status, placement_scheduled};
 use windlass_api::placement::{PlacementStatus, RolloutStrategyType};
-use windlass_api::scoped::Placement;
+use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{Condition, ObjectKey, labels};
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::selection::renders::kind_of;
@@ -22,6 +22,7 @@ use windlass_status::conditions::{find, status};
 use windlass_status::defaults::rollout_type;
 use windlass_status::digest::Digest;
 use windlass_status::processing::is_timeout;
+use windlass_status::transitions::failing_entry;
 
 use super::gates;
 use super::owner::{has_same_name, is_held, is_owned_by};
@@ -215,7 +216,8 @@ pub(super) fn state(world: &World, addon: &Addon, render: &str) -> Placed {
     let placed = match (reported(&placement, latest), latest) {
         (waits @ Placed::Progressing(_), Some((index, true))) => {
             let blocker = gates::blocker(&placement, index);
-            blocker.or_else(|| in_run(&placement)).unwrap_or(waits)
+            let why = blocker.or_else(|| in_run(&placement));
+            why.or_else(|| refused_apart(&placement)).unwrap_or(waits)
         }
         (Placed::Available(message), Some((index, true))) => {
             gates::unless_unverified(&placement, index, message)
@@ -231,7 +233,7 @@ fn in_run(placement: &Placement) -> Option<Placed> {
     let reason = GateReason::RunInProgress.as_str();
     let run = conditions
         .iter()
-        .find(|it| is_gate(it) && it.reason == reason)?;
+        .find(|it| GateCondition::parse(&it.type_).is_some() && it.reason == reason)?;
     blocked(placement).or_else(|| {
         let readiness = Readiness::reported(placement);
         let message = readiness.as_ref().map_or(&run.message, |it| &it.message);
@@ -282,15 +284,11 @@ fn reported(placement: &Placement, latest: Option<(u64, bool)>) -> Placed {
         .and_then(|reported| reported.conditions.as_deref())
         .unwrap_or_default();
     let is_old = |condition: &Condition| {
-        condition.observed_generation != placement.metadata.generation && !is_gate(condition)
+        condition.observed_generation != placement.metadata.generation
+            && (is_stage(condition) || is_summary(condition))
     };
     // With the External strategy, the observed index lags if the render fails before it reaches the clusters.
-    let is_refused = rollout_type(placement.spec.strategy.as_ref())
-        == RolloutStrategyType::External
-        && ["Overridden", "WorkSynchronized"].into_iter().any(|type_| {
-            let found = reported.and_then(|reported| condition(reported, type_));
-            matches!(found, Some((Status::False, ..)))
-        });
+    let is_refused = observed.is_some() && refusal(placement).is_some();
     let is_behind = observed != Some(index.to_string().as_str()) && !is_refused;
     if is_behind || conditions.iter().any(is_old) {
         return Placed::Progressing(format!(
@@ -298,6 +296,30 @@ fn reported(placement: &Placement, latest: Option<(u64, bool)>) -> Placed {
         ));
     }
     blocked(placement).unwrap_or_else(|| summarize(&name, conditions))
+}
+
+/// Under External, the condition of a cluster whose version has failed before it was sent.
+fn refusal(placement: &Placement) -> Option<&Condition> {
+    let is_external =
+        rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External;
+    let entries = placement.status.as_ref()?.placement_statuses.as_ref();
+    let entries = entries.filter(|_| is_external)?.iter();
+    entries
+        .filter_map(failing_entry)
+        .find_map(|(stage, condition)| {
+            matches!(stage, Stage::Overridden | Stage::WorkSynchronized).then_some(condition)
+        })
+}
+
+/// Such a failure while the clusters have no common index. Only Ready and the entries name it, and KubeFleet's form has
+/// no Ready.
+fn refused_apart(placement: &Placement) -> Option<Placed> {
+    let is_current = |it: &&Condition| it.observed_generation == placement.metadata.generation;
+    let failed = refusal(placement).filter(is_current)?;
+    match Readiness::reported(placement) {
+        Some(_) => blocked(placement),
+        None => Some(unfinished(&placement.name_any(), &failed.type_, failed)),
+    }
 }
 
 /// The placement's own summary, if it names a cause or an unreachable cluster.
@@ -322,9 +344,7 @@ fn summarize(name: &str, conditions: &[Condition]) -> Placed {
             .trim_start_matches("ClusterResourcePlacement");
         type_.to_owned()
     };
-    let mut stages = conditions
-        .iter()
-        .filter(|condition| !is_summary(condition) && !is_gate(condition));
+    let mut stages = conditions.iter().filter(|condition| is_stage(condition));
     let Some(first) = stages
         .clone()
         .find(|condition| status(condition) != Status::True)
@@ -346,23 +366,28 @@ fn summarize(name: &str, conditions: &[Condition]) -> Placed {
             )),
         };
     };
-    let stage = stage(first);
+    unfinished(name, &stage(first), first)
+}
+
+/// The state for the first condition that is not True.
+fn unfinished(name: &str, stage: &str, first: &Condition) -> Placed {
     let message = format!(
         "ClusterResourcePlacement {name}: {stage} is {}, {}; see windlass status {name}",
         first.status, first.reason
     );
     let fails = ["Overridden", "WorkSynchronized", "Applied", "DiffReported"];
-    if status(first) == Status::False && (is_timeout(first) || fails.contains(&&*stage)) {
+    if status(first) == Status::False && (is_timeout(first) || fails.contains(&stage)) {
         Placed::Failing(message)
     } else {
         Placed::Progressing(message)
     }
 }
 
-/// Whether a condition is about a gate, a move or replicas. It is no stage of the rollout, and the hub may keep it from
-/// an earlier plan.
-fn is_gate(condition: &Condition) -> bool {
-    GateCondition::parse(&condition.type_).is_some() || gates::is_about_moves(condition)
+/// Whether a condition is a step of the rollout. The hub may keep the others from an earlier plan.
+fn is_stage(condition: &Condition) -> bool {
+    let mut stages = Stage::APPLY.into_iter().chain([Stage::DiffReported]);
+    condition.type_ == placement_scheduled(Scope::Cluster)
+        || stages.any(|stage| condition.type_ == stage.placement_type(Scope::Cluster))
 }
 
 /// The condition of a ClusterResourcePlacement whose type has this ending.
@@ -493,6 +518,38 @@ mod tests {
             condition.reason = "InvalidResourceSelectors".to_owned();
         }
         assert!(matches!(reported(&refused, None), Placed::Failed(_)));
+    }
+
+    #[test]
+    fn conditions_beside_the_rollout_do_not_hold_a_render() {
+        let with = |other| {
+            placement(
+                "3",
+                &[("Scheduled", "True", 2), ("Available", "True", 2), other],
+            )
+        };
+        for other in [("DataRetained", "True", 2), ("DeletionHeld", "True", 1)] {
+            let placed = reported(&with(other), Some((3, true)));
+            assert!(matches!(placed, Placed::Available(_)), "{other:?}");
+        }
+    }
+
+    #[test]
+    fn render_fails_with_a_cluster_although_the_placement_has_no_index() {
+        let mut apart = placement(
+            "",
+            &[("Scheduled", "True", 2), ("RolloutStarted", "Unknown", 2)],
+        );
+        apart.spec.strategy = serde_json::from_value(json!({"type": "External"})).unwrap();
+        let failed = json!({"type": "Overridden", "status": "False", "reason": "OverriddenFailed", "message": "",
+            "observedGeneration": 2,
+            "lastTransitionTime": "2026-01-01T00:00:00Z"});
+        let status = apart.status.as_mut().unwrap();
+        status.observed_resource_index = None;
+        status.placement_statuses =
+            serde_json::from_value(json!([{"clusterName": "a", "conditions": [failed]}])).unwrap();
+        let placed = refused_apart(&apart).unwrap();
+        assert!(matches!(placed, Placed::Failing(why) if why.contains("Overridden is False")));
     }
 
     #[test]

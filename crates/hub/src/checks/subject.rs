@@ -15,7 +15,7 @@ use windlass_api::scoped::{MetricCheck, UpdateRun};
 use windlass_gates::Class;
 use windlass_gates::check::Check;
 use windlass_plan::owner::placement_of_run;
-use windlass_plan::placement::gates::{check_name, is_rollback};
+use windlass_plan::planner::gates::{check_name, is_rollback};
 use windlass_plan::removal::selected;
 use windlass_rollout::run::{available_since, measured_stages};
 use windlass_status::assignment::OverrideSnapshots;

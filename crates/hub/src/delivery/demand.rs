@@ -22,7 +22,7 @@ use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
 use windlass_member::demand::{Assessment, Demand};
 use windlass_plan::content::Content;
-use windlass_plan::placement::protection::level;
+use windlass_plan::planner::protection::level;
 use windlass_render::data::DataReport;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
 use windlass_render::manifest::{Manifest, ManifestId};
@@ -212,9 +212,8 @@ impl Demand for FleetDemand {
         let world = &self.delivery.world;
         let placement = world.placements.get(&self.placement);
         for (id, uid) in permit.claims() {
-            let claim = (id, uid, permit.cause());
             let observer = &world.observer;
-            observer.claim_deleted(placement.as_deref(), &self.binding, claim);
+            observer.claim_deleted(placement.as_deref(), &self.binding, id, uid, permit.cause());
         }
     }
 

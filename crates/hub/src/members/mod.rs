@@ -7,6 +7,7 @@
 pub mod claims;
 mod connect;
 mod contact;
+mod delivery_kind;
 pub mod facts;
 mod failover;
 pub mod former;
@@ -19,7 +20,6 @@ pub mod profile;
 pub mod profiles;
 pub mod pull;
 pub mod status;
-pub mod usage;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
@@ -43,6 +43,7 @@ use windlass_member::{Member, credentials};
 use windlass_plan::cluster::is_push;
 use windlass_status::digest::Digest;
 
+pub(crate) use self::delivery_kind::DeliveryKind;
 use self::former::Former;
 use self::migrate::Mode;
 use self::profiles::Profiles;
@@ -51,6 +52,8 @@ use crate::heartbeat::{KnownSince, batched};
 use crate::observe::{Skipped, skipped};
 use crate::worker::{Next, work};
 use crate::world::World;
+
+pub use crate::compat::members::*;
 
 /// Timeout of one probe.
 const PROBE_LIMIT: Duration = Duration::from_secs(10);

@@ -9,7 +9,7 @@ use windlass_api::scoped::Snapshot;
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once;
 use windlass_plan::content::{Content, hashes_of, sources_of};
-use windlass_plan::placement::plan;
+use windlass_plan::planner::Goal;
 use windlass_plan::render::{self, Origin};
 use windlass_plan::snapshots::Group;
 
@@ -24,14 +24,14 @@ pub(super) async fn read_for_moves(
 ) -> Result<Vec<String>, ApiError> {
     let mut warnings = Vec::new();
     if let Ok(selection) = &live.selection {
-        let latest = plan::rollout(&live.picture).latest;
+        let latest = Goal::of(&live.picture).latest;
         let content = Arc::new(variants::content(live, &latest, selection));
         live.picture.contents.insert(latest.name, Some(content));
     }
     for name in on_clusters(live) {
         let group = live.picture.groups.by_name(&name);
         let found = match group.filter(|(_, group)| group.is_complete()) {
-            Some(group) => content(client, live, group).await.map(Some),
+            Some((index, group)) => content(client, live, index, group).await.map(Some),
             None => Ok(None),
         };
         let found = match found {
@@ -75,7 +75,8 @@ fn on_clusters(live: &HubState) -> BTreeSet<String> {
 pub(super) async fn content(
     client: &Client,
     live: &HubState,
-    (index, group): (u64, &Group),
+    index: u64,
+    group: &Group,
 ) -> Result<Content, ApiError> {
     let key = live.picture.key();
     let api: Api<Snapshot> = api_in(client.clone(), &key.namespace);

@@ -14,7 +14,7 @@ use windlass_api::ObjectKey;
 use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
 use windlass_cluster::discovery::KnownKind;
-use windlass_plan::placement::protection::level;
+use windlass_plan::planner::protection::level;
 use windlass_plan::selection::emptied::{Edit, Remains, remains};
 use windlass_plan::selection::held::{Judge, Sighting};
 use windlass_plan::selection::matcher;

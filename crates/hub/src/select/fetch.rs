@@ -31,11 +31,13 @@ const LIST_ABOVE: usize = 50;
 const PAGE: u32 = 500;
 
 /// One fetched version of a selected object.
-pub(super) struct Entry {
+pub(super) struct FetchedObject {
     kind: Arc<GroupVersionKind>,
     key: ObjectKey,
     uid: Option<String>,
     version: Option<String>,
+    /// The version that the watch had reported when the object was fetched.
+    watched: Option<String>,
     /// The object's manifest, or `None` if the object is skipped.
     pub(super) manifest: Option<Arc<Manifest>>,
     /// Whether Kubernetes' own controllers created the object.
@@ -69,19 +71,19 @@ impl HubObject {
 pub(super) struct Store {
     client: Client,
     filter: Arc<ApiFilter>,
-    state: Mutex<State>,
+    state: Mutex<Fetched>,
 }
 
 #[derive(Default)]
-struct State {
-    entries: HashMap<GroupVersionKind, HashMap<ObjectKey, Arc<Entry>>>,
+struct Fetched {
+    entries: HashMap<GroupVersionKind, HashMap<ObjectKey, Arc<FetchedObject>>>,
     /// The last selected objects of each placement.
-    held: HashMap<ObjectKey, Vec<Arc<Entry>>>,
+    held: HashMap<ObjectKey, Vec<Arc<FetchedObject>>>,
 }
 
 enum Request<'a> {
     Get(&'a Chosen, &'a Meta),
-    List(&'a Chosen, HashSet<String>),
+    List(&'a Chosen, HashMap<String, &'a Meta>),
 }
 
 impl Store {
@@ -94,7 +96,10 @@ impl Store {
     }
 
     /// The selected objects, in no particular order. Objects that were deleted in the meantime are omitted.
-    pub(super) async fn fetch(&self, chosen: &[Chosen]) -> Result<Vec<Arc<Entry>>, SelectError> {
+    pub(super) async fn fetch(
+        &self,
+        chosen: &[Chosen],
+    ) -> Result<Vec<Arc<FetchedObject>>, SelectError> {
         let mut found = Vec::new();
         let mut requests = Vec::new();
         for of_kind in chosen {
@@ -107,7 +112,10 @@ impl Store {
             }
             // A list also returns objects that are not needed or were fetched before.
             if missing.len() > LIST_ABOVE && missing.len() * 4 >= of_kind.population {
-                let names = missing.iter().map(|meta| meta.name_any()).collect();
+                let names = missing
+                    .iter()
+                    .map(|&meta| (meta.name_any(), meta))
+                    .collect();
                 requests.push(Request::List(of_kind, names));
             } else {
                 requests.extend(missing.into_iter().map(|meta| Request::Get(of_kind, meta)));
@@ -118,7 +126,7 @@ impl Store {
             .into_iter()
             .map(|request| self.send(request).boxed())
             .collect();
-        let fetched: Vec<Vec<Arc<Entry>>> = stream::iter(answers)
+        let fetched: Vec<Vec<Arc<FetchedObject>>> = stream::iter(answers)
             .buffer_unordered(PARALLEL)
             .try_collect()
             .await
@@ -128,7 +136,7 @@ impl Store {
     }
 
     /// Keeps the selected objects of a placement, and frees those that nobody selects any more.
-    pub(super) fn hold(&self, placement: &ObjectKey, entries: Vec<Arc<Entry>>) {
+    pub(super) fn hold(&self, placement: &ObjectKey, entries: Vec<Arc<FetchedObject>>) {
         let mut state = self.state.lock();
         let old = if entries.is_empty() {
             state.held.remove(placement)
@@ -176,7 +184,7 @@ impl Store {
     }
 
     /// Drops `found`, and frees the fetched objects that no placement uses.
-    fn let_go(&self, found: Vec<Arc<Entry>>) {
+    fn let_go(&self, found: Vec<Arc<FetchedObject>>) {
         drop(found);
         let mut state = self.state.lock();
         state.entries.retain(|_, of_kind| {
@@ -238,16 +246,16 @@ impl Store {
         self.state.lock().entries.values().map(HashMap::len).sum()
     }
 
-    fn known(&self, chosen: &Chosen, meta: &Meta) -> Option<Arc<Entry>> {
+    fn known(&self, chosen: &Chosen, meta: &Meta) -> Option<Arc<FetchedObject>> {
         let state = self.state.lock();
         let entry = state
             .entries
             .get(&*chosen.kind)?
             .get(&ObjectKey::of(meta))?;
-        entry.is_at_least(meta).then(|| Arc::clone(entry))
+        entry.covers(meta).then(|| Arc::clone(entry))
     }
 
-    async fn send(&self, request: Request<'_>) -> Result<Vec<Arc<Entry>>, SelectError> {
+    async fn send(&self, request: Request<'_>) -> Result<Vec<Arc<FetchedObject>>, SelectError> {
         match request {
             Request::Get(chosen, meta) => {
                 let name = meta.name_any();
@@ -262,7 +270,7 @@ impl Store {
                         )
                     })?;
                 Ok(live
-                    .map(|live| self.keep(chosen, &live))
+                    .map(|live| self.keep(chosen, meta, &live))
                     .into_iter()
                     .collect())
             }
@@ -273,8 +281,8 @@ impl Store {
     async fn list(
         &self,
         chosen: &Chosen,
-        names: &HashSet<String>,
-    ) -> Result<Vec<Arc<Entry>>, SelectError> {
+        names: &HashMap<String, &Meta>,
+    ) -> Result<Vec<Arc<FetchedObject>>, SelectError> {
         let api = self.api(chosen);
         let mut params = ListParams::default().limit(PAGE);
         let mut entries = Vec::with_capacity(names.len());
@@ -283,11 +291,9 @@ impl Store {
                 .list(&params)
                 .await
                 .map_err(|error| refused(&chosen.resource.plural, error))?;
-            let wanted = page
-                .items
-                .into_iter()
-                .filter(|live| names.contains(&live.name_any()));
-            entries.extend(wanted.map(|live| self.keep(chosen, &live)));
+            let keep =
+                |live: &DynamicObject| Some(self.keep(chosen, names.get(&live.name_any())?, live));
+            entries.extend(page.items.iter().filter_map(keep));
             match page.metadata.continue_.filter(|token| !token.is_empty()) {
                 Some(token) => params = params.continue_token(&token),
                 None => return Ok(entries),
@@ -304,7 +310,7 @@ impl Store {
         }
     }
 
-    fn keep(&self, chosen: &Chosen, live: &DynamicObject) -> Arc<Entry> {
+    fn keep(&self, chosen: &Chosen, meta: &Meta, live: &DynamicObject) -> Arc<FetchedObject> {
         let key = ObjectKey::of(live);
         let (uid, version) = (live.uid(), live.resource_version());
         // The object may have changed since its metadata was seen.
@@ -343,11 +349,12 @@ impl Store {
                     manifest.digest == old.digest && manifest.source == old.source
                 })
             });
-        let entry = Arc::new(Entry {
+        let entry = Arc::new(FetchedObject {
             kind: Arc::clone(&chosen.kind),
             key: key.clone(),
             uid,
             version,
+            watched: meta.resource_version(),
             manifest: same.or(manifest),
             is_by_controllers: written.is_by_controllers(),
             is_hand_written,
@@ -359,26 +366,22 @@ impl Store {
     }
 }
 
-impl Entry {
-    /// Whether this entry has the version in `meta`, or a later one that the watch has not reported yet.
-    fn is_at_least(&self, meta: &Meta) -> bool {
-        let number = |version: &str| version.parse::<u64>().ok();
-        let later = |mine: &str, theirs: &str| match (number(mine), number(theirs)) {
-            (Some(mine), Some(theirs)) => mine >= theirs,
-            _ => mine == theirs,
+impl FetchedObject {
+    /// Whether this entry has the version in `meta`, or a later one that the watch has not reported yet. If the watch
+    /// reports an earlier version than before, the server was restored, and the entry has content that it no longer has.
+    fn covers(&self, meta: &Meta) -> bool {
+        let theirs = &meta.metadata.resource_version;
+        let number = |version: &Option<String>| version.as_ref()?.parse::<u64>().ok();
+        let is_covered = match (number(&self.watched), number(theirs), number(&self.version)) {
+            (Some(watched), Some(theirs), Some(mine)) => (watched..=mine).contains(&theirs),
+            _ => false,
         };
-        let theirs = meta.metadata.resource_version.as_deref();
-        self.uid == meta.metadata.uid
-            && self
-                .version
-                .as_deref()
-                .zip(theirs)
-                .is_some_and(|(mine, theirs)| later(mine, theirs))
+        self.uid == meta.metadata.uid && theirs.is_some() && (self.version == *theirs || is_covered)
     }
 }
 
 /// UIDs of the chosen objects that were deleted, or were being deleted, when they were fetched.
-pub(super) fn vanished(chosen: &[Chosen], entries: &[Arc<Entry>]) -> HashSet<String> {
+pub(super) fn vanished(chosen: &[Chosen], entries: &[Arc<FetchedObject>]) -> HashSet<String> {
     let placed = entries.iter().filter(|entry| entry.manifest.is_some());
     let placed: HashSet<&String> = placed.filter_map(|entry| entry.uid.as_ref()).collect();
     let metas = chosen.iter().flat_map(|of_kind| &of_kind.metas);
@@ -391,5 +394,43 @@ fn refused(what: &str, error: kube::Error) -> SelectError {
     SelectError::Api {
         message: format!("can't read {what} on the hub: {}", error.message()),
         retry: error.is_transient(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn fetched_object_counts_from_the_watched_version_to_its_own() {
+        // Columns: the version that the watch had reported, the fetched one, the one that it reports now, and the result.
+        for (watched, fetched, now, expected) in [
+            ("5", "7", "4", false),
+            ("5", "7", "5", true),
+            ("5", "7", "7", true),
+            ("5", "7", "8", false),
+            ("9", "3", "9", false),
+            ("9", "3", "3", true),
+            ("a", "b", "a", false),
+            ("a", "b", "b", true),
+        ] {
+            let entry = FetchedObject {
+                kind: Arc::new(GroupVersionKind::gvk("", "v1", "ConfigMap")),
+                key: ObjectKey::cluster("c"),
+                uid: Some("u".to_owned()),
+                version: Some(fetched.to_owned()),
+                watched: Some(watched.to_owned()),
+                manifest: None,
+                is_by_controllers: false,
+                is_hand_written: false,
+                former: None,
+                left_out: Vec::new(),
+            };
+            let meta = json!({"metadata": {"uid": "u", "resourceVersion": now}});
+            let found = entry.covers(&serde_json::from_value(meta).unwrap());
+            assert_eq!(found, expected, "{watched} {fetched} {now}");
+        }
     }
 }

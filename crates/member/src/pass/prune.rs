@@ -18,7 +18,7 @@ use windlass_render::deletion::{Rollout, holds_data, is_workload};
 use windlass_render::manifest::ManifestId;
 use windlass_render::succession::{Succession, blames};
 
-use crate::pass::facts::Facts;
+use crate::pass::facts::PassFacts;
 use crate::pass::item::{Item, WAIT};
 use crate::removal::remover::{Fate, Removed, Remover, Successor, Task};
 use crate::rules::inventory::id_of;
@@ -31,7 +31,7 @@ use crate::watch::watchers::Watchers;
 pub(crate) async fn dropped_kinds(
     discovery: &Discovery,
     items: &[Item<'_>],
-    facts: &Facts,
+    facts: &PassFacts,
 ) -> Vec<KnownKind> {
     let mut kinds = Vec::new();
     for entry in facts.inventory.surplus(items.iter().map(Item::id)) {
@@ -49,7 +49,7 @@ pub(crate) async fn prune(
     remover: &Remover<'_>,
     watchers: &Watchers,
     items: &mut [Item<'_>],
-    facts: &mut Facts,
+    facts: &mut PassFacts,
 ) -> Result<Removed, ApiError> {
     // The inventory may refer to an object that can't be read, so nothing is removed
     // (docs/development/design.md#no-deletion-in-doubt).
@@ -71,7 +71,7 @@ pub(crate) async fn prune(
     if facts.is_taken {
         facts.inherited = surplus.extract_if(.., is_retained).count();
     }
-    let (successor, again) = successor(remover, watchers, (items, &surplus), facts);
+    let (successor, again) = successor(remover, watchers, items, &surplus, facts);
     let again = again.or((facts.inherited > 0).then_some(WAIT));
     let task = Task {
         work: &facts.work,
@@ -113,8 +113,9 @@ fn cached(
 fn successor(
     remover: &Remover<'_>,
     watchers: &Watchers,
-    (items, surplus): (&[Item<'_>], &[AppliedResourceMeta]),
-    facts: &Facts,
+    items: &[Item<'_>],
+    surplus: &[AppliedResourceMeta],
+    facts: &PassFacts,
 ) -> (Successor, Option<Duration>) {
     let workloads = || items.iter().filter(|item| is_workload(item.id()));
     let mut successor = Successor {
@@ -182,7 +183,7 @@ fn name_obstacle(watches: &Watches, item: &mut Item<'_>, left: &[AppliedResource
         .filter(|old| old.kind == new.kind && old.group == new.group);
     let mut advice = same_kind.filter_map(|old| {
         let live = watches.get(kind, &old)?;
-        obstacle(&problem.message, new, (&old, &live))
+        obstacle(&problem.message, new, &old, &live)
     });
     if let Some(advice) = advice.next() {
         problem.message = format!("{}; {advice}", problem.message);
@@ -222,7 +223,8 @@ fn rollout(items: &[Item<'_>]) -> Rollout {
 fn obstacle(
     refusal: &str,
     new: &ManifestId,
-    (old, live): (&ManifestId, &DynamicObject),
+    old: &ManifestId,
+    live: &DynamicObject,
 ) -> Option<String> {
     let ports = live.data["spec"]["ports"].as_array().into_iter().flatten();
     let mut ports = ports.filter_map(|port| port["nodePort"].as_i64());
@@ -303,7 +305,8 @@ mod tests {
             let advice = obstacle(
                 &refusal,
                 &new,
-                (&old, &serde_json::from_value(object).unwrap()),
+                &old,
+                &serde_json::from_value(object).unwrap(),
             );
             assert_eq!(advice.is_some(), expected.is_some(), "{refusal}");
             assert!(

@@ -24,7 +24,7 @@ use windlass_cluster::clock;
 use windlass_hub::ApiFilter;
 use windlass_views::naming::fleet_name;
 
-use self::source::Source;
+use self::source::VersionSource;
 use self::wanted::DesiredManifests;
 use crate::flags::connection::Connection;
 use crate::flags::members::MemberAccess;
@@ -138,10 +138,16 @@ pub async fn run(args: Args) -> Result<(), Failure> {
             .as_ref()
             .is_none_or(|name| kept.cluster() == name)
     });
-    let kept = (&all[..], &everywhere[..]);
     if !bindings.unreadable.is_empty() {
         if args.accept.is_none() && !(all.is_empty() && args.output.is_text()) {
-            show(&args, hub.client(), kept, &args.selection.filter()?).await?;
+            show(
+                &args,
+                hub.client(),
+                &all,
+                &everywhere,
+                &args.selection.filter()?,
+            )
+            .await?;
         }
         objects::warn_unreadable(&bindings.unreadable);
         return Err("the clusters of bindings that can't be read may keep a version, too; nothing was changed".into());
@@ -152,7 +158,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     }
     let filter = args.selection.filter()?;
     match args.accept {
-        None => show(&args, hub.client(), kept, &filter).await,
+        None => show(&args, hub.client(), &all, &everywhere, &filter).await,
         Some(Accept::Hub) => {
             accept::hub_version(&hub, &all, args.cluster.is_some(), args.timeout).await
         }
@@ -172,7 +178,8 @@ pub async fn run(args: Args) -> Result<(), Failure> {
 async fn show(
     args: &Args,
     hub: &kube::Client,
-    (all, everywhere): (&[Kept], &[Kept]),
+    all: &[Kept],
+    everywhere: &[Kept],
     filter: &ApiFilter,
 ) -> Result<(), Failure> {
     let (command, own) = (args.command(), args.credentials()?);
@@ -184,7 +191,9 @@ async fn show(
             for kept in all {
                 sources.push((kept, source::of(&members, kept, everywhere).await));
             }
-            let missing = sources.iter().filter(|it| matches!(it.1, Source::Missing));
+            let missing = sources
+                .iter()
+                .filter(|it| matches!(it.1, VersionSource::Missing));
             let missing: BTreeSet<&str> = missing.map(|(kept, _)| kept.cluster()).collect();
             let missing: Vec<&str> = missing.into_iter().collect();
             if member_flags.is_empty() && !missing.is_empty() {
@@ -194,8 +203,10 @@ async fn show(
             let wanted = DesiredManifests::read(hub, all, filter).await;
             let found = differences::read(&members, &sources, &wanted, &missing).await;
             let view = |((kept, source), found)| match source {
-                Source::Cluster(from) => text::View::of(kept, found).read_from(from.cluster()),
-                Source::Works | Source::Missing => text::View::of(kept, found),
+                VersionSource::Cluster(from) => {
+                    text::View::of(kept, found).read_from(from.cluster())
+                }
+                VersionSource::Works | VersionSource::Missing => text::View::of(kept, found),
             };
             sources.into_iter().zip(found).map(view).collect()
         }

@@ -23,13 +23,15 @@ use windlass_cluster::{ApiError, clock};
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
 use windlass_hub::preview::Proposal;
+use windlass_hub::preview::gates::read_visible;
 use windlass_hub::preview::tenant::{self, Visible};
-use windlass_plan::placement::tried::is_latest_tried;
-use windlass_plan::placement::{plan, readiness};
+use windlass_plan::planner::gates::Gates;
+use windlass_plan::planner::tried::is_latest_tried;
+use windlass_plan::planner::{self, Input, Plan, readiness};
 use windlass_views::naming;
 use windlass_views::table::line;
 
-use self::tolerance::Tolerance;
+use self::tolerance::{Silence, Tolerance};
 use crate::exit::Exit;
 use crate::flags::connection::Connection;
 use crate::flags::selection::SelectionFlags;
@@ -150,7 +152,7 @@ async fn until_settled(
         let may_be_done = found.state != State::Reconciling
             || !criteria.tolerance.is_zero() && Readiness::reported(&placement).is_none();
         if let Some(filter) = criteria.filter.filter(|_| may_be_done) {
-            found = confirmed(hub, &placement, (filter, criteria.tolerance), found).await?;
+            found = confirmed(hub, &placement, filter, criteria.tolerance, found).await?;
             pause = backoff::delay(RECHECK.0, rechecks, RECHECK.1);
             rechecks += 1;
         }
@@ -192,7 +194,8 @@ fn needs_attention(found: &Readiness) -> bool {
 async fn confirmed(
     hub: &Client,
     placement: &Placement,
-    (filter, tolerance): (&ApiFilter, Tolerance),
+    filter: &ApiFilter,
+    tolerance: Tolerance,
     reported: Readiness,
 ) -> Result<Readiness, Failure> {
     let proposal = Proposal {
@@ -202,20 +205,23 @@ async fn confirmed(
     };
     let read = async {
         let mut visible = tenant::read(hub, proposal).await?;
-        let workloads = windlass_hub::preview::ignore_scaling(hub, &mut visible.state).await?;
-        Ok::<_, ApiError>((visible, workloads))
+        let known = read_visible(hub, &mut visible).await?;
+        Ok::<_, ApiError>((visible, known))
     };
     match read.await {
-        Ok((visible, workloads)) => {
-            let found = compared(&visible, reported, tolerance);
-            let unsettled = replicas::unsettled(&visible.state.picture, &workloads);
-            Ok(match unsettled.filter(|_| found.state == State::Ready) {
-                Some(workload) => waiting(&format!(
-                    "The hub has not divided the {} replicas of {} yet; check that it runs",
-                    workload.total, workload.key
-                )),
-                None => found,
-            })
+        Ok((visible, known)) => {
+            let was_ready = reported.state == State::Ready;
+            let found = compared(&visible, known.gates.as_ref(), reported, tolerance);
+            let unsettled = replicas::unsettled(&visible.state.picture, &known.workloads);
+            Ok(
+                match unsettled.filter(|_| was_ready || found.state == State::Ready) {
+                    Some(workload) => waiting(&format!(
+                        "The hub has not divided the {} replicas of {} yet; check that it runs",
+                        workload.total, workload.key
+                    )),
+                    None => found,
+                },
+            )
         }
         Err(error) if error.is_outage() => Ok(waiting(error.message())),
         Err(ApiError::Rejected(why)) => {
@@ -225,9 +231,20 @@ async fn confirmed(
     }
 }
 
-fn compared(visible: &Visible, reported: Readiness, tolerance: Tolerance) -> Readiness {
-    let state = &visible.state;
-    let plan = plan::plan(&state.picture);
+/// Compares the reported readiness with that of a plan. If the user may not read the gates, their state comes from the
+/// status.
+fn compared(
+    visible: &Visible,
+    known: Option<&Gates>,
+    reported: Readiness,
+    tolerance: Tolerance,
+) -> Readiness {
+    let (state, unknown) = (&visible.state, Gates::default());
+    let input = Input::new(&state.picture, known.unwrap_or(&unknown));
+    let Plan {
+        placement: plan,
+        gates: gated,
+    } = planner::plan(input);
     let is_new = plan.creates_snapshot();
     if is_new && reported.reason == readiness::SNAPSHOT_REJECTED {
         return reported;
@@ -251,14 +268,20 @@ fn compared(visible: &Visible, reported: Readiness, tolerance: Tolerance) -> Rea
             false => waiting("The rollout of the latest snapshot has not reached all clusters"),
         };
     }
-    let counts = plan::summary(&state.picture, &plan).counts();
-    let planned = plan::readiness(&state.picture, &plan);
+    let counts = planner::summary_after(&state.picture, &plan).counts();
+    let planned = planner::readiness_after(&state.picture, &plan, &gated);
     let is_silent = planned.reason == READY_WHERE_REACHABLE;
-    let planned = tolerance.apply(planned, (counts.unreachable, counts.total));
-    // The planner knows no gates. A version that has failed its last check is available everywhere, too.
+    let planned = tolerance.apply(
+        planned,
+        Silence {
+            unreachable: counts.unreachable,
+            total: counts.total,
+        },
+    );
+    // A version that has failed may be available everywhere, or be blocked, so the plan need not show that stall.
     let is_stall_current = match GateReason::parse(&reported.reason) {
         Some(GateReason::VersionNotRolledOut) => is_latest_tried(&state.picture, &plan.latest),
-        _ => planned.state != State::Ready,
+        _ => known.is_none() && planned.state != State::Ready,
     };
     if gates::is_stall(&reported) && is_stall_current {
         return reported;

@@ -6,8 +6,8 @@ use windlass_api::ObjectKey;
 use windlass_api::member::MemberCluster;
 
 use super::{Lists, Resolved};
-use crate::overrides::pinned::Labels;
 use crate::overrides::version::Version;
+use crate::record::Labels;
 
 impl Resolved {
     /// Sets the placement and the clusters, which are unset if no override applies at present.
@@ -24,7 +24,8 @@ impl Resolved {
     pub(crate) fn restore(
         &mut self,
         cluster: &str,
-        (lists, labels): (Lists, Option<Labels>),
+        lists: Lists,
+        labels: Option<Labels>,
         find: &dyn Fn(&ObjectKey) -> Option<Version>,
     ) {
         for key in lists.keys() {

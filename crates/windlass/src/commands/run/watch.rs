@@ -23,7 +23,7 @@ use crate::terminal::screen::{ROWS, Screen, Shown};
 use crate::terminal::stdio::Reader;
 
 /// The run to follow.
-pub struct Target {
+pub struct FollowedRun {
     pub key: ObjectKey,
     pub placement: ObjectKey,
     /// The flags that suggested commands need to reach the same hub and namespace.
@@ -34,7 +34,7 @@ pub struct Target {
 pub async fn follow(
     runs: Api<UpdateRun>,
     placements: Api<Placement>,
-    target: &Target,
+    target: &FollowedRun,
     output: Output,
     limit: Option<Duration>,
 ) -> Result<(), Failure> {
@@ -46,7 +46,8 @@ pub async fn follow(
     let name = &target.placement.name;
     let placement = wait::watch_one("placement", placements, name, wait::notify(&notifier));
     let followed = until_ended(
-        (&cache, &placement),
+        &cache,
+        &placement,
         checks,
         target,
         changes,
@@ -64,9 +65,10 @@ pub async fn follow(
 }
 
 async fn until_ended(
-    (cache, placements): (&Cache<UpdateRun>, &Cache<Placement>),
+    cache: &Cache<UpdateRun>,
+    placements: &Cache<Placement>,
     mut checks: checks::Watch,
-    target: &Target,
+    target: &FollowedRun,
     changes: watch::Receiver<()>,
     screen: Screen,
 ) -> Result<(), Failure> {
