@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use windlass_sim::{Server, text};
 
 use crate::fleet::{MEMBER_CLUSTERS, MISSING, address, apply, merge};
-use crate::oracle::rules::{Check, ERRORS, Rules, STAGES};
+use crate::oracle::rules::{Check, ERRORS, Rules, SOAK, STAGES};
 use crate::script::{ClassState, Feature, Quality, Tuning};
 use crate::wish::Wish;
 
@@ -352,7 +352,7 @@ impl Wish {
         let approval = |feature| self.has(feature).then(|| json!({ "type": "Approval" }));
         let stages = STAGES[..=last].iter().map(|name| {
             let is_first = *name == STAGES[0];
-            let soak = self.has(Feature::Soak).then(|| json!({ "type": "TimedWait", "waitTime": "150s" }));
+            let soak = self.has(Feature::Soak).then(|| json!({ "type": "TimedWait", "waitTime": format!("{}s", SOAK.as_secs()) }));
             let after = approval(Feature::ApproveAfter).into_iter().chain(soak).filter(|_| is_first);
             json!({ "name": name, "labelSelector": { "matchLabels": { "stage": name } }, "maxConcurrency": 1,
                 "beforeStageTasks": Vec::from_iter(approval(Feature::ApproveBefore)), "afterStageTasks": Vec::from_iter(after) })

@@ -181,4 +181,19 @@ pub const EXPECTED: &[Expected] = &[
         rule: Rule::ReplicasDrop,
         situation: Situation::ScaledDownWithDeadReplicas,
     },
+    Expected {
+        name: "restore-after-crash-downgrades",
+        rule: Rule::ObjectLost,
+        situation: Situation::RestoredBeforeRecord,
+    },
+    Expected {
+        name: "restore-unnoticed-without-election",
+        rule: Rule::ObjectLost,
+        situation: Situation::RestoreUnnoticed,
+    },
+    Expected {
+        name: "rollback-waits-for-stages",
+        rule: Rule::RollbackWaits,
+        situation: Situation::RollbackWithWaitingTime,
+    },
 ];

@@ -89,6 +89,8 @@ struct State {
     writes: u64,
     /// The number of those that a server has accepted, without dry runs and measurements.
     changes: u64,
+    /// The number of refused writes, by server and path.
+    refused: BTreeMap<(&'static str, String), u64>,
     /// A hash of all requests so far.
     course: u64,
 }
@@ -153,6 +155,7 @@ impl Net {
                 apart: None,
                 writes: 0,
                 changes: 0,
+                refused: BTreeMap::new(),
                 course: 0,
             }),
             conduct: Mutex::default(),
@@ -240,6 +243,12 @@ impl Net {
 
     pub fn writes(&self) -> u64 {
         self.state().writes
+    }
+
+    /// The number of writes to one object that its server has refused.
+    pub fn refused(&self, server: &'static str, path: String) -> u64 {
+        let state = self.state();
+        state.refused.get(&(server, path)).copied().unwrap_or(0)
     }
 
     pub fn changes(&self) -> u64 {
@@ -375,8 +384,9 @@ impl Net {
         if is_change || fate != Fate::Arrives {
             self.note(|| format!("{} {fate:?} {}", what(), response.status()));
         }
-        let is_accepted = is_write && response.status().is_success();
-        self.state().changes += u64::from(is_accepted && is_lasting(&parts.uri));
+        if is_write {
+            self.count_answer(name, &parts.uri, response.status());
+        }
         if name == HUB {
             self.hub_has_answered(fleet, &parts, &body, response.status());
         }
@@ -405,6 +415,16 @@ impl Net {
                 let net = Arc::clone(self);
                 Box::new(Cable { net, name, body }) as Box<DynBody>
             })),
+        }
+    }
+
+    fn count_answer(&self, server: &'static str, uri: &http::Uri, status: StatusCode) {
+        let mut state = self.state();
+        if status.is_success() {
+            state.changes += u64::from(is_lasting(uri));
+        } else {
+            let object = (server, uri.path().to_owned());
+            *state.refused.entry(object).or_default() += 1;
         }
     }
 

@@ -115,8 +115,6 @@ struct Watched {
     recorder: Recorder,
     /// The recorder and the length of the history at the last backup.
     saved: Option<(Recorder, usize)>,
-    /// Whether the hub process has outlived a restore.
-    is_unaware: bool,
     copies: Copies,
     objects: Objects,
     availability: Availability,
@@ -167,7 +165,6 @@ impl Oracle {
             history: Vec::new(),
             recorder: Recorder::default(),
             saved: None,
-            is_unaware: false,
             copies: Copies::new(),
             objects: Objects::default(),
             availability: Availability::new(wish),
@@ -222,6 +219,14 @@ impl Oracle {
         }
     }
 
+    /// Notes a situation that may mislead the hub about a cluster after the restore that follows.
+    pub fn note_hazard(&self, app: &str, member: Cluster, situation: Situation) {
+        self.count(situation);
+        self.with(app, |watched| {
+            watched.objects.note_hazard(member, situation);
+        });
+    }
+
     /// Starts or stops to guard somebody else's object in an app's namespace.
     pub fn guard_stranger(&self, app: &str, member: Cluster, uid: Option<&str>) {
         self.with(app, |watched| watched.objects.guard(member, uid));
@@ -258,9 +263,7 @@ impl Oracle {
         };
         let verdicts = case.judge();
         self.include(&mut state.verdicts, verdicts, app);
-        let watched = state.apps.get_mut(app).unwrap();
-        watched.is_unaware &= entry.event != Event::HubDied;
-        watched.history.push(entry);
+        state.apps.get_mut(app).unwrap().history.push(entry);
     }
 
     fn include(&self, all: &mut Verdicts, new: Verdicts, app: &str) {
@@ -318,7 +321,6 @@ impl Oracle {
             if replaced != Replaced::Rebuilt {
                 watched.rewind();
             }
-            watched.is_unaware = replaced == Replaced::Unnoticed;
         }
         self.look(fleet, Sight::Backup);
     }
@@ -379,8 +381,7 @@ impl Oracle {
         for wish in self.wishes().iter().filter(|it| it.is_placed) {
             let mut verdicts = Verdicts::default();
             self.at_rest(fleet, wish.name, |watched, scene| {
-                let situation = watched.is_unaware.then_some(Situation::RestoreUnnoticed);
-                watched.statuses.are_exact(scene, situation, &mut verdicts);
+                watched.statuses.are_exact(scene, &mut verdicts);
                 rest::judge(
                     scene,
                     Past(&watched.history),

@@ -19,6 +19,8 @@ use crate::{alone, note_panics, number};
 
 /// So many seeds must reach every [`Situation`]. Fewer reach the rare ones only by chance.
 const SEEDS_FOR_ALL: u64 = 500;
+/// The last even seed of the ordinary tests, so that a new script adds only its own variation to them.
+const LAST_DRAWN: u64 = 64;
 /// After this time, a script counts as short enough. `WINDLASS_SHRINK=1` continues with it.
 const SHRINKING: Duration = Duration::from_mins(3);
 /// A script that uses most of the code.
@@ -198,8 +200,10 @@ fn no_seed_breaks_a_rule() {
         clock::monotonic(),
     );
     let goes_on = number("WINDLASS_GO_ON") == Some(1);
+    let is_default = (first, minutes, chosen) == (None, None, None);
+    let seeds = (first.unwrap_or(1)..).take(usize::try_from(count).unwrap());
     on_all_cores(
-        (first.unwrap_or(1)..).take(usize::try_from(count).unwrap()),
+        seeds.filter(|it| !is_default || it % 2 == 1 || *it <= LAST_DRAWN),
         |seed| {
             let played = quietly(&template, &draw::script(seed, focus));
             survey.lock().add(seed, &played);

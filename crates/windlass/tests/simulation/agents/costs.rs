@@ -51,7 +51,7 @@ fn each(counts: &BTreeMap<String, usize>, prefix: &str) -> usize {
 
 #[test]
 fn a_change_costs_one_write_per_work_in_each_direction() {
-    let costs = Crowd::play((CLUSTERS, 3), async |crowd| {
+    let costs = Crowd::play(CLUSTERS, 3, async |crowd| {
         let mut costs = Vec::new();
         crowd.place("app-4");
         costs.push(count(&crowd.requests_within(30).await));
@@ -108,7 +108,7 @@ fn rest_and_restarts_write_nothing_and_reads_do_not_grow_with_placements() {
         requests.retain(|it| it.agent.is_some());
         count(&requests)
     };
-    Crowd::play((CLUSTERS, 1), async move |crowd| {
+    Crowd::play(CLUSTERS, 1, async move |crowd| {
         let few = restart(crowd).await;
         (2..=6).for_each(|number| crowd.place(&format!("app-{number}")));
         crowd.requests_within(30).await;

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use windlass_cluster::clock;
@@ -23,6 +24,7 @@ pub struct Crew {
     folder: PathBuf,
     pods: Tasks,
     faults: Tasks,
+    is_paused: Arc<AtomicBool>,
 }
 
 impl Drop for Crew {
@@ -41,6 +43,7 @@ impl Crew {
             folder: new_folder(),
             pods: Tasks::default(),
             faults: Tasks::default(),
+            is_paused: Arc::default(),
         };
         for member in fleet.members() {
             let elects = setting.with.contains(&Trait::Elections) && once_in(&mut crew.random, 2);
@@ -66,14 +69,21 @@ impl Crew {
         let pause = one_of(&mut self.random, &[40_000, 200_000]);
         for member in self.fleet.agents() {
             let (net, observer) = (Arc::clone(&self.net), Arc::clone(observer));
-            let mut random = Random(self.random.next());
+            let (mut random, is_paused) = (Random(self.random.next()), Arc::clone(&self.is_paused));
             self.faults.spawn("faults of an agent", async move {
                 loop {
                     clock::sleep(Duration::from_millis(random.below(pause))).await;
-                    fault(member, &net, &*observer, &mut random).await;
+                    if !is_paused.load(Ordering::Relaxed) {
+                        fault(member, &net, &*observer, &mut random).await;
+                    }
                 }
             });
         }
+    }
+
+    /// Holds back new faults, or lets them start again.
+    pub fn pause_faults(&self, is_paused: bool) {
+        self.is_paused.store(is_paused, Ordering::Relaxed);
     }
 
     /// Starts no more faults, and ends the current ones.

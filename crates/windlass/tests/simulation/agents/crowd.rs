@@ -90,7 +90,8 @@ impl Drop for Crowd {
 impl Crowd {
     /// Runs steps on an idle fleet whose apps are on all clusters.
     pub fn play<T: Send + 'static>(
-        (clusters, apps): (usize, usize),
+        clusters: usize,
+        apps: usize,
         steps: impl AsyncFnOnce(&mut Self) -> T + Send + 'static,
     ) -> T {
         alone(async move || Ok(steps(&mut Self::new(clusters, apps).await).await)).unwrap()

@@ -40,7 +40,7 @@ fn assert_no_writes(requests: &[Sent]) {
 
 /// Stops the hub for two days. Of each, `hours` pass in virtual time, and the wall clock skips the others.
 fn away_for_days(hours: u8) {
-    Crowd::play((1, 2), async move |crowd| {
+    Crowd::play(1, 2, async move |crowd| {
         crowd.stop_hub();
         for restarts in [false, true] {
             let requests = crowd.requests_within(u64::from(hours) * HOUR).await;
@@ -80,7 +80,7 @@ fn agent_repairs_drift_while_the_hub_is_away_for_days_of_virtual_time() {
 
 /// Stops the hub for some minutes, and checks the requests of the agents after its return.
 fn reconnect(agents: usize) {
-    let requests = Crowd::play((agents, 1), async |crowd| {
+    let requests = Crowd::play(agents, 1, async |crowd| {
         crowd.stop_hub();
         crowd.requests_within(300).await;
         crowd.start_hub();

@@ -269,10 +269,12 @@ impl Availability {
             .iter()
             .filter(|(it, now)| counts(it) && !now.runs)
         {
-            if before
-                .get(cluster)
-                .is_some_and(|it| it.runs && it.version != now.version)
-            {
+            // `objects` reports a downgrade after a restore, which is no step of a rollout.
+            let is_update = |it: &view::Deployed| {
+                let is_undone = now.version.image < it.version.image && objects.has_hazard(cluster);
+                it.runs && it.version != now.version && !is_undone
+            };
+            if before.get(cluster).is_some_and(is_update) {
                 self.updating.insert(cluster);
                 let running = scene.copies.values().filter(|it| it.runs).count();
                 let holds = self.updating.len() < 2 || running + 1 >= scene.wish.copies();

@@ -272,10 +272,11 @@ impl State {
     /// Judges the deletion of an object that no placement may delete.
     fn judge_untouchable(
         &self,
-        (member, key): &Spot,
+        spot: &Spot,
         before: &Seen,
         sent: Instant,
     ) -> Option<(Class, String)> {
+        let (member, key) = spot;
         // Allow a race: the hub may have found the Namespace empty just before the object was created.
         if before.created + RACE > self.outages.last_clear(member, sent) {
             return None;
@@ -369,7 +370,8 @@ impl State {
     }
 
     /// Whether the hub asks for a PVC with a different storage class than the cluster had.
-    fn has_other_class(&self, (member, key): &Spot, before: &Seen) -> bool {
+    fn has_other_class(&self, spot: &Spot, before: &Seen) -> bool {
+        let (member, key) = spot;
         let field = self.model.objects.get(key).map(Object::immutable_field);
         self.model.effect(member, key).is_some()
             || field.as_deref() != immutable_field_of(&before.object)

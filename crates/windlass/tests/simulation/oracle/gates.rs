@@ -106,7 +106,7 @@ impl Case<'_> {
             !is_open && (goes_back || is_replacement),
         );
         if goes_back {
-            return;
+            return self.rollback_is_prompt(assigned);
         }
         self.require(
             Rule::WindowClosed,

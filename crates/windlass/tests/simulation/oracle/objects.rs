@@ -7,7 +7,7 @@ use windlass_cluster::clock::{self, Instant};
 use windlass_sim::text;
 
 use super::history::Cluster;
-use super::verdicts::{Rule, Verdicts};
+use super::verdicts::{Rule, Situation, Verdicts};
 use super::view::{self, image_of, is_deleted};
 use super::{Licence, Scene};
 use crate::fleet::HUB;
@@ -57,6 +57,8 @@ pub struct Objects {
     may_lose_config: bool,
     /// The clusters whose work others have done, or that have done the work of others.
     moved: BTreeSet<String>,
+    /// What may mislead the hub about a cluster since a restore, until the app is ready again.
+    hazards: BTreeMap<Cluster, (Situation, Instant)>,
     /// The UIDs of somebody else's objects.
     strangers: BTreeMap<Cluster, String>,
 }
@@ -69,6 +71,14 @@ impl Objects {
             Licence::Interrupt => {}
             _ => self.removals.push((licence, clock::monotonic())),
         }
+    }
+
+    pub fn note_hazard(&mut self, member: Cluster, situation: Situation) {
+        self.hazards.insert(member, (situation, clock::monotonic()));
+    }
+
+    pub fn has_hazard(&self, cluster: &str) -> bool {
+        self.hazards.contains_key(cluster)
     }
 
     pub fn guard(&mut self, member: Cluster, uid: Option<&str>) {
@@ -119,7 +129,8 @@ impl Objects {
                 Some(_) => "is made anew".to_owned(),
                 None => "is deleted".to_owned(),
             };
-            verdicts.require(Rule::ObjectLost, false, || {
+            let situation = self.hazards.get(cluster).map(|(it, _)| *it);
+            verdicts.require_in(situation, Rule::ObjectLost, false, || {
                 format!("its {part:?} on {cluster} {what}")
             });
         }
@@ -138,8 +149,10 @@ impl Objects {
                 format!("somebody else's object on {cluster} is changed or gone")
             });
         }
-        if !self.removals.is_empty() && self.is_only_where_bound(scene) && is_whole(scene) {
+        let may_expire = !self.removals.is_empty() || !self.hazards.is_empty();
+        if may_expire && self.is_only_where_bound(scene) && is_whole(scene) {
             self.removals.retain(|(_, at)| at.elapsed() < ACTED);
+            self.hazards.retain(|_, (_, at)| at.elapsed() < ACTED);
         }
     }
 

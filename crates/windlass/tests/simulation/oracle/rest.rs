@@ -11,7 +11,7 @@ use super::history::{Origin, Past};
 use super::verdicts::{Rule, Situation, Verdicts};
 use super::view::{self, Bound, condition, find, items, parent_of};
 use crate::fleet::{Delivery, HUB};
-use crate::script::{ClassState, Failure, Feature, OnReturn, Quality};
+use crate::script::{ClassState, Failure, Feature, Name, OnReturn, Quality};
 
 /// A cluster becomes unhealthy after 60 s, and `after` is 30 s.
 const FAILED_OVER: Duration = Duration::from_secs(100);
@@ -66,14 +66,12 @@ impl Rest<'_> {
     fn checks_apply(&mut self) {
         let wish = self.scene.wish;
         if wish.app.has_checks() && !wish.app.is_staged() && wish.has_class() {
-            let mut all = items(&self.placement["status"]["conditions"]);
-            let says_so =
-                all.any(|it| it["status"] == "False" && text(it, "/message").contains("check"));
+            let says_so = condition(&self.placement["status"], "ClassReady") == "False";
             self.verdicts.require_in(
                 Some(Situation::ChecksOfRollingUpdate),
                 Rule::ChecksIgnored,
                 says_so,
-                || "its checks don't apply, and no False condition says so".to_owned(),
+                || "its checks don't apply, and ClassReady is not False".to_owned(),
             );
         }
     }
@@ -178,20 +176,7 @@ impl Rest<'_> {
         if struck.is_empty() || wish.app.on_return.is_none() || !wish.has_class() {
             return;
         }
-        let is_free =
-            |it: &&str| scene.binding(it).is_none() && view::health(scene.fleet, it) == "True";
-        if wish.picks().is_some() && wish.eligible().iter().any(is_free) {
-            let is_pull = struck
-                .iter()
-                .any(|it| scene.fleet.delivery(&it.cluster) != Delivery::Push);
-            let overlooks = text(failover, "/message").contains("no cluster without the placement");
-            self.verdicts.require_in(
-                is_pull.then_some(Situation::AgentSilent),
-                Rule::CandidateOverlooked,
-                !overlooks,
-                || format!("a healthy cluster is free, and {failover}"),
-            );
-        }
+        self.is_replaced(&struck, &working);
         let copies = working
             .iter()
             .filter_map(|it| scene.copies.get(&*it.cluster));
@@ -208,6 +193,52 @@ impl Rest<'_> {
             serving >= needed || !claims || waits,
             || format!("{serving} of {needed} replicas serve, and {failover}"),
         );
+    }
+
+    /// If the hub allows a cluster's failover and a healthy cluster is free, a replacement must exist.
+    fn is_replaced(&mut self, struck: &[&Bound], working: &[&Bound]) {
+        let (scene, wish) = (self.scene, self.scene.wish);
+        let is_allowed = |it: &&Bound| {
+            let member = view::member_cluster(scene.fleet.server(HUB), &it.cluster);
+            !it.is_leaving()
+                && member.is_some_and(|it| condition(&it["status"], "FailoverAllowed") == "True")
+        };
+        let is_free = |cluster: &&str| {
+            let has_base = !wish.has(Feature::Dependent)
+                || view::bindings(scene.fleet.server(HUB), Name::Db.text())
+                    .iter()
+                    .any(|it| {
+                        it.cluster == *cluster
+                            && condition(&it.object["status"], "Available") == "True"
+                    });
+            scene.binding(cluster).is_none() && !scene.is_silent(cluster) && has_base
+        };
+        // A new hub starts its timers again, and a mistake in the selection blocks every move.
+        let may_wait = find(&self.placement["status"], "Failover")["reason"] == "Waiting"
+            || matches!(
+                wish.image().quality,
+                Quality::BadOverride | Quality::BadEnvelope
+            );
+        let may_move = wish.picks().is_some() && !wish.has(Feature::Claim);
+        if may_wait || !may_move || !struck.iter().all(is_allowed) {
+            return;
+        }
+        if let Some(free) = wish.eligible().into_iter().find(is_free) {
+            let is_pull = struck
+                .iter()
+                .any(|it| scene.fleet.delivery(&it.cluster) != Delivery::Push);
+            self.verdicts.require_in(
+                is_pull.then_some(Situation::AgentSilent),
+                Rule::CandidateOverlooked,
+                working.len() >= wish.copies(),
+                || {
+                    format!(
+                        "{free} is healthy and free, and nothing replaces {}",
+                        struck[0].cluster
+                    )
+                },
+            );
+        }
     }
 
     /// What may keep other clusters from doing the work of those that have failed.

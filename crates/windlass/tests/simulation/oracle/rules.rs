@@ -13,6 +13,8 @@ pub const STAGES: [&str; 3] = ["first", "second", "third"];
 pub const ERRORS: &str = "errors";
 /// The check with one query per stage. Its values must be high.
 pub const UPTIME: &str = "uptime";
+/// The waiting time after the first stage.
+pub const SOAK: Duration = Duration::from_secs(150);
 /// From this second, the windows allow updates for hours.
 pub const OPEN_FROM: u64 = 500;
 

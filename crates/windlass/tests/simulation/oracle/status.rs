@@ -3,11 +3,12 @@
 //! | when | what must hold |
 //! |---|---|
 //! | after each write | a cluster has had the version that its entry names. Conditions are sound |
-//! | at rest | it has exactly that version. If the placement is `Ready`, that is the latest one, and it is ready |
+//! | at rest | its entry names a version, and it has exactly the objects of that one. If the placement is `Ready`, that is the latest one, and it is ready |
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use windlass_sim::text;
 
 use super::Scene;
@@ -34,6 +35,7 @@ pub struct Statuses {
 struct Claim<'a> {
     cluster: Cluster,
     index: &'a str,
+    snapshot: Arc<Value>,
     /// A snapshot may have a new version of one object and an old version of another.
     pieces: Vec<Piece>,
 }
@@ -73,6 +75,7 @@ impl Statuses {
             (!is_partial || condition(entry, "Applied") == "True").then(|| Claim {
                 cluster,
                 index,
+                snapshot: Arc::clone(snapshot),
                 pieces: pieces.collect(),
             })
         };
@@ -96,6 +99,7 @@ impl Statuses {
             cluster,
             index,
             pieces,
+            ..
         } in self.claims(scene, &placement)
         {
             let has_had = pieces.iter().all(|it| self.ever.contains(&(cluster, *it)));
@@ -140,41 +144,80 @@ impl Statuses {
         }
     }
 
-    pub(super) fn are_exact(
-        &self,
-        scene: &Scene<'_>,
-        situation: Option<Situation>,
-        verdicts: &mut Verdicts,
-    ) {
+    pub(super) fn are_exact(&self, scene: &Scene<'_>, verdicts: &mut Verdicts) {
         let Some(placement) = view::placement(scene.fleet.server(HUB), scene.wish.name) else {
             return;
         };
         // The hub can't know what runs on a cluster that doesn't answer.
-        for Claim {
-            cluster,
-            index,
-            pieces,
-        } in self.claims(scene, &placement)
-        {
-            let claimed = pieces
-                .iter()
-                .find(|(part, _)| *part == Part::Workload)
-                .map(|(_, image)| *image);
-            let there = scene.copies.get(cluster).map(|it| it.version.image);
-            let is_exact = scene.is_silent(cluster) || claimed.is_none() || claimed == there;
-            verdicts.require(Rule::StatusInexact, is_exact, || {
-                format!("the status says that {cluster} has index {index} with image {claimed:?}, and it has {there:?}")
-            });
+        let claims = self.claims(scene, &placement);
+        for claim in claims.iter().filter(|it| !scene.is_silent(it.cluster)) {
+            claim.is_exact(scene, verdicts);
         }
+        names_all_copies(scene, &placement, verdicts);
         let entries =
             items(&placement["status"]["placementStatuses"]).filter(|_| view::is_ready(&placement));
         for cluster in entries.filter_map(|it| scene.fleet.member(text(it, "/clusterName"))) {
             let (there, latest) = (scene.copies.get(cluster), scene.wish.version(cluster));
             let is_right =
                 scene.is_silent(cluster) || there.is_some_and(|it| it.version == latest && it.runs);
-            verdicts.require_in(situation, Rule::FalseReady, is_right, || {
+            verdicts.require(Rule::FalseReady, is_right, || {
                 format!("it is Ready, and {cluster} has {there:?} instead of {latest:?}")
             });
         }
+    }
+}
+
+/// What tells the versions of an app's object apart.
+fn mark(object: &Value) -> Value {
+    json!({ "image": image_of(object), "serial": object["metadata"]["labels"]["serial"],
+        "version": object["spec"]["version"] })
+}
+
+impl Claim<'_> {
+    fn is_exact(&self, scene: &Scene<'_>, verdicts: &mut Verdicts) {
+        let Self { cluster, index, .. } = self;
+        for object in items(&self.snapshot["spec"]["selectedResources"]) {
+            let (resource, object) = match (text(object, "/kind"), name_of(object)) {
+                ("Deployment", "app") => ("deployments.apps", object),
+                ("ConfigMap", "app") => ("configmaps", object),
+                ("Secret", "app") => ("secrets", object),
+                ("Gadget", "app") => (view::GADGETS, object),
+                ("ResourceEnvelope", "parcel") => ("configmaps", &object["data"]["a"]),
+                _ => continue,
+            };
+            let (name, claimed) = (name_of(object), mark(object));
+            let there = view::object(scene.fleet.server(cluster), resource, scene.wish.name, name)
+                .map(|it| mark(&it));
+            verdicts.require(Rule::StatusInexact, there.as_ref() == Some(&claimed), || {
+                format!("the status says that {cluster} has index {index} with {resource}/{name} {claimed}, and it has {there:?}")
+            });
+        }
+    }
+}
+
+/// Each selected cluster that answers and has a placed copy has an index, unless it keeps an unknown version.
+fn names_all_copies(scene: &Scene<'_>, placement: &Value, verdicts: &mut Verdicts) {
+    let selected = scene
+        .bindings
+        .iter()
+        .filter(|it| it.object["spec"]["state"] != "Unscheduled");
+    for binding in selected.filter(|it| !it.keeps_version() && !scene.is_silent(&it.cluster)) {
+        let cluster = &*binding.cluster;
+        let copy = view::object(
+            scene.fleet.server(cluster),
+            "deployments.apps",
+            scene.wish.name,
+            "app",
+        );
+        let is_placed = copy.is_some_and(|it| it["metadata"]["ownerReferences"].is_array());
+        let entry = items(&placement["status"]["placementStatuses"])
+            .find(|it| it["clusterName"] == cluster);
+        let has_index = entry.is_some_and(|it| !text(it, "/observedResourceIndex").is_empty());
+        verdicts.require(Rule::StatusSilent, has_index || !is_placed, || {
+            format!(
+                "{cluster} runs the app, and the status names no index: {}",
+                entry.unwrap_or(&Value::Null)
+            )
+        });
     }
 }

@@ -9,6 +9,7 @@ pub enum Rule {
     // A status names exactly the version that the cluster runs.
     StatusAhead,
     StatusInexact,
+    StatusSilent,
     FalseReady,
     UnsoundCondition,
     // No cluster gets a version past a gate that has failed or was not measured.
@@ -27,6 +28,7 @@ pub enum Rule {
     WithdrawnVersionSpreads,
     RollbackUndone,
     NotRolledBack,
+    RollbackWaits,
     WrongVersion,
     UnsoundRun,
     FailsWithoutCause,
@@ -79,8 +81,7 @@ situations! {
         DependencyChanged RevertAfterRollback RevertAfterFailure RetryFailed OperatorLags OperatorDoubts
         AgentSilent NodesLost PlacedDuringFailure FailoverOfBrokenVersion ReplacementFull ReplacementWithoutRule
         TakeoverOfRunningApp RestoredAfterScaling ClassDetached RebalanceOfDependency RestoredBeforeFirstVersion
-        RestoreUnnoticed
-        ScaledDownWithDeadReplicas;
+        RestoreUnnoticed RestoredBeforeRecord ScaledDownWithDeadReplicas RollbackWithWaitingTime;
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -119,13 +119,7 @@ impl Draw {
         self.random = Random(name.bytes().fold(round, hash));
         self.script = text::read(name);
         self.script.fleet.dice = self.random.below(1_000_000);
-        // A hub that outlives a restore is wrong in too many ways to tell them from other bugs.
-        if round > 0
-            && !self
-                .script
-                .steps
-                .contains(&Step::Fleet(Happening::RestoreUnnoticed))
-        {
+        if round > 0 {
             self.enrich();
         }
         let asides = self.features(&ASIDES);
@@ -437,9 +431,8 @@ impl Draw {
                     let step = Step::Member(self.member(), Incident::Restore);
                     return self.script.steps.push(step);
                 }
-                Happening::Restore {
-                    seconds: self.one_of(&[1, 15, 60]),
-                }
+                let restore = |seconds| Happening::Restore { seconds };
+                self.one_of(&[restore(1), Happening::RestoreUnnoticed, restore(60)])
             }
             4 if restores => Happening::Rebuild {
                 from: self.one_of(&[Saved::Manifests, Saved::Everything]),

@@ -1,6 +1,7 @@
 //! Checks the end state after the faults stop. Users first correct the mistakes that the hub can't resolve. They
 //! leave some others, so that retentions end.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use windlass_cluster::clock;
@@ -201,19 +202,23 @@ impl Sharing {
         }
     }
 
-    /// The number of writes so far. The hub retries a refused write until users resolve its conflict, so while there
-    /// may be one, only accepted writes count.
+    /// The number of writes so far, without the refused ones to objects with a conflict. The hub retries those until
+    /// users resolve the conflict.
     fn writes(&self) -> u64 {
-        match self.holding_conflicts().is_empty() {
-            true => self.net.writes(),
-            false => self.net.changes(),
-        }
+        let spots: BTreeSet<Spot> = self.read(|model| {
+            let all = model.placements.values();
+            all.flat_map(|it| held_conflicts(model, it)).collect()
+        });
+        let refused = spots
+            .iter()
+            .map(|(member, key)| self.net.refused(member, key.path()));
+        self.net.writes() - refused.sum::<u64>()
     }
 
     fn holding_conflicts(&self) -> Vec<String> {
         self.read(|model| {
             let all = model.placements.iter();
-            let holding = all.filter(|(_, it)| may_hold_conflict(model, it));
+            let holding = all.filter(|(_, it)| !held_conflicts(model, it).is_empty());
             holding.map(|(name, _)| name.clone()).collect()
         })
     }
@@ -313,18 +318,23 @@ impl Sharing {
     }
 }
 
-/// Whether a protected placement may hold an object, with its overrides, whose immutable field users can't correct.
-fn may_hold_conflict(model: &Model, placement: &Placement) -> bool {
+/// The objects that a protected placement may hold, with their overrides, and whose immutable field users can't correct.
+fn held_conflicts(model: &Model, placement: &Placement) -> Vec<Spot> {
     let holds_clusters = placement.spec.protection == Protection::All;
-    placement.is_protected()
-        && placement.targets.iter().any(|(member, target)| {
-            let mut replaced = target.ever.intersection(&model.ever_replaced);
-            replaced.any(|key| {
-                holds_clusters && target.selected != Selected::Yes
-                    || model.flags.excludes_object(key)
-                    || !model.may_want(placement, &(*member, key.clone()))
-            })
-        })
+    let mut spots = Vec::new();
+    for (member, target) in placement
+        .targets
+        .iter()
+        .filter(|_| placement.is_protected())
+    {
+        let replaced = target.ever.intersection(&model.ever_replaced);
+        spots.extend(replaced.map(|key| (*member, key.clone())).filter(|spot| {
+            holds_clusters && target.selected != Selected::Yes
+                || model.flags.excludes_object(&spot.1)
+                || !model.may_want(placement, spot)
+        }));
+    }
+    spots
 }
 
 fn must_be_available(model: &Model, placement: &Placement) -> bool {
@@ -333,7 +343,7 @@ fn must_be_available(model: &Model, placement: &Placement) -> bool {
         && !placement.spec.has_typo
         && !model.may_be_held(placement)
         && match placement.is_protected() {
-            true => !may_hold_conflict(model, placement),
+            true => held_conflicts(model, placement).is_empty(),
             false => model.has_app(&placement.spec.app),
         }
 }

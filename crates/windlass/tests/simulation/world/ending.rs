@@ -1,17 +1,31 @@
 //! Everything comes to rest with no writes, and either `Ready` is True or the status names a step that works.
 //!
-//! The faults stop, and users correct their own mistakes. Beyond that, they only do what a status tells them.
+//! The faults stop, and users correct their own mistakes, whatever a status says.
+//!
+//! | users have | they |
+//! |---|---|
+//! | broken or limited the class, declared a cluster lost, or kept a dependency from a cluster | take that back |
+//! | published a broken version or override | publish a good one. If their own run is stuck on an older one, they create another |
+//! | evicted the app from all its clusters | delete the evictions |
+//! | put their own object into the app's namespace | delete it where the app has no binding |
+//! | restored a server, let a cluster leave, or run the app before its placement | delete the copies without a binding, with `windlass orphans` if it knows them |
+//! | let a cluster leave, or started a migration | join the cluster, or follow the migration to its end |
+//!
+//! Beyond that, they only do what a status tells them.
 //!
 //! | the status | users |
 //! |---|---|
-//! | names `windlass recover` | accept the hub's version |
+//! | names `windlass recover` | accept the hub's version, or create the run that this command asks for |
+//! | names `windlass join`, or an agent's log says that its token is rejected | join the cluster again |
 //! | has a stopped run | resume it |
 //! | has a stuck run that names `windlass run skip` | skip the check |
-//! | has a rebalance that can't continue, or an eviction that waits | withdraw it |
+//! | has a rebalance that can't continue | withdraw it |
 //! | is `Ready`, and says that deselected clusters keep the app until their bindings are deleted | delete those |
-//! | waits for a run that no class starts | create one, at most [`RUNS`] times |
+//! | has one of [`ASKS_FOR_RUN`] | create a run |
+//!
+//! One run must be enough, unless a cluster joins the placement later, or a fault may still have affected that run.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde_json::Value;
@@ -23,11 +37,12 @@ use super::members::LOST;
 use super::users::{REBALANCE, reference};
 use crate::apps::{annotate, path};
 use crate::expected::is_expected;
-use crate::fleet::{MEMBER_CLUSTERS, delete};
+use crate::fleet::{HUB, MEMBER_CLUSTERS, delete};
+use crate::net::Net;
 use crate::oracle::STRANGER;
 use crate::oracle::history::{Event, Phase};
 use crate::oracle::rules::OPEN_FROM;
-use crate::oracle::verdicts::{Rule, Violation};
+use crate::oracle::verdicts::{Rule, Verdicts, Violation};
 use crate::oracle::view::{self, condition, find, name_of};
 use crate::script::{Act, ClassState, Feature, Name, Quality, Tuning};
 use crate::wish::Wish;
@@ -41,8 +56,21 @@ const CALM: Duration = Duration::from_secs(30);
 /// A process notices a dead watch only when that should have ended.
 const DEAD_WATCH: Duration = Duration::from_secs(420);
 const TICK: Duration = Duration::from_secs(5);
-/// A run can fail for a fault that came before it, and a cluster can join after it.
-const RUNS: u64 = 3;
+/// The words with which a placement's status asks for a run.
+const ASKS_FOR_RUN: [&str; 3] = [
+    "Waiting for an update run",
+    "until the next update run",
+    "create an update run",
+];
+
+/// The last run that users have created for an app in the ending.
+struct Attempt {
+    at: Instant,
+    /// The UIDs of the bindings at that time.
+    bindings: BTreeSet<String>,
+}
+
+type Attempts = BTreeMap<&'static str, Attempt>;
 
 /// Tells for how long a number has not changed.
 struct Steady {
@@ -64,29 +92,53 @@ impl Steady {
     }
 }
 
+fn asks_for_run(status: &Value) -> bool {
+    let text = status.to_string();
+    ASKS_FOR_RUN.iter().any(|it| text.contains(it))
+}
+
 impl World {
     /// Waits until nothing changes, and judges that state. Failed clusters stay as they are, and runs may be waiting.
     pub(super) async fn rest(&mut self) {
         let (net, oracle) = (&self.stage.net, &self.stage.oracle);
         let faults = net.set_faults(None);
-        let (mut changes, begun) = (Steady::new(), clock::monotonic());
-        // Changes go on while a rollout does, and the ending judges whether they stop.
-        while !self.script.apps.is_empty() && begun.elapsed() < 2 * DEAD_WATCH {
+        self.crew.pause_faults(true);
+        let (mut changes, begun, mut last) = (Steady::new(), clock::monotonic(), None);
+        while !self.script.apps.is_empty() {
             clock::sleep(TICK).await;
-            if changes.lasted(net.changes()) < CALM || self.troubles.of(crate::fleet::HUB).is_some()
-            {
-                continue;
+            if changes.lasted(net.changes()) >= CALM && self.troubles.of(HUB).is_none() {
+                last = Some(oracle.judge_rest(&self.stage.fleet));
             }
-            let verdicts = oracle.judge_rest(&self.stage.fleet);
-            let may_be_stale = oracle
-                .last_disturbed()
-                .is_some_and(|at| clock::monotonic() < at + DEAD_WATCH);
-            if !may_be_stale || verdicts.violations.iter().all(is_expected) {
-                oracle.report(verdicts);
+            let may_be_stale = self.may_feel_fault(clock::monotonic());
+            let is_final = |it: &Verdicts| !may_be_stale || it.violations.iter().all(is_expected);
+            if changes.since.elapsed() >= CALM && last.as_ref().is_some_and(is_final) {
+                break;
+            }
+            if !may_be_stale && begun.elapsed() > 2 * DEAD_WATCH {
+                if !self.has_progressing_run() {
+                    let why = "the hub does not stop writing, and no run progresses";
+                    oracle.violate(Violation::new(Rule::Restless, why.to_owned()));
+                }
                 break;
             }
         }
+        oracle.report(last.unwrap_or_else(|| oracle.judge_rest(&self.stage.fleet)));
+        self.crew.pause_faults(false);
         net.set_faults(faults);
+    }
+
+    /// Whether a process may not yet have noticed the last fault at this time.
+    fn may_feel_fault(&self, time: Instant) -> bool {
+        let last = self.stage.oracle.last_disturbed();
+        last.is_some_and(|at| time < at + DEAD_WATCH)
+    }
+
+    fn has_progressing_run(&self) -> bool {
+        let wishes = self.stage.oracle.wishes();
+        let mut runs = wishes
+            .iter()
+            .filter_map(|it| view::open_run(self.hub(), it.name));
+        runs.any(|it| condition(&it["status"], "Progressing") == "True")
     }
 
     pub(super) async fn ending(&mut self) -> Result<(), Violation> {
@@ -115,12 +167,15 @@ impl World {
         for name in Name::ALL {
             self.correct_mistakes(name).await;
         }
-        self.converge().await?;
+        if self.sharing.is_some() {
+            // Shared objects may still have conflicts, whose writes the clusters refuse. Their ending judges those.
+            self.converge(Net::changes).await?;
+        }
         if let Some(sharing) = &mut self.sharing {
             let ended = sharing.ending().await;
             ended.map_err(|it| Violation::new(Rule::SharedObjectLost, it.to_string()))?;
-            self.converge().await?;
         }
+        self.converge(Net::writes).await?;
         self.stage
             .oracle
             .report(self.stage.oracle.judge_rest(&self.stage.fleet));
@@ -169,8 +224,8 @@ impl World {
         Some(())
     }
 
-    /// Follows the statuses until all apps are as users want them, and then waits until the hub is idle.
-    async fn converge(&mut self) -> Result<(), Violation> {
+    /// Follows the statuses until all apps are as users want them, and then waits until `writes` and queries stop.
+    async fn converge(&mut self, writes: fn(&Net) -> u64) -> Result<(), Violation> {
         let has_windows = self
             .script
             .apps
@@ -179,19 +234,13 @@ impl World {
         let end = clock::monotonic()
             + PATIENCE
             + Duration::from_secs(if has_windows { OPEN_FROM } else { 0 });
-        let (mut changes, mut activity, mut runs) = (Steady::new(), Steady::new(), BTreeMap::new());
+        let (mut changes, mut activity, mut runs) = (Steady::new(), Steady::new(), Attempts::new());
         while !self.has_failed() {
             self.join_missing().await;
 
             clock::sleep(TICK).await;
             let (net, oracle) = (&self.stage.net, &self.stage.oracle);
-            // The ending of shared objects demands more of their writes.
-            let writes = if self.sharing.is_some() {
-                net.changes()
-            } else {
-                net.writes()
-            };
-            let idle = activity.lasted(writes + self.prometheus.state.lock().queries);
+            let idle = activity.lasted(writes(net) + self.prometheus.state.lock().queries);
             let is_calm = changes.lasted(net.changes()) >= CALM;
             let mut lacks = Vec::from_iter(
                 self.migrating
@@ -204,8 +253,7 @@ impl World {
                 };
                 lacks.push(format!("{}: {lack}", wish.name));
                 if is_calm {
-                    self.follow_status(&wish, runs.entry(wish.name).or_default())
-                        .await;
+                    self.follow_status(&wish, &mut runs).await;
                 }
             }
             for member in self.migrating.clone().into_iter().filter(|_| is_calm) {
@@ -227,7 +275,7 @@ impl World {
         Ok(())
     }
 
-    async fn follow_status(&mut self, wish: &Wish, runs: &mut u64) {
+    async fn follow_status(&mut self, wish: &Wish, runs: &mut Attempts) {
         self.remove_strangers(wish);
         self.delete_orphans(wish).await;
         let Some(placement) = view::placement(self.hub(), wish.name).filter(|_| wish.is_placed)
@@ -241,32 +289,50 @@ impl World {
             "recover {} --accept hub --timeout=40s",
             reference(&placement)
         );
-        // With strategy External, the command asks for a run first if the hub's last one is outdated.
-        if is_kept && self.windlass(&recover).await.is_ok() {
-            return;
-        }
-        let ready = text(find(status, "Ready"), "/message");
-        let needs_run = match view::open_run(self.hub(), wish.name) {
-            Some(run) => self.help(wish, &run).await,
-            None if wish.has(Feature::AutoRuns) => {
-                is_kept
-                    || text(find(status, "AutoRun"), "/message").contains("create an update run")
+        let mut is_asked = false;
+        if is_kept {
+            match self.windlass(&recover).await {
+                Ok(()) => return,
+                Err(why) => is_asked = why.contains("Start an update run"),
             }
-            None => is_kept || ready.contains(" run") || status.to_string().contains("update run"),
+        }
+        let needs_run = match view::open_run(self.hub(), wish.name) {
+            Some(run) => {
+                self.help(wish, &run).await;
+                self.is_stuck_and_outdated(wish, &run)
+                    && !wish.has(Feature::AutoRuns)
+                    && (is_asked || wish.images.iter().any(|it| it.quality != Quality::Good))
+            }
+            // An automatic run may be about to start.
+            None if wish.has(Feature::AutoRuns) => {
+                is_asked || asks_for_run(find(status, "AutoRun"))
+            }
+            None => is_asked || asks_for_run(status),
         };
-        if needs_run && *runs < RUNS {
-            *runs += 1;
+        if needs_run {
+            self.attempt_run(wish, runs);
+        }
+    }
+
+    fn attempt_run(&mut self, wish: &Wish, runs: &mut Attempts) {
+        let uid = |it: &view::Bound| text(&it.object, "/metadata/uid").to_owned();
+        let bindings = BTreeSet::from_iter(view::bindings(self.hub(), wish.name).iter().map(uid));
+        let has_excuse =
+            |last: &Attempt| self.may_feel_fault(last.at) || !bindings.is_subset(&last.bindings);
+        if runs.get(wish.name).is_none_or(has_excuse) {
+            let at = clock::monotonic();
+            runs.insert(wish.name, Attempt { at, bindings });
             self.run(wish);
         }
     }
 
-    /// Helps a run that waits. Returns whether it is stuck on a version that users have replaced.
-    async fn help(&self, wish: &Wish, run: &Value) -> bool {
+    /// Helps a run that waits.
+    async fn help(&self, wish: &Wish, run: &Value) {
         if run["spec"]["state"] == "Stop" {
             self.steer(wish, Act::ResumeRun).await;
-            return false;
-        }
-        if text(find(&run["status"], "Progressing"), "/message").contains("windlass run skip") {
+        } else if text(find(&run["status"], "Progressing"), "/message")
+            .contains("windlass run skip")
+        {
             self.stage
                 .oracle
                 .add(wish.name, Event::Skipped(name_of(run).to_owned()));
@@ -276,8 +342,10 @@ impl World {
                         .await,
                 );
             }
-            return false;
         }
+    }
+
+    fn is_stuck_and_outdated(&self, wish: &Wish, run: &Value) -> bool {
         let snapshots = view::of_both_scopes(self.hub(), "resourcesnapshots");
         let used = format!(
             "{}-{}-snapshot",
@@ -290,7 +358,7 @@ impl World {
         let is_outdated = !snapshots
             .iter()
             .any(|it| name_of(it) == used && is_latest(it));
-        view::phase(&run["status"]) == Phase::Stuck && is_outdated && !wish.has(Feature::AutoRuns)
+        view::phase(&run["status"]) == Phase::Stuck && is_outdated
     }
 
     fn remove_obstacles(&self, wish: &Wish, placement: &Value) {

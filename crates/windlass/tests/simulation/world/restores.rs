@@ -11,6 +11,7 @@ use crate::apps::{collection, path};
 use crate::fleet::{Delivery, HUB, delete};
 use crate::net::once_in;
 use crate::oracle::history::Event;
+use crate::oracle::verdicts::Situation;
 use crate::oracle::view::{self, name_of, parent_of};
 use crate::oracle::{Licence, Replaced, Sight};
 use crate::script::{Failure, Feature, Saved, Trait};
@@ -67,6 +68,9 @@ impl World {
         self.stage.oracle.fails(name, Failure::Down, SETTING_UP);
         server.set_up(false);
         clock::sleep(SETTING_UP).await;
+        for wish in self.stage.oracle.wishes().iter().filter(|_| name == HUB) {
+            self.note_unrecorded(wish);
+        }
         server.restore(backup);
         server.set_up(true);
         self.stage.oracle.recovers(name);
@@ -84,7 +88,7 @@ impl World {
         self.replace(member, &saved).await;
     }
 
-    /// Does what the manual asks for before a restore, and notes the limits that it names.
+    /// Does what the manual asks for before a restore.
     async fn prepare(&self) {
         for member in self.stage.fleet.members() {
             if self.stage.fleet.delivery(member) == Delivery::KubeFleet {
@@ -95,24 +99,21 @@ impl World {
                 self.allow_all(Licence::Remove(Some(member)));
             }
         }
-        for wish in self.stage.oracle.wishes() {
-            self.note_unrecorded(&wish);
-        }
     }
 
-    /// If the hub crashes before it records a delivery, and its API server is then restored, it mistakes that delivery
-    /// for the previous version.
+    /// Tells the oracle which clusters may have more of their binding's version than they record.
     fn note_unrecorded(&self, wish: &Wish) {
         for binding in view::bindings(self.hub(), wish.name) {
             let member = self.stage.fleet.member(&binding.cluster).unwrap();
             let works = self.stage.fleet.server(member).objects(APPLIED_WORKS);
             let work = works.iter().find(|it| name_of(it) == work_of(wish));
-            let recorded =
-                work.and_then(|it| text(it, "/status/digest").split('/').nth(5)?.parse().ok());
-            if recorded < binding.object["metadata"]["generation"].as_i64() {
+            let generation = binding.object["metadata"]["generation"].as_i64();
+            if work.is_some_and(|it| recorded_generation(it) < generation)
+                && self.stage.fleet.delivery(member) != Delivery::KubeFleet
+            {
                 self.stage
                     .oracle
-                    .allow(wish.name, Licence::Remove(Some(member)));
+                    .note_hazard(wish.name, member, Situation::RestoredBeforeRecord);
             }
         }
     }
@@ -129,10 +130,22 @@ impl World {
         self.apply_again().await;
     }
 
-    /// A leader ends when it finds an older Lease. The manual says to restart a hub that has none.
+    /// A leader ends when it finds an older Lease. The manual says to stop a hub that has none, which some users forget.
     fn hub_is(&self, how: Replaced) {
-        if how != Replaced::Unnoticed && !self.script.fleet.with.contains(&Trait::Elections) {
-            self.hubs.kill();
+        match how {
+            _ if self.script.fleet.with.contains(&Trait::Elections) => {}
+            Replaced::Unnoticed => {
+                for wish in self.stage.oracle.wishes() {
+                    for member in wish.members.keys() {
+                        self.stage.oracle.note_hazard(
+                            wish.name,
+                            member,
+                            Situation::RestoreUnnoticed,
+                        );
+                    }
+                }
+            }
+            _ => self.hubs.kill(),
         }
         self.stage.oracle.hub_is(&self.stage.fleet, how);
     }
@@ -283,4 +296,11 @@ fn work_of(wish: &Wish) -> String {
         true => format!("{0}.{0}-work", wish.name),
         false => format!("{}-work", wish.name),
     }
+}
+
+/// The generation of the binding whose version an AppliedWork records, if it records one.
+fn recorded_generation(work: &Value) -> Option<i64> {
+    let record = work["status"]["digest"].as_str()?;
+    let generation = record.split('/').nth(5).and_then(|it| it.parse().ok());
+    Some(generation.unwrap_or_else(|| panic!("the record {record:?} names no generation")))
 }

@@ -127,11 +127,8 @@ impl State {
     }
 
     /// Checks that the operator outlives what it must finalize.
-    pub(super) fn judge_operator(
-        &self,
-        (member, key): &Spot,
-        sent: Instant,
-    ) -> Option<(Class, String)> {
+    pub(super) fn judge_operator(&self, spot: &Spot, sent: Instant) -> Option<(Class, String)> {
+        let (member, key) = spot;
         let mut guarded = self.guarded.iter().filter(|_| *key == Key::operator());
         let ((_, database), _) = guarded
             .find(|((of, _), since)| of == member && self.must_have_known(member, **since, sent))?;
@@ -140,12 +137,8 @@ impl State {
     }
 
     /// Whether a Database was created between the hub's last look at its CRD and the deletion of that.
-    pub(super) fn has_raced_its_crd(
-        &self,
-        (member, key): &Spot,
-        before: &Seen,
-        sent: Instant,
-    ) -> bool {
+    pub(super) fn has_raced_its_crd(&self, spot: &Spot, before: &Seen, sent: Instant) -> bool {
+        let (member, key) = spot;
         key.kind == Kind::Database
             && !self.seen.contains_key(&(*member, Key::definition()))
             && !self.must_have_known(member, before.created, sent)

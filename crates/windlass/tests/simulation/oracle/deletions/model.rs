@@ -260,7 +260,8 @@ impl Model {
     }
 
     /// Whether a placement asks for an object on a cluster, regardless of flags. It may not have selected the cluster.
-    pub fn may_want(&self, placement: &Placement, (member, key): &Spot) -> bool {
+    pub fn may_want(&self, placement: &Placement, spot: &Spot) -> bool {
+        let (member, key) = spot;
         let object = self.objects.get(key);
         placement.is_live()
             && placement.targets[member].selected != Selected::No

@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use super::Case;
-use crate::oracle::history::{Assigned, Event, Origin, Past, Phase, Run};
+use crate::oracle::history::{Assigned, Assigner, Event, Origin, Past, Phase, Run};
+use crate::oracle::rules::SOAK;
 use crate::oracle::verdicts::{Rule, Situation};
+use crate::script::Feature;
 
 /// The hub collects changes for a snapshot, and waits for further ones before it starts a run.
 const SETTLING: Duration = Duration::from_secs(10);
@@ -75,6 +77,29 @@ impl Case<'_> {
             !is_undone || assigned.version.image != image,
             why,
         );
+    }
+
+    /// A person's rollback must not leave production on a broken version for the waiting time of the canaries.
+    pub(super) fn rollback_is_prompt(&mut self, assigned: &Assigned) {
+        let Assigner::Run(uid) = &assigned.by else {
+            return;
+        };
+        let mut states = self.past.run(uid);
+        let Some((created, _)) = states.find(|(_, it)| it.origin == Origin::Rollback) else {
+            return;
+        };
+        let is_broken = assigned.before.is_some_and(|it| self.wish.is_bad(it));
+        if is_broken
+            && self.wish.has(Feature::Soak)
+            && self.wish.members[assigned.cluster].stage > 0
+        {
+            self.require_in(
+                Some(Situation::RollbackWithWaitingTime),
+                Rule::RollbackWaits,
+                self.entry.since < created + SOAK,
+                "production keeps a broken version while its rollback waits",
+            );
+        }
     }
 
     /// A replacement must not get a version whose run has failed, if an earlier one has succeeded.
