@@ -192,6 +192,11 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::RestoreUnnoticed,
     },
     Expected {
+        name: "restore-hides-running-version",
+        rule: Rule::StatusSilent,
+        situation: Situation::CopyWithoutVersion,
+    },
+    Expected {
         name: "rollback-waits-for-stages",
         rule: Rule::RollbackWaits,
         situation: Situation::RollbackWithWaitingTime,

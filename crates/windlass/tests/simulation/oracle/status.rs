@@ -213,11 +213,18 @@ fn names_all_copies(scene: &Scene<'_>, placement: &Value, verdicts: &mut Verdict
         let entry = items(&placement["status"]["placementStatuses"])
             .find(|it| it["clusterName"] == cluster);
         let has_index = entry.is_some_and(|it| !text(it, "/observedResourceIndex").is_empty());
-        verdicts.require(Rule::StatusSilent, has_index || !is_placed, || {
-            format!(
-                "{cluster} runs the app, and the status names no index: {}",
-                entry.unwrap_or(&Value::Null)
-            )
-        });
+        let is_forgotten = is_placed && binding.snapshot().is_empty();
+        let situation = is_forgotten.then_some(Situation::CopyWithoutVersion);
+        verdicts.require_in(
+            situation,
+            Rule::StatusSilent,
+            has_index || !is_placed,
+            || {
+                format!(
+                    "{cluster} runs the app, and the status names no index: {}",
+                    entry.unwrap_or(&Value::Null)
+                )
+            },
+        );
     }
 }
