@@ -176,4 +176,29 @@ pub const EXPECTED: &[Expected] = &[
         rule: Rule::TooManyUnavailable,
         situation: Situation::RestoredBeforeFirstVersion,
     },
+    Expected {
+        name: "scale-down-keeps-dead-replicas",
+        rule: Rule::ReplicasDrop,
+        situation: Situation::ScaledDownWithDeadReplicas,
+    },
+    Expected {
+        name: "restore-after-crash-downgrades",
+        rule: Rule::ObjectLost,
+        situation: Situation::RestoredBeforeRecord,
+    },
+    Expected {
+        name: "restore-unnoticed-without-election",
+        rule: Rule::ObjectLost,
+        situation: Situation::RestoreUnnoticed,
+    },
+    Expected {
+        name: "restore-hides-running-version",
+        rule: Rule::StatusSilent,
+        situation: Situation::CopyWithoutVersion,
+    },
+    Expected {
+        name: "rollback-waits-for-stages",
+        rule: Rule::RollbackWaits,
+        situation: Situation::RollbackWithWaitingTime,
+    },
 ];

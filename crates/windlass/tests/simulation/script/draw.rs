@@ -119,6 +119,9 @@ impl Draw {
         self.random = Random(name.bytes().fold(round, hash));
         self.script = text::read(name);
         self.script.fleet.dice = self.random.below(1_000_000);
+        if round > 0 {
+            self.enrich();
+        }
         let asides = self.features(&ASIDES);
         if let Some(web) = self.script.apps.get_mut(&Name::Web) {
             web.with.extend(asides);
@@ -128,6 +131,22 @@ impl Draw {
                 self.script.members[at].delivery = Delivery::Agent;
             }
         }
+    }
+
+    /// Adds any features and faults, although the script may then miss its situation.
+    fn enrich(&mut self) {
+        let more = self.app(Focus::None);
+        self.script.fleet.faults = self.one_of(&[0, 0, 200, 50]);
+        let Some(web) = self.script.apps.get_mut(&Name::Web) else {
+            return;
+        };
+        let is_staged = web.is_staged();
+        let fits =
+            |it: &Feature| !(is_staged && matches!(it, Feature::ManualRuns | Feature::AutoRuns));
+        web.with.extend(more.with.into_iter().filter(fits));
+        web.on_return = web.on_return.or(more.on_return);
+        web.divide = web.divide.or(more.divide);
+        web.pick = web.pick.or(more.pick);
     }
 
     fn set_up(&mut self, focus: Focus) {
@@ -412,9 +431,8 @@ impl Draw {
                     let step = Step::Member(self.member(), Incident::Restore);
                     return self.script.steps.push(step);
                 }
-                Happening::Restore {
-                    seconds: self.one_of(&[1, 15, 60]),
-                }
+                let restore = |seconds| Happening::Restore { seconds };
+                self.one_of(&[restore(1), Happening::RestoreUnnoticed, restore(60)])
             }
             4 if restores => Happening::Rebuild {
                 from: self.one_of(&[Saved::Manifests, Saved::Everything]),
