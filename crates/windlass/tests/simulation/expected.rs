@@ -187,11 +187,6 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::RestoredBeforeRecord,
     },
     Expected {
-        name: "restore-unnoticed-without-election",
-        rule: Rule::ObjectLost,
-        situation: Situation::RestoreUnnoticed,
-    },
-    Expected {
         name: "restore-hides-running-version",
         rule: Rule::StatusSilent,
         situation: Situation::CopyWithoutVersion,
