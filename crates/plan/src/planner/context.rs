@@ -151,7 +151,7 @@ impl<'a> Context<'a> {
 
     /// Whether a binding that is to be removed must stay until other clusters have its replicas.
     pub(super) fn keeps_replicas(&self, stored: &StoredBinding<'_>) -> bool {
-        replicas::are_needed(self.gates, stored.binding)
+        replicas::are_needed(self.gates, stored.binding, stored.record.shares())
             && !replicas::asks_for_no_cluster(self.picture)
     }
 }

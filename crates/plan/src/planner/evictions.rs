@@ -25,7 +25,7 @@ use super::gates::Gates;
 use super::open::OpenEvictions;
 use super::picture::Picture;
 use super::{replicas, retention};
-use crate::record::EVICTING;
+use crate::record::{EVICTING, shares_of};
 use crate::removal::is_selected;
 use crate::snapshots::LatestSnapshot;
 
@@ -94,7 +94,7 @@ fn must_move<'a>(picture: &'a Picture, gates: &Gates, verdict: &Verdict) -> Opti
     };
     let mut bindings = picture.bindings.iter().map(Arc::as_ref);
     let binding = bindings.find(|binding| binding.metadata.uid.as_ref() == Some(uid))?;
-    replicas::are_needed(gates, binding).then_some(binding)
+    replicas::are_needed(gates, binding, shares_of(binding).as_ref()).then_some(binding)
 }
 
 /// Decides the evictions of a placement from its bindings, without regard to divided replicas.

@@ -34,13 +34,13 @@ pub(super) fn workloads(gates: &Gates) -> Option<&Workloads> {
 }
 
 /// Whether a binding that is to be removed must stay until other clusters have its replicas.
-pub(super) fn are_needed(gates: &Gates, binding: &Binding) -> bool {
+pub(super) fn are_needed(gates: &Gates, binding: &Binding, shares: Option<&Shares>) -> bool {
     let is_divided = |key: &String| {
         workloads(gates).is_none_or(|all| {
             all.unknown.contains(key) || all.divided.iter().any(|it| it.key == *key)
         })
     };
-    shares_of(binding).is_some_and(|record| {
+    shares.is_some_and(|record| {
         let mut shares = record.workloads.iter();
         !EffectiveApply::of(binding.spec.apply_strategy.as_ref()).reports_diff()
             && shares.any(|(key, share)| share.count > 0 && is_divided(key))

@@ -78,7 +78,7 @@ enum Gap {
 enum Waits {
     No,
     /// For the hub's own work.
-    Briefly,
+    ForHub,
     ForGate,
 }
 
@@ -96,7 +96,7 @@ impl<'a, 'b> Turn<'a, 'b> {
             None => (latest, Change::Update),
         };
         let waits = if !cluster.may(Change::Settings) {
-            Waits::Briefly
+            Waits::ForHub
         } else if is_gated && !cluster.may(change) {
             Waits::ForGate
         } else {

@@ -27,7 +27,8 @@ pub(crate) const STEPS: &[Step] = &[
     division::divide,
 ];
 
-/// The steps that choose clusters and roll out without update runs.
+/// The steps that choose clusters and roll out without update runs. A released wrapper and the first round of a
+/// forecast use only these. Keep them equal to the start of [`STEPS`].
 pub(crate) const ROLLOUT: &[Step] = &[
     scheduling::assign_roles,
     holds::note,
