@@ -39,6 +39,8 @@ pub(super) struct Memory {
     pub(super) debounce: Option<Debounce>,
     /// Since when an Addon's render has been incomplete.
     pub(super) unwritten_since: Option<Instant>,
+    /// Since when a snapshot that drops an object has waited for the watches.
+    pub(super) lagging_since: Option<Instant>,
     /// Since when writes have failed while the API server answered.
     pub(super) failing_since: Option<Instant>,
     /// Why the selected resources could not be stored.

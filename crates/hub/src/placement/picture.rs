@@ -10,6 +10,7 @@ use windlass_cluster::{ApiError, clock};
 use windlass_plan::packing::{Places, needs_places};
 use windlass_plan::planner::output::{Missing, PlacementPlan};
 use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::protection::Protected;
 use windlass_plan::planner::runs::wants_latest;
 use windlass_plan::planner::status::contents_shown;
 use windlass_plan::planner::status_copy::problem;
@@ -33,6 +34,10 @@ const UNREADABLE_RETRY: Duration = Duration::from_secs(60);
 const WRITING: Duration = Duration::from_secs(3);
 /// When to retry a failed read of a snapshot that the status shows.
 const CONTENT_RETRY: Duration = Duration::from_secs(5);
+/// When to ask again whether the watches have caught up. Each further delay is as long as the wait so far.
+const LAG_RETRY: Duration = Duration::from_millis(200);
+/// After this time, a snapshot no longer waits for the watches.
+const LONGEST_LAG: Duration = Duration::from_secs(10);
 
 impl Actor {
     /// Reads the picture: all inputs for planning a placement.
@@ -253,9 +258,10 @@ impl Actor {
         // If an update run needs the latest content, its snapshot does not wait.
         let mut runs = picture.runs.iter();
         let is_due = runs.any(|open| !is_initialized(&open.run) && wants_latest(&open.run));
-        let wait = self
-            .pause(&key)
-            .filter(|_| changed && stands.is_some() && !is_due);
+        let wait = match latest.filter(|_| changed && stands.is_some() && !is_due) {
+            Some(latest) => self.snapshot_wait(&key, latest, &selected).await?,
+            None => None,
+        };
         picture.places = match latest {
             Some(group)
                 if changed
@@ -359,6 +365,38 @@ impl Actor {
         drop(memory);
         let left = WRITING.saturating_sub(now.saturating_duration_since(since));
         (!left.is_zero()).then_some(left)
+    }
+
+    /// How long the successor of the `latest` snapshot must wait.
+    ///
+    /// The watches of two kinds can report a deletion before an edit that came first. A snapshot of that state would
+    /// take an object away from a workload that still needs it. So the API server must confirm a selection that drops
+    /// an object. The wait is limited, because objects that change all the time are never confirmed.
+    async fn snapshot_wait(
+        &self,
+        placement: &ObjectKey,
+        latest: &Group,
+        selected: &Protected,
+    ) -> Result<Option<Duration>, ApiError> {
+        if let Some(pause) = self.pause(placement) {
+            return Ok(Some(pause));
+        }
+        let is_lagging = self.resources.drops_early(placement, latest, selected);
+        let is_lagging = is_lagging.await?;
+        let now = clock::monotonic();
+        let mut memory = self.memory.entry(placement.clone()).or_default();
+        let since = memory.lagging_since.take();
+        // A much older time is from a change that was undone while it waited.
+        let since = since
+            .filter(|it| now < *it + 3 * LONGEST_LAG)
+            .unwrap_or(now);
+        let waited = now.saturating_duration_since(since);
+        if !is_lagging || waited >= LONGEST_LAG {
+            return Ok(None);
+        }
+        memory.lagging_since = Some(since);
+        // The watch wakes the placement, unless the change is in an object that it doesn't select.
+        Ok(Some(waited.max(LAG_RETRY)))
     }
 
     /// How long a new snapshot must wait. If changes are rare, it is made at once (see [`Debounce`]).

@@ -13,7 +13,9 @@ use kube::{Api, ResourceExt};
 use windlass_api::ObjectKey;
 use windlass_cluster::writer::escape_name;
 use windlass_cluster::{ApiError, Cache, version};
+use windlass_plan::planner::protection::{Protected, missing};
 use windlass_plan::selection::chosen::Meta;
+use windlass_plan::snapshots::Group;
 use windlass_render::manifest::Manifest;
 
 use super::Resources;
@@ -22,6 +24,19 @@ use super::Resources;
 const PAGE: u32 = 500;
 
 impl Resources {
+    /// Whether a selection lacks an object of the `latest` snapshot, while the watches are behind the API server.
+    pub(crate) async fn drops_early(
+        &self,
+        placement: &ObjectKey,
+        latest: &Group,
+        selected: &Protected,
+    ) -> Result<bool, ApiError> {
+        let found = &selected.found;
+        let stored = self.stored_objects(placement, latest, found).await?;
+        let drops = !missing(&selected.selection.manifests, &stored).is_empty();
+        Ok(drops && !self.is_current(placement, &found.manifests).await?)
+    }
+
     /// Compares the selected objects with their current versions on the API server, and checks for new objects of the
     /// same kinds in the selected namespaces. This takes one list of metadata per kind and namespace, and one read
     /// per cluster-scoped object. Watches must not have reported any later change either.

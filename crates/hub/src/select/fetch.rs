@@ -2,7 +2,6 @@
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures::{FutureExt, StreamExt, TryStreamExt, stream};
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
@@ -11,7 +10,6 @@ use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use kube::{Api, Client, ResourceExt};
 use parking_lot::Mutex;
 use windlass_api::{ObjectKey, labels};
-use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::writer::escape_name;
 use windlass_cluster::{ApiError, Cache};
 use windlass_member::ignored::{self, without_replicas};
@@ -31,8 +29,6 @@ const PARALLEL: usize = 8;
 const LIST_ABOVE: usize = 50;
 /// Objects per page of a list.
 const PAGE: u32 = 500;
-/// How long nothing is selected after a restore. Each cache notices it at its own next attempt to reach the server.
-const AFTER_RESTORE: Duration = Duration::from_mins(2);
 
 /// One fetched version of a selected object.
 pub(super) struct FetchedObject {
@@ -83,8 +79,6 @@ struct Fetched {
     entries: HashMap<GroupVersionKind, HashMap<ObjectKey, Arc<FetchedObject>>>,
     /// The last selected objects of each placement.
     held: HashMap<ObjectKey, Vec<Arc<FetchedObject>>>,
-    /// When a watch last went back to an earlier version.
-    restored_at: Option<Instant>,
 }
 
 enum Request<'a> {
@@ -106,7 +100,6 @@ impl Store {
         &self,
         chosen: &[Chosen],
     ) -> Result<Vec<Arc<FetchedObject>>, SelectError> {
-        self.wait_after_restore(chosen)?;
         let mut found = Vec::new();
         let mut requests = Vec::new();
         for of_kind in chosen {
@@ -140,32 +133,6 @@ impl Store {
             .inspect_err(|_| self.let_go(std::mem::take(&mut found)))?;
         found.extend(fetched.into_iter().flatten());
         Ok(found)
-    }
-
-    /// A hub without leader election outlives a restore of its API server. While its other caches still have the undone
-    /// snapshots, the restored objects would look like a new version, and downgrade the clusters.
-    fn wait_after_restore(&self, chosen: &[Chosen]) -> Result<(), SelectError> {
-        let mut state = self.state.lock();
-        let is_restored = chosen.iter().any(|of_kind| {
-            let entries = state.entries.get(&*of_kind.kind);
-            let entry = |meta: &Meta| entries?.get(&ObjectKey::of(meta));
-            let mut metas = of_kind.metas.iter();
-            metas.any(|meta| entry(meta).is_some_and(|it| it.is_undone_by(meta)))
-        });
-        if is_restored {
-            state.entries.clear();
-            state.restored_at = Some(clock::monotonic());
-        }
-        let is_recent = |at| clock::monotonic().saturating_duration_since(at) < AFTER_RESTORE;
-        if !state.restored_at.is_some_and(is_recent) {
-            return Ok(());
-        }
-        Err(SelectError::Api {
-            message: "the hub's API server was restored to an earlier state; the hub continues when it has read \
-                      everything again, in about 2 minutes"
-                .to_owned(),
-            retry: true,
-        })
     }
 
     /// Keeps the selected objects of a placement, and frees those that nobody selects any more.
@@ -285,7 +252,7 @@ impl Store {
             .entries
             .get(&*chosen.kind)?
             .get(&ObjectKey::of(meta))?;
-        entry.is_at_least(meta).then(|| Arc::clone(entry))
+        entry.covers(meta).then(|| Arc::clone(entry))
     }
 
     async fn send(&self, request: Request<'_>) -> Result<Vec<Arc<FetchedObject>>, SelectError> {
@@ -400,28 +367,17 @@ impl Store {
 }
 
 impl FetchedObject {
-    /// Whether this entry has the version in `meta`, or a later one that the watch has not reported yet.
-    fn is_at_least(&self, meta: &Meta) -> bool {
-        let (mine, theirs) = (
-            self.version.as_deref(),
-            meta.metadata.resource_version.as_deref(),
-        );
-        let is_later = number(mine)
-            .zip(number(theirs))
-            .is_some_and(|(mine, theirs)| mine > theirs);
-        self.uid == meta.metadata.uid && theirs.is_some() && (mine == theirs || is_later)
+    /// Whether this entry has the version in `meta`, or a later one that the watch has not reported yet. If the watch
+    /// reports an earlier version than before, the server was restored, and the entry has content that it no longer has.
+    fn covers(&self, meta: &Meta) -> bool {
+        let theirs = &meta.metadata.resource_version;
+        let number = |version: &Option<String>| version.as_ref()?.parse::<u64>().ok();
+        let is_covered = match (number(&self.watched), number(theirs), number(&self.version)) {
+            (Some(watched), Some(theirs), Some(mine)) => (watched..=mine).contains(&theirs),
+            _ => false,
+        };
+        self.uid == meta.metadata.uid && theirs.is_some() && (self.version == *theirs || is_covered)
     }
-
-    /// Whether the watch now reports an earlier version than it did for this entry.
-    fn is_undone_by(&self, meta: &Meta) -> bool {
-        let now = number(meta.metadata.resource_version.as_deref());
-        let versions = now.zip(number(self.watched.as_deref()));
-        self.uid == meta.metadata.uid && versions.is_some_and(|(now, before)| now < before)
-    }
-}
-
-fn number(version: Option<&str>) -> Option<u64> {
-    version?.parse().ok()
 }
 
 /// UIDs of the chosen objects that were deleted, or were being deleted, when they were fetched.
@@ -448,16 +404,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_watch_that_goes_back_shows_a_restore() {
+    fn fetched_object_counts_from_the_watched_version_to_its_own() {
         // Columns: the version that the watch had reported, the fetched one, the one that it reports now, and the result.
         for (watched, fetched, now, expected) in [
-            ("5", "7", "4", "restored"),
-            ("5", "7", "5", "current"),
-            ("5", "7", "7", "current"),
-            ("5", "7", "8", "outdated"),
-            ("9", "3", "3", "restored"),
-            ("b", "b", "a", "outdated"),
-            ("a", "b", "b", "current"),
+            ("5", "7", "4", false),
+            ("5", "7", "5", true),
+            ("5", "7", "7", true),
+            ("5", "7", "8", false),
+            ("9", "3", "9", false),
+            ("9", "3", "3", true),
+            ("a", "b", "a", false),
+            ("a", "b", "b", true),
         ] {
             let entry = FetchedObject {
                 kind: Arc::new(GroupVersionKind::gvk("", "v1", "ConfigMap")),
@@ -472,12 +429,7 @@ mod tests {
                 left_out: Vec::new(),
             };
             let meta = json!({"metadata": {"uid": "u", "resourceVersion": now}});
-            let meta: Meta = serde_json::from_value(meta).unwrap();
-            let found = match (entry.is_undone_by(&meta), entry.is_at_least(&meta)) {
-                (true, _) => "restored",
-                (false, true) => "current",
-                (false, false) => "outdated",
-            };
+            let found = entry.covers(&serde_json::from_value(meta).unwrap());
             assert_eq!(found, expected, "{watched} {fetched} {now}");
         }
     }

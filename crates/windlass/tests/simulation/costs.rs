@@ -22,6 +22,8 @@ const BINDINGS: &str = "clusterresourcebindings.placement.kubernetes-fleet.io";
 const DELAY: Duration = Duration::from_millis(100);
 /// The number of clusters that each app is on.
 const EACH: usize = 10;
+/// The kinds in the app of [`cost_of`]. The hub reads each once before it drops an object.
+const KINDS: usize = 4;
 
 struct Sent {
     server: String,
@@ -258,7 +260,7 @@ fn dropping_a_config_map_costs_few_requests() {
     let (to_hub, to_member) = cost_of("a dropped ConfigMap", |hub| {
         delete(hub, &in_app("api/v1", "configmaps", "extra"));
     });
-    assert!(to_hub < 2 * EACH + 12, "{to_hub}");
+    assert!(to_hub < 2 * EACH + 12 + KINDS, "{to_hub}");
     // It reads the ConfigMap, the claims and the Pods, and writes the deletion and the AppliedWork.
     assert!(to_member.len() <= 5, "{to_member:?}");
 }
@@ -268,7 +270,7 @@ fn dropping_a_deployment_costs_few_requests() {
     let (to_hub, to_member) = cost_of("a dropped Deployment", |hub| {
         delete(hub, &in_app("apis/apps/v1", "deployments", "extra"));
     });
-    assert!(to_hub < 2 * EACH + 12, "{to_hub}");
+    assert!(to_hub < 2 * EACH + 12 + KINDS, "{to_hub}");
     // It reads the Deployment and the claims, and writes the deletion and the AppliedWork.
     assert!(to_member.len() <= 4, "{to_member:?}");
 }

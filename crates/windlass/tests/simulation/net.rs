@@ -5,10 +5,12 @@ use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::FutureExt;
+use futures::future::BoxFuture;
 use http::request::Parts;
 use http::{Method, Request, Response, StatusCode};
 use http_body::Frame;
@@ -85,6 +87,8 @@ struct State {
     /// The server whose next client process is cut off by a network partition.
     parts_from: Option<&'static str>,
     apart: Option<(Process, &'static str)>,
+    /// The resource whose open watches report nothing until this time.
+    lag: Option<(&'static str, clock::Instant)>,
     /// The number of writes, without heartbeats.
     writes: u64,
     /// The number of those that a server has accepted, without dry runs and measurements.
@@ -99,7 +103,9 @@ struct State {
 struct Cable {
     net: Arc<Net>,
     name: &'static str,
+    path: String,
     body: Box<DynBody>,
+    lag: Option<BoxFuture<'static, ()>>,
 }
 
 impl http_body::Body for Cable {
@@ -113,6 +119,11 @@ impl http_body::Body for Cable {
         if self.net.is_apart(self.name) {
             return Poll::Ready(Some(Err("the network is cut".into())));
         }
+        if let Some(until) = self.net.lag_of(self.name, &self.path) {
+            let sleep = || clock::sleep_until(until).boxed();
+            ready!(self.lag.get_or_insert_with(sleep).poll_unpin(context));
+        }
+        self.lag = None;
         Pin::new(&mut self.body).poll_frame(context)
     }
 }
@@ -153,6 +164,7 @@ impl Net {
                 cuts: BTreeMap::new(),
                 parts_from: None,
                 apart: None,
+                lag: None,
                 writes: 0,
                 changes: 0,
                 refused: BTreeMap::new(),
@@ -214,6 +226,17 @@ impl Net {
     pub fn part(&self, server: Option<&'static str>) {
         let mut state = self.state();
         (state.parts_from, state.apart) = (server, None);
+    }
+
+    /// Delays what the hub's API server reports about all objects of a resource. Single objects can still be read.
+    pub fn lag(&self, resource: &'static str, lasts: Duration) {
+        self.state().lag = Some((resource, clock::monotonic() + lasts));
+    }
+
+    fn lag_of(&self, server: &str, path: &str) -> Option<clock::Instant> {
+        let (resource, until) = self.state().lag.filter(|_| server == HUB)?;
+        let is_of_all = path.ends_with(resource) && !path.contains("/namespaces/");
+        (is_of_all && clock::monotonic() < until).then_some(until)
     }
 
     fn is_apart(&self, server: &'static str) -> bool {
@@ -412,8 +435,13 @@ impl Net {
                 Err("the connection was closed".into())
             }
             _ => Ok(response.map(|body| {
-                let net = Arc::clone(self);
-                Box::new(Cable { net, name, body }) as Box<DynBody>
+                Box::new(Cable {
+                    net: Arc::clone(self),
+                    name,
+                    path: parts.uri.path().to_owned(),
+                    body,
+                    lag: None,
+                }) as Box<DynBody>
             })),
         }
     }

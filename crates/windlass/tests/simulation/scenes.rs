@@ -121,3 +121,29 @@ fn hub_restored_during_a_rollout_respects_max_unavailable() {
         take(world, "fleet restore seconds=0").await;
     });
 }
+
+/// A user edits a Deployment, and then deletes the ConfigMap that it needed. The hub used to see these in any order.
+#[test]
+fn deletion_never_overtakes_an_earlier_edit_of_another_kind() {
+    in_both_modes(async |world| {
+        take(world, "web place").await;
+        until_ready(world).await;
+        world.stage.net.lag("deployments", Duration::from_secs(3));
+        take(world, "web publish quality=good, web drop-config").await;
+        until_ready(world).await;
+        let hub = world.stage.fleet.server(HUB);
+        let snapshots = view::of_both_scopes(hub, "resourcesnapshots");
+        let contents = snapshots.iter().map(|snapshot| {
+            let mut objects = Vec::from_iter(view::items(&snapshot["spec"]["selectedResources"]));
+            objects.retain(|it| view::name_of(it) == "app");
+            let of = |kind: &str| objects.iter().find(|it| it["kind"] == kind);
+            let image = of("Deployment").map(|it| view::image_of(it));
+            (image, of("ConfigMap").is_some())
+        });
+        let latest = world.stage.oracle.wish("web").unwrap().image().tag;
+        assert_eq!(
+            Vec::from_iter(contents),
+            [(Some(1), true), (Some(latest), false)]
+        );
+    });
+}
