@@ -18,7 +18,7 @@ use windlass_render::revision::text_of;
 use crate::client::connection::Connection;
 use crate::client::works::{Works, belongs_to_another};
 use crate::removal::demand::Demand;
-use crate::rules::inventory::{HANDED_OVER, id_of, inventory_of};
+use crate::rules::inventory::{id_of, inventory_of};
 use crate::rules::marks::with_owner;
 use crate::watch::memory::Memory;
 use crate::watch::placed::{AT_ONCE, Wake};
@@ -105,15 +105,11 @@ impl HandOver<'_> {
             return Ok(None);
         }
         let ids: Vec<_> = objects.iter().map(|object| id_of(object.entry)).collect();
-        let mut entries = inventory_of(&work)
-            .without(&ids)
-            .into_status()
-            .unwrap_or_default();
-        entries.extend(objects.iter().map(|object| AppliedResourceMeta {
-            ordinal: HANDED_OVER,
-            uid: object.live.uid(),
-            ..object.entry.clone()
-        }));
+        let inventory = inventory_of(&work);
+        let inherit = |object: &Bequest<'_>| inventory.inherited(object.entry, object.live.uid());
+        let inherited = Vec::from_iter(objects.iter().map(inherit));
+        let mut entries = inventory.without(&ids).into_status().unwrap_or_default();
+        entries.extend(inherited);
         let digest = text_of(&work).map(str::to_owned);
         // This is written even if nothing changes. It fails if the cached AppliedWork no longer exists; an owner
         // reference to that would let the cluster delete the objects.

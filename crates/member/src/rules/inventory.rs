@@ -98,6 +98,25 @@ impl Inventory {
         true
     }
 
+    /// The entry for an object that another placement hands over. That one may have taken the object for somebody
+    /// else's, although this placement has created it.
+    pub(crate) fn inherited(
+        &self,
+        given: &AppliedResourceMeta,
+        uid: Option<String>,
+    ) -> AppliedResourceMeta {
+        let own = self.get(&id_of(given));
+        let own = own.filter(|own| {
+            own.origin == Some(Origin::Created) && own.uid.is_some() && own.uid == uid
+        });
+        AppliedResourceMeta {
+            ordinal: HANDED_OVER,
+            origin: own.unwrap_or(given).origin,
+            uid,
+            ..given.clone()
+        }
+    }
+
     /// Entries whose objects are no longer desired.
     #[must_use]
     pub fn surplus<'a>(
@@ -226,6 +245,30 @@ mod tests {
         assert_eq!(names(inventory.entries()), ["a", "c"]);
         assert!(inventory.get(&id("b")).is_none() && inventory.get(&id("c")).is_some());
         assert_eq!(Inventory::default().into_status(), None);
+    }
+
+    #[test]
+    fn inherited_object_counts_as_created_if_either_placement_has_created_it() {
+        use Origin::{Adopted, Created};
+        let entry = |origin, uid: Option<&str>| AppliedResourceMeta {
+            name: Some("a".to_owned()),
+            origin: Some(origin),
+            uid: uid.map(str::to_owned),
+            ..AppliedResourceMeta::default()
+        };
+        // Columns: the heir's entry, the origin in the giver's entry, and the result.
+        for (own, given, expected) in [
+            (None, Created, Created),
+            (None, Adopted, Adopted),
+            (Some(entry(Created, Some("live"))), Adopted, Created),
+            (Some(entry(Created, Some("earlier"))), Adopted, Adopted),
+            (Some(entry(Created, None)), Adopted, Adopted),
+            (Some(entry(Adopted, Some("live"))), Created, Created),
+        ] {
+            let heir = Inventory::of(Some(own.as_slice()));
+            let found = heir.inherited(&entry(given, None), Some("live".to_owned()));
+            assert_eq!(found.origin, Some(expected), "{own:?} {given:?}");
+        }
     }
 
     #[test]
