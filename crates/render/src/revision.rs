@@ -200,7 +200,7 @@ pub enum Unknown {
 /// | the desired state | ours |
 /// | the record for which the cluster was left unchanged before | kept |
 /// | another placement | kept |
-/// | a later generation of the binding than the hub has | kept |
+/// | a later generation of the binding than the hub has, or the same one with another snapshot | kept |
 /// | a snapshot that this placement has or had: the index is lower than the latest, and the hash matches if the snapshot still exists | ours |
 /// | a later snapshot, or one with another hash | kept |
 /// | no version, but a digest; the first report (or else the AppliedWork) is older than the placement | kept |
@@ -249,7 +249,10 @@ impl Known {
     fn has(&self, revision: &Revision) -> bool {
         let same_binding =
             !revision.binding.is_empty() && self.wanted.binding.starts_with(&revision.binding);
-        if same_binding && revision.generation > self.wanted.generation {
+        // One generation of a binding names one snapshot, so a restore has undone the generation in the record.
+        let is_rewritten =
+            revision.generation == self.wanted.generation && revision.index != self.wanted.index;
+        if same_binding && (revision.generation > self.wanted.generation || is_rewritten) {
             return false;
         }
         let latest = self.snapshots.last_key_value().map(|(index, _)| *index);

@@ -44,7 +44,11 @@ fn known() -> Known {
 #[test]
 fn hub_overwrites_only_applied_versions_that_it_knows() {
     let record = |content: &str, uid: &str, index: u64, hash: &str| {
-        Record::new(Some(digest(content)), &revision(uid, index, hash)).to_string()
+        let earlier = Revision {
+            generation: 6,
+            ..revision(uid, index, hash)
+        };
+        Record::new(Some(digest(content)), &earlier).to_string()
     };
     let plain = |content: &str| digest(content).to_string();
     let begun = |uid: &str, index| Record::new(None, &revision(uid, index, "x")).to_string();
@@ -132,7 +136,7 @@ fn unfinished_takeover_resumes_unless_the_version_is_unknown() {
 
 /// The hub was restored from a backup taken during a rollout, or before overrides changed.
 #[test]
-fn newer_binding_generation_counts_as_an_unknown_version() {
+fn undone_binding_generation_counts_as_an_unknown_version() {
     let mut later = revision("mine", 3, "cccccccc");
     later.generation = 8;
     let mut of_another = later.clone();
@@ -144,6 +148,11 @@ fn newer_binding_generation_counts_as_an_unknown_version() {
             Standing::Kept(Unknown::Version),
         ),
         ("of an earlier binding", of_another, Standing::Ours),
+        (
+            "another snapshot in the binding's generation",
+            revision("mine", 2, "bbbbbbbb"),
+            Standing::Kept(Unknown::Version),
+        ),
     ] {
         let text = Record::new(Some(digest("other overrides")), &revision).to_string();
         let standing = judge(&work(Some(&text)), digest("wanted"), &known());

@@ -172,11 +172,6 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::RebalanceOfDependency,
     },
     Expected {
-        name: "restore-repeats-first-rollout",
-        rule: Rule::TooManyUnavailable,
-        situation: Situation::RestoredBeforeFirstVersion,
-    },
-    Expected {
         name: "scale-down-keeps-dead-replicas",
         rule: Rule::ReplicasDrop,
         situation: Situation::ScaledDownWithDeadReplicas,
