@@ -66,7 +66,8 @@ impl Confirmed {
         self.waiting.remove(placement);
     }
 
-    fn has(&self, binding: &Binding) -> bool {
+    /// Whether the cluster has confirmed the status of this binding.
+    pub(crate) fn has(&self, binding: &Binding) -> bool {
         let known = self.statuses.get(&ObjectKey::of(binding));
         known.is_some_and(|known| *known == hash(binding.status.as_ref()))
     }

@@ -5,6 +5,7 @@
 //! | is not one that its run asks for, or has failed | | |
 //! | has `spec.skippedBy` | | once |
 //! | has a stage that is not measured, or no usable class | | |
+//! | is from before this leader, and a cluster has not confirmed its version yet | | |
 //! | is not due | | if it is new, or if its definition has changed |
 //! | is due | one for each distinct query | one |
 //!
@@ -15,7 +16,7 @@ mod prometheus;
 mod subject;
 
 use std::collections::HashSet;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use ::prometheus::Registry;
@@ -25,8 +26,10 @@ use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::class::{CheckPhase, MetricCheckStatus};
 use windlass_api::scoped::{MetricCheck, UpdateRun};
-use windlass_cluster::{ApiError, Writer, clock};
+use windlass_cluster::clock::{self, Instant};
+use windlass_cluster::{ApiError, Writer};
 use windlass_gates::check::{Reading, skipped};
+use windlass_plan::binding_status::kept::kept_record;
 use windlass_status::conditions::time;
 
 use self::prometheus::Servers;
@@ -41,6 +44,11 @@ use crate::world::World;
 /// How often the actor looks in its caches at a check that may apply later. That is rare, so changes of runs and
 /// placements don't trigger checks.
 const LOOK_AGAIN: Duration = Duration::from_secs(5);
+/// How long a new leader waits for the clusters that it measures. An agent notices a restore within this time, and a
+/// cluster that is down must not stop the check.
+const STARTING: Duration = Duration::from_secs(45);
+/// How often it looks in its caches for their answers meanwhile.
+const AWAIT_ANSWERS: Duration = Duration::from_millis(500);
 
 /// Measures metric checks. Clones share their state.
 #[derive(Clone)]
@@ -50,6 +58,7 @@ pub(crate) struct CheckActor {
     servers: Servers,
     metrics: CheckMetrics,
     rounds: Arc<DashMap<ObjectKey, Round>>,
+    leads_since: Arc<OnceLock<(Timestamp, Instant)>>,
 }
 
 /// The last measurement that this process has taken for a check.
@@ -74,6 +83,7 @@ impl CheckActor {
             servers: Servers::new(secrets),
             metrics: CheckMetrics::new(registry)?,
             rounds: Arc::default(),
+            leads_since: Arc::default(),
             world,
             writer,
         })
@@ -81,6 +91,8 @@ impl CheckActor {
 
     /// Processes the queue until it is closed.
     pub async fn work(self) {
+        self.leads_since
+            .get_or_init(|| (clock::now(), clock::monotonic()));
         let queue = self.world.queues.checks.clone();
         worker::work(queue, "check", |key| self.process(key)).await;
     }
@@ -122,10 +134,20 @@ impl CheckActor {
         }
         let class = class_for(&self.world, &run);
         match Subject::find(&self.world, &object, &run, class.as_deref()) {
+            Ok(subject) if self.may_be_restored(&subject) => Ok(Next::After(AWAIT_ANSWERS)),
             Ok(subject) => self.advance(&object, &run, &subject).await,
             Err(Idle::ForNow) => Ok(Next::After(LOOK_AGAIN)),
             Err(Idle::Over) => Ok(Next::Event),
         }
+    }
+
+    /// Whether an earlier leader has seen the stage become available, and this one can't rely on that yet. After a
+    /// restore, the clusters may run a later version.
+    fn may_be_restored(&self, subject: &Subject<'_>) -> bool {
+        let is_recent = |(time, instant): &(Timestamp, Instant)| {
+            subject.available < *time && clock::monotonic() < *instant + STARTING
+        };
+        self.leads_since.get().is_some_and(is_recent) && !subject.is_confirmed(&self.world)
     }
 
     /// Either writes the status, or takes a measurement that is due.
@@ -171,7 +193,18 @@ impl CheckActor {
         let (query, stage) = (subject.check.query(), &subject.stage.stage_name);
         let (mut readings, mut questions, mut known) = (Vec::new(), Vec::new(), HashSet::new());
         let is_per_cluster = query.is_per_cluster();
-        for name in subject.clusters(&self.world) {
+        for binding in subject.bindings(&self.world) {
+            let name = binding.spec.target_cluster.as_str();
+            // After a restore, the metrics there are those of a version that the run doesn't roll out.
+            if kept_record(&binding).is_some() {
+                let why = format!(
+                    "it runs a version that this hub does not know; to compare the versions and choose one: \
+                     windlass recover {}",
+                    subject.placement
+                );
+                readings.push((Some(name.to_owned()), Err(why)));
+                continue;
+            }
             let Some(cluster) = self.world.cluster(name) else {
                 continue;
             };

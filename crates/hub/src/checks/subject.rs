@@ -6,14 +6,14 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
-use windlass_api::binding::BindingSpec;
 use windlass_api::class::class_of;
 use windlass_api::conditions::RunCondition;
 use windlass_api::names::master_snapshot_index;
 use windlass_api::run::{ClusterStatus, StageStatus};
-use windlass_api::scoped::{MetricCheck, UpdateRun};
+use windlass_api::scoped::{Binding, MetricCheck, UpdateRun};
 use windlass_gates::Class;
 use windlass_gates::check::Check;
+use windlass_plan::cluster::is_push;
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::planner::gates::{check_name, is_rollback};
 use windlass_plan::removal::selected;
@@ -86,26 +86,34 @@ impl<'a> Subject<'a> {
         })
     }
 
-    /// The clusters of the stage that have the run's version, and that the placement still selects.
-    pub fn clusters(&self, world: &World) -> Vec<&'a str> {
-        let bindings = world.bindings_of(&self.placement);
+    /// The bindings of the stage's clusters that have the run's version, and that the placement still selects.
+    pub fn bindings(&self, world: &World) -> Vec<Arc<Binding>> {
+        let all = world.bindings_of(&self.placement);
         // A cluster that has left and joined again has a new binding, with another version.
-        let specs: HashMap<&str, &BindingSpec> = selected(&bindings)
-            .map(|binding| (binding.spec.target_cluster.as_str(), &binding.spec))
+        let by_cluster: HashMap<&str, &Arc<Binding>> = selected(&all)
+            .map(|binding| (binding.spec.target_cluster.as_str(), binding))
             .collect();
-        let has_version = |cluster: &&ClusterStatus| {
-            specs.get(&*cluster.cluster_name).is_some_and(|spec| {
-                master_snapshot_index(&self.placement.name, &spec.resource_snapshot_name)
-                    == self.index
-                    && OverrideSnapshots::from(*spec) == (*cluster).into()
-            })
+        let with_version = |cluster: &ClusterStatus| {
+            let binding = *by_cluster.get(&*cluster.cluster_name)?;
+            let name = &binding.spec.resource_snapshot_name;
+            let has_it = master_snapshot_index(&self.placement.name, name) == self.index
+                && OverrideSnapshots::from(&binding.spec) == cluster.into();
+            has_it.then(|| Arc::clone(binding))
         };
         let clusters = self.stage.clusters.iter();
         clusters
             .filter(|cluster| runs::is(&cluster.conditions, RunCondition::Succeeded))
-            .filter(has_version)
-            .map(|cluster| cluster.cluster_name.as_str())
+            .filter_map(with_version)
             .collect()
+    }
+
+    /// Whether all clusters have told this process which version they run. An agent only reports changes, so its
+    /// silence proves nothing.
+    pub fn is_confirmed(&self, world: &World) -> bool {
+        self.bindings(world).iter().all(|binding| {
+            let cluster = world.cluster(&binding.spec.target_cluster);
+            cluster.is_none_or(|cluster| is_push(&cluster) && world.confirmed.has(binding))
+        })
     }
 }
 

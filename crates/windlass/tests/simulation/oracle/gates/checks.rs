@@ -60,13 +60,32 @@ impl<'a> Case<'a> {
                     Result::or
                 });
                 let why = judged.and_then(Result::err);
-                self.require(
+                self.require_in(
+                    self.measures_undone_version(run, stage),
                     Rule::CheckNotPassed,
                     why.is_none(),
                     why.as_deref().unwrap_or_default(),
                 );
             }
         }
+    }
+
+    /// Whether a check of a restored run has measured a version that only the clusters remember.
+    fn measures_undone_version(&self, run: &Run, stage: usize) -> Option<Situation> {
+        let created = self.past.created(run);
+        let mut samples = self.past.samples().filter(|(entry, _)| entry.at >= created);
+        let is_undone = |sample: &Sample| {
+            let own = run
+                .clusters
+                .get(sample.cluster)
+                .filter(|it| it.stage == stage);
+            own.zip(sample.version).is_some_and(|(own, seen)| {
+                own.version != seen && self.past.has(&Event::Forgotten(sample.cluster, seen))
+            })
+        };
+        samples
+            .any(|(_, it)| is_undone(it))
+            .then_some(Situation::MeasuredAfterRestore)
     }
 
     /// Whether the class's checks apply to a run.
