@@ -42,7 +42,7 @@ pub async fn hub_version(
     chosen: bool,
     timeout: Duration,
 ) -> Result<(), Failure> {
-    let mut failed = false;
+    let (mut failed, mut needs_run) = (false, false);
     for (placement, mut kept) in by_placement(all) {
         let bindings = BindingWatch::start(hub.client(), &placement);
         let settings = RolloutSettings::read(hub.client(), &placement).await?;
@@ -52,7 +52,7 @@ pub async fn hub_version(
             for back in &back {
                 print_line(&back.explain(&placement));
             }
-            failed |= !back.is_empty();
+            needs_run |= !back.is_empty();
             kept.retain(|kept| back.iter().all(|back| back.cluster != kept.cluster()));
         }
         let mut rest = &kept[..];
@@ -89,10 +89,12 @@ pub async fn hub_version(
             print_line(&unchanged(&placement, rest));
         }
     }
-    if failed {
-        return Err("some clusters don't have the hub's version; see above".into());
+    let problem = "some clusters don't have the hub's version; see above";
+    match (needs_run, failed) {
+        (true, _) => Err(format!("{problem}. Start an update run for the latest version").into()),
+        (false, true) => Err(problem.into()),
+        (false, false) => Ok(()),
     }
-    Ok(())
 }
 
 fn reported(placement: &ObjectKey, cluster: &str, state: ClusterState) -> String {
