@@ -382,7 +382,7 @@ impl Availability {
 
     fn changed(&mut self, scene: &Scene<'_>, old: &Bound, now: &Bound, verdicts: &mut Verdicts) {
         let (wish, fails) = (scene.wish, now.is_failed_over() && !old.is_failed_over());
-        self.was_recounted |= old.count() != now.count() && old.count() > 0;
+        self.was_recounted |= old.count() != now.count();
         verdicts.count(Situation::ReplicasTakenOver, fails && wish.is_divided());
         let is_updating = scene
             .copies

@@ -213,7 +213,9 @@ fn names_all_copies(scene: &Scene<'_>, placement: &Value, verdicts: &mut Verdict
         let entry = items(&placement["status"]["placementStatuses"])
             .find(|it| it["clusterName"] == cluster);
         let has_index = entry.is_some_and(|it| !text(it, "/observedResourceIndex").is_empty());
-        let is_forgotten = is_placed && binding.snapshot().is_empty();
+        let snapshots = view::of_both_scopes(scene.fleet.server(HUB), "resourcesnapshots");
+        let is_forgotten =
+            is_placed && snapshots.iter().all(|it| name_of(it) != binding.snapshot());
         let situation = is_forgotten.then_some(Situation::CopyWithoutVersion);
         verdicts.require_in(
             situation,
