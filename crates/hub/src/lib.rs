@@ -35,6 +35,7 @@ pub mod preview;
 pub mod pull;
 pub mod queues;
 mod rate_limit;
+mod restores;
 mod retainers;
 pub mod run;
 pub mod select;

@@ -38,6 +38,8 @@ use crate::world::World;
 pub const FIELD_MANAGER: &str = "windlass-hub";
 /// The Lease of KubeFleet's hub.
 pub const KUBEFLEET_LEASE: &str = "136224848560.hub.fleet.azure.com";
+/// Why a hub without leader election ends.
+const RESTORED: &str = "the API server was restored to an earlier state";
 /// Maximum number of bindings processed at the same time. It is high because each waits for its cluster, and few of
 /// them belong to the same cluster. An idle worker costs little.
 const DELIVERY_WORKERS: usize = 1024;
@@ -230,14 +232,32 @@ async fn work_until(
     // The commands and the dashboard look for the lease only in the hub's namespace.
     let renews_lease = options.leader_election.is_some() && namespace == HUB_NAMESPACE;
     let client = process.setup.client.clone();
+    let restores = options
+        .leader_election
+        .is_none()
+        .then(|| world.restores.clone());
     let hub = Hub::new(options, &settings, &process, world)?;
-    let work = process.run(&hub, shutdown);
+    let mut is_restored = false;
+    let end = async {
+        let Some(restores) = restores else {
+            return shutdown.await;
+        };
+        tokio::select! {
+            biased;
+            () = restores.guard() => is_restored = true,
+            () = shutdown => {}
+        }
+    };
+    let work = process.run(&hub, end);
     let result = match renews_lease {
         true => work.await,
         false => unused::mark_during(client, FIELD_MANAGER, HUB_NAMESPACE, work).await,
     };
     hub.actor.notifier.finish().await;
-    result
+    match is_restored {
+        true => Err(HubError::LeadershipLost(RESTORED.to_owned())),
+        false => result,
+    }
 }
 
 /// The controllers of a hub, wired together.

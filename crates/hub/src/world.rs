@@ -37,6 +37,7 @@ use crate::decisions::Decisions;
 use crate::history::History;
 use crate::observe::Observer;
 use crate::queues::Queues;
+use crate::restores::Restores;
 use crate::triggers::Triggers;
 
 /// All caches and queues of the hub, and the state that its actors share. Clones share their state.
@@ -70,6 +71,8 @@ pub struct World {
     pub(crate) classes: Classes,
     /// The bindings whose status this process has checked on their clusters.
     pub(crate) confirmed: Confirmed,
+    /// Whether the API server was restored while this process ran.
+    pub(crate) restores: Restores,
     /// The statuses of bindings that wait for their agents.
     pub(crate) awaited: Awaited,
     /// The last decision of each placement.
@@ -114,9 +117,10 @@ impl World {
             let similar = Similar::ByLabel(labels::PARENT_PLACEMENT);
             Cache::start_packed("bindings", api, all(), options, similar)
         });
+        let restores = Restores::default();
         let placements = ScopedCache::start("placements", client, caches, || CacheOptions {
             trim: Some(tighten_placement),
-            on_change: triggers.placement(bindings.clone(), addons.clone()),
+            on_change: restores.before(triggers.placement(bindings.clone(), addons.clone())),
             indexes: vec![Index {
                 name: BY_CLASS,
                 values: |object| class_of(object).into_iter().map(str::to_owned).collect(),
@@ -160,6 +164,7 @@ impl World {
             clusters: caches.start("member clusters", Api::all(client.clone()), all(), clusters),
             pull: PullCaches::start(client, caches, triggers),
             confirmed: Confirmed::default(),
+            restores,
             awaited: Awaited::default(),
             decisions: Decisions::default(),
             history: History::default(),

@@ -186,6 +186,11 @@ impl<K: Scoped> ScopedCache<K> {
         all
     }
 
+    /// Whether the watch in the scope of `key` currently does not work.
+    pub(crate) fn is_failing(&self, key: &ObjectKey) -> bool {
+        self.of(key).failure().is_some()
+    }
+
     /// Calls [`Cache::observe`] on the cache of the object's scope.
     pub fn observe(&self, object: K) {
         self.of(&ObjectKey::of(&object)).observe(object);

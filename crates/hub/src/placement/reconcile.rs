@@ -34,6 +34,9 @@ use crate::caches::BY_PLACEMENT;
 use crate::caches::scoped::api_in;
 use crate::worker::{Next, work};
 
+/// How often a placement that waits for its own watch looks at the cache again.
+const WATCH_RETRY: Duration = Duration::from_secs(1);
+
 /// A failed write that changes the plan.
 enum FailedWrite {
     /// A new resource snapshot was rejected, for this reason.
@@ -76,6 +79,10 @@ impl Actor {
     }
 
     async fn process(&self, key: &ObjectKey) -> Result<Next, ApiError> {
+        let placements = &self.world.placements;
+        if self.world.restores.holds(placements, key) && placements.get(key).is_some() {
+            return Ok(Next::After(WATCH_RETRY));
+        }
         self.world.decisions.begin(key);
         // A run that can't be released does not stop the reconcile.
         if let Err(error) = self.release_runs(key).await {

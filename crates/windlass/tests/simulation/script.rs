@@ -374,7 +374,7 @@ pub enum Happening {
     Restore {
         seconds: u64,
     },
-    /// The same, but nobody restarts a hub without leader election, which doesn't end by itself.
+    /// The same, but nobody stops a hub without leader election.
     RestoreUnnoticed,
     /// Replaces the hub's API server with an empty one, and creates its objects again.
     Rebuild {

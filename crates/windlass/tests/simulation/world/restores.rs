@@ -130,7 +130,7 @@ impl World {
         self.apply_again().await;
     }
 
-    /// A leader ends when it finds an older Lease. The manual says to stop a hub that has none, which some users forget.
+    /// A hub ends by itself when it notices the restore. Users often stop one that has no leader election first.
     fn hub_is(&self, how: Replaced) {
         match how {
             _ if self.script.fleet.with.contains(&Trait::Elections) => {}

@@ -1,0 +1,53 @@
+//! How a hub without leader election survives a restore of its API server. A leader learns of one from its Lease.
+//!
+//! After an outage, each cache lists its kind again at its own time. Decisions from a mix of restored and undone objects
+//! would downgrade clusters. A restore that undoes a decision also undoes the status of its placement. So placements
+//! wait until their own watch works again, and the process ends if one of them has gone back.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use tokio::sync::watch;
+use windlass_api::ObjectKey;
+use windlass_api::scoped::Placement;
+use windlass_cluster::cache::OnChange;
+use windlass_cluster::version;
+
+use crate::caches::scoped::ScopedCache;
+
+/// Whether a restore was seen. Clones share their state.
+#[derive(Clone, Default)]
+pub(crate) struct Restores {
+    is_guarded: Arc<AtomicBool>,
+    is_seen: watch::Sender<bool>,
+}
+
+impl Restores {
+    /// Looks for placements that have gone back to an earlier state, and passes all changes on to `next`.
+    pub fn before(&self, next: OnChange<Placement>) -> OnChange<Placement> {
+        let is_seen = self.is_seen.clone();
+        Arc::new(move |change| {
+            if let (Some(old), Some(new)) = (&change.old, &change.new)
+                && old.metadata.uid == new.metadata.uid
+                && version(&**new).is_some_and(|new| Some(new) < version(&**old))
+            {
+                is_seen.send_replace(true);
+            }
+            next(change);
+        })
+    }
+
+    /// Turns [`Self::holds`] on, and returns when a restore was seen.
+    pub async fn guard(&self) {
+        self.is_guarded.store(true, Ordering::Relaxed);
+        // The sender is in `self`, so the wait can't fail.
+        drop(self.is_seen.subscribe().wait_for(|it| *it).await);
+    }
+
+    /// Whether nothing may be decided for a placement, because the API server may have been restored.
+    pub fn holds(&self, placements: &ScopedCache<Placement>, placement: &ObjectKey) -> bool {
+        // A list reports its changes before it ends the failure.
+        self.is_guarded.load(Ordering::Relaxed)
+            && (placements.is_failing(placement) || *self.is_seen.borrow())
+    }
+}
