@@ -59,7 +59,7 @@ pub fn plan(input: Input<'_>) -> Plan {
 }
 
 /// Takes the steps. The result has neither the status nor the verdicts on evictions.
-pub(crate) fn decide(input: Input<'_>, steps: &[Step]) -> Plan {
+pub(crate) fn decide(input: Input<'_>, steps: &[&[Step]]) -> Plan {
     let (snapshots, latest) = next_snapshot(input.picture);
     let is_decided = input.picture.unselected.is_none();
     let mut policy = match is_decided {
@@ -69,7 +69,7 @@ pub(crate) fn decide(input: Input<'_>, steps: &[Step]) -> Plan {
     let active = retention::active(input.picture);
     let context = Context::new(input, &active, &latest, &policy.latest);
     let mut draft = Draft::of(&context);
-    for step in steps {
+    for step in steps.iter().copied().flatten() {
         step(&context, &mut draft);
     }
     holds::report(&context, &mut draft);

@@ -8,30 +8,30 @@ use super::{auto_run, division, evictions, holds, moves, rolling, runs, scheduli
 
 pub(crate) type Step = for<'a> fn(&'a Context<'a>, &mut Draft<'a>);
 
-pub(crate) const STEPS: &[Step] = &[
-    // Selects and deselects clusters.
-    scheduling::assign_roles,
-    // Notes what would hold a change back. Later steps ask `ClusterPlan::may`.
-    holds::note,
-    // Fails over, returns and rebalances: adds copies, sets them aside, and removes them.
-    moves::decide,
-    // Under strategy RollingUpdate, gives clusters the latest version, and removes deselected ones.
-    rolling::update,
-    // Does the same for the next step of each update run.
-    runs::advance,
-    // Asks for automatic runs, and gives new clusters the last version that succeeded.
-    auto_run::decide,
-    // Marks the copies whose replicas must move before their eviction.
-    evictions::mark,
-    // Gives each cluster its share of the replicas. That depends on its role and version, so it comes last.
-    division::divide,
+/// The steps in their order, in two parts.
+pub(crate) const STEPS: &[&[Step]] = &[
+    &[
+        // Selects and deselects clusters.
+        scheduling::assign_roles,
+        // Notes what would hold a change back. Later steps ask `ClusterPlan::may`.
+        holds::note,
+        // Fails over, returns and rebalances: adds copies, sets them aside, and removes them.
+        moves::decide,
+        // Under strategy RollingUpdate, gives clusters the latest version, and removes deselected ones.
+        rolling::update,
+    ],
+    &[
+        // Does the same for the next step of each update run.
+        runs::advance,
+        // Asks for automatic runs, and gives new clusters the last version that succeeded.
+        auto_run::decide,
+        // Marks the copies whose replicas must move before their eviction.
+        evictions::mark,
+        // Gives each cluster its share of the replicas. That depends on its role and version, so it comes last.
+        division::divide,
+    ],
 ];
 
-/// The steps that choose clusters and roll out without update runs. A released wrapper and the first round of a
-/// forecast use only these. Keep them equal to the start of [`STEPS`].
-pub(crate) const ROLLOUT: &[Step] = &[
-    scheduling::assign_roles,
-    holds::note,
-    moves::decide,
-    rolling::update,
-];
+/// The first part, which chooses clusters and rolls out without update runs. A released wrapper and the first round of
+/// a forecast use only this.
+pub(crate) const ROLLOUT: &[&[Step]] = &[STEPS[0]];

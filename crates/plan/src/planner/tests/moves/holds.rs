@@ -17,7 +17,7 @@ fn hold_e<'a>(_: &'a Context<'a>, draft: &mut Draft<'a>) {
 
 #[test]
 fn a_step_that_adds_a_hold_keeps_every_rollout_from_the_cluster() {
-    let mut with_rule: Vec<Step> = STEPS.to_vec();
+    let mut with_rule: Vec<Step> = STEPS.concat();
     with_rule.insert(2, hold_e);
     for strategy in ["RollingUpdate", "External"] {
         let mut world = World::new(
@@ -31,11 +31,15 @@ fn a_step_that_adds_a_hold_keeps_every_rollout_from_the_cluster() {
             world.set_class(frozen());
             world.start_run(&[&["e"]], json!({}));
         }
-        let updated = |steps| {
+        let updated = |steps: &[&[Step]]| {
             let gates = Gates::default();
             let plan = decide(Input::new(&world.picture, &gates), steps);
             plan.placement.bindings.replace.len()
         };
-        assert_eq!((updated(STEPS), updated(&with_rule)), (1, 0), "{strategy}");
+        assert_eq!(
+            (updated(STEPS), updated(&[&with_rule])),
+            (1, 0),
+            "{strategy}"
+        );
     }
 }
