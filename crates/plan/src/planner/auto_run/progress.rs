@@ -83,6 +83,19 @@ impl<'a> Progress<'a> {
             .copied()
             .find(is_coming)
             .or_else(|| holder(&open))
+            .or_else(|| self.stopped_early())
+    }
+
+    /// The last automatic run, if a user has stopped it before its first cluster, and has not created a run since. No
+    /// other run would take over from it.
+    fn stopped_early(&self) -> Option<&UpdateRun> {
+        let mut runs = self.runs.iter().map(|run| &**run);
+        let last = runs
+            .clone()
+            .find(|run| run.metadata.uid == self.context.auto_runs.run)?;
+        let is_followed = runs
+            .any(|run| !is_automatic(run) && run.creation_timestamp() >= last.creation_timestamp());
+        (last.spec.state == Some(RunState::Stop) && !is_over(last) && !is_followed).then_some(last)
     }
 
     /// The record, with everything that has happened since it was written.
