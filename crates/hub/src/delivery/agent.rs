@@ -203,6 +203,7 @@ impl Delivery {
         let fill = |report: &mut Report<'_>| {
             report.reading(reading, &[]);
             report.keep_rules();
+            report.keep_version_kept();
         };
         let late = self.await_status(sending.binding, about, fill).await?;
         Ok(Next::Event.sooner(late))

@@ -35,12 +35,13 @@ pub fn index(placement: &str, binding: &Binding, fresh: Freshness) -> Option<u64
 
 /// Whether a cluster keeps a version whose index refers to different content on this hub, or may do so at any moment:
 /// the next snapshot can get an index that the hub doesn't have, and no status can change in that same write.
+/// Nor does an index describe a version that the cluster has only begun to apply.
 pub(crate) fn is_ambiguous(binding: &Binding, groups: &Groups) -> bool {
-    let kept = kept_record(binding).and_then(|record| Record::parse(record).revision);
-    kept.is_some_and(|kept| {
+    let record = kept_record(binding).map(Record::parse).unwrap_or_default();
+    record.revision.is_some_and(|kept| {
         let hashes = groups.hashes();
         let own = hashes.get(&kept.index);
-        own.is_none_or(|hash| !hash.starts_with(&kept.hash))
+        record.digest.is_none() || own.is_none_or(|hash| !hash.starts_with(&kept.hash))
     })
 }
 
