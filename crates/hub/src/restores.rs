@@ -44,7 +44,7 @@ impl Restores {
         drop(self.is_seen.subscribe().wait_for(|it| *it).await);
     }
 
-    /// Whether nothing may be decided for a placement, because the API server may have been restored.
+    /// Whether a placement must not be planned, because the API server may have been restored.
     pub fn holds(&self, placements: &ScopedCache<Placement>, placement: &ObjectKey) -> bool {
         // A list reports its changes before it ends the failure.
         self.is_guarded.load(Ordering::Relaxed)

@@ -39,7 +39,7 @@ pub const FIELD_MANAGER: &str = "windlass-hub";
 /// The Lease of KubeFleet's hub.
 pub const KUBEFLEET_LEASE: &str = "136224848560.hub.fleet.azure.com";
 /// Why a hub without leader election ends.
-const RESTORED: &str = "the API server was restored to an earlier state";
+const RESTORED: &str = "the API server was restored to an earlier state, so its caches are wrong";
 /// Maximum number of bindings processed at the same time. It is high because each waits for its cluster, and few of
 /// them belong to the same cluster. An idle worker costs little.
 const DELIVERY_WORKERS: usize = 1024;

@@ -29,7 +29,6 @@ use windlass_api::scoped::{MetricCheck, UpdateRun};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Writer};
 use windlass_gates::check::{Reading, skipped};
-use windlass_plan::binding_status::kept::kept_record;
 use windlass_status::conditions::time;
 
 use self::prometheus::Servers;
@@ -44,8 +43,8 @@ use crate::world::World;
 /// How often the actor looks in its caches at a check that may apply later. That is rare, so changes of runs and
 /// placements don't trigger checks.
 const LOOK_AGAIN: Duration = Duration::from_secs(5);
-/// How long a new leader waits for the clusters that it measures. An agent notices a restore within this time, and a
-/// cluster that is down must not stop the check.
+/// How long a new leader waits for the clusters that it measures. An agent that reaches the hub notices a restore within
+/// this time.
 const STARTING: Duration = Duration::from_secs(45);
 /// How often it looks in its caches for their answers meanwhile.
 const AWAIT_ANSWERS: Duration = Duration::from_millis(500);
@@ -134,20 +133,24 @@ impl CheckActor {
         }
         let class = class_for(&self.world, &run);
         match Subject::find(&self.world, &object, &run, class.as_deref()) {
-            Ok(subject) if self.may_be_restored(&subject) => Ok(Next::After(AWAIT_ANSWERS)),
+            Ok(subject) if self.awaits_answers(&subject) => Ok(Next::After(AWAIT_ANSWERS)),
             Ok(subject) => self.advance(&object, &run, &subject).await,
             Err(Idle::ForNow) => Ok(Next::After(LOOK_AGAIN)),
             Err(Idle::Over) => Ok(Next::Event),
         }
     }
 
-    /// Whether an earlier leader has seen the stage become available, and this one can't rely on that yet. After a
-    /// restore, the clusters may run a later version.
-    fn may_be_restored(&self, subject: &Subject<'_>) -> bool {
-        let is_recent = |(time, instant): &(Timestamp, Instant)| {
-            subject.available < *time && clock::monotonic() < *instant + STARTING
-        };
-        self.leads_since.get().is_some_and(is_recent) && !subject.is_confirmed(&self.world)
+    /// When this process began to lead, if the stage was available by then. The hub may have been restored since, and
+    /// the clusters may run a later version.
+    fn inherited_at(&self, subject: &Subject<'_>) -> Option<Instant> {
+        let (time, instant) = self.leads_since.get()?;
+        (subject.available < *time).then_some(*instant)
+    }
+
+    fn awaits_answers(&self, subject: &Subject<'_>) -> bool {
+        let since = self.inherited_at(subject);
+        since.is_some_and(|since| clock::monotonic() < since + STARTING)
+            && !subject.is_confirmed(&self.world)
     }
 
     /// Either writes the status, or takes a measurement that is due.
@@ -193,15 +196,10 @@ impl CheckActor {
         let (query, stage) = (subject.check.query(), &subject.stage.stage_name);
         let (mut readings, mut questions, mut known) = (Vec::new(), Vec::new(), HashSet::new());
         let is_per_cluster = query.is_per_cluster();
+        let is_inherited = self.inherited_at(subject).is_some();
         for binding in subject.bindings(&self.world) {
             let name = binding.spec.target_cluster.as_str();
-            // After a restore, the metrics there are those of a version that the run doesn't roll out.
-            if kept_record(&binding).is_some() {
-                let why = format!(
-                    "it runs a version that this hub does not know; to compare the versions and choose one: \
-                     windlass recover {}",
-                    subject.placement
-                );
+            if let Some(why) = subject.doubt(&self.world, &binding, is_inherited) {
                 readings.push((Some(name.to_owned()), Err(why)));
                 continue;
             }

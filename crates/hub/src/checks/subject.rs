@@ -13,6 +13,7 @@ use windlass_api::run::{ClusterStatus, StageStatus};
 use windlass_api::scoped::{Binding, MetricCheck, UpdateRun};
 use windlass_gates::Class;
 use windlass_gates::check::Check;
+use windlass_plan::binding_status::kept::kept_record;
 use windlass_plan::cluster::is_push;
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::planner::gates::{check_name, is_rollback};
@@ -105,6 +106,23 @@ impl<'a> Subject<'a> {
             .filter(|cluster| runs::is(&cluster.conditions, RunCondition::Succeeded))
             .filter_map(with_version)
             .collect()
+    }
+
+    /// Why the metrics of a cluster may be those of another version. `is_inherited`: an earlier leader has updated it.
+    pub fn doubt(&self, world: &World, binding: &Binding, is_inherited: bool) -> Option<String> {
+        if kept_record(binding).is_some() {
+            return Some(format!(
+                "it runs a version that this hub does not know; to compare the versions and choose one: windlass \
+                 recover {}",
+                self.placement
+            ));
+        }
+        let cluster = world.cluster(&binding.spec.target_cluster)?;
+        (is_inherited && is_push(&cluster) && !world.confirmed.has(binding)).then(|| {
+            "it has not answered since this hub started, so its version is unknown; bring it back, or skip the check \
+             with windlass run skip RUN CHECK"
+                .to_owned()
+        })
     }
 
     /// Whether all clusters have told this process which version they run. An agent only reports changes, so its

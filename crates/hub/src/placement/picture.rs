@@ -258,10 +258,8 @@ impl Actor {
         // If an update run needs the latest content, its snapshot does not wait.
         let mut runs = picture.runs.iter();
         let is_due = runs.any(|open| !is_initialized(&open.run) && wants_latest(&open.run));
-        let wait = match latest.filter(|_| changed && stands.is_some() && !is_due) {
-            Some(latest) => self.snapshot_wait(&key, latest, &selected).await?,
-            None => None,
-        };
+        let outdated = latest.filter(|_| changed && stands.is_some() && !is_due);
+        let wait = self.snapshot_wait(&key, outdated, &selected).await?;
         picture.places = match latest {
             Some(group)
                 if changed
@@ -367,7 +365,7 @@ impl Actor {
         (!left.is_zero()).then_some(left)
     }
 
-    /// How long the successor of the `latest` snapshot must wait.
+    /// How long the successor of an `outdated` snapshot must wait.
     ///
     /// The watches of two kinds can report a deletion before an edit that came first. A snapshot of that state would
     /// take an object away from a workload that still needs it. So the API server must confirm a selection that drops
@@ -375,28 +373,29 @@ impl Actor {
     async fn snapshot_wait(
         &self,
         placement: &ObjectKey,
-        latest: &Group,
+        outdated: Option<&Group>,
         selected: &Protected,
     ) -> Result<Option<Duration>, ApiError> {
-        if let Some(pause) = self.pause(placement) {
-            return Ok(Some(pause));
-        }
-        let is_lagging = self.resources.drops_early(placement, latest, selected);
-        let is_lagging = is_lagging.await?;
+        let pause = self.pause(placement).filter(|_| outdated.is_some());
+        let is_lagging = match outdated.filter(|_| pause.is_none()) {
+            Some(latest) => {
+                self.resources
+                    .drops_early(placement, latest, selected)
+                    .await?
+            }
+            None => false,
+        };
         let now = clock::monotonic();
         let mut memory = self.memory.entry(placement.clone()).or_default();
-        let since = memory.lagging_since.take();
-        // A much older time is from a change that was undone while it waited.
-        let since = since
-            .filter(|it| now < *it + 3 * LONGEST_LAG)
-            .unwrap_or(now);
+        let since = memory.lagging_since.take().unwrap_or(now);
         let waited = now.saturating_duration_since(since);
-        if !is_lagging || waited >= LONGEST_LAG {
-            return Ok(None);
+        let left = LONGEST_LAG.saturating_sub(waited);
+        if !is_lagging || left.is_zero() {
+            return Ok(pause);
         }
         memory.lagging_since = Some(since);
         // The watch wakes the placement, unless the change is in an object that it doesn't select.
-        Ok(Some(waited.max(LAG_RETRY)))
+        Ok(Some(waited.max(LAG_RETRY).min(left)))
     }
 
     /// How long a new snapshot must wait. If changes are rare, it is made at once (see [`Debounce`]).

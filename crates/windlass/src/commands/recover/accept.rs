@@ -42,7 +42,7 @@ pub async fn hub_version(
     chosen: bool,
     timeout: Duration,
 ) -> Result<(), Failure> {
-    let (mut failed, mut needs_run) = (false, false);
+    let (mut failed, mut needs_run) = (false, Vec::new());
     for (placement, mut kept) in by_placement(all) {
         let bindings = BindingWatch::start(hub.client(), &placement);
         let settings = RolloutSettings::read(hub.client(), &placement).await?;
@@ -52,7 +52,7 @@ pub async fn hub_version(
             for back in &back {
                 print_line(&back.explain(&placement));
             }
-            needs_run |= !back.is_empty();
+            needs_run.extend(back.first().map(|_| placement.to_string()));
             kept.retain(|kept| back.iter().all(|back| back.cluster != kept.cluster()));
         }
         let mut rest = &kept[..];
@@ -90,11 +90,15 @@ pub async fn hub_version(
         }
     }
     let problem = "some clusters don't have the hub's version; see above";
-    match (needs_run, failed) {
-        (true, _) => Err(format!("{problem}. Start an update run for the latest version").into()),
-        (false, true) => Err(problem.into()),
-        (false, false) => Ok(()),
+    if !needs_run.is_empty() {
+        let placements = needs_run.join(", ");
+        let advice = format!("Start an update run for the latest version of {placements}");
+        return Err(format!("{problem}. {advice}").into());
     }
+    if failed {
+        return Err(problem.into());
+    }
+    Ok(())
 }
 
 fn reported(placement: &ObjectKey, cluster: &str, state: ClusterState) -> String {
