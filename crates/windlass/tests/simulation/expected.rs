@@ -182,6 +182,11 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::RestoredBeforeRecord,
     },
     Expected {
+        name: "restore-after-crash-names-earlier-version",
+        rule: Rule::StatusInexact,
+        situation: Situation::RestoredBeforeRecord,
+    },
+    Expected {
         name: "restore-hides-running-version",
         rule: Rule::StatusSilent,
         situation: Situation::CopyWithoutVersion,

@@ -381,7 +381,9 @@ impl Oracle {
         for wish in self.wishes().iter().filter(|it| it.is_placed) {
             let mut verdicts = Verdicts::default();
             self.at_rest(fleet, wish.name, |watched, scene| {
-                watched.statuses.are_exact(scene, &mut verdicts);
+                watched
+                    .statuses
+                    .are_exact(scene, &watched.objects, &mut verdicts);
                 rest::judge(
                     scene,
                     Past(&watched.history),

@@ -77,6 +77,8 @@ pub struct World {
     empty: Option<Backup>,
     /// Whether objects may be on clusters that the hub doesn't know about.
     has_orphans: bool,
+    /// The members that were restored from a backup.
+    restored: BTreeSet<&'static str>,
     /// The members whose migration has not ended.
     migrating: BTreeSet<&'static str>,
 }
@@ -127,6 +129,7 @@ impl World {
             saved: BTreeMap::new(),
             empty: None,
             has_orphans: false,
+            restored: BTreeSet::new(),
             migrating: BTreeSet::new(),
             stage,
         }

@@ -9,7 +9,7 @@ use windlass_cluster::clock::{self, Instant};
 use windlass_sim::{Server, text};
 
 use crate::apps::{API, collection, path};
-use crate::fleet::{HUB, ask, delete, merge};
+use crate::fleet::{Delivery, HUB, ask, delete, merge};
 use crate::net::{Observer, Write};
 use crate::oracle::conduct::WORKS;
 use crate::oracle::view::{self, is_deleted, items, name_of};
@@ -36,7 +36,8 @@ pub fn start(stage: &Stage, troubles: &Troubles, member: &'static str) {
         reported: None,
     };
     drop(clock::spawn("KubeFleet's agent", async move {
-        loop {
+        // Users remove it before they install ours.
+        while agent.stage.fleet.delivery(member) != Delivery::Agent {
             clock::sleep(Duration::from_secs(2)).await;
             if !agent.troubles.is_down(HUB)
                 && !agent.troubles.of(member).is_some_and(Failure::is_silent)

@@ -41,10 +41,17 @@ pub struct Availability {
     mismatch: Option<Situation>,
     /// Whether any cluster's count has ever changed.
     was_recounted: bool,
+    /// Whether Pods have ever died on a cluster.
+    has_lost_pods: bool,
     replaced: Option<Replaced>,
     bindings: Vec<Bound>,
     /// The clusters whose copy ran until the hub updated it, and doesn't run again yet.
     updating: BTreeSet<Cluster>,
+    /// The clusters whose next update is no step of the current rollout: the hub has ordered it for an earlier one, or
+    /// while the copy did not run.
+    excused: BTreeSet<String>,
+    /// Since when each copy has run without interruption.
+    running_since: BTreeMap<Cluster, Instant>,
     /// The clusters that had no version in the backup that was restored, and have not been updated since.
     forgotten: BTreeSet<Cluster>,
     /// Since when the hub has reported each cluster as unhealthy.
@@ -82,9 +89,12 @@ impl Availability {
             lowered: None,
             mismatch: runs.then_some(Situation::TakeoverOfRunningApp),
             was_recounted: false,
+            has_lost_pods: false,
             replaced: None,
             bindings: Vec::new(),
             updating: BTreeSet::new(),
+            excused: BTreeSet::new(),
+            running_since: BTreeMap::new(),
             forgotten: BTreeSet::new(),
             unhealthy: BTreeMap::new(),
             homes: None,
@@ -108,7 +118,11 @@ impl Availability {
     pub fn allow(&mut self, licence: Licence) {
         match licence {
             Licence::GoBack => return,
-            Licence::Interrupt => return self.updating.clear(),
+            Licence::Interrupt => {
+                let under_way = self.bindings.iter().filter(|it| !it.is_available());
+                self.excused.extend(under_way.map(|it| it.cluster.clone()));
+                return self.updating.clear();
+            }
             Licence::Remove(_) => (self.promised, self.scaled) = (0, Some(clock::monotonic())),
             _ => {}
         }
@@ -207,7 +221,16 @@ impl Availability {
         verdicts: &mut Verdicts,
     ) {
         self.judge_updates(scene, before, objects, verdicts);
+        let mut failures = scene.failures.values();
+        self.has_lost_pods |= failures.any(|it| matches!(it.how, Failure::Pods | Failure::Nodes));
         let now = scene.copies;
+        self.running_since
+            .retain(|it, _| now.get(it).is_some_and(|it| it.runs));
+        for (cluster, _) in now.iter().filter(|(_, it)| it.runs) {
+            self.running_since
+                .entry(cluster)
+                .or_insert_with(clock::monotonic);
+        }
         let change = || format!("{before:?} became {now:?}");
         let shrinks = |cluster: &&Cluster| {
             now.get(*cluster).map(|it| it.replicas) < Some(before[*cluster].replicas)
@@ -221,8 +244,8 @@ impl Availability {
                 let holds = available(now) >= available(before).min(self.promised);
                 let is_lowered = self.lowered.is_some_and(|at| at.elapsed() < STALE);
                 let has_dead = now.values().any(|it| it.available < it.replicas);
-                let situation =
-                    (is_lowered && has_dead).then_some(Situation::ScaledDownWithDeadReplicas);
+                let situation = (has_dead && (is_lowered || self.has_lost_pods))
+                    .then_some(Situation::ScaledDownWithDeadReplicas);
                 verdicts.require_in(
                     self.mismatch.or(situation),
                     Rule::ReplicasDrop,
@@ -271,10 +294,15 @@ impl Availability {
         {
             // `objects` reports a downgrade after a restore, which is no step of a rollout.
             let is_update = |it: &view::Deployed| {
-                let is_undone = now.version.image < it.version.image && objects.has_hazard(cluster);
+                let is_undone =
+                    now.version.image < it.version.image && objects.hazard(cluster).is_some();
                 it.runs && it.version != now.version && !is_undone
             };
-            if before.get(cluster).is_some_and(is_update) {
+            let is_changed = before
+                .get(cluster)
+                .is_some_and(|it| it.version != now.version);
+            let is_excused = is_changed && self.excused.remove(*cluster);
+            if before.get(cluster).is_some_and(is_update) && !is_excused {
                 self.updating.insert(cluster);
                 let running = scene.copies.values().filter(|it| it.runs).count();
                 let holds = self.updating.len() < 2 || running + 1 >= scene.wish.copies();
@@ -382,6 +410,11 @@ impl Availability {
 
     fn changed(&mut self, scene: &Scene<'_>, old: &Bound, now: &Bound, verdicts: &mut Verdicts) {
         let (wish, fails) = (scene.wish, now.is_failed_over() && !old.is_failed_over());
+        let is_new_version = old.snapshot() != now.snapshot() && !old.snapshot().is_empty();
+        let since = self.running_since.get(&*now.cluster);
+        if is_new_version && since.is_none_or(|it| *it + super::RACE > scene.sent) {
+            self.excused.insert(now.cluster.clone());
+        }
         self.was_recounted |= old.count() != now.count();
         verdicts.count(Situation::ReplicasTakenOver, fails && wish.is_divided());
         let is_updating = scene
@@ -419,10 +452,16 @@ impl Availability {
             let is_override = others
                 .iter()
                 .all(|it| it.version.image == own.version.image);
+            // The replicas may come together with the version.
+            let mut rest = scene
+                .bindings
+                .iter()
+                .filter(|it| it.cluster != now.cluster && !it.is_failed_over());
+            let is_updated = rest.all(|it| it.version() == now.version());
             verdicts.require_in(
                 is_override.then_some(Situation::OverrideDuringFailover),
                 Rule::ReturnsOutdated,
-                now.is_failed_over(),
+                now.is_failed_over() || now.is_leaving() || is_updated,
                 || {
                     format!(
                         "{} gets its replicas back with {:?}, which is outdated",

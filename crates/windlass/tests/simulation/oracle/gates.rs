@@ -266,9 +266,11 @@ impl Case<'_> {
             })
     }
 
-    /// An override may spare a cluster, or apply to no cluster of the run.
+    /// An override may spare a cluster, or apply to no cluster of the run. An administrator's override applies to a
+    /// tenant's placement in its current version.
     fn is_last_success(&self, assigned: &Assigned) -> bool {
-        let is_uneven = self.wish.tuning.is_some();
+        let is_uneven = self.wish.tuning.is_some()
+            || self.wish.cluster_tuning > 0 && self.wish.has(Feature::Namespaced);
         self.last_successes()
             .iter()
             .any(|it| *it == assigned.version || is_uneven && it.image == assigned.version.image)

@@ -53,6 +53,8 @@ pub enum Event {
     },
     /// Other clusters have started or stopped to do the work of this one.
     FailedOver(Cluster, bool),
+    /// The policy no longer selects this cluster.
+    Deselected(Cluster),
     /// The binding of this cluster is deleted.
     Unbound(Cluster),
     /// The app has changed on a cluster.
@@ -99,6 +101,8 @@ pub struct Run {
     /// The version with the latest overrides that any cluster gets.
     pub version: Option<Version>,
     pub phase: Phase,
+    /// Whether it reports that it is stuck, which a rollback can be, too.
+    pub is_stuck: bool,
     /// Whether the run's conditions say that a check has failed.
     pub blames_check: bool,
 }

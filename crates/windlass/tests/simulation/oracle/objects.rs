@@ -77,8 +77,8 @@ impl Objects {
         self.hazards.insert(member, (situation, clock::monotonic()));
     }
 
-    pub fn has_hazard(&self, cluster: &str) -> bool {
-        self.hazards.contains_key(cluster)
+    pub fn hazard(&self, cluster: &str) -> Option<Situation> {
+        self.hazards.get(cluster).map(|(it, _)| *it)
     }
 
     pub fn guard(&mut self, member: Cluster, uid: Option<&str>) {
@@ -129,7 +129,7 @@ impl Objects {
                 Some(_) => "is made anew".to_owned(),
                 None => "is deleted".to_owned(),
             };
-            let situation = self.hazards.get(cluster).map(|(it, _)| *it);
+            let situation = self.hazard(cluster);
             verdicts.require_in(situation, Rule::ObjectLost, false, || {
                 format!("its {part:?} on {cluster} {what}")
             });

@@ -20,6 +20,7 @@ struct Bound {
     is_available: bool,
     is_failed_over: bool,
     is_kept: bool,
+    is_selected: bool,
     run: Option<String>,
 }
 
@@ -86,15 +87,14 @@ impl Recorder {
 
     fn bound(&self, scene: &Scene<'_>, binding: &view::Bound) -> Option<Bound> {
         let (object, cluster) = (&binding.object, scene.fleet.member(&binding.cluster)?);
-        let available = view::find(&object["status"], "Available");
         let is_canary = scene.wish.members[cluster].stage == 0;
         (!binding.snapshot().is_empty()).then(|| Bound {
             cluster,
             version: self.version(binding.snapshot(), &object["spec"], is_canary),
-            is_available: available["status"] == "True"
-                && available["observedGeneration"] == object["metadata"]["generation"],
+            is_available: binding.is_available(),
             is_failed_over: binding.is_failed_over(),
             is_kept: binding.keeps_version(),
+            is_selected: object["spec"]["state"] != "Unscheduled",
             run: binding.run().map(str::to_owned),
         })
     }
@@ -110,6 +110,9 @@ impl Recorder {
             let old = old.as_ref();
             if old.is_some_and(|old| old.is_failed_over) != now.is_failed_over {
                 events.push(Event::FailedOver(cluster, now.is_failed_over));
+            }
+            if !now.is_selected && old.is_none_or(|old| old.is_selected) {
+                events.push(Event::Deselected(cluster));
             }
             if now.is_kept && old.is_none_or(|old| !old.is_kept || old.version != now.version) {
                 events.push(Event::Trouble(cluster));
@@ -198,6 +201,7 @@ impl Recorder {
             clusters,
             version: latest,
             phase: view::phase(status),
+            is_stuck: view::find(status, "Progressing")["reason"] == "UpdateRunStuck",
             blames_check: items(&status["conditions"]).any(|it| {
                 let message = text(it, "/message");
                 message.contains("check ") && message.contains(" failed")

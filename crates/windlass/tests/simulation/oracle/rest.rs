@@ -137,10 +137,13 @@ impl Rest<'_> {
         let situation = availability
             .is_rebuilt_after_scaling()
             .then_some(Situation::RebuiltAfterScaling);
+        let latest = view::latest_snapshots(scene.fleet.server(HUB), wish.name);
+        let wants_latest =
+            |it: &Bound| !it.is_leaving() && latest.iter().any(|name| name == it.snapshot());
         for binding in scene
             .bindings
             .iter()
-            .filter(|it| is_plain && has_latest(scene, &it.cluster))
+            .filter(|it| is_plain && wants_latest(it) && has_latest(scene, &it.cluster))
         {
             let has_count =
                 !wish.is_divided() || scene.copies[&*binding.cluster].replicas == binding.count();
@@ -338,12 +341,7 @@ fn keeps_both(scene: &Scene<'_>) -> bool {
 
 fn unfinished(scene: &Scene<'_>, placement: &Value) -> Option<String> {
     let (hub, app) = (scene.fleet.server(HUB), scene.wish.name);
-    let snapshots = view::of_both_scopes(hub, "resourcesnapshots");
-    let is_latest = |it: &Value| {
-        parent_of(it) == app
-            && it["metadata"]["labels"]["kubernetes-fleet.io/is-latest-snapshot"] == "true"
-    };
-    let latest = snapshots.iter().filter(|it| is_latest(it)).count();
+    let latest = view::latest_snapshots(hub, app).len();
     let moves = |it: &Bound| it.is_leaving() || it.is_failed_over();
     Some(if let Some(run) = view::open_run(hub, app) {
         format!(

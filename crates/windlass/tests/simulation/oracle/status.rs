@@ -144,16 +144,17 @@ impl Statuses {
         }
     }
 
-    pub(super) fn are_exact(&self, scene: &Scene<'_>, verdicts: &mut Verdicts) {
+    pub(super) fn are_exact(&self, scene: &Scene<'_>, objects: &Objects, verdicts: &mut Verdicts) {
         let Some(placement) = view::placement(scene.fleet.server(HUB), scene.wish.name) else {
             return;
         };
         // The hub can't know what runs on a cluster that doesn't answer.
         let claims = self.claims(scene, &placement);
         for claim in claims.iter().filter(|it| !scene.is_silent(it.cluster)) {
-            claim.is_exact(scene, verdicts);
+            claim.is_exact(scene, objects.hazard(claim.cluster), verdicts);
         }
         names_all_copies(scene, &placement, verdicts);
+        names_existing_versions(scene, &placement, verdicts);
         let entries =
             items(&placement["status"]["placementStatuses"]).filter(|_| view::is_ready(&placement));
         for cluster in entries.filter_map(|it| scene.fleet.member(text(it, "/clusterName"))) {
@@ -174,7 +175,7 @@ fn mark(object: &Value) -> Value {
 }
 
 impl Claim<'_> {
-    fn is_exact(&self, scene: &Scene<'_>, verdicts: &mut Verdicts) {
+    fn is_exact(&self, scene: &Scene<'_>, situation: Option<Situation>, verdicts: &mut Verdicts) {
         let Self { cluster, index, .. } = self;
         for object in items(&self.snapshot["spec"]["selectedResources"]) {
             let (resource, object) = match (text(object, "/kind"), name_of(object)) {
@@ -188,10 +189,30 @@ impl Claim<'_> {
             let (name, claimed) = (name_of(object), mark(object));
             let there = view::object(scene.fleet.server(cluster), resource, scene.wish.name, name)
                 .map(|it| mark(&it));
-            verdicts.require(Rule::StatusInexact, there.as_ref() == Some(&claimed), || {
+            verdicts.require_in(situation, Rule::StatusInexact, there.as_ref() == Some(&claimed), || {
                 format!("the status says that {cluster} has index {index} with {resource}/{name} {claimed}, and it has {there:?}")
             });
         }
+    }
+}
+
+/// An index without a snapshot says nothing about what runs.
+fn names_existing_versions(scene: &Scene<'_>, placement: &Value, verdicts: &mut Verdicts) {
+    let snapshots = view::of_both_scopes(scene.fleet.server(HUB), "resourcesnapshots");
+    for entry in items(&placement["status"]["placementStatuses"]) {
+        let (cluster, index) = (
+            text(entry, "/clusterName"),
+            text(entry, "/observedResourceIndex"),
+        );
+        let name = format!("{}-{index}-snapshot", scene.wish.name);
+        let exists = snapshots.iter().any(|it| name_of(it) == name);
+        let holds = index.is_empty()
+            || exists
+            || scene.fleet.member(cluster).is_none()
+            || scene.is_silent(cluster);
+        verdicts.require(Rule::StatusInexact, holds, || {
+            format!("the status says that {cluster} has index {index}, which does not exist")
+        });
     }
 }
 
@@ -213,9 +234,8 @@ fn names_all_copies(scene: &Scene<'_>, placement: &Value, verdicts: &mut Verdict
         let entry = items(&placement["status"]["placementStatuses"])
             .find(|it| it["clusterName"] == cluster);
         let has_index = entry.is_some_and(|it| !text(it, "/observedResourceIndex").is_empty());
-        let snapshots = view::of_both_scopes(scene.fleet.server(HUB), "resourcesnapshots");
-        let is_forgotten =
-            is_placed && snapshots.iter().all(|it| name_of(it) != binding.snapshot());
+        let is_delivered = binding.object["status"]["observedResourceSnapshotName"].is_string();
+        let is_forgotten = is_placed && !is_delivered;
         let situation = is_forgotten.then_some(Situation::CopyWithoutVersion);
         verdicts.require_in(
             situation,

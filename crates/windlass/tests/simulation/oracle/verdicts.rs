@@ -81,8 +81,7 @@ situations! {
         DependencyChanged RevertAfterRollback RevertAfterFailure RetryFailed OperatorLags OperatorDoubts
         AgentSilent NodesLost PlacedDuringFailure FailoverOfBrokenVersion ReplacementFull ReplacementWithoutRule
         TakeoverOfRunningApp RestoredAfterScaling ClassDetached RebalanceOfDependency RestoredBeforeFirstVersion
-        RestoreUnnoticed RestoredBeforeRecord ScaledDownWithDeadReplicas RollbackWithWaitingTime CopyWithoutVersion
-        MeasuredAfterRestore;
+        RestoreUnnoticed RestoredBeforeRecord ScaledDownWithDeadReplicas RollbackWithWaitingTime CopyWithoutVersion;
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -78,6 +78,16 @@ pub fn runs_of(hub: &Server, app: &str) -> Vec<Arc<Value>> {
     runs
 }
 
+/// The names of an app's resource snapshots that are labelled as the latest.
+pub fn latest_snapshots(hub: &Server, app: &str) -> Vec<String> {
+    let mut all = of_both_scopes(hub, "resourcesnapshots");
+    all.retain(|it| {
+        parent_of(it) == app
+            && it["metadata"]["labels"]["kubernetes-fleet.io/is-latest-snapshot"] == "true"
+    });
+    all.iter().map(|it| name_of(it).to_owned()).collect()
+}
+
 /// An update run of the app that has not ended.
 pub fn open_run(hub: &Server, app: &str) -> Option<Arc<Value>> {
     let mut runs = runs_of(hub, app).into_iter();
@@ -114,6 +124,23 @@ impl Bound {
 
     pub fn snapshot(&self) -> &str {
         text(&self.object, "/spec/resourceSnapshotName")
+    }
+
+    /// The names of the snapshots that it asks for.
+    pub fn version(&self) -> [&Value; 3] {
+        [
+            "resourceSnapshotName",
+            "resourceOverrideSnapshots",
+            "clusterResourceOverrideSnapshots",
+        ]
+        .map(|it| &self.object["spec"][it])
+    }
+
+    /// Whether it reports what it asks for as available.
+    pub fn is_available(&self) -> bool {
+        let available = find(&self.object["status"], "Available");
+        available["status"] == "True"
+            && available["observedGeneration"] == self.object["metadata"]["generation"]
     }
 
     /// Its count of divided replicas.

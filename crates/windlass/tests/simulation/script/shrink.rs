@@ -1,6 +1,6 @@
 //! Makes a failing script shorter and simpler, as long as it fails in the same way.
 
-use super::{App, Happening, Member, Script, Step};
+use super::{App, Feature, Happening, Member, Name, Script, Step};
 use crate::fleet::Delivery;
 
 /// Returns a script that still `fails`, and from which no single change of [`simpler`] leads to another one.
@@ -23,7 +23,10 @@ fn simpler(script: &Script) -> Vec<Script> {
     let mut add = |change: &dyn Fn(&mut Script)| {
         let mut changed = script.clone();
         change(&mut changed);
-        all.extend((changed != *script).then_some(changed));
+        // An app without its dependency fails for that reason alone.
+        let is_dependent = changed.apps.values().any(|it| it.has(Feature::Dependent));
+        let is_whole = !is_dependent || changed.apps.contains_key(&Name::Db);
+        all.extend((is_whole && changed != *script).then_some(changed));
     };
     add(&|it| it.fleet.faults = 0);
     for each in &script.fleet.with {

@@ -4,11 +4,11 @@
 //!
 //! | users have | they |
 //! |---|---|
-//! | broken or limited the class, declared a cluster lost, or kept a dependency from a cluster | take that back |
+//! | broken or limited the class, declared a cluster lost, or kept a dependency from a cluster | take that back, and end the moves of that dependency |
 //! | published a broken version or override | publish a good one. If their own run is stuck on an older one, they create another |
 //! | evicted the app from all its clusters | delete the evictions |
 //! | put their own object into the app's namespace | delete it where the app has no binding |
-//! | restored a server, let a cluster leave, or run the app before its placement | delete the copies without a binding, with `windlass orphans` if it knows them |
+//! | restored a server, deleted a binding, let a cluster leave, or run the app before its placement | delete the copies without a binding, with `windlass orphans` if it knows them |
 //! | let a cluster leave, or started a migration | join the cluster, or follow the migration to its end |
 //!
 //! Beyond that, they only do what a status tells them.
@@ -17,6 +17,7 @@
 //! |---|---|
 //! | names `windlass recover` | accept the hub's version, or create the run that this command asks for |
 //! | names `windlass join`, or an agent's log says that its token is rejected | join the cluster again |
+//! | reports drift on a member that was restored | delete the Deployment there |
 //! | has a stopped run | resume it |
 //! | has a stuck run that names `windlass run skip` | skip the check |
 //! | has a rebalance that can't continue | withdraw it |
@@ -39,11 +40,11 @@ use crate::apps::{annotate, path};
 use crate::expected::is_expected;
 use crate::fleet::{HUB, MEMBER_CLUSTERS, delete};
 use crate::net::Net;
-use crate::oracle::STRANGER;
 use crate::oracle::history::{Event, Phase};
 use crate::oracle::rules::OPEN_FROM;
 use crate::oracle::verdicts::{Rule, Verdicts, Violation};
 use crate::oracle::view::{self, condition, find, name_of};
+use crate::oracle::{Licence, STRANGER};
 use crate::script::{Act, ClassState, Feature, Name, Quality, Tuning};
 use crate::wish::Wish;
 
@@ -197,9 +198,7 @@ impl World {
         wish.members.values_mut().for_each(|it| it.max = None);
         if is_needed {
             // A dependency must be wherever the app may go.
-            self.stage
-                .oracle
-                .allow(wish.name, crate::oracle::Licence::Reschedule);
+            self.stage.oracle.allow(wish.name, Licence::Reschedule);
             (wish.excluded, wish.app.pick) = (None, wish.app.pick.and(Some(wish.members.len())));
             wish.app.with.remove(&Feature::NoCanary);
         }
@@ -284,6 +283,7 @@ impl World {
         };
         let status = &placement["status"];
         self.remove_obstacles(wish, &placement);
+        self.undo_drift(wish, status);
         let is_kept = status.to_string().contains("windlass recover");
         let recover = format!(
             "recover {} --accept hub --timeout=40s",
@@ -346,18 +346,12 @@ impl World {
     }
 
     fn is_stuck_and_outdated(&self, wish: &Wish, run: &Value) -> bool {
-        let snapshots = view::of_both_scopes(self.hub(), "resourcesnapshots");
         let used = format!(
             "{}-{}-snapshot",
             wish.name,
             text(run, "/status/resourceSnapshotIndexUsed")
         );
-        let is_latest = |it: &Value| {
-            it["metadata"]["labels"]["kubernetes-fleet.io/is-latest-snapshot"] == "true"
-        };
-        let is_outdated = !snapshots
-            .iter()
-            .any(|it| name_of(it) == used && is_latest(it));
+        let is_outdated = !view::latest_snapshots(self.hub(), wish.name).contains(&used);
         view::phase(&run["status"]) == Phase::Stuck && is_outdated
     }
 
@@ -365,6 +359,13 @@ impl World {
         if condition(&placement["status"], "Rebalance") == "False" {
             self.note(|| format!("USER withdraws {}", find(&placement["status"], "Rebalance")));
             annotate(self.hub(), &path(placement), REBALANCE, &Value::Null);
+        }
+        if wish.picks() == Some(wish.members.len())
+            && placement["status"]
+                .to_string()
+                .contains("could not find all clusters")
+        {
+            self.end_moves(wish, placement);
         }
         let keeps = placement["status"]
             .to_string()
@@ -385,6 +386,32 @@ impl World {
             for eviction in view::of_both_scopes(self.hub(), "resourceplacementevictions") {
                 self.stage.fleet.delete(&path(&eviction));
             }
+        }
+    }
+
+    /// The restore of a member is an edit there. The hub creates a missing Deployment again.
+    fn undo_drift(&self, wish: &Wish, status: &Value) {
+        for entry in view::items(&status["placementStatuses"]) {
+            let member = self.restored.get(text(entry, "/clusterName"));
+            if let Some(member) = member.filter(|_| entry["driftedPlacements"].is_array()) {
+                self.stage
+                    .oracle
+                    .allow(wish.name, Licence::Remove(Some(member)));
+                delete(self.stage.fleet.server(member), &path(&wish.deployment()));
+            }
+        }
+    }
+
+    /// The two copies of a move count as one, so a dependency can't be on all clusters until its moves have ended.
+    fn end_moves(&self, wish: &Wish, placement: &Value) {
+        annotate(self.hub(), &path(placement), REBALANCE, &Value::Null);
+        for binding in view::bindings(self.hub(), wish.name)
+            .iter()
+            .filter(|it| it.stands_in())
+        {
+            let member = self.stage.fleet.member(&binding.cluster);
+            self.stage.oracle.allow(wish.name, Licence::Remove(member));
+            self.stage.fleet.delete(&path(&binding.object));
         }
     }
 

@@ -132,7 +132,10 @@ impl Prometheus {
             UPTIME
         };
         let (app, stage) = (label(query, "app").unwrap(), label(query, "stage").unwrap());
-        let wish = oracle.wish(app).unwrap();
+        // A simulation that has failed ends while runs go on.
+        let Some(wish) = oracle.wish(app) else {
+            return Vec::new();
+        };
         let named = label(query, "cluster").and_then(|it| fleet.member(it));
         let mut all = Vec::new();
         for cluster in named.map_or_else(|| self.clusters(app, stage), |it| vec![it]) {

@@ -8,7 +8,7 @@ use windlass_sim::{Backup, text};
 
 use super::World;
 use crate::apps::{collection, path};
-use crate::fleet::{Delivery, HUB, delete};
+use crate::fleet::{Delivery, HUB, add_node, delete};
 use crate::net::once_in;
 use crate::oracle::history::Event;
 use crate::oracle::verdicts::Situation;
@@ -20,6 +20,7 @@ use crate::wish::Wish;
 /// The minimum time to set up an API server. Hubs rely on that (`crates/cluster/src/cache/outage.rs`).
 const SETTING_UP: Duration = Duration::from_secs(5);
 const APPLIED_WORKS: &str = "appliedworks.placement.kubernetes-fleet.io";
+const WORKS: &str = "works.placement.kubernetes-fleet.io";
 /// What the manual says to leave out of a backup.
 const HISTORY: [&str; 6] = [
     "resourcebindings",
@@ -86,6 +87,10 @@ impl World {
         }
         self.allow_all(Licence::Remove(Some(member)));
         self.replace(member, &saved).await;
+        self.restored.insert(member);
+        // The backup may be from a failure of the node. All processes of a cluster restart after a restore.
+        add_node(self.stage.fleet.server(member));
+        self.stage.net.kill_agent(member);
     }
 
     /// Does what the manual asks for before a restore.
@@ -269,6 +274,15 @@ impl World {
             }
             match (work, own) {
                 (Some(work), _) if self.stage.fleet.delivery(member) == Delivery::KubeFleet => {
+                    // The event of the deleted binding says to delete its Works.
+                    let namespace = format!("fleet-member-{member}");
+                    let mut works = self.hub().objects(WORKS);
+                    works.retain(|it| {
+                        it["metadata"]["namespace"] == namespace && parent_of(it) == wish.name
+                    });
+                    works
+                        .iter()
+                        .for_each(|it| self.stage.fleet.delete(&path(it)));
                     delete(server, &path(&work));
                 }
                 (Some(work), _) => {

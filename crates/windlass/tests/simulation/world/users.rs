@@ -131,6 +131,7 @@ impl World {
                     .oracle
                     .allow(wish.name, Licence::Remove(Some(member)));
                 self.stage.fleet.delete(&path(&binding.object));
+                self.has_orphans = true;
             }
             Act::Evict { member } => self.evict(&wish, self.member(member)?)?,
             Act::Rebalance { from, to } => {

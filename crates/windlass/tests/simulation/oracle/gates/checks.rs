@@ -48,44 +48,24 @@ impl<'a> Case<'a> {
             let changed = changes.iter().rfind(|(of, _)| *of == stage);
             let changed = changed.map_or(self.past.created(run), |(_, at)| *at);
             for check in self.checks_of(stage) {
-                let judged = self.measured(run, stage).into_iter().map(|cluster| {
+                let (remain, all) = (self.remaining(run, stage), run.in_stage(stage));
+                // A query for the whole stage has no series for a cluster without Pods, and goes on with a replacement.
+                let needs_each = check.name == ERRORS && !remain.is_empty();
+                let clusters = if needs_each { remain } else { all.collect() };
+                let judged = clusters.into_iter().map(|cluster| {
                     let series = self.series(run, check, cluster, changed);
                     let is_open = self.gate_is_open(check, &series, next.is_some());
                     is_open.map_err(|why| format!("check {} {why} on {cluster}", check.name))
                 });
-                // A query for the whole stage has no series for a cluster without Pods.
-                let judged = judged.reduce(if check.name == ERRORS {
-                    Result::and
-                } else {
-                    Result::or
-                });
+                let judged = judged.reduce(if needs_each { Result::and } else { Result::or });
                 let why = judged.and_then(Result::err);
-                self.require_in(
-                    self.measures_undone_version(run, stage),
+                self.require(
                     Rule::CheckNotPassed,
                     why.is_none(),
                     why.as_deref().unwrap_or_default(),
                 );
             }
         }
-    }
-
-    /// Whether a check of a restored run has measured a version that only the clusters remember.
-    fn measures_undone_version(&self, run: &Run, stage: usize) -> Option<Situation> {
-        let created = self.past.created(run);
-        let mut samples = self.past.samples().filter(|(entry, _)| entry.at >= created);
-        let is_undone = |sample: &Sample| {
-            let own = run
-                .clusters
-                .get(sample.cluster)
-                .filter(|it| it.stage == stage);
-            own.zip(sample.version).is_some_and(|(own, seen)| {
-                own.version != seen && self.past.has(&Event::Forgotten(sample.cluster, seen))
-            })
-        };
-        samples
-            .any(|(_, it)| is_undone(it))
-            .then_some(Situation::MeasuredAfterRestore)
     }
 
     /// Whether the class's checks apply to a run.
@@ -194,11 +174,10 @@ impl<'a> Case<'a> {
         checks.filter(move |it| it.stage.is_none_or(|only| only == stage))
     }
 
-    /// The clusters of a stage. Those that were lost count only if no other remains.
-    fn measured(&self, run: &Run, stage: usize) -> Vec<Cluster> {
-        let (lost, remain): (Vec<_>, Vec<_>) =
-            run.in_stage(stage).partition(|it| self.is_lost(run, it));
-        if remain.is_empty() { lost } else { remain }
+    /// The clusters of a stage that were not lost.
+    fn remaining(&self, run: &Run, stage: usize) -> Vec<Cluster> {
+        let all = run.in_stage(stage);
+        all.filter(|it| !self.is_lost(run, it)).collect()
     }
 
     fn series(&self, run: &Run, check: &Check, cluster: Cluster, changed: Time) -> Series {

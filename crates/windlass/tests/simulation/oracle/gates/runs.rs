@@ -6,7 +6,7 @@ use super::Case;
 use crate::oracle::history::{Assigned, Assigner, Cluster, Event, Origin, Phase, Run, Time};
 use crate::oracle::rules::STAGES;
 use crate::oracle::verdicts::{Rule, Situation};
-use crate::script::{Failure, Feature, OnExceeded};
+use crate::script::{ClassState, Failure, Feature, OnExceeded, Quality};
 use crate::wish::Version;
 
 /// After this time, a cluster has reported that its Pods are gone.
@@ -136,7 +136,12 @@ impl Case<'_> {
     /// Whether a cluster has lost the app or was replaced during a run.
     pub(super) fn is_lost(&self, run: &Run, cluster: Cluster) -> bool {
         let mut events = self.past.events_since(self.past.created(run));
-        events.any(|it| *it == Event::Unbound(cluster) || *it == Event::FailedOver(cluster, true))
+        let losses = [
+            Event::Unbound(cluster),
+            Event::Deselected(cluster),
+            Event::FailedOver(cluster, true),
+        ];
+        events.any(|it| losses.contains(it))
     }
 
     fn is_approved(&mut self, run: &Run, stage: usize) {
@@ -212,12 +217,22 @@ impl Case<'_> {
     }
 
     fn only_stuck_runs_are_replaced(&mut self, new: &Run) {
-        let is_busy = |phase: &Phase| matches!(phase, Phase::Active | Phase::RollingBack);
+        let is_busy = |uid: &str| {
+            let states = self
+                .past
+                .values_since(self.entry.since, |event| match event {
+                    Event::Run(run) if run.uid == uid => Some(run),
+                    _ => None,
+                });
+            states
+                .iter()
+                .all(|it| matches!(it.phase, Phase::Active | Phase::RollingBack) && !it.is_stuck)
+        };
         let mut others = self
             .past
             .runs()
             .filter(|(_, run)| run.phase == Phase::Created);
-        let is_free = others.all(|(_, run)| !self.phases(&run.uid).iter().all(is_busy));
+        let is_free = others.all(|(_, run)| !is_busy(&run.uid));
         let is_automatic = matches!(new.origin, Origin::NewVersion | Origin::CatchUp);
         self.require(
             Rule::UnsoundRun,
@@ -256,9 +271,12 @@ impl Case<'_> {
                 .events_since(since.unwrap().since.saturating_sub(REPORTED));
             let is_edited = events.any(|it| matches!(it, Event::Published(_) | Event::Edited));
             let is_first = self.past.publications().count() == 1 && !self.past.has(&Event::Edited);
+            // Without a class, the total of replicas is part of the version.
+            let is_recounted =
+                self.wish.is_divided() && self.past.has(&Event::Class(ClassState::Detached));
             self.require(
                 Rule::UnsoundRun,
-                is_edited && !is_first,
+                is_edited && !is_first || is_recounted,
                 "a version starts another run",
             );
         }
@@ -274,6 +292,11 @@ impl Case<'_> {
             self.wish.is_missing(it.version.image)
                 && run.version.is_some_and(|own| own.image == it.version.image)
         });
+        // The override or the envelope of a later image may have reached the hub first.
+        let is_invalid = self.wish.images.iter().any(|it| {
+            matches!(it.quality, Quality::BadOverride | Quality::BadEnvelope)
+                && run.version.is_some_and(|own| own.image <= it.tag)
+        });
         let has_failure = |cluster| {
             self.past
                 .failures(cluster, created)
@@ -285,8 +308,8 @@ impl Case<'_> {
                 .past
                 .events_since(created)
                 .any(|it| matches!(it, Event::Trouble(_) | Event::Unbound(_) | Event::Dismissed));
-        let has_cause =
-            !run.blames_check && (cannot_run || is_disturbed || self.has_lost_stage(run));
+        let has_cause = !run.blames_check
+            && (cannot_run || is_invalid || is_disturbed || self.has_lost_stage(run));
         let doubts = (self.wish.has(Feature::DoubtingOperator) && !run.blames_check)
             .then_some(Situation::OperatorDoubts);
         self.require_in(

@@ -110,6 +110,7 @@ fn event(words: &[&str], earlier: &[Entry]) -> Event {
                 version: (phase != Created).then(|| version(image)),
                 clusters: MEMBERS.into_iter().zip([0, 1, 1].map(turn)).collect(),
                 phase,
+                is_stuck: false,
                 blames_check: false,
             })
         }
