@@ -198,6 +198,7 @@ fn unknown_version_is_kept_until_its_exact_record_is_accepted() {
     // The hub gives new snapshots higher indexes than any that it has seen on clusters.
     later.snapshots.insert(7, "ffffffff".into());
     later.wanted = revision("mine", 7, "ffffffff");
+    later.wanted.generation += 1;
     assert_eq!(
         judged(&later),
         Standing::Ours,

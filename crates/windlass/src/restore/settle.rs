@@ -117,6 +117,8 @@ pub enum ClusterState {
     Known,
     /// The cluster has a known version, which is not available yet.
     NotAvailable,
+    /// The placement no longer selects the cluster, and the hub has deleted its binding.
+    Deselected,
     /// Delivery failed, or the cluster now keeps a different version.
     Failed(String),
 }

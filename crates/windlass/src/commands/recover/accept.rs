@@ -8,6 +8,7 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use kube::Client;
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingState;
+use windlass_api::collections::StableSort;
 use windlass_api::placement::RolloutStrategyType;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_client::member_clusters::{Members, Use};
@@ -55,6 +56,8 @@ pub async fn hub_version(
             needs_run.extend(back.first().map(|_| placement.to_string()));
             kept.retain(|kept| back.iter().all(|back| back.cluster != kept.cluster()));
         }
+        // The rollout gives a deselected cluster no newer version, so the others must not wait for it.
+        kept.stable_sort_by_key(|kept| is_deselected(kept));
         let mut rest = &kept[..];
         let mut tries = 0;
         while !rest.is_empty() {
@@ -73,11 +76,12 @@ pub async fn hub_version(
             tries = 0;
             let (now, later) = rest.split_at(marked);
             let until = clock::monotonic() + timeout;
-            let clusters = records(now);
-            let states = available(&bindings, &clusters, &settings, until).await?;
-            let all = states.iter().all(|state| *state == ClusterState::Known);
-            for (KeptRecord { cluster, .. }, state) in clusters.iter().zip(states) {
-                print_line(&reported(&placement, cluster, state));
+            let states = available(&bindings, now, &settings, until).await?;
+            let all = states
+                .iter()
+                .all(|state| matches!(state, ClusterState::Known | ClusterState::Deselected));
+            for (kept, state) in now.iter().zip(states) {
+                print_line(&reported(&placement, kept.cluster(), state));
             }
             rest = later;
             if marked == 0 || !all {
@@ -101,6 +105,10 @@ pub async fn hub_version(
     Ok(())
 }
 
+fn is_deselected(kept: &Kept) -> bool {
+    kept.binding.spec.state == BindingState::Unscheduled
+}
+
 fn reported(placement: &ObjectKey, cluster: &str, state: ClusterState) -> String {
     let has = format!("cluster {cluster} has the hub's version of placement {placement}");
     match state {
@@ -108,6 +116,9 @@ fn reported(placement: &ObjectKey, cluster: &str, state: ClusterState) -> String
         ClusterState::NotAvailable => format!("{has}, which is not available there yet"),
         ClusterState::Failed(why) => {
             format!("cluster {cluster} gets the hub's version of placement {placement}, but: {why}")
+        }
+        ClusterState::Deselected => {
+            format!("placement {placement} leaves cluster {cluster}, which it no longer selects")
         }
         ClusterState::Pending => timeout_message(cluster, placement),
     }
@@ -301,12 +312,15 @@ async fn on_cluster(client: &Client, kept: &Kept) -> Result<Vec<Object>, Vec<Str
 /// Waits until the new version is available or the timeout expires, and returns the clusters' states.
 async fn available(
     bindings: &BindingWatch,
-    clusters: &[KeptRecord],
+    clusters: &[&Kept],
     settings: &RolloutSettings,
     until: Instant,
 ) -> Result<Vec<ClusterState>, Failure> {
-    let state = |of: &KeptRecord| {
-        let binding = bindings.binding(&of.cluster);
+    let state = |of: &&Kept| {
+        let binding = bindings.binding(of.cluster());
+        if binding.is_none() && is_deselected(of) && bindings.cache.is_synced() {
+            return ClusterState::Deselected;
+        }
         let state = ClusterState::of(binding.as_deref(), &of.record);
         match binding.map(|binding| settings.readiness(&binding)) {
             Some(Readiness::Ready) | None => state,
