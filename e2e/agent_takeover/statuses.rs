@@ -92,6 +92,8 @@ pub(super) fn cluster_has_the_status_of_kubefleets_agent(Fixture { fleet, .. }: 
     conditions.remove("NamespaceCollectionSucceeded").unwrap();
     let valid = json!(["True", "CredentialsValid", true]);
     conditions.insert("CredentialsValid".to_owned(), valid);
+    // The hub tells the two agents apart by this reason.
+    expected["agents"][0][2]["Healthy"][1] = json!("WindlassAgentHealthy");
     let ours = || cluster_status(&read(fleet, "hub", &cluster));
     assert_eq!(ours(), expected, "nothing outdated is left");
 

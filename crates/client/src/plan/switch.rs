@@ -44,6 +44,9 @@ struct Effect {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     fields: Vec<PatchDetail>,
     restarts_pods: bool,
+    /// Whether the message ends with a warning.
+    #[serde(skip)]
+    has_warning: bool,
     message: String,
 }
 
@@ -125,6 +128,7 @@ fn of_object(object: ObjectPreview) -> Option<Effect> {
     };
     let is_new_template = member.pointer(TEMPLATE) != hub.pointer(TEMPLATE);
     let mut effect = Effect::new(id, action, fields, is_new_template);
+    effect.has_warning = object.warning.is_some();
     effect
         .message
         .extend(object.warning.map(|warning| format!("; {warning}")));
@@ -168,6 +172,7 @@ impl Effect {
             action,
             fields: fields.listed,
             restarts_pods,
+            has_warning: false,
             message,
         }
     }
@@ -189,8 +194,9 @@ pub fn text(switches: &[Switch]) -> String {
                 &line(details),
             ]));
         };
-        let is_quiet =
-            |effect: &&Effect| effect.action == Action::TakeOver && effect.fields.is_empty();
+        let is_quiet = |effect: &&Effect| {
+            effect.action == Action::TakeOver && effect.fields.is_empty() && !effect.has_warning
+        };
         let (quiet, others): (Vec<_>, Vec<_>) = objects.iter().partition(is_quiet);
         for effect in others {
             let action = match effect.action {
