@@ -97,7 +97,9 @@ spec:
                     - Rollback
                     type: string
                   unavailableAfter:
-                    description: Time limit for an updated cluster to become available. After that, it counts as Unavailable. Defaults to 5m.
+                    description: |-
+                      Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
+                      After that, it counts as Unavailable. Defaults to 5m.
                     pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                     type: string
                 required:
@@ -199,7 +201,9 @@ spec:
                 description: 'Extension: the entries of all clusters, if they are too large for one object. The stages then show only a summary of them. The value is base64 of gzip of a JSON list with one list of entries per stage.'
                 type: string
               conditions:
-                description: 'Initialized, Progressing, Succeeded; extensions: Superseded, RolledBack.'
+                description: |-
+                  Initialized, Progressing, Succeeded; extensions: Superseded, RolledBack, Aborted, TasksSkipped, Changes,
+                  NewerVersion.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -1042,7 +1046,9 @@ spec:
                               - Rollback
                               type: string
                             unavailableAfter:
-                              description: Time limit for an updated cluster to become available. After that, it counts as Unavailable. Defaults to 5m.
+                              description: |-
+                                Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
+                                After that, it counts as Unavailable. Defaults to 5m.
                               pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                               type: string
                           required:
@@ -1549,7 +1555,9 @@ spec:
                     - Rollback
                     type: string
                   unavailableAfter:
-                    description: Time limit for an updated cluster to become available. After that, it counts as Unavailable. Defaults to 5m.
+                    description: |-
+                      Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
+                      After that, it counts as Unavailable. Defaults to 5m.
                     pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                     type: string
                 required:
@@ -1651,7 +1659,9 @@ spec:
                 description: 'Extension: the entries of all clusters, if they are too large for one object. The stages then show only a summary of them. The value is base64 of gzip of a JSON list with one list of entries per stage.'
                 type: string
               conditions:
-                description: 'Initialized, Progressing, Succeeded; extensions: Superseded, RolledBack.'
+                description: |-
+                  Initialized, Progressing, Succeeded; extensions: Superseded, RolledBack, Aborted, TasksSkipped, Changes,
+                  NewerVersion.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -2494,7 +2504,9 @@ spec:
                               - Rollback
                               type: string
                             unavailableAfter:
-                              description: Time limit for an updated cluster to become available. After that, it counts as Unavailable. Defaults to 5m.
+                              description: |-
+                                Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
+                                After that, it counts as Unavailable. Defaults to 5m.
                               pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                               type: string
                           required:
@@ -3001,7 +3013,9 @@ spec:
                     - Rollback
                     type: string
                   unavailableAfter:
-                    description: Time limit for an updated cluster to become available. After that, it counts as Unavailable. Defaults to 5m.
+                    description: |-
+                      Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
+                      After that, it counts as Unavailable. Defaults to 5m.
                     pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                     type: string
                 required:
@@ -3103,7 +3117,9 @@ spec:
                 description: 'Extension: the entries of all clusters, if they are too large for one object. The stages then show only a summary of them. The value is base64 of gzip of a JSON list with one list of entries per stage.'
                 type: string
               conditions:
-                description: 'Initialized, Progressing, Succeeded; extensions: Superseded, RolledBack.'
+                description: |-
+                  Initialized, Progressing, Succeeded; extensions: Superseded, RolledBack, Aborted, TasksSkipped, Changes,
+                  NewerVersion.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -3946,7 +3962,9 @@ spec:
                               - Rollback
                               type: string
                             unavailableAfter:
-                              description: Time limit for an updated cluster to become available. After that, it counts as Unavailable. Defaults to 5m.
+                              description: |-
+                                Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
+                                After that, it counts as Unavailable. Defaults to 5m.
                               pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                               type: string
                           required:

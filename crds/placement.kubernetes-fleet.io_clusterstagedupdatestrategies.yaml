@@ -123,7 +123,9 @@ spec:
                           - Rollback
                           type: string
                         unavailableAfter:
-                          description: Time limit for an updated cluster to become available. After that, it counts as Unavailable. Defaults to 5m.
+                          description: |-
+                            Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
+                            After that, it counts as Unavailable. Defaults to 5m.
                           pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                           type: string
                       required:
@@ -306,7 +308,9 @@ spec:
                           - Rollback
                           type: string
                         unavailableAfter:
-                          description: Time limit for an updated cluster to become available. After that, it counts as Unavailable. Defaults to 5m.
+                          description: |-
+                            Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
+                            After that, it counts as Unavailable. Defaults to 5m.
                           pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                           type: string
                       required:
@@ -489,7 +493,9 @@ spec:
                           - Rollback
                           type: string
                         unavailableAfter:
-                          description: Time limit for an updated cluster to become available. After that, it counts as Unavailable. Defaults to 5m.
+                          description: |-
+                            Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
+                            After that, it counts as Unavailable. Defaults to 5m.
                           pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                           type: string
                       required:

@@ -56,6 +56,9 @@ spec:
                 description: Name of the check in the placement's class.
                 maxLength: 63
                 type: string
+              dryRun:
+                description: Whether the measurements have no effect on the run.
+                type: boolean
               runName:
                 description: Name of the update run.
                 maxLength: 253
@@ -84,7 +87,9 @@ spec:
             properties:
               checkDigest:
                 default: ''
-                description: Digest of the check's definition. If the definition changes, the counts restart.
+                description: |-
+                  Digest of the check's definition. If the definition changes, the counts restart. It ends with `-early` while
+                  the stage has unfinished clusters. When they have finished, the count of passes restarts.
                 type: string
               failures:
                 default: 0
@@ -168,6 +173,9 @@ spec:
                 - Passed
                 - Failed
                 - Skipped
+                type: string
+              query:
+                description: The query that has decided the last measurement, as it was sent.
                 type: string
             type: object
         required:

@@ -65,7 +65,7 @@ rules:
       - clusterapprovalrequests/status
       - approvalrequests/status
     verbs: [update]
-  # Administrators create classes. The hub creates the metric checks of update runs, and records their measurements.
+  # Administrators create classes, and the hub says whether they are valid. It creates the metric checks of update runs, and records their measurements.
   - apiGroups: [placement.windlass.dev]
     resources: [placementclasses]
     verbs: [list, watch]
@@ -73,7 +73,7 @@ rules:
     resources: [clustermetricchecks, metricchecks]
     verbs: [get, list, watch, create]
   - apiGroups: [placement.windlass.dev]
-    resources: [clustermetricchecks/status, metricchecks/status]
+    resources: [placementclasses/status, clustermetricchecks/status, metricchecks/status]
     verbs: [update]
   # Users create evictions and budgets. The hub reports the result of an eviction and annotates it with its UID.
   - apiGroups: [placement.kubernetes-fleet.io]

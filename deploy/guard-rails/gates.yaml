@@ -42,6 +42,7 @@ spec:
         object.spec.runUID == oldObject.spec.runUID &&
         object.spec.stageName == oldObject.spec.stageName &&
         object.spec.checkName == oldObject.spec.checkName &&
+        object.spec.?dryRun == oldObject.spec.?dryRun &&
         object.metadata.?labels == oldObject.metadata.?labels &&
         object.metadata.?annotations == oldObject.metadata.?annotations &&
         object.metadata.?finalizers == oldObject.metadata.?finalizers &&

@@ -7,6 +7,7 @@ resources:
   - approvals.yaml
   - gates.yaml
   - skips.yaml
+  - decisions.yaml
   - crds.yaml
   - namespaces.yaml
   - namespace-contents.yaml

@@ -156,7 +156,7 @@ spec:
         - alert: WindlassGateMisconfigured
           expr: >-
             max by (placement, reason) (windlass_placement_held{
-            reason=~"Class.+|RunNotStarted|DependencyNotFound|DependencyNotAllowed|DependencyCycle"}) == 1
+            reason=~"Class.+|RunNotStarted|DependencyNotFound|DependencyNotAllowed|DependencyCycle|DependencyFailed"}) == 1
           for: 15m
           labels: {severity: warning}
           annotations:

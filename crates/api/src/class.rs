@@ -7,6 +7,8 @@ mod check;
 mod failover;
 mod metric_check;
 mod replicas;
+#[doc(hidden)]
+pub mod status;
 
 use kube_core::{Resource, ResourceExt};
 use kube_derive::CustomResource;
@@ -23,6 +25,7 @@ pub use self::replicas::{ReplicaRule, Replicas};
 use crate::addon::SecretReference;
 use crate::run::{DURATION_PATTERN, FailureThreshold};
 use crate::words::words;
+use crate::{LabelSelector, schema};
 
 /// API group of classes and metric checks.
 pub const GROUP: &str = "placement.windlass.dev";
@@ -76,6 +79,16 @@ pub fn dependencies_of<K: Resource>(object: &K) -> impl Iterator<Item = &str> {
         name = "Age",
         type_ = "date",
         json_path = ".metadata.creationTimestamp"
+    ),
+    printcolumn(
+        name = "Valid",
+        type_ = "string",
+        json_path = r#".status.conditions[?(@.type=="Valid")].status"#
+    ),
+    printcolumn(
+        name = "Message",
+        type_ = "string",
+        json_path = r#".status.conditions[?(@.type=="Valid")].message"#
     )
 )]
 #[serde(rename_all = "camelCase")]
@@ -92,13 +105,13 @@ pub struct ClassSpec {
     /// Starts an update run for each new version of a placement with strategy External.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub auto_run: Option<AutoRun>,
-    /// Prometheus queries that must pass before an update run continues after a stage.
+    /// Prometheus queries that must pass before an update run changes further clusters.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 20))]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
     pub checks: Vec<Check>,
-    /// Times at which the update of a cluster may or may not start. If there are Allow windows, one of them must be
-    /// active. An active Deny window wins. Rollbacks and the repair of drift are never limited.
+    /// Times at which the update of a cluster may or may not start. If Allow windows apply to a cluster, one of them
+    /// must be active. An active Deny window wins. Rollbacks and the repair of drift are never limited.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub windows: Vec<Window>,
@@ -121,24 +134,54 @@ pub struct ClassSpec {
 /// The settings of automatic update runs.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
+#[schemars(extend("x-kubernetes-validations" = [
+    {"rule": "!has(self.settleTime) || duration(self.settleTime) <= duration('24h')", "message": "settleTime must be at most 24h"},
+    {"rule": "!has(self.failureThreshold) || type(self.failureThreshold.maxFailures) != int || self.failureThreshold.maxFailures >= 0",
+     "message": "maxFailures must not be negative"}]))]
 #[non_exhaustive]
 pub struct AutoRun {
     /// Name of a ClusterStagedUpdateStrategy. If there is none of that name, a ResourcePlacement uses the
     /// StagedUpdateStrategy in its namespace.
     #[schemars(length(min = 1, max = 253))]
     pub strategy_name: String,
-    /// How many clusters of a run may fail, and whether a run that fails rolls back. If unset, only a failed check ends
-    /// the run, and the clusters stay as they are.
+    /// How many clusters of a run may fail, and whether a run that fails rolls back. It also applies to the runs that
+    /// users create. If unset, only a failed check ends the run, and the clusters stay as they are.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failure_threshold: Option<FailureThreshold>,
+    /// What a new version does to a run that has already changed a cluster. Defaults to Finish.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub on_new_version: Option<OnNewVersion>,
+    /// How long a version must stay unchanged before its run starts. At most 24h. Defaults to 2s.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 32), extend("pattern" = DURATION_PATTERN))]
+    pub settle_time: Option<String>,
 }
+
+/// What a new version does to an automatic run that has already changed a cluster.
+#[derive(Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq, JsonSchema)]
+#[non_exhaustive]
+pub enum OnNewVersion {
+    /// The run finishes, and then the newest version gets its run.
+    #[default]
+    Finish,
+    /// The run starts no more clusters, and the run of the new version takes over.
+    Replace,
+}
+
+/// The beginning of a date or a time in ISO 8601.
+const DATE_PATTERN: &str = "^[-+]?[0-9]{4,6}-?(0[1-9]|1[0-2])-?(0[1-9]|[12][0-9]|3[01])";
+/// The name of a time zone, or a variable.
+const ZONE_PATTERN: &str =
+    r"^([A-Za-z][-+_/A-Za-z0-9]*|\$\{MEMBER-CLUSTER-LABEL-KEY-[-_./A-Za-z0-9]+\})$";
 
 /// A period that either repeats (`from` and `duration`) or occurs once (`start` and `end`).
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [
     {"rule": "has(self.start) || has(self.end) ? !has(self.from) && !has(self.duration) && !has(self.days) : has(self.from) && has(self.duration)",
-     "message": "set either from and duration (and days), or start and end"}]))]
+     "message": "set either from and duration (and days), or start and end"},
+    {"rule": "!has(self.duration) || duration(self.duration) >= duration('1s') && duration(self.duration) <= duration('168h')",
+     "message": "duration must be from 1s to 168h"}]))]
 #[non_exhaustive]
 pub struct Window {
     /// Whether updates may start during the window.
@@ -158,16 +201,26 @@ pub struct Window {
     /// When the window begins, such as `2027-12-20T00:00:00Z`. A time without an offset, or a date, is in `timeZone`.
     /// If unset, the window has begun.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 64))]
+    #[schemars(length(max = 64), extend("pattern" = DATE_PATTERN))]
     pub start: Option<String>,
     /// When the window ends, in the form of `start`. A date means the beginning of that day. If unset, it never ends.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 64))]
+    #[schemars(length(max = 64), extend("pattern" = DATE_PATTERN))]
     pub end: Option<String>,
-    /// Name of an IANA time zone, such as `Europe/London`. Defaults to UTC.
+    /// Name of an IANA time zone, such as `Europe/London`. With `${MEMBER-CLUSTER-LABEL-KEY-key}`, each cluster's label
+    /// names it, with a dot for each slash: `Europe.London`. Defaults to UTC.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 64))]
+    #[schemars(length(min = 1, max = 350), extend("pattern" = ZONE_PATTERN))]
     pub time_zone: Option<String>,
+    /// Names of the stages whose clusters the window applies to. The run's strategy must have all of them. Defaults to
+    /// all stages.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 31), inner(length(min = 1, max = 63)))]
+    pub stages: Option<Vec<String>>,
+    /// Labels of the MemberClusters that the window applies to. Defaults to all clusters.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<schema::LabelSelector>")]
+    pub cluster_selector: Option<LabelSelector>,
 }
 
 /// Whether updates may start during a window.
@@ -209,7 +262,7 @@ pub enum Day {
 pub struct HealthRule {
     /// API group of the objects. Defaults to the group of `apiVersion`, or else to the core group.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 253))]
+    #[schemars(length(max = 253), regex(pattern = r"^[^/]*$"))]
     pub group: Option<String>,
     /// An alternative to `group`, for rules that are written for Flux. The version is ignored.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -223,13 +276,20 @@ pub struct HealthRule {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub in_progress: Option<String>,
-    /// True if the object has failed.
+    /// True if the object has failed. An update run gives it `unavailableAfter` to recover, unless `failedIsFinal` is set.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub failed: Option<String>,
     /// True if the object is available.
     #[schemars(length(min = 1, max = 2048))]
     pub current: String,
+    /// Says that an object never recovers once `failed` is true, so that an update run counts it after 5s.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub failed_is_final: bool,
+    /// Evaluates the expressions although `status.observedGeneration` lags. Set it only for a controller that doesn't
+    /// update that field. The status of the previous version then counts 10s after a change.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub ignore_observed_generation: bool,
 }
 
 /// A webhook, and the events that it receives.
@@ -268,7 +328,7 @@ pub enum NotificationEvent {
     RunFailed,
     /// An update run has succeeded.
     RunSucceeded,
-    /// A problem on a cluster blocks a rollout of either strategy.
+    /// A problem on a cluster, in the class or in a dependency blocks a rollout of either strategy.
     RolloutBlocked,
     /// A placement has started to move from one cluster to another.
     MoveStarted,
@@ -303,6 +363,8 @@ words! {
         WindowOpen = "WindowOpen",
         /// No cluster waits for a dependency.
         DependenciesReady = "DependenciesReady",
+        /// Present, and False, only while the checks or the automatic runs of the class can't apply.
+        ClassApplied = "ClassApplied",
     }
 }
 
@@ -340,5 +402,11 @@ words! {
         DependencyNotAllowed = "DependencyNotAllowed",
         /// The placement depends on itself.
         DependencyCycle = "DependencyCycle",
+        /// A cluster waits for a newer version of a dependency, and that version has failed.
+        DependencyFailed = "DependencyFailed",
+        /// Checks and automatic runs need strategy External.
+        StrategyNotExternal = "StrategyNotExternal",
+        /// A user has paused the placement.
+        Paused = "Paused",
     }
 }

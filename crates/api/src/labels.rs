@@ -203,6 +203,9 @@ pub const CREATED_BY: &str = "windlass.dev/created-by";
 pub const SELECTION_RULES: &str = "windlass.dev/selection-rules";
 /// Annotation of the first part of a resource snapshot, under strategy External: `true` once a binding has named it.
 pub const ROLLED_OUT: &str = "windlass.dev/rolled-out";
+/// Annotation of the first part of a resource snapshot, under strategy External: its images, with spaces between.
+#[doc(hidden)]
+pub const IMAGES: &str = "windlass.dev/images";
 /// Annotation of a resource snapshot: the first eight characters of the UID of each object, in order, with spaces between;
 /// nothing for an object whose UID is not known.
 pub const SOURCE_UIDS: &str = "windlass.dev/source-uids";

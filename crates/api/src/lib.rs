@@ -27,6 +27,8 @@ pub mod collections;
 mod compat;
 pub mod conditions;
 pub mod crd;
+#[doc(hidden)]
+pub mod decisions;
 pub mod division;
 pub mod eviction;
 pub mod finalizers;

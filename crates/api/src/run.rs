@@ -140,7 +140,8 @@ pub struct FailureThreshold {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 3))]
     pub count: Option<Vec<FailureKind>>,
-    /// Time limit for an updated cluster to become available. After that, it counts as Unavailable. Defaults to 5m.
+    /// Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
+    /// After that, it counts as Unavailable. Defaults to 5m.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("pattern" = DURATION_PATTERN))]
     pub unavailable_after: Option<String>,
@@ -200,7 +201,8 @@ pub struct UpdateRunStatus {
     /// The stage that removes resources that are no longer placed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub deletion_stage_status: Option<StageStatus>,
-    /// Initialized, Progressing, Succeeded; extensions: Superseded, RolledBack.
+    /// Initialized, Progressing, Succeeded; extensions: Superseded, RolledBack, Aborted, TasksSkipped, Changes,
+    /// NewerVersion.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<Vec<schema::Condition>>")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]

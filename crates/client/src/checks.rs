@@ -96,7 +96,7 @@ pub async fn skip(
 }
 
 /// The name by which the API server knows the user. The guard rails accept no other in a skipped check.
-async fn user_name(hub: &Writer) -> Result<String, Failure> {
+pub(crate) async fn user_name(hub: &Writer) -> Result<String, Failure> {
     const DOING: &str = "asking the API server for your user name";
     let review = hub.create(&SelfSubjectReview::default()).await;
     let review = review.map_err(|error| api_failure(DOING, &error))?;

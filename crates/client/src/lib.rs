@@ -3,6 +3,10 @@
 
 pub mod checks;
 pub mod comparison;
+#[doc(hidden)]
+pub mod decisions;
+#[doc(hidden)]
+pub mod history;
 pub mod lease;
 pub mod member_clusters;
 pub mod member_credentials;

@@ -2,6 +2,8 @@
 
 mod gated;
 mod overrides;
+#[doc(hidden)]
+pub mod rolling;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,22 +11,26 @@ use kube::api::{ListParams, PartialObjectMeta};
 use kube::core::ApiResource;
 use kube::{Api, Resource, ResourceExt};
 use windlass_api::binding::BindingState;
-use windlass_api::collections::StableSort;
+use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::conditions::RunCondition;
+use windlass_api::decisions::REQUESTED_BY;
 use windlass_api::names::master_snapshot_index;
 use windlass_api::run::{RunState, UpdateRunSpec};
 use windlass_api::scoped::{Binding, Placement, Scope, Snapshot, UpdateRun, UpdateStrategy};
 use windlass_api::{ObjectKey, labels, text};
 use windlass_cluster::{ApiError, Writer};
 use windlass_hub::caches::scoped::{Scoped, api_in};
+use windlass_plan::planner::gates::is_rollback;
 use windlass_plan::planner::history::{History, OVERRIDES_BEFORE};
 use windlass_status::conditions::is_true;
 use windlass_status::digest::Digest;
+use windlass_status::runs::index_used;
 use windlass_views::placement::is_external;
 use windlass_views::run::state::AutoRun;
 use windlass_views::run::{has_ended, is_under_way};
 
-use crate::{Failure, api_failure, objects};
+pub(crate) use self::gated::strategy as strategy_of_class;
+use crate::{Failure, api_failure, decisions, objects};
 
 /// Longest name of a run that the CRD allows.
 const LONGEST_NAME: usize = 63;
@@ -34,7 +40,7 @@ const SUFFIX: usize = 6;
 /// The placement to roll back, and the options.
 #[non_exhaustive]
 pub struct Request {
-    /// The placement, which must have strategy External.
+    /// The placement. [`plan`] needs one with strategy External.
     pub placement: ObjectKey,
     /// Index of the resource snapshot. Default: the version that the clusters ran before.
     pub to: Option<u64>,
@@ -88,7 +94,11 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
     let placement = read_placement(hub, key).await?;
     require_external(&placement)?;
     let runs = runs(hub, key).await?;
-    let indexes = indexes(hub, key).await?;
+    if let Some(returning) = runs.iter().find_map(|run| returning(run, request)) {
+        return Ok(Err(returning));
+    }
+    let snapshots = snapshots(hub, key).await?;
+    let indexes = complete(&snapshots);
     let bindings = bindings(hub, key).await?;
     let running = running(&key.name, &bindings);
     let all_bindings = Vec::from_iter(&bindings);
@@ -99,7 +109,14 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
     } else {
         let mut ran = ran(&key.name, &runs, &running);
         let unproven = gated::unproven(&placement, &runs);
-        ran.retain(|index| !history.has_only_failed(*index) && !unproven.contains(index));
+        let (rejected, hashes) = (gated::rejected(&runs), hashes(&snapshots));
+        let now = running.last().and_then(|index| hashes.get(index));
+        ran.retain(|index| {
+            !history.has_only_failed(*index)
+                && !unproven.contains(index)
+                && !rejected.contains(index)
+                && (now.is_none() || hashes.get(index) != now)
+        });
         let index = target(&key.name, request.to, &indexes, &running, &ran)?;
         (index, history.run_after(index))
     };
@@ -141,6 +158,17 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
     }))
 }
 
+/// The run, if it is an automatic one that goes back after a revert on the hub.
+fn returning(run: &UpdateRun, request: &Request) -> Option<UnderWay> {
+    let is_return = AutoRun::of(run).is_some() && is_rollback(run, &[]);
+    let is_active = run.spec.state == Some(RunState::Run) && !has_ended(run);
+    let is_plain = request.to.is_none() && request.strategy.is_none();
+    (is_return && is_active && is_plain).then_some(UnderWay {
+        name: run.name_any(),
+        index: index_used(run)?,
+    })
+}
+
 /// If the last change affected only overrides, returns the unchanged snapshot index and the run to undo.
 fn override_change<'a>(
     request: &Request,
@@ -161,7 +189,9 @@ fn has_same_overrides(run: &UpdateRun, request: &Request, undoes: Option<&str>) 
     }
 }
 
-async fn read_placement(hub: &Writer, key: &ObjectKey) -> Result<Placement, Failure> {
+/// Reads a placement, which must exist.
+#[doc(hidden)]
+pub async fn read_placement(hub: &Writer, key: &ObjectKey) -> Result<Placement, Failure> {
     objects::existing(hub.client(), key).await?.ok_or_else(|| {
         let scope = Scope::of_namespace(Some(&key.namespace));
         format!("there is no {} {}", Placement::kind(&scope), key.name).into()
@@ -173,9 +203,7 @@ fn require_external(placement: &Placement) -> Result<(), Failure> {
     match is_external(placement) {
         true => Ok(()),
         false => Err(format!(
-            "placement {} uses RollingUpdate: its clusters follow the resources on the hub. To go back, apply the \
-             earlier manifests and overrides on the hub, which then rolls them out. Rollbacks by index work only \
-             if spec.strategy.type is External",
+            "placement {0} uses RollingUpdate, so no update run can roll it back; use windlass rollback {0}",
             ObjectKey::of(placement)
         )
         .into()),
@@ -183,13 +211,14 @@ fn require_external(placement: &Placement) -> Result<(), Failure> {
 }
 
 /// The API and the label selector for a placement's objects of one kind.
-fn owned<K: Scoped>(hub: &Writer, key: &ObjectKey) -> (Api<K>, String) {
+pub(crate) fn owned<K: Scoped>(hub: &Writer, key: &ObjectKey) -> (Api<K>, String) {
     let selector = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
     (api_in(hub.client().clone(), &key.namespace), selector)
 }
 
 /// The runs of the placement, the newest last.
-async fn runs(hub: &Writer, key: &ObjectKey) -> Result<Vec<UpdateRun>, Failure> {
+#[doc(hidden)]
+pub async fn runs(hub: &Writer, key: &ObjectKey) -> Result<Vec<UpdateRun>, Failure> {
     let api: Api<UpdateRun> = api_in(hub.client().clone(), &key.namespace);
     let runs = objects::list(&api, None).await;
     let mut runs = runs.map_err(|error| api_failure("reading the update runs", &error))?;
@@ -198,8 +227,11 @@ async fn runs(hub: &Writer, key: &ObjectKey) -> Result<Vec<UpdateRun>, Failure> 
     Ok(runs)
 }
 
-/// The indexes whose snapshots all exist. This reads only metadata, because the content may be large.
-async fn indexes(hub: &Writer, key: &ObjectKey) -> Result<BTreeSet<u64>, Failure> {
+/// This reads only metadata, because the content may be large.
+async fn snapshots(
+    hub: &Writer,
+    key: &ObjectKey,
+) -> Result<Vec<PartialObjectMeta<Snapshot>>, Failure> {
     let (api, selector) = owned::<Snapshot>(hub, key);
     let list = api
         .list_metadata(&ListParams::default().labels(&selector))
@@ -207,9 +239,19 @@ async fn indexes(hub: &Writer, key: &ObjectKey) -> Result<BTreeSet<u64>, Failure
     let list = list
         .map_err(ApiError::from_kube)
         .map_err(|error| api_failure("reading the resource snapshots", &error))?;
-    Ok(complete(&list.items))
+    Ok(list.items)
 }
 
+/// The hash of the content of each index.
+fn hashes(snapshots: &[PartialObjectMeta<Snapshot>]) -> BTreeMap<u64, &str> {
+    let each = snapshots.iter().filter_map(|it| {
+        let index = it.labels().get(labels::RESOURCE_INDEX)?.parse().ok()?;
+        Some((index, it.annotations().get(labels::RESOURCE_HASH)?.as_str()))
+    });
+    each.collect_map()
+}
+
+/// The indexes whose snapshots all exist.
 fn complete(snapshots: &[PartialObjectMeta<Snapshot>]) -> BTreeSet<u64> {
     let mut groups: BTreeMap<u64, (usize, Option<usize>)> = BTreeMap::new();
     for snapshot in snapshots {
@@ -230,7 +272,7 @@ fn complete(snapshots: &[PartialObjectMeta<Snapshot>]) -> BTreeSet<u64> {
     whole.map(|(index, _)| index).collect()
 }
 
-async fn bindings(hub: &Writer, key: &ObjectKey) -> Result<Vec<Binding>, Failure> {
+pub(crate) async fn bindings(hub: &Writer, key: &ObjectKey) -> Result<Vec<Binding>, Failure> {
     let (api, selector) = owned::<Binding>(hub, key);
     let list = objects::list(&api, Some(&selector)).await;
     list.map_err(|error| api_failure("reading the bindings", &error))
@@ -376,30 +418,37 @@ async fn existing_strategy(
     }
 }
 
-/// Derives a deterministic name for the run from the placement, the index and the existing runs.
 fn name(placement: &Placement, index: u64, runs: &[UpdateRun]) -> String {
+    run_name(placement, &format!("rollback-{index}"), runs)
+}
+
+/// Derives a deterministic name for a run from the placement, its purpose and the existing runs.
+pub(crate) fn run_name(placement: &Placement, purpose: &str, runs: &[UpdateRun]) -> String {
     let mut seen: Vec<&str> = runs
         .iter()
         .filter_map(|run| run.metadata.uid.as_deref())
         .collect();
     seen.sort_unstable();
     let uid = placement.metadata.uid.as_deref().unwrap_or_default();
-    let all = format!("{uid}/{index}/{}", seen.join(","));
+    let all = format!("{uid}/{purpose}/{}", seen.join(","));
     let digest = Digest::of_bytes(all.as_bytes()).to_string();
     let suffix = text::start(&digest, SUFFIX);
-    let tail = format!("-rollback-{index}-{suffix}");
+    let tail = format!("-{purpose}-{suffix}");
     let name = placement.name_any();
     let of = text::start_chars(&name, LONGEST_NAME.saturating_sub(tail.len()));
     format!("{}{tail}", of.trim_end_matches(['-', '.']))
 }
 
-/// Creates the run of a rollback.
+/// Creates the run of a rollback, in the name of the user.
 pub async fn create(hub: &Writer, new: &UpdateRun) -> Result<(), Failure> {
     let scope = Scope::of(new);
     let kind = ApiResource::erase::<UpdateRun>(&scope);
     let mut object = kube::core::DynamicObject::new(&new.name_any(), &kind);
     object.metadata.namespace = new.metadata.namespace.clone();
     object.metadata.annotations = new.metadata.annotations.clone();
+    object
+        .annotations_mut()
+        .insert(REQUESTED_BY.to_owned(), decisions::user(hub).await);
     object.data = serde_json::json!({ "spec": new.spec });
     match hub.create_dyn(&kind, &object).await {
         // Another user has just created the same rollback.

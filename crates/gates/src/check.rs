@@ -6,16 +6,35 @@ mod standing;
 #[cfg(test)]
 mod tests;
 
-use jiff::SignedDuration;
+use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 use windlass_api::class::{self, CheckLimits, Prometheus};
 use windlass_status::digest::Digest;
 use windlass_status::duration;
 
-pub use self::answer::values_of;
+pub use self::answer::{Gaps, gaps_of, values_of};
 pub use self::measure::{Answer, Reading, skipped};
 pub use self::standing::{STUCK_AFTER, Standing};
 use crate::query::Query;
+
+/// Which clusters of a stage a check measures.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Coverage {
+    /// Those that have finished so far. The first one did at this time.
+    Early(Timestamp),
+    /// All. The last one finished at this time.
+    Complete(Timestamp),
+}
+
+impl Coverage {
+    #[must_use]
+    pub const fn since(self) -> Timestamp {
+        match self {
+            Self::Early(since) | Self::Complete(since) => since,
+        }
+    }
+}
 
 /// A valid check of a class.
 #[derive(Debug)]
@@ -83,7 +102,7 @@ impl Check {
         &self.query
     }
 
-    /// Time from when a stage's clusters are available to the first measurement.
+    /// Time from when an updated cluster is available to its first measurement.
     #[must_use]
     pub const fn initial_delay(&self) -> SignedDuration {
         self.initial_delay
@@ -93,6 +112,13 @@ impl Check {
     #[must_use]
     pub const fn interval(&self) -> SignedDuration {
         self.interval
+    }
+
+    /// Whether the check neither holds nor fails a run.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn is_dry_run(&self) -> bool {
+        self.spec.dry_run
     }
 
     /// The stages that the check names; empty if it applies to all.
@@ -128,7 +154,12 @@ fn bound(field: &str, text: Option<&str>) -> Result<Option<f64>, String> {
 }
 
 /// Reads a duration from `seconds` to `hours`, rounded up to whole seconds like the times in a status.
-fn length(field: &str, text: &str, seconds: i64, hours: i64) -> Result<SignedDuration, String> {
+pub(crate) fn length(
+    field: &str,
+    text: &str,
+    seconds: i64,
+    hours: i64,
+) -> Result<SignedDuration, String> {
     let allowed = SignedDuration::from_secs(seconds)..=SignedDuration::from_hours(hours);
     let length = duration::parse(text).filter(|length| allowed.contains(length));
     let length =

@@ -2,14 +2,20 @@
 
 use std::sync::Arc;
 
+use jiff::SignedDuration;
 use windlass_api::class::{ClassSpec, GateReason, PlacementClass};
 use windlass_api::{IntOrString, ObjectKey};
 use windlass_scheduler::division::Rules;
 
-use crate::check::Check;
+use crate::check::{Check, length};
 use crate::failover::Failover;
 use crate::problem::Problem;
 use crate::windows::Windows;
+
+/// How long a version must stay the latest before its rollout starts, unless the class sets it. One `kubectl apply`
+/// changes objects one by one, and its first change alone may not work.
+#[doc(hidden)]
+pub const SETTLE_TIME: SignedDuration = SignedDuration::from_secs(2);
 
 /// A PlacementClass whose checks and windows are valid. Its health rules are compiled elsewhere.
 #[derive(Debug)]
@@ -18,6 +24,7 @@ pub struct Class {
     checks: Vec<Check>,
     windows: Windows,
     failover: Option<Failover>,
+    settle_time: SignedDuration,
 }
 
 impl Class {
@@ -50,7 +57,10 @@ impl Class {
             return Err(invalid(format!("spec.replicas.clusters[{at}]: {why}")));
         }
         let failover = spec.failover.as_ref().map(Failover::new).transpose();
+        let settle_time = auto_run.and_then(|it| it.settle_time.as_deref());
+        let settle_time = settle_time.map(|text| length("spec.autoRun.settleTime", text, 0, 24));
         Ok(Self {
+            settle_time: settle_time.unwrap_or(Ok(SETTLE_TIME)).map_err(invalid)?,
             failover: failover.map_err(invalid)?,
             checks: checks.collect::<Result<_, _>>()?,
             windows: Windows::new(&spec.windows).map_err(invalid)?,
@@ -86,6 +96,13 @@ impl Class {
     #[must_use]
     pub const fn windows(&self) -> &Windows {
         &self.windows
+    }
+
+    /// How long a version must stay the latest before its rollout starts.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn settle_time(&self) -> SignedDuration {
+        self.settle_time
     }
 
     /// The failover settings, if the class has any.

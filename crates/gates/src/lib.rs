@@ -13,6 +13,6 @@ mod problem;
 pub mod query;
 pub mod windows;
 
-pub use class::Class;
+pub use class::{Class, SETTLE_TIME};
 pub use failover::Failover;
 pub use problem::Problem;

@@ -65,6 +65,12 @@ struct Data {
     /// What blocks the rollout, or has made it fail.
     #[serde(skip_serializing_if = "Option::is_none")]
     summary: Option<String>,
+    /// The images that the run changes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    changes: Option<String>,
+    /// Says that a newer version waits.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    newer_version: Option<String>,
     /// The command for the next step.
     command: String,
 }

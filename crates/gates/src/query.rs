@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 
 use windlass_api::ObjectKey;
 
-const LABEL: &str = "MEMBER-CLUSTER-LABEL-KEY-";
+pub(crate) const LABEL: &str = "MEMBER-CLUSTER-LABEL-KEY-";
+const PLACEMENT_LABEL: &str = "PLACEMENT-LABEL-KEY-";
 
 /// A query with variables.
 #[derive(Debug)]
@@ -30,6 +31,7 @@ enum Variable {
     ClusterLabel(String),
     PlacementName,
     PlacementNamespace,
+    PlacementLabel(String),
     StageName,
 }
 
@@ -131,16 +133,29 @@ impl Query {
         parts.any(|part| matches!(part, Part::Variable(ClusterName | ClusterLabel(_), _)))
     }
 
-    /// The query for one cluster of a stage.
+    /// The query for one cluster of a stage, for a placement without labels.
     ///
     /// # Errors
-    /// The cluster lacks a label, or a value can't be written in a string with backticks.
+    /// A label is missing, or a value can't be written in a string with backticks.
     pub fn expand(
         &self,
         placement: &ObjectKey,
         stage: &str,
-        (cluster, labels): Cluster<'_>,
+        cluster: Cluster<'_>,
     ) -> Result<String, String> {
+        self.expand_with(placement, &BTreeMap::new(), stage, cluster)
+    }
+
+    /// As [`Self::expand`], with the labels of the placement.
+    #[doc(hidden)]
+    pub fn expand_with(
+        &self,
+        placement: &ObjectKey,
+        placement_labels: &BTreeMap<String, String>,
+        stage: &str,
+        cluster: Cluster<'_>,
+    ) -> Result<String, String> {
+        let (cluster, labels) = cluster;
         let mut text = String::new();
         for part in &self.parts {
             match part {
@@ -153,6 +168,9 @@ impl Query {
                             .ok_or_else(|| format!("the cluster has no label {key}"))?,
                         Variable::PlacementName => &placement.name,
                         Variable::PlacementNamespace => &placement.namespace,
+                        Variable::PlacementLabel(key) => placement_labels
+                            .get(key)
+                            .ok_or_else(|| format!("the placement has no label {key}"))?,
                         Variable::StageName => stage,
                     };
                     text.push_str(&literal.escape(value)?);
@@ -165,6 +183,12 @@ impl Query {
 
 impl Variable {
     fn new(name: &str) -> Result<Self, String> {
+        if let Some(key) = name
+            .strip_prefix(PLACEMENT_LABEL)
+            .filter(|key| !key.is_empty())
+        {
+            return Ok(Self::PlacementLabel(key.to_owned()));
+        }
         Ok(match (name, name.strip_prefix(LABEL)) {
             ("MEMBER-CLUSTER-NAME", _) => Self::ClusterName,
             ("PLACEMENT-NAME", _) => Self::PlacementName,
@@ -174,7 +198,7 @@ impl Variable {
             _ => {
                 return Err(format!(
                     "query has the unknown variable ${{{name}}}; use MEMBER-CLUSTER-NAME, {LABEL}key, \
-                     PLACEMENT-NAME, PLACEMENT-NAMESPACE or STAGE-NAME, or write $${{ for the text ${{"
+                     PLACEMENT-NAME, PLACEMENT-NAMESPACE, {PLACEMENT_LABEL}key or STAGE-NAME, or write $${{ for the text ${{"
                 ));
             }
         })

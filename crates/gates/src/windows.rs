@@ -1,4 +1,5 @@
-//! When the update of a cluster may start. The first matching row applies:
+//! When the update of a cluster may start. Only the windows for its stage and labels count, and the first matching row
+//! applies:
 //!
 //! | windows | updates may start |
 //! |---|---|
@@ -10,6 +11,8 @@
 //! elapsed time. If the clocks skip that local time, it begins later by the length of the gap. If they repeat it, it
 //! begins at the first occurrence.
 
+mod scope;
+
 use std::ops::Range;
 
 use jiff::civil::{DateTime, Time, Weekday};
@@ -17,6 +20,9 @@ use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Span, Timestamp};
 use windlass_api::class::{Day, Window, WindowKind};
 use windlass_status::duration;
+
+use self::scope::Scope;
+pub use self::scope::{Applying, Subject};
 
 /// Maximum length of a repeating window.
 const LONGEST: SignedDuration = SignedDuration::from_hours(168);
@@ -28,6 +34,20 @@ const STEPS: usize = 100;
 /// The windows of a class.
 #[derive(Debug, Default)]
 pub struct Windows {
+    all: Vec<Entry>,
+}
+
+#[derive(Debug)]
+struct Entry {
+    spec: Window,
+    scope: Scope,
+    /// In UTC if each cluster has its own time zone.
+    period: Period,
+}
+
+/// The windows that apply to a cluster, in its time zones.
+#[derive(Default)]
+struct Calendar {
     allow: Vec<Period>,
     deny: Vec<Period>,
 }
@@ -53,7 +73,7 @@ impl Closed {
     }
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum Period {
     Once(Range<Timestamp>),
     Repeating {
@@ -71,26 +91,82 @@ impl Windows {
     /// # Errors
     /// The first mistake, with the path of its field.
     pub fn new(windows: &[Window]) -> Result<Self, String> {
-        let mut all = Self::default();
-        for (at, window) in windows.iter().enumerate() {
-            let period = Period::new(window).map_err(|why| format!("spec.windows[{at}]: {why}"))?;
-            match window.kind {
-                WindowKind::Allow => all.allow.push(period),
-                _ => all.deny.push(period),
-            }
-        }
-        Ok(all)
+        let entry = |window: &Window| {
+            let scope = Scope::new(window)?;
+            let fixed = window
+                .time_zone
+                .as_deref()
+                .filter(|_| !scope.has_zone_label());
+            Ok(Entry {
+                period: Period::new(window, zone(fixed)?)?,
+                spec: window.clone(),
+                scope,
+            })
+        };
+        let all = windows.iter().enumerate().map(|(at, window)| {
+            entry(window).map_err(|why: String| format!("spec.windows[{at}]: {why}"))
+        });
+        Ok(Self {
+            all: all.collect::<Result<_, _>>()?,
+        })
     }
 
     /// Whether there are no windows, so that updates may always start.
     #[must_use]
     pub const fn is_empty(&self) -> bool {
-        self.allow.is_empty() && self.deny.is_empty()
+        self.all.is_empty()
     }
 
-    /// When the windows open; none if updates may start now.
+    /// When the windows open, if all of them apply; none if updates may start now.
     #[must_use]
     pub fn closed(&self, now: Timestamp) -> Option<Closed> {
+        let all = (0..self.all.len()).map(|at| (at, None));
+        self.closed_for(&Applying(all.collect()), now)
+    }
+
+    /// The stages that windows name.
+    #[doc(hidden)]
+    pub fn stages(&self) -> impl Iterator<Item = &String> {
+        self.all
+            .iter()
+            .flat_map(|it| it.spec.stages.iter().flatten())
+    }
+
+    /// The windows of a cluster.
+    ///
+    /// # Errors
+    /// A window takes its time zone from a label that names none.
+    #[doc(hidden)]
+    pub fn applying(&self, subject: Subject<'_>) -> Result<Applying, String> {
+        let all = self.all.iter().enumerate();
+        let own = all.filter(|(_, entry)| entry.scope.includes(subject));
+        let own = own.map(|(at, entry)| Ok((at, entry.scope.zone_of(subject)?)));
+        Ok(Applying(own.collect::<Result<_, String>>()?))
+    }
+
+    /// When these windows open; none if updates may start now.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn closed_for(&self, applying: &Applying, now: Timestamp) -> Option<Closed> {
+        let mut calendar = Calendar::default();
+        for &(at, own_zone) in &applying.0 {
+            let Some(entry) = self.all.get(at) else {
+                continue;
+            };
+            let local =
+                own_zone.and_then(|name| Period::new(&entry.spec, zone(Some(name)).ok()?).ok());
+            let period = local.unwrap_or_else(|| entry.period.clone());
+            match entry.spec.kind {
+                WindowKind::Allow => calendar.allow.push(period),
+                _ => calendar.deny.push(period),
+            }
+        }
+        calendar.closed(now)
+    }
+}
+
+impl Calendar {
+    fn closed(&self, now: Timestamp) -> Option<Closed> {
         let mut at = self.closed_until(now)?;
         for _ in 0..STEPS {
             if at == Timestamp::MAX {
@@ -126,8 +202,7 @@ impl Windows {
 }
 
 impl Period {
-    fn new(window: &Window) -> Result<Self, String> {
-        let zone = zone(window.time_zone.as_deref())?;
+    fn new(window: &Window, zone: TimeZone) -> Result<Self, String> {
         let is_once = window.start.is_some() || window.end.is_some();
         match (&window.from, &window.duration) {
             (None, None) if is_once && window.days.is_none() => Self::once(window, &zone),

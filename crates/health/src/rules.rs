@@ -3,7 +3,7 @@
 use kube_core::DynamicObject;
 use windlass_api::class::HealthRule;
 use windlass_api::text;
-use windlass_render::availability::{Availability, HealthRules, has_outdated_status};
+use windlass_render::availability::{Availability, HealthRules, UNOBSERVED, has_earlier_status};
 use windlass_render::manifest::ManifestId;
 
 use crate::cost::Fault;
@@ -27,6 +27,8 @@ struct Rule {
     kind: Option<String>,
     /// In the order of evaluation.
     expressions: Vec<Expression>,
+    failed_is_final: bool,
+    ignores_generation: bool,
 }
 
 #[derive(Debug)]
@@ -105,6 +107,10 @@ impl HealthRules for Rules {
     fn assess(&self, id: &ManifestId, live: &DynamicObject) -> Option<Availability> {
         Some(self.find(id)?.assess(id, live))
     }
+
+    fn is_failure_final(&self, id: &ManifestId) -> bool {
+        self.find(id).is_some_and(|rule| rule.failed_is_final)
+    }
 }
 
 impl Rule {
@@ -130,22 +136,22 @@ impl Rule {
             group: group_of(rule)?.to_owned(),
             kind: rule.kind.clone(),
             expressions: expressions.collect::<Result<_, String>>()?,
+            failed_is_final: rule.failed_is_final,
+            ignores_generation: rule.ignore_observed_generation,
         })
     }
 
-    /// The first true expression decides. Some controllers never update `status.observedGeneration`, so the apply
-    /// engine waits for it only briefly.
+    /// The first true expression decides. A status of an earlier generation says nothing about this version.
     fn assess(&self, id: &ManifestId, live: &DynamicObject) -> Availability {
+        if !self.ignores_generation && has_earlier_status(live) {
+            return Availability::NotYet(UNOBSERVED.to_owned());
+        }
         let mut evaluation = Evaluation::new(id, live);
         let mut why = String::new();
         for Expression { field, quote, tree } in &self.expressions {
             let says = |what: &str| format!("its health rule reports {what}: `{quote}` is true");
             why = match (evaluation.is_true(tree), field) {
                 (Ok(true), Field::Current) => return Availability::Available,
-                // The new version may be the fix, so it gets the usual time to become available.
-                (Ok(true), Field::Failed) if has_outdated_status(live) => {
-                    return Availability::NotYet(says("a failure of an earlier generation"));
-                }
                 (Ok(true), Field::Failed) => return Availability::Failed(says("a failure")),
                 (Ok(true), Field::InProgress) => return Availability::NotYet(says("progress")),
                 (Ok(false), _) => format!("its health rule waits for `{quote}`"),

@@ -1,17 +1,20 @@
 //! Which placements to reconcile when one of their dependencies changes. A reconcile subscribes before it reads, and
-//! a change ends the subscription. So no change is missed, and nothing has to be cleaned up.
+//! a change ends the subscription. So no change is missed, and no subscription has to be cleaned up.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 use windlass_api::ObjectKey;
+use windlass_plan::planner::lag::Lag;
 
 #[derive(Default)]
 struct Subscriptions {
     /// By the placement whose bindings they have read.
     bindings: BTreeMap<ObjectKey, BTreeSet<ObjectKey>>,
     graph: BTreeSet<ObjectKey>,
+    /// What each dependency has last said about its clusters. Other placements don't compute it.
+    lags: BTreeMap<ObjectKey, Arc<Lag>>,
 }
 
 /// The subscriptions of placements with dependencies. Clones share their state.
@@ -29,6 +32,45 @@ impl Dependents {
     /// Subscribes a placement to which placements and Addons exist, and what they depend on.
     pub fn follow_graph(&self, dependent: &ObjectKey) {
         self.0.lock().graph.insert(dependent.clone());
+    }
+
+    /// Where a dependency lacks its latest version. The first call runs `ask`, which must cause its reconcile.
+    pub fn lag_of(&self, dependency: &ObjectKey, ask: impl FnOnce()) -> Arc<Lag> {
+        let mut all = self.0.lock();
+        let is_new = !all.lags.contains_key(dependency);
+        let lag = Arc::clone(
+            all.lags
+                .entry(dependency.clone())
+                .or_insert_with(|| Arc::new(Lag::unknown())),
+        );
+        drop(all);
+        if is_new {
+            ask();
+        }
+        lag
+    }
+
+    pub fn is_dependency(&self, placement: &ObjectKey) -> bool {
+        self.0.lock().lags.contains_key(placement)
+    }
+
+    /// Records the result of a dependency's plan. Returns the placements to reconcile.
+    pub fn publish(&self, dependency: &ObjectKey, lag: &Lag) -> BTreeSet<ObjectKey> {
+        let mut all = self.0.lock();
+        let Some(known) = all
+            .lags
+            .get_mut(dependency)
+            .filter(|known| ***known != *lag)
+        else {
+            return BTreeSet::new();
+        };
+        *known = Arc::new(lag.clone());
+        all.bindings.remove(dependency).unwrap_or_default()
+    }
+
+    /// Forgets a placement that is deleted.
+    pub fn forget(&self, placement: &ObjectKey) {
+        self.0.lock().lags.remove(placement);
     }
 
     /// The placements to reconcile after a binding has changed. `placement` is called only if there are any.

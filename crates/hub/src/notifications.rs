@@ -13,7 +13,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use parking_lot::Mutex;
 use tokio::task::JoinHandle;
-use windlass_api::class::{NotificationEvent, class_of};
+use windlass_api::class::{GateCondition, NotificationEvent, class_of};
 use windlass_api::placement::PlacementStatus;
 use windlass_api::run::UpdateRunStatus;
 use windlass_api::scoped::{Placement, UpdateRun};
@@ -23,7 +23,7 @@ use windlass_gates::Class;
 use windlass_gates::notification::{Body, Notice, of_checked_run, retry};
 use windlass_plan::move_plan::{Phase, Step};
 use windlass_plan::owner::placement_of_run;
-use windlass_status::transitions::blocked_moves;
+use windlass_status::transitions::{blocked_moves, troubled_gates};
 
 use self::queues::{Added, Queues};
 use self::webhook::Failure;
@@ -102,6 +102,12 @@ impl Notifier {
     /// Reports that the hub has replaced the status of `placement` with `new`.
     pub fn placement_status(&self, placement: &Placement, new: Option<&PlacementStatus>) {
         let old = placement.status.as_ref();
+        for gate in new.into_iter().flat_map(|new| troubled_gates(old, new)) {
+            // A class that applies only in part blocks nothing.
+            if gate.type_ != GateCondition::ClassApplied.as_str() {
+                self.blocked(placement, &gate.message);
+            }
+        }
         for condition in new.into_iter().flat_map(|new| blocked_moves(old, new)) {
             if let Some(class) = self.class_with_receivers(placement) {
                 let notice = Notice::move_blocked(placement, condition, clock::now());
@@ -127,7 +133,7 @@ impl Notifier {
 
     /// The placement's condition ClassReady reports a class that it can't use.
     fn class_with_receivers(&self, placement: &Placement) -> Option<Arc<Class>> {
-        let class = self.world.classes.get(class_of(placement)?).ok()?;
+        let class = self.world.classes.usable(class_of(placement)?)?;
         class.admits(&ObjectKey::of(placement)).ok()?;
         (!class.spec().notifications.is_empty()).then_some(class)
     }

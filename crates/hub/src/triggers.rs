@@ -10,7 +10,7 @@
 //! | credentials of a cluster; objects of the hub in its namespace; its agent's report; its Nodes, claim and ClusterProfile | | | the cluster |
 //! | Work | | the one that it belongs to | the cluster, if the Work was deleted |
 //! | update run, approval request, eviction, disruption budget | the one that it refers to | | overrides that a run no longer needs |
-//! | class; update strategy; metric check | those that name the class; those with a class; the one of its run | those of the placements that name the class | the metric checks of the class; the metric check, if its spec has changed |
+//! | class; update strategy; metric check | those that name the class; those with a class; the one of its run | those of the placements that name the class | the status and the metric checks of the class; the metric check, if its spec has changed |
 //! | a binding of a dependency; which placements exist, or their dependencies | those that depend on it; all with dependencies | | |
 //! | override, snapshot of an override | those that select an object that it changes | those that use the snapshot | the override |
 //! | Addon | its own, if the render has changed | | itself |
@@ -36,7 +36,7 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::{Node, Secret};
 use kube::{Resource, ResourceExt};
 use windlass_aggregator::reachable::unreachable_since;
-use windlass_api::class::{AUTO_RUN_RECORD, CLASS, DEPENDS_ON};
+use windlass_api::class::{AUTO_RUN_RECORD, CLASS, DEPENDS_ON, class_of};
 use windlass_api::eviction::{
     ClusterResourcePlacementDisruptionBudget, ClusterResourcePlacementEviction,
 };
@@ -45,7 +45,7 @@ use windlass_api::moves::REBALANCE;
 use windlass_api::profile::ClusterProfile;
 use windlass_api::scoped::{ApprovalRequest, Binding, Placement, PolicySnapshot, UpdateRun};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
-use windlass_api::{ObjectKey, labels};
+use windlass_api::{ObjectKey, decisions, labels};
 use windlass_cluster::cache::OnChange;
 use windlass_cluster::queue::Depth;
 use windlass_cluster::{Cache, Change, Queue};
@@ -148,6 +148,7 @@ impl Triggers {
                 REBALANCE,
             ]
             .iter()
+            .chain(decisions::OF_PLACEMENT.into_iter().flatten())
             .all(|key| old.annotations().get(*key) == new.annotations().get(*key))
             && is_confirmed(old) == is_confirmed(new)
     }
@@ -272,8 +273,14 @@ impl Triggers {
                         queues.bindings.add(ObjectKey::of(&*binding));
                     }
                     // A binding whose placement is missing must not stop a cluster from leaving.
-                    if let Some(parent) =
-                        placement_of(&*binding).filter(|_| leaves || contact_differs)
+                    // Windows can depend on labels.
+                    let has_class = |key: &ObjectKey| {
+                        placements
+                            .get(key)
+                            .is_some_and(|it| class_of(&*it).is_some())
+                    };
+                    if let Some(parent) = placement_of(&*binding)
+                        .filter(|it| leaves || contact_differs || relabelled && has_class(it))
                     {
                         queues.placements.add(parent);
                     }

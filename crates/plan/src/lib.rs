@@ -10,6 +10,8 @@ pub mod content;
 pub mod demand;
 mod effect;
 pub mod identifier;
+#[doc(hidden)]
+pub mod images;
 mod legacy;
 pub mod lists;
 pub mod loaded;

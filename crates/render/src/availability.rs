@@ -55,7 +55,17 @@ pub trait HealthRules: Send + Sync {
 
     /// The availability of a live object; none if no rule applies. The reason quotes nothing from the object.
     fn assess(&self, id: &ManifestId, live: &DynamicObject) -> Option<Availability>;
+
+    /// Whether an object never recovers once its rule reports a failure.
+    #[doc(hidden)]
+    fn is_failure_final(&self, _id: &ManifestId) -> bool {
+        false
+    }
 }
+
+/// Why an object with a health rule is not available while its status is about an earlier generation.
+#[doc(hidden)]
+pub const UNOBSERVED: &str = "its controller has not observed the new generation yet";
 
 /// Kinds that are available as soon as they exist.
 const DATA: [(&str, &str); 18] = [
@@ -172,6 +182,25 @@ pub(crate) fn number(live: &DynamicObject, pointer: &str) -> i64 {
 pub fn has_outdated_status(live: &DynamicObject) -> bool {
     let observed = live.data["status"]["observedGeneration"].as_i64();
     observed.is_some_and(|observed| Some(observed) < live.metadata.generation)
+}
+
+/// As [`has_outdated_status`], with the other forms that the built-in rules understand: a number as text, and the
+/// generation in the condition Ready or Available.
+#[doc(hidden)]
+#[must_use]
+pub fn has_earlier_status(live: &DynamicObject) -> bool {
+    let conditions = ["Ready", "Available"].map(|type_| condition(live, type_));
+    let mut parts = conditions
+        .into_iter()
+        .flatten()
+        .chain([&live.data["status"]]);
+    parts.any(|part| {
+        let observed = &part["observedGeneration"];
+        let observed = observed
+            .as_i64()
+            .or_else(|| observed.as_str()?.parse().ok());
+        observed.is_some_and(|observed| Some(observed) < live.metadata.generation)
+    })
 }
 
 pub(crate) fn is_observed(live: &DynamicObject) -> bool {

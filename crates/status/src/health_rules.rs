@@ -12,6 +12,9 @@ pub const APPLIED: &str = "HealthRulesApplied";
 /// Condition of a binding. It is present, and True, only while the expression `failed` of a rule is true.
 pub const FAILED: &str = "HealthRuleFailed";
 
+/// Reason of [`FAILED`] if the rule says that the object will not recover.
+#[doc(hidden)]
+pub const FINAL_FAILURE: &str = "FinalFailure";
 /// Reason of [`APPLIED`], True.
 pub const RULES_EVALUATED: &str = "RulesEvaluated";
 /// Reason of [`APPLIED`], False: the cluster is in pull mode.

@@ -48,3 +48,22 @@ pub fn find(list: &Option<Vec<Condition>>, type_: RunCondition) -> Option<&Condi
 pub fn is(list: &Option<Vec<Condition>>, type_: RunCondition) -> bool {
     conditions::is_true(list.as_deref().unwrap_or_default(), type_.as_str())
 }
+
+/// A condition of a run whose type is not a [`RunCondition`].
+#[doc(hidden)]
+#[must_use]
+pub fn note<'a>(status: &'a UpdateRunStatus, type_: &str) -> Option<&'a Condition> {
+    conditions::find(status.conditions.as_deref()?, type_)
+}
+
+/// Reason of a cluster's condition Started if the run only renames its snapshots.
+#[doc(hidden)]
+pub const SAME_CONTENT: &str = "ClusterHasSameContent";
+
+/// Whether a run has started to give a cluster other content than it had.
+#[doc(hidden)]
+#[must_use]
+pub fn is_changed(cluster: &ClusterStatus) -> bool {
+    let started = find(&cluster.conditions, RunCondition::Started);
+    cluster.previous.is_some() && started.is_none_or(|it| it.reason != SAME_CONTENT)
+}

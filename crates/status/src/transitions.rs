@@ -12,6 +12,8 @@
 //! | placement | its deletion waits for something other than normal progress | Warning, that of the condition |
 //! | placement | deletions are postponed, and none were before | Warning, that of the condition |
 //! | placement | Failover or Rebalance becomes False, or stays False for another reason | Warning, MoveBlocked |
+//! | placement | a gate needs a user's action, or does so for another reason | Warning, that of the condition |
+//! | placement | Paused or GatesSkipped reports another decision | Normal, that of the condition |
 //! | cluster of a placement | Overridden, WorkSynchronized, Applied or DiffReported becomes False, and is not in progress | Warning, that of the condition |
 //! | cluster of a placement | any of them has exceeded the timeout, whatever was reported before | Warning, Timeout |
 //! | cluster of a placement | Available becomes False after it was True for the same index, or an object has failed | Warning, that of the condition |
@@ -25,10 +27,12 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{
     BindingReason, ManifestReason, Reason, Stage, Status, placement_deleting, placement_scheduled,
 };
+use windlass_api::decisions::{GATES_SKIPPED, PAUSED};
 use windlass_api::member::MemberClusterStatus;
 use windlass_api::moves::MoveCondition;
 use windlass_api::placement::{
@@ -135,7 +139,42 @@ pub fn of_placement(
         index: format!("{}/{}", condition.type_, condition.reason),
         ..Transition::warning("MoveBlocked", "Move", condition.message.clone())
     }));
+    events.extend(troubled_gates(Some(old), new).map(|it| to_event(it, true, "Gate")));
+    events.extend(decided(old, new).map(|it| to_event(it, false, "Decide")));
     events
+}
+
+/// The gates that newly need a user's action. A failed run has its own events.
+#[doc(hidden)]
+pub fn troubled_gates<'a>(
+    old: Option<&'a PlacementStatus>,
+    new: &'a PlacementStatus,
+) -> impl Iterator<Item = &'a Condition> {
+    use GateReason::{DependencyNotReady, Paused, VersionNotRolledOut, WindowClosed};
+    let expected = [
+        DependencyNotReady,
+        Paused,
+        VersionNotRolledOut,
+        WindowClosed,
+    ];
+    list(new).iter().filter(move |condition| {
+        let before = find(old.map(list).unwrap_or_default(), &condition.type_);
+        GateCondition::parse(&condition.type_).is_some()
+            && status(condition) == Status::False
+            && GateReason::parse(&condition.reason).is_some_and(|it| !expected.contains(&it))
+            && before.is_none_or(|was| was.reason != condition.reason)
+    })
+}
+
+/// The conditions that report a new decision of a user.
+fn decided<'a>(
+    old: &'a PlacementStatus,
+    new: &'a PlacementStatus,
+) -> impl Iterator<Item = &'a Condition> {
+    [PAUSED, GATES_SKIPPED].into_iter().filter_map(|type_| {
+        let before = find(list(old), type_).map(|it| &it.message);
+        find(list(new), type_).filter(|now| before != Some(&now.message))
+    })
 }
 
 /// The conditions about moves that have become False, or are False for another reason.

@@ -2,6 +2,8 @@
 //! the time.
 
 pub mod addon;
+#[doc(hidden)]
+pub mod history;
 mod legacy;
 pub mod manifest;
 pub mod naming;

@@ -202,7 +202,15 @@ fn gate_lines(placement: &Placement, shown: &str, now: Timestamp) -> String {
             false => format!("{head}: {}", gate.message),
         }
     });
-    let all = gates.text().into_iter().chain(closed);
+    let decisions = gates
+        .decisions
+        .iter()
+        .filter(|it| !shown.contains(&it.message));
+    let all = gates
+        .text()
+        .into_iter()
+        .chain(decisions.map(|it| it.message.clone()))
+        .chain(closed);
     all.map(|text| format!("  {}\n", line(&text))).collect()
 }
 

@@ -10,6 +10,7 @@ mod demo;
 mod diff;
 mod discover;
 mod drain;
+mod history;
 mod hook;
 mod hub;
 mod join;
@@ -17,9 +18,11 @@ mod leave;
 mod migrate;
 mod operator;
 mod orphans;
+mod pause;
 mod plan;
 mod rebalance;
 mod recover;
+mod resume;
 mod rollback;
 mod run;
 mod simulate_fleet;
@@ -53,6 +56,8 @@ pub enum Command {
     /// Evict placements from a cluster, within their disruption budgets, and keep new ones off it. This deletes their
     /// objects there, including claims and their data.
     Drain(drain::Args),
+    /// List the versions of a placement: what each changes, where it runs, and how its update run ended.
+    History(history::Args),
     /// Run a step of the Helm chart: take over from KubeFleet, test, or clean up after uninstalling.
     Hook(hook::Args),
     /// Run the hub.
@@ -67,13 +72,17 @@ pub enum Command {
     Operator(operator::Args),
     /// List, delete or adopt objects on member clusters that no longer belong to a placement.
     Orphans(orphans::Args),
+    /// Keep a placement from rolling out new versions. Repairs, failovers and rollbacks go on.
+    Pause(pause::Args),
     /// Preview what a new or changed placement would do. Nothing is changed.
     Plan(plan::Args),
     /// Move a PickN placement to the clusters that its policy would choose now. It adds before it removes.
     Rebalance(rebalance::Args),
     /// Compare versions that clusters keep because the hub does not know them, and choose which one to use.
     Recover(recover::Args),
-    /// Roll a placement with strategy External back to an earlier version.
+    /// Let a placement roll out the version on the hub again, after pause or rollback.
+    Resume(resume::Args),
+    /// Roll a placement back to an earlier version. It is paused if it would roll forward again by itself.
     Rollback(rollback::Args),
     /// Watch and control staged update runs.
     Run(run::Args),
@@ -121,6 +130,7 @@ impl Command {
             Self::Diff(args) => diff::run(args).await,
             Self::Discover(args) => discover::run(*args).await,
             Self::Drain(args) => drain::run(args).await,
+            Self::History(args) => history::run(args).await,
             Self::Hook(args) => hook::run(args).await,
             Self::Hub(args) => hub::run(*args).await,
             Self::Join(args) => join::run(args).await,
@@ -128,9 +138,11 @@ impl Command {
             Self::Migrate(args) => migrate::run(args).await,
             Self::Operator(args) => operator::run(args).await,
             Self::Orphans(args) => orphans::run(args).await,
+            Self::Pause(args) => pause::run(args).await,
             Self::Plan(args) => plan::run(args).await,
             Self::Rebalance(args) => rebalance::run(args).await,
             Self::Recover(args) => recover::run(args).await,
+            Self::Resume(args) => resume::run(args).await,
             Self::Rollback(args) => rollback::run(args).await,
             Self::Run(args) => run::run(args).await,
             Self::SimulateFleet(args) => simulate_fleet::run(args).await,

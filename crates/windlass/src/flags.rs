@@ -5,6 +5,7 @@ pub mod global;
 pub mod hub_flags;
 pub mod members;
 pub mod namespace;
+pub mod placement;
 pub mod reference;
 pub mod selection;
 pub mod values;

@@ -328,6 +328,7 @@ rules:
 - apiGroups:
   - placement.windlass.dev
   resources:
+  - placementclasses/status
   - clustermetricchecks/status
   - metricchecks/status
   verbs:

@@ -2300,6 +2300,9 @@ spec:
                 description: Name of the check in the placement's class.
                 maxLength: 63
                 type: string
+              dryRun:
+                description: Whether the measurements have no effect on the run.
+                type: boolean
               runName:
                 description: Name of the update run.
                 maxLength: 253
@@ -2330,8 +2333,9 @@ spec:
             properties:
               checkDigest:
                 default: ""
-                description: Digest of the check's definition. If the definition changes,
-                  the counts restart.
+                description: |-
+                  Digest of the check's definition. If the definition changes, the counts restart. It ends with `-early` while
+                  the stage has unfinished clusters. When they have finished, the count of passes restarts.
                 type: string
               failures:
                 default: 0
@@ -2420,6 +2424,10 @@ spec:
                 - Passed
                 - Failed
                 - Skipped
+                type: string
+              query:
+                description: The query that has decided the last measurement, as it
+                  was sent.
                 type: string
             type: object
         required:
@@ -11529,7 +11537,8 @@ spec:
                     - Rollback
                     type: string
                   unavailableAfter:
-                    description: Time limit for an updated cluster to become available.
+                    description: |-
+                      Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
                       After that, it counts as Unavailable. Defaults to 5m.
                     pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                     type: string
@@ -11645,8 +11654,9 @@ spec:
                   entries per stage.'
                 type: string
               conditions:
-                description: 'Initialized, Progressing, Succeeded; extensions: Superseded,
-                  RolledBack.'
+                description: |-
+                  Initialized, Progressing, Succeeded; extensions: Superseded, RolledBack, Aborted, TasksSkipped, Changes,
+                  NewerVersion.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -12689,9 +12699,9 @@ spec:
                               - Rollback
                               type: string
                             unavailableAfter:
-                              description: Time limit for an updated cluster to become
-                                available. After that, it counts as Unavailable. Defaults
-                                to 5m.
+                              description: |-
+                                Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
+                                After that, it counts as Unavailable. Defaults to 5m.
                               pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                               type: string
                           required:
@@ -13311,7 +13321,8 @@ spec:
                     - Rollback
                     type: string
                   unavailableAfter:
-                    description: Time limit for an updated cluster to become available.
+                    description: |-
+                      Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
                       After that, it counts as Unavailable. Defaults to 5m.
                     pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                     type: string
@@ -13427,8 +13438,9 @@ spec:
                   entries per stage.'
                 type: string
               conditions:
-                description: 'Initialized, Progressing, Succeeded; extensions: Superseded,
-                  RolledBack.'
+                description: |-
+                  Initialized, Progressing, Succeeded; extensions: Superseded, RolledBack, Aborted, TasksSkipped, Changes,
+                  NewerVersion.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -14471,9 +14483,9 @@ spec:
                               - Rollback
                               type: string
                             unavailableAfter:
-                              description: Time limit for an updated cluster to become
-                                available. After that, it counts as Unavailable. Defaults
-                                to 5m.
+                              description: |-
+                                Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
+                                After that, it counts as Unavailable. Defaults to 5m.
                               pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                               type: string
                           required:
@@ -15093,7 +15105,8 @@ spec:
                     - Rollback
                     type: string
                   unavailableAfter:
-                    description: Time limit for an updated cluster to become available.
+                    description: |-
+                      Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
                       After that, it counts as Unavailable. Defaults to 5m.
                     pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                     type: string
@@ -15209,8 +15222,9 @@ spec:
                   entries per stage.'
                 type: string
               conditions:
-                description: 'Initialized, Progressing, Succeeded; extensions: Superseded,
-                  RolledBack.'
+                description: |-
+                  Initialized, Progressing, Succeeded; extensions: Superseded, RolledBack, Aborted, TasksSkipped, Changes,
+                  NewerVersion.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -16253,9 +16267,9 @@ spec:
                               - Rollback
                               type: string
                             unavailableAfter:
-                              description: Time limit for an updated cluster to become
-                                available. After that, it counts as Unavailable. Defaults
-                                to 5m.
+                              description: |-
+                                Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
+                                After that, it counts as Unavailable. Defaults to 5m.
                               pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                               type: string
                           required:
@@ -16926,9 +16940,9 @@ spec:
                           - Rollback
                           type: string
                         unavailableAfter:
-                          description: Time limit for an updated cluster to become
-                            available. After that, it counts as Unavailable. Defaults
-                            to 5m.
+                          description: |-
+                            Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
+                            After that, it counts as Unavailable. Defaults to 5m.
                           pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                           type: string
                       required:
@@ -17136,9 +17150,9 @@ spec:
                           - Rollback
                           type: string
                         unavailableAfter:
-                          description: Time limit for an updated cluster to become
-                            available. After that, it counts as Unavailable. Defaults
-                            to 5m.
+                          description: |-
+                            Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
+                            After that, it counts as Unavailable. Defaults to 5m.
                           pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                           type: string
                       required:
@@ -17346,9 +17360,9 @@ spec:
                           - Rollback
                           type: string
                         unavailableAfter:
-                          description: Time limit for an updated cluster to become
-                            available. After that, it counts as Unavailable. Defaults
-                            to 5m.
+                          description: |-
+                            Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
+                            After that, it counts as Unavailable. Defaults to 5m.
                           pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                           type: string
                       required:
@@ -18718,6 +18732,9 @@ spec:
                 description: Name of the check in the placement's class.
                 maxLength: 63
                 type: string
+              dryRun:
+                description: Whether the measurements have no effect on the run.
+                type: boolean
               runName:
                 description: Name of the update run.
                 maxLength: 253
@@ -18748,8 +18765,9 @@ spec:
             properties:
               checkDigest:
                 default: ""
-                description: Digest of the check's definition. If the definition changes,
-                  the counts restart.
+                description: |-
+                  Digest of the check's definition. If the definition changes, the counts restart. It ends with `-early` while
+                  the stage has unfinished clusters. When they have finished, the count of passes restarts.
                 type: string
               failures:
                 default: 0
@@ -18839,6 +18857,10 @@ spec:
                 - Failed
                 - Skipped
                 type: string
+              query:
+                description: The query that has decided the last measurement, as it
+                  was sent.
+                type: string
             type: object
         required:
         - spec
@@ -18874,6 +18896,12 @@ spec:
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Valid")].status
+      name: Valid
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Valid")].message
+      name: Message
+      type: string
     name: v1alpha1
     schema:
       openAPIV3Schema:
@@ -18912,8 +18940,8 @@ spec:
                 properties:
                   failureThreshold:
                     description: |-
-                      How many clusters of a run may fail, and whether a run that fails rolls back. If unset, only a failed check ends
-                      the run, and the clusters stay as they are.
+                      How many clusters of a run may fail, and whether a run that fails rolls back. It also applies to the runs that
+                      users create. If unset, only a failed check ends the run, and the clusters stay as they are.
                     properties:
                       count:
                         description: Kinds of failure to count. Defaults to all kinds.
@@ -18943,13 +18971,27 @@ spec:
                         - Rollback
                         type: string
                       unavailableAfter:
-                        description: Time limit for an updated cluster to become available.
+                        description: |-
+                          Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
                           After that, it counts as Unavailable. Defaults to 5m.
                         pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                         type: string
                     required:
                     - maxFailures
                     type: object
+                  onNewVersion:
+                    description: What a new version does to an automatic run that
+                      has already changed a cluster.
+                    enum:
+                    - Finish
+                    - Replace
+                    type: string
+                  settleTime:
+                    description: How long a version must stay unchanged before its
+                      run starts. At most 24h. Defaults to 2s.
+                    maxLength: 32
+                    pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
+                    type: string
                   strategyName:
                     description: |-
                       Name of a ClusterStagedUpdateStrategy. If there is none of that name, a ResourcePlacement uses the
@@ -18960,17 +19002,27 @@ spec:
                 required:
                 - strategyName
                 type: object
+                x-kubernetes-validations:
+                - message: settleTime must be at most 24h
+                  rule: '!has(self.settleTime) || duration(self.settleTime) <= duration(''24h'')'
+                - message: maxFailures must not be negative
+                  rule: '!has(self.failureThreshold) || type(self.failureThreshold.maxFailures)
+                    != int || self.failureThreshold.maxFailures >= 0'
               checks:
                 description: Prometheus queries that must pass before an update run
-                  continues after a stage.
+                  changes further clusters.
                 items:
                   description: |-
-                    A Prometheus query whose results must be within limits. It is measured from when the clusters of a stage are
-                    available until the next stage changes its first cluster.
+                    A Prometheus query whose results must be within limits. It is measured from when the first updated cluster of a
+                    stage is available until the next stage changes its first cluster.
                   properties:
+                    dryRun:
+                      description: 'Measures without effect: the check neither holds
+                        nor fails a run. Use it to try a query.'
+                      type: boolean
                     initialDelay:
                       description: |-
-                        Time from when the stage's clusters are available to the first measurement. Set it to at least the range of the
+                        Time from when an updated cluster is available to its first measurement. Set it to at least the range of the
                         query, or the check measures the previous version. At most 168h. Defaults to 0s.
                       maxLength: 32
                       pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
@@ -18985,6 +19037,7 @@ spec:
                       description: The highest value that passes, such as `"0.01"`.
                       maxLength: 32
                       minLength: 1
+                      pattern: ^[-+]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][-+]?[0-9]+)?$
                       type: string
                     maxFailures:
                       description: Number of measurements that may fail. One more
@@ -18997,6 +19050,7 @@ spec:
                       description: The lowest value that passes, such as `"0.99"`.
                       maxLength: 32
                       minLength: 1
+                      pattern: ^[-+]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][-+]?[0-9]+)?$
                       type: string
                     name:
                       description: Name of the check.
@@ -19047,15 +19101,15 @@ spec:
                     query:
                       description: |-
                         An instant query. Its quoted strings can contain `${MEMBER-CLUSTER-NAME}`, `${MEMBER-CLUSTER-LABEL-KEY-key}`,
-                        `${PLACEMENT-NAME}`, `${PLACEMENT-NAMESPACE}` and `${STAGE-NAME}`. With a variable of the cluster, the hub asks
-                        once for each updated cluster.
+                        `${PLACEMENT-NAME}`, `${PLACEMENT-NAMESPACE}`, `${PLACEMENT-LABEL-KEY-key}` and `${STAGE-NAME}`. With a variable
+                        of the cluster, the hub asks once for each updated cluster.
                       maxLength: 4096
                       minLength: 1
                       type: string
                     stages:
                       description: |-
-                        Names of the stages whose clusters are measured. The run's strategy must have all of them. Defaults to all
-                        stages.
+                        Names of the stages whose clusters are measured. The run's strategy must have all of them. If one of them
+                        changes no cluster, the check also measures the first stage that does. Defaults to all stages.
                       items:
                         maxLength: 63
                         minLength: 1
@@ -19071,6 +19125,15 @@ spec:
                   x-kubernetes-validations:
                   - message: set min, max or both
                     rule: has(self.min) || has(self.max)
+                  - message: min must not be above max
+                    rule: '!has(self.min) || !has(self.max) || double(self.min) <=
+                      double(self.max)'
+                  - message: initialDelay must be at most 168h
+                    rule: '!has(self.initialDelay) || duration(self.initialDelay)
+                      <= duration(''168h'')'
+                  - message: interval must be from 1s to 24h
+                    rule: '!has(self.interval) || duration(self.interval) >= duration(''1s'')
+                      && duration(self.interval) <= duration(''24h'')'
                 maxItems: 20
                 type: array
                 x-kubernetes-list-map-keys:
@@ -19126,15 +19189,27 @@ spec:
                       minLength: 1
                       type: string
                     failed:
-                      description: True if the object has failed.
+                      description: True if the object has failed. An update run gives
+                        it `unavailableAfter` to recover, unless `failedIsFinal` is
+                        set.
                       maxLength: 2048
                       minLength: 1
                       type: string
+                    failedIsFinal:
+                      description: Says that an object never recovers once `failed`
+                        is true, so that an update run counts it after 5s.
+                      type: boolean
                     group:
                       description: API group of the objects. Defaults to the group
                         of `apiVersion`, or else to the core group.
                       maxLength: 253
+                      pattern: ^[^/]*$
                       type: string
+                    ignoreObservedGeneration:
+                      description: |-
+                        Evaluates the expressions although `status.observedGeneration` lags. Set it only for a controller that doesn't
+                        update that field. The status of the previous version then counts 10s after a change.
+                      type: boolean
                     inProgress:
                       description: True if the object is not available yet.
                       maxLength: 2048
@@ -19298,12 +19373,60 @@ spec:
                 type: object
               windows:
                 description: |-
-                  Times at which the update of a cluster may or may not start. If there are Allow windows, one of them must be
-                  active. An active Deny window wins. Rollbacks and the repair of drift are never limited.
+                  Times at which the update of a cluster may or may not start. If Allow windows apply to a cluster, one of them
+                  must be active. An active Deny window wins. Rollbacks and the repair of drift are never limited.
                 items:
                   description: A period that either repeats (`from` and `duration`)
                     or occurs once (`start` and `end`).
                   properties:
+                    clusterSelector:
+                      description: Labels of the MemberClusters that the window applies
+                        to. Defaults to all clusters.
+                      properties:
+                        matchExpressions:
+                          description: matchExpressions is a list of label selector
+                            requirements. The requirements are ANDed.
+                          items:
+                            description: A label selector requirement is a selector
+                              that contains values, a key, and an operator that relates
+                              the key and values.
+                            properties:
+                              key:
+                                description: key is the label key that the selector
+                                  applies to.
+                                type: string
+                              operator:
+                                description: operator represents a key's relationship
+                                  to a set of values. Valid operators are In, NotIn,
+                                  Exists and DoesNotExist.
+                                type: string
+                              values:
+                                description: values is an array of string values.
+                                  If the operator is In or NotIn, the values array
+                                  must be non-empty. If the operator is Exists or
+                                  DoesNotExist, the values array must be empty. This
+                                  array is replaced during a strategic merge patch.
+                                items:
+                                  type: string
+                                type: array
+                                x-kubernetes-list-type: atomic
+                            required:
+                            - key
+                            - operator
+                            type: object
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        matchLabels:
+                          additionalProperties:
+                            type: string
+                          description: matchLabels is a map of {key,value} pairs.
+                            A single {key,value} in the matchLabels map is equivalent
+                            to an element of matchExpressions, whose key field is
+                            "key", the operator is "In", and the values array contains
+                            only "value". The requirements are ANDed.
+                          type: object
+                      type: object
+                      x-kubernetes-map-type: atomic
                     days:
                       description: Days on which the window begins. Defaults to every
                         day.
@@ -19330,6 +19453,7 @@ spec:
                       description: When the window ends, in the form of `start`. A
                         date means the beginning of that day. If unset, it never ends.
                       maxLength: 64
+                      pattern: ^[-+]?[0-9]{4,6}-?(0[1-9]|1[0-2])-?(0[1-9]|[12][0-9]|3[01])
                       type: string
                     from:
                       description: Time of day at which the window begins, such as
@@ -19342,17 +19466,31 @@ spec:
                       - Allow
                       - Deny
                       type: string
+                    stages:
+                      description: |-
+                        Names of the stages whose clusters the window applies to. The run's strategy must have all of them. Defaults to
+                        all stages.
+                      items:
+                        maxLength: 63
+                        minLength: 1
+                        type: string
+                      maxItems: 31
+                      minItems: 1
+                      type: array
                     start:
                       description: |-
                         When the window begins, such as `2027-12-20T00:00:00Z`. A time without an offset, or a date, is in `timeZone`.
                         If unset, the window has begun.
                       maxLength: 64
+                      pattern: ^[-+]?[0-9]{4,6}-?(0[1-9]|1[0-2])-?(0[1-9]|[12][0-9]|3[01])
                       type: string
                     timeZone:
-                      description: Name of an IANA time zone, such as `Europe/London`.
-                        Defaults to UTC.
-                      maxLength: 64
+                      description: |-
+                        Name of an IANA time zone, such as `Europe/London`. With `${MEMBER-CLUSTER-LABEL-KEY-key}`, each cluster's label
+                        names it, with a dot for each slash: `Europe.London`. Defaults to UTC.
+                      maxLength: 350
                       minLength: 1
+                      pattern: ^([A-Za-z][-+_/A-Za-z0-9]*|\$\{MEMBER-CLUSTER-LABEL-KEY-[-_./A-Za-z0-9]+\})$
                       type: string
                   required:
                   - kind
@@ -19362,14 +19500,92 @@ spec:
                       end
                     rule: 'has(self.start) || has(self.end) ? !has(self.from) && !has(self.duration)
                       && !has(self.days) : has(self.from) && has(self.duration)'
+                  - message: duration must be from 1s to 168h
+                    rule: '!has(self.duration) || duration(self.duration) >= duration(''1s'')
+                      && duration(self.duration) <= duration(''168h'')'
                 maxItems: 64
                 type: array
+            type: object
+          status:
+            description: Observed state. The hub writes it once any placement names
+              a class.
+            properties:
+              conditions:
+                default: []
+                description: Valid.
+                items:
+                  description: Condition contains details for one aspect of the current
+                    state of this API Resource.
+                  properties:
+                    lastTransitionTime:
+                      description: lastTransitionTime is the last time the condition
+                        transitioned from one status to another. This should be when
+                        the underlying condition changed.  If that is not known, then
+                        using the time when the API field changed is acceptable.
+                      format: date-time
+                      type: string
+                    message:
+                      description: message is a human readable message indicating
+                        details about the transition. This may be an empty string.
+                      maxLength: 32768
+                      type: string
+                    observedGeneration:
+                      description: observedGeneration represents the .metadata.generation
+                        that the condition was set based upon. For instance, if .metadata.generation
+                        is currently 12, but the .status.conditions[x].observedGeneration
+                        is 9, the condition is out of date with respect to the current
+                        state of the instance.
+                      format: int64
+                      minimum: 0
+                      type: integer
+                    reason:
+                      description: reason contains a programmatic identifier indicating
+                        the reason for the condition's last transition. Producers
+                        of specific condition types may define expected values and
+                        meanings for this field, and whether the values are considered
+                        a guaranteed API. The value should be a CamelCase string.
+                        This field may not be empty.
+                      maxLength: 1024
+                      minLength: 1
+                      pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
+                      type: string
+                    status:
+                      description: status of the condition, one of True, False, Unknown.
+                      enum:
+                      - "True"
+                      - "False"
+                      - Unknown
+                      type: string
+                    type:
+                      description: type of condition in CamelCase or in foo.example.com/CamelCase.
+                      maxLength: 316
+                      pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])$
+                      type: string
+                  required:
+                  - lastTransitionTime
+                  - message
+                  - reason
+                  - status
+                  - type
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              lastValidSpec:
+                description: |-
+                  The last spec without a mistake. While the class is invalid, failover, the division of replicas, health rules
+                  and notifications use it.
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
             type: object
         required:
         - spec
         type: object
     served: true
     storage: true
+    subresources:
+      status: {}
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -26821,7 +27037,8 @@ spec:
                     - Rollback
                     type: string
                   unavailableAfter:
-                    description: Time limit for an updated cluster to become available.
+                    description: |-
+                      Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
                       After that, it counts as Unavailable. Defaults to 5m.
                     pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                     type: string
@@ -26937,8 +27154,9 @@ spec:
                   entries per stage.'
                 type: string
               conditions:
-                description: 'Initialized, Progressing, Succeeded; extensions: Superseded,
-                  RolledBack.'
+                description: |-
+                  Initialized, Progressing, Succeeded; extensions: Superseded, RolledBack, Aborted, TasksSkipped, Changes,
+                  NewerVersion.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -27981,9 +28199,9 @@ spec:
                               - Rollback
                               type: string
                             unavailableAfter:
-                              description: Time limit for an updated cluster to become
-                                available. After that, it counts as Unavailable. Defaults
-                                to 5m.
+                              description: |-
+                                Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
+                                After that, it counts as Unavailable. Defaults to 5m.
                               pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                               type: string
                           required:
@@ -28603,7 +28821,8 @@ spec:
                     - Rollback
                     type: string
                   unavailableAfter:
-                    description: Time limit for an updated cluster to become available.
+                    description: |-
+                      Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
                       After that, it counts as Unavailable. Defaults to 5m.
                     pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                     type: string
@@ -28719,8 +28938,9 @@ spec:
                   entries per stage.'
                 type: string
               conditions:
-                description: 'Initialized, Progressing, Succeeded; extensions: Superseded,
-                  RolledBack.'
+                description: |-
+                  Initialized, Progressing, Succeeded; extensions: Superseded, RolledBack, Aborted, TasksSkipped, Changes,
+                  NewerVersion.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -29763,9 +29983,9 @@ spec:
                               - Rollback
                               type: string
                             unavailableAfter:
-                              description: Time limit for an updated cluster to become
-                                available. After that, it counts as Unavailable. Defaults
-                                to 5m.
+                              description: |-
+                                Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
+                                After that, it counts as Unavailable. Defaults to 5m.
                               pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                               type: string
                           required:
@@ -30436,9 +30656,9 @@ spec:
                           - Rollback
                           type: string
                         unavailableAfter:
-                          description: Time limit for an updated cluster to become
-                            available. After that, it counts as Unavailable. Defaults
-                            to 5m.
+                          description: |-
+                            Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
+                            After that, it counts as Unavailable. Defaults to 5m.
                           pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                           type: string
                       required:
@@ -30644,9 +30864,9 @@ spec:
                           - Rollback
                           type: string
                         unavailableAfter:
-                          description: Time limit for an updated cluster to become
-                            available. After that, it counts as Unavailable. Defaults
-                            to 5m.
+                          description: |-
+                            Time limit for an updated cluster to become available, or to recover if it becomes unavailable later in the run.
+                            After that, it counts as Unavailable. Defaults to 5m.
                           pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                           type: string
                       required:

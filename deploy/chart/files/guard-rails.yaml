@@ -213,6 +213,65 @@ kind: ValidatingAdmissionPolicy
 metadata:
   labels:
     windlass.dev/guard-rail: tampering
+  name: windlass-decisions
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.userInfo.username != 'system:serviceaccount:fleet-system:windlass'
+    name: not-the-hub
+  - expression: '!request.userInfo.username.startsWith(''system:serviceaccount:kube-system:'')
+      && !request.userInfo.username.startsWith(''system:serviceaccount:openshift-infra:'')
+      && !(request.userInfo.username in [''system:kube-controller-manager'', ''system:kube-scheduler'',
+      ''system:apiserver'', ''system:cloud-controller-manager'', ''system:controller:glbc'',
+      ''eks:fargate-scheduler'']) && !(''system:nodes'' in request.userInfo.?groups.orValue([]))'
+    name: not-the-control-plane
+  - expression: '!authorizer.group(''windlass.dev'').resource(''guardrails'').namespace(
+      request.resource.resource == ''namespaces'' ? '''' : request.?namespace.orValue('''')).check(''bypass'').allowed()'
+    name: may-not-bypass
+  matchConstraints:
+    resourceRules:
+    - apiGroups:
+      - placement.kubernetes-fleet.io
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      - UPDATE
+      resources:
+      - clusterresourceplacements
+      - resourceplacements
+      - clusterstagedupdateruns
+      - stagedupdateruns
+  validations:
+  - expression: variables.decided.all(name, variables.now[?('windlass.dev/' + name
+      + '-by')].orValue('') == request.userInfo.username || (name == 'pause' && !('windlass.dev/pause-by'
+      in variables.now)))
+    messageExpression: 'request.userInfo.username + '' may record a decision about
+      a rollout only in their own name: use windlass pause, '' + ''resume, rollback
+      or run (docs/reference/decisions.md)'''
+    reason: Forbidden
+  - expression: '!variables.decided.exists(name, name.startsWith(''skip-'')) || authorizer.group(''placement.windlass.dev'').resource(
+      request.?namespace.orValue('''') == '''' ? ''clustermetricchecks'' : ''metricchecks'').namespace(
+      request.?namespace.orValue('''')).check(''patch'').allowed()'
+    messageExpression: 'request.userInfo.username + '' may not skip windows or dependencies:
+      that needs the right to patch metric '' + ''checks (docs/reference/decisions.md)'''
+    reason: Forbidden
+  variables:
+  - expression: object.metadata.?annotations.orValue({})
+    name: now
+  - expression: 'request.operation == ''CREATE'' ? {} : oldObject.metadata.?annotations.orValue({})'
+    name: before
+  - expression: '[''pause'', ''skip-windows'', ''skip-dependencies'', ''abort'', ''requested''].filter(name,
+      ([name, name + ''-by''] + (name == ''pause'' ? [''rollback-to''] : [])).map(key,
+      ''windlass.dev/'' + key).exists(key, key in variables.now && variables.now[?key]
+      != variables.before[?key]))'
+    name: decided
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  labels:
+    windlass.dev/guard-rail: tampering
   name: windlass-fleet-fields
 spec:
   failurePolicy: Fail
@@ -490,10 +549,10 @@ spec:
     reason: Forbidden
   - expression: '!variables.isCheck || ( object.spec.runName == oldObject.spec.runName
       && object.spec.runUID == oldObject.spec.runUID && object.spec.stageName == oldObject.spec.stageName
-      && object.spec.checkName == oldObject.spec.checkName && object.metadata.?labels
-      == oldObject.metadata.?labels && object.metadata.?annotations == oldObject.metadata.?annotations
-      && object.metadata.?finalizers == oldObject.metadata.?finalizers && object.metadata.?ownerReferences
-      == oldObject.metadata.?ownerReferences)'
+      && object.spec.checkName == oldObject.spec.checkName && object.spec.?dryRun
+      == oldObject.spec.?dryRun && object.metadata.?labels == oldObject.metadata.?labels
+      && object.metadata.?annotations == oldObject.metadata.?annotations && object.metadata.?finalizers
+      == oldObject.metadata.?finalizers && object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences)'
     messageExpression: 'request.userInfo.username + '' may change only spec.skippedBy
       of a metric check: the rest belongs to the hub '' + ''(docs/operations/security.md,
       guard rails)'''
@@ -844,6 +903,15 @@ metadata:
   name: windlass-credentials
 spec:
   policyName: windlass-credentials
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: windlass-decisions
+spec:
+  policyName: windlass-decisions
   validationActions:
   - Deny
 ---

@@ -722,7 +722,7 @@ spec:
         runbook_url: docs/operations/monitoring.md#windlassgatemisconfigured
         summary: Placement {{ $labels.placement }} can't roll out ({{ $labels.reason
           }}).
-      expr: max by (placement, reason) (windlass_placement_held{ reason=~"Class.+|RunNotStarted|DependencyNotFound|DependencyNotAllowed|DependencyCycle"})
+      expr: max by (placement, reason) (windlass_placement_held{ reason=~"Class.+|RunNotStarted|DependencyNotFound|DependencyNotAllowed|DependencyCycle|DependencyFailed"})
         == 1
       for: 15m
       labels:

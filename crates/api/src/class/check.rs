@@ -6,12 +6,18 @@ use serde::{Deserialize, Serialize};
 use crate::addon::SecretReference;
 use crate::run::DURATION_PATTERN;
 
-/// A Prometheus query whose results must be within limits. It is measured from when the clusters of a stage are
-/// available until the next stage changes its first cluster.
+const NUMBER_PATTERN: &str = r"^[-+]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][-+]?[0-9]+)?$";
+
+/// A Prometheus query whose results must be within limits. It is measured from when the first updated cluster of a
+/// stage is available until the next stage changes its first cluster.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [
-    {"rule": "has(self.min) || has(self.max)", "message": "set min, max or both"}]))]
+    {"rule": "has(self.min) || has(self.max)", "message": "set min, max or both"},
+    {"rule": "!has(self.min) || !has(self.max) || double(self.min) <= double(self.max)", "message": "min must not be above max"},
+    {"rule": "!has(self.initialDelay) || duration(self.initialDelay) <= duration('168h')", "message": "initialDelay must be at most 168h"},
+    {"rule": "!has(self.interval) || duration(self.interval) >= duration('1s') && duration(self.interval) <= duration('24h')",
+     "message": "interval must be from 1s to 24h"}]))]
 #[non_exhaustive]
 pub struct Check {
     /// Name of the check.
@@ -20,27 +26,27 @@ pub struct Check {
         regex(pattern = r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$")
     )]
     pub name: String,
-    /// Names of the stages whose clusters are measured. The run's strategy must have all of them. Defaults to all
-    /// stages.
+    /// Names of the stages whose clusters are measured. The run's strategy must have all of them. If one of them
+    /// changes no cluster, the check also measures the first stage that does. Defaults to all stages.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 31), inner(length(min = 1, max = 63)))]
     pub stages: Option<Vec<String>>,
     /// The server to ask.
     pub prometheus: Prometheus,
     /// An instant query. Its quoted strings can contain `${MEMBER-CLUSTER-NAME}`, `${MEMBER-CLUSTER-LABEL-KEY-key}`,
-    /// `${PLACEMENT-NAME}`, `${PLACEMENT-NAMESPACE}` and `${STAGE-NAME}`. With a variable of the cluster, the hub asks
-    /// once for each updated cluster.
+    /// `${PLACEMENT-NAME}`, `${PLACEMENT-NAMESPACE}`, `${PLACEMENT-LABEL-KEY-key}` and `${STAGE-NAME}`. With a variable
+    /// of the cluster, the hub asks once for each updated cluster.
     #[schemars(length(min = 1, max = 4096))]
     pub query: String,
     /// The lowest value that passes, such as `"0.99"`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 32))]
+    #[schemars(length(min = 1, max = 32), extend("pattern" = NUMBER_PATTERN))]
     pub min: Option<String>,
     /// The highest value that passes, such as `"0.01"`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 32))]
+    #[schemars(length(min = 1, max = 32), extend("pattern" = NUMBER_PATTERN))]
     pub max: Option<String>,
-    /// Time from when the stage's clusters are available to the first measurement. Set it to at least the range of the
+    /// Time from when an updated cluster is available to its first measurement. Set it to at least the range of the
     /// query, or the check measures the previous version. At most 168h. Defaults to 0s.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 32), extend("pattern" = DURATION_PATTERN))]
@@ -57,9 +63,12 @@ pub struct Check {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 10000))]
     pub max_failures: Option<i32>,
-    /// How an empty result or NaN counts. Defaults to Wait.
+    /// How a result counts that is empty, or has only NaN. Defaults to Wait.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub on_no_data: Option<OnNoData>,
+    /// Measures without effect: the check neither holds nor fails a run. Use it to try a query.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub dry_run: bool,
 }
 
 /// A server with the HTTP API of Prometheus.

@@ -53,6 +53,9 @@ pub struct MetricCheckSpec {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub skipped_by: Option<String>,
+    /// Whether the measurements have no effect on the run.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub dry_run: bool,
 }
 
 /// Only the hub writes the measurements.
@@ -70,8 +73,12 @@ pub struct MetricCheckStatus {
     pub failures: i32,
     /// A copy of the check's limits, for users who can't read the class.
     pub limits: CheckLimits,
-    /// Digest of the check's definition. If the definition changes, the counts restart.
+    /// Digest of the check's definition. If the definition changes, the counts restart. It ends with `-early` while
+    /// the stage has unfinished clusters. When they have finished, the count of passes restarts.
     pub check_digest: String,
+    /// The query that has decided the last measurement, as it was sent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub query: Option<String>,
     /// The last 60 measurements, oldest first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 60))]
@@ -157,7 +164,7 @@ pub enum Outcome {
     Pass,
     /// A value is outside the limits.
     Fail,
-    /// A result is empty or NaN.
+    /// A result is empty, or has only NaN.
     NoData,
     /// A query has failed.
     Error,

@@ -1,10 +1,11 @@
 //! Placement classes, and metric checks in both scopes.
 
 use kube_core::CustomResourceExt;
-use serde_json::{Value, to_value};
+use serde_json::{Value, json, to_value};
 
 use super::finished_as;
 use super::twin::Twin;
+use crate::class::status::ClassStatus;
 use crate::class::{ClusterMetricCheck, PlacementClass, VERSION};
 
 /// The CRDs of these kinds.
@@ -18,8 +19,22 @@ pub fn crds() -> Result<Vec<Value>, serde_json::Error> {
                 StagedUpdateRun. The hub creates it, and it is deleted with the run.",
     };
     let namespaced = twin.of(check.clone());
-    [to_value(PlacementClass::crd())?, check, namespaced]
+    [class()?, check, namespaced]
         .into_iter()
         .map(|crd| finished_as(crd, &[VERSION], VERSION))
         .collect()
+}
+
+/// The type [`PlacementClass`] has no field for the status.
+fn class() -> Result<Value, serde_json::Error> {
+    let mut crd = to_value(PlacementClass::crd())?;
+    let mut settings = schemars::generate::SchemaSettings::openapi3();
+    (settings.inline_subschemas, settings.meta_schema) = (true, None);
+    let status = settings
+        .into_generator()
+        .into_root_schema_for::<ClassStatus>();
+    let version = &mut crd["spec"]["versions"][0];
+    version["schema"]["openAPIV3Schema"]["properties"]["status"] = to_value(status)?;
+    version["subresources"] = json!({ "status": {} });
+    Ok(crd)
 }

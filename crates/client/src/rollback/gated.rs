@@ -7,6 +7,7 @@ use windlass_api::class::{PlacementClass, class_of};
 use windlass_api::conditions::RunCondition;
 use windlass_api::names::master_snapshot_index;
 use windlass_api::scoped::{Placement, Scope, UpdateRun};
+use windlass_plan::planner::gates::is_rollback;
 use windlass_status::runs::{self, clusters, index_used};
 use windlass_views::run::state::AutoRun;
 
@@ -29,6 +30,29 @@ pub fn unproven(placement: &Placement, all: &[UpdateRun]) -> BTreeSet<u64> {
     };
     let tried = all.iter().filter(|run| introduces(run) && !proven(run));
     tried.filter_map(index_used).collect()
+}
+
+/// The indexes that a rollback or a revert has taken off the clusters, and that have not succeeded again since. `all` has
+/// the newest run last.
+pub fn rejected(all: &[UpdateRun]) -> BTreeSet<u64> {
+    let mut rejected = BTreeSet::new();
+    for run in all {
+        if !run
+            .status
+            .iter()
+            .any(|it| runs::is(&it.conditions, RunCondition::Succeeded))
+        {
+            continue;
+        }
+        if is_rollback(run, &[]) {
+            let had = clusters(run)
+                .filter_map(|it| it.previous.as_ref()?.resource_snapshot_name.as_deref());
+            rejected
+                .extend(had.filter_map(|had| master_snapshot_index(&run.spec.placement_name, had)));
+        }
+        rejected.retain(|index| Some(*index) != index_used(run));
+    }
+    rejected
 }
 
 /// Whether a run brought its index to clusters as a new version. The failure of a catch-up run, a rollback or a change

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use jiff::Timestamp;
 use kube::Api;
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingState;
@@ -41,8 +42,14 @@ pub async fn check(
             None => unknown.push(cluster),
         }
     }
+    require(hub, needed, index).await?;
+    Ok(warning(unknown, index).filter(|_| history.has_overrides()))
+}
+
+/// Fails if one of these override snapshots is gone.
+pub async fn require(hub: &Writer, needed: BTreeSet<ObjectKey>, index: u64) -> Result<(), Failure> {
     for key in needed {
-        if is_gone(hub, &key).await? {
+        if matches!(created(hub, &key).await?, Created::Gone) {
             return Err(format!(
                 "the clusters can't get back what they ran with index {index}, because override snapshot {key} no \
                  longer exists; nothing was changed; to go back with the current overrides, add --current-overrides"
@@ -50,7 +57,7 @@ pub async fn check(
             .into());
         }
     }
-    Ok(warning(unknown, index).filter(|_| history.has_overrides()))
+    Ok(())
 }
 
 fn warning(mut clusters: Vec<&str>, index: u64) -> Option<String> {
@@ -64,19 +71,33 @@ fn warning(mut clusters: Vec<&str>, index: u64) -> Option<String> {
     })
 }
 
-/// Whether the override snapshot is gone. If the user can't read it, the hub checks before it changes a cluster.
-async fn is_gone(hub: &Writer, key: &ObjectKey) -> Result<bool, Failure> {
+/// When an override snapshot was created.
+pub enum Created {
+    At(Timestamp),
+    Gone,
+    /// The user can't read it. The hub checks it before it changes a cluster.
+    Unknown,
+}
+
+pub async fn created(hub: &Writer, key: &ObjectKey) -> Result<Created, Failure> {
     let client = hub.client().clone();
-    let exists = if key.namespace.is_empty() {
+    let found = if key.namespace.is_empty() {
         let api = Api::<ClusterResourceOverrideSnapshot>::all(client);
-        api.get_opt(&key.name).await.map(|found| found.is_some())
+        api.get_opt(&key.name)
+            .await
+            .map(|found| found.map(|it| it.metadata))
     } else {
         let api = Api::<ResourceOverrideSnapshot>::namespaced(client, &key.namespace);
-        api.get_opt(&key.name).await.map(|found| found.is_some())
+        api.get_opt(&key.name)
+            .await
+            .map(|found| found.map(|it| it.metadata))
     };
-    match exists.map_err(ApiError::from_kube) {
-        Ok(exists) => Ok(!exists),
-        Err(ApiError::Rejected(_)) => Ok(false),
+    match found.map_err(ApiError::from_kube) {
+        Ok(Some(found)) => Ok(found
+            .creation_timestamp
+            .map_or(Created::Unknown, |at| Created::At(at.0))),
+        Ok(None) => Ok(Created::Gone),
+        Err(ApiError::Rejected(_)) => Ok(Created::Unknown),
         Err(error) => Err(api_failure("reading the override snapshots", &error)),
     }
 }

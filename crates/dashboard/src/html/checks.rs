@@ -59,8 +59,9 @@ fn card(view: &View, stage: &str, check: &Check) -> Markup {
     let all = &check.measurements;
     html! {
         article.card id=(id(stage, check)) {
-            h3 { span { (check.name) " " span.muted { "in " (stage) } } " " (run::check(check.state)) }
+            h3 { span { (check.name) " " span.muted { "in " (stage) @if check.dry_run { ", dry run" } } } " " (run::check(check.state)) }
             p { (brief(&check.message)) }
+            @if let Some(query) = &check.query { p.muted { code { (brief(query)) } } }
             @if !all.is_empty() {
                 (drawing(check))
                 div.span[all.len() > 1].muted.times { (at(all.first())) " " (at(all.last().filter(|_| all.len() > 1))) }

@@ -57,7 +57,7 @@ pub fn page(overview: &Overview<'_>, runs: &[View], current: &Tab, tab: &Markup)
             @if let Some(on) = overview.blocker() {
                 div #blocker { (on.state.badge()) " " a href=(Route::placement(key, Tab::Objects(on.name.to_owned()))) { (on.name) } (details(on)) }
             }
-            @for gate in &overview.gates.closed {
+            @for gate in overview.gates.decisions.iter().chain(&overview.gates.closed) {
                 p id={ "gate-" (gate.type_) } {
                     (toned(Tone::Waiting, &gate.reason)) " "
                     @if !overview.waits_for.as_ref().is_some_and(|why| why.contains(&gate.message)) { (long(&gate.message)) " " }

@@ -66,6 +66,7 @@ pub fn page(route: &Route, shown: &Run, hidden_checks: Option<&Problem>) -> Page
             (origin(view))
         }
         p #message { (long(&view.message)) " " span.muted { (since(view.since.as_ref())) } }
+        div #notes { @for note in view.notes() { p { (long(note)) } } }
         p.actions #actions {
             @for (action, label) in &shown.actions {
                 // Give the link an id, so that a live update never turns the focused link into another action.

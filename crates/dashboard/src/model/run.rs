@@ -181,6 +181,7 @@ impl Confirmation {
                 view.placement
             ),
         }];
+        effects.extend(view.notes().iter().map(|note| format!("{note}.")));
         effects.extend(
             (view.state == Phase::Stopped)
                 .then(|| "The run is stopped, so this waits until you resume it.".to_owned()),
@@ -223,6 +224,7 @@ impl Confirmation {
             "A new run takes the clusters {way}, with the stages and approvals of strategy {}.",
             spec.staged_rollout_strategy_name
         )];
+        effects.push("If the placement has automatic runs and the hub has another version, it is paused until you resume it.".to_owned());
         effects.extend(plan.warning.iter().map(|warning| format!("{warning}.")));
         let what = format!("{} to version {}", spec.placement_name, plan.to);
         let mut question = Self::new(run, "Roll back", &what, effects).ending(&plan.ends);

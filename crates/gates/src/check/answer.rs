@@ -38,6 +38,29 @@ type Sample = (IgnoredAny, String);
 /// # Errors
 /// The answer is not a complete vector or scalar. The reason never quotes the answer.
 pub fn values_of(body: &[u8]) -> Result<Vec<f64>, &'static str> {
+    Ok(extremes(&all_values(body)?))
+}
+
+/// How many series of a result are NaN.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Gaps {
+    pub not_numbers: usize,
+    pub series: usize,
+}
+
+/// Counts the series of an answer that [`values_of`] accepts.
+#[doc(hidden)]
+#[must_use]
+pub fn gaps_of(body: &[u8]) -> Gaps {
+    let values = all_values(body).unwrap_or_default();
+    Gaps {
+        not_numbers: values.iter().filter(|value| value.is_nan()).count(),
+        series: values.len(),
+    }
+}
+
+fn all_values(body: &[u8]) -> Result<Vec<f64>, &'static str> {
     let body: Body = serde_json::from_slice(body).map_err(|_| UNREADABLE)?;
     if body.status != "success" {
         return Err("the query has failed; try it on the server");
@@ -60,7 +83,7 @@ pub fn values_of(body: &[u8]) -> Result<Vec<f64>, &'static str> {
         }
         Data::String(_) => return Err("the result is a string; the query must return numbers"),
     };
-    Ok(extremes(&values))
+    Ok(values)
 }
 
 impl Series {

@@ -5,20 +5,25 @@
 //! |---|---|---|---|
 //! | a value is outside the limits | Fail | restart | + 1 |
 //! | a query has failed | Error | stay, but don't count until the next pass | |
-//! | a result is empty or NaN | NoData, or what `onNoData` says | restart | |
+//! | a result is empty, or has only NaN | NoData, or what `onNoData` says | restart | |
 //! | all values are within the limits | Pass | + 1 | |
+//!
+//! A series is NaN if it divides 0 by 0, as for an idle route. That says nothing against the other series.
 
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::class::{CheckPhase, Measurement, MetricCheckStatus, OnNoData, Outcome};
 use windlass_api::text;
 use windlass_status::conditions::time;
 
-use super::Check;
+use super::{Check, Coverage, Gaps};
 
 /// How many measurements a status keeps.
 const KEPT: usize = 60;
 /// A failed query is retried after at most this time.
 const RETRY: SignedDuration = SignedDuration::from_secs(10);
+
+/// The end of the digest in a status while its measurements lack some clusters of the stage.
+const EARLY: &str = "-early";
 
 /// The error for a stage without a cluster to measure. The run waits instead of failing, because the version may be
 /// good, and a deselected cluster can return.
@@ -48,19 +53,43 @@ impl Check {
         stored: Option<&MetricCheckStatus>,
         available: Timestamp,
     ) -> MetricCheckStatus {
+        self.prepared_for(stored, Coverage::Complete(available))
+    }
+
+    /// As [`Self::prepared`]. Passes count only for the coverage that they were measured with, and failures for both.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn prepared_for(
+        &self,
+        stored: Option<&MetricCheckStatus>,
+        coverage: Coverage,
+    ) -> MetricCheckStatus {
         let mut status = stored.cloned().unwrap_or_default();
         if status.phase == CheckPhase::Failed {
             return status;
         }
-        if status.check_digest != self.digest {
+        if status.check_digest.trim_end_matches(EARLY) != self.digest {
             status = MetricCheckStatus::default();
-            status.check_digest.clone_from(&self.digest);
+        }
+        let digest = match coverage {
+            Coverage::Early(_) => format!("{}{EARLY}", self.digest),
+            Coverage::Complete(_) => self.digest.clone(),
+        };
+        if status.check_digest != digest {
+            (status.check_digest, status.passes) = (digest, 0);
         }
         status.limits = self.limits();
+        let first = after(coverage.since(), self.initial_delay);
         let next = match status.measurements.last() {
+            // Early passes have just been dropped, so the interval need not delay the next one.
+            Some(last)
+                if status.passes == 0 && (last.time.0 < first || last.outcome == Outcome::Pass) =>
+            {
+                status.message = format!("the next measurement is due at {first}");
+                first
+            }
             Some(last) => self.next_after(last),
             None => {
-                let first = after(available, self.initial_delay);
                 status.message = format!("the first measurement is due at {first}");
                 first
             }
@@ -87,6 +116,9 @@ impl Check {
             (None, _) => self.initial_delay.min(second),
             (Some(last), Some(ended)) if last.time == time(ended) => {
                 ended.duration_since(last.time.0)
+            }
+            (Some(last), _) if status.passes == 0 && last.outcome == Outcome::Pass => {
+                self.initial_delay.min(second)
             }
             (Some(_), _) => second,
         };
@@ -139,14 +171,15 @@ impl Check {
             };
             match answer {
                 Err(why) => findings.push(finding(Outcome::Error, None, Some(why.as_str()))),
-                Ok(values) if values.is_empty() => {
+                Ok(values) if values.iter().all(|value| value.is_nan()) => {
                     findings.push(finding(self.without_data(), None, None));
                 }
-                Ok(values) => findings.extend(values.iter().map(|&value| match value {
-                    _ if value.is_nan() => finding(self.without_data(), None, None),
-                    _ if self.excess(value) > 0.0 => finding(Outcome::Fail, Some(value), None),
-                    _ => finding(Outcome::Pass, Some(value), None),
-                })),
+                Ok(values) => findings.extend(values.iter().filter(|it| !it.is_nan()).map(
+                    |&value| match value {
+                        _ if self.excess(value) > 0.0 => finding(Outcome::Fail, Some(value), None),
+                        _ => finding(Outcome::Pass, Some(value), None),
+                    },
+                )),
             }
         }
         let rank = |finding: &Finding<'_>| {
@@ -214,6 +247,17 @@ impl Check {
             }
             Outcome::Fail => format!("{found}; {}", failures(status)),
             _ => found,
+        }
+    }
+}
+
+impl Gaps {
+    /// Adds the series that are NaN to the message of the measurement that this result has decided.
+    pub fn explain(self, status: &mut MetricCheckStatus) {
+        let (part, all) = (self.not_numbers, self.series);
+        if part > 0 {
+            let is = text::agree(part, "is", "are");
+            status.message += &format!("; {part} of {all} series {is} NaN");
         }
     }
 }

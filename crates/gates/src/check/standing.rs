@@ -4,8 +4,8 @@ use jiff::{SignedDuration, Timestamp};
 use windlass_api::class::CheckPhase;
 use windlass_api::scoped::MetricCheck;
 
-use super::Check;
 use super::measure::after;
+use super::{Check, Coverage};
 
 /// A pass still counts this long after the next measurement is due, because that measurement takes time.
 const GRACE: SignedDuration = SignedDuration::from_secs(5);
@@ -38,9 +38,22 @@ impl Check {
         available: Timestamp,
         now: Timestamp,
     ) -> Standing {
+        self.standing_for(object, Coverage::Complete(available), now)
+    }
+
+    /// As [`Self::standing`], also for a stage that has unfinished clusters.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn standing_for(
+        &self,
+        object: Option<&MetricCheck>,
+        coverage: Coverage,
+        now: Timestamp,
+    ) -> Standing {
+        let available = coverage.since();
         let stored = object.and_then(|object| object.status.as_ref());
         let is_skipped = object.is_some_and(|object| object.spec.skipped_by.is_some());
-        let status = self.prepared(stored, available);
+        let status = self.prepared_for(stored, coverage);
         let due = status.next_measurement_time.map_or(available, |due| due.0);
         let since = status.inconclusive_since.map(|since| since.0);
         match status.phase {

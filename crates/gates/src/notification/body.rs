@@ -60,7 +60,13 @@ fn text(notice: &Notice) -> String {
         _ => "For details",
     };
     let (title, next) = (&data.title, format!("{purpose}: `{}`", data.command));
-    let details = data.message.iter().chain(&data.summary);
+    let details = [
+        &data.message,
+        &data.summary,
+        &data.changes,
+        &data.newer_version,
+    ];
+    let details = details.into_iter().flatten();
     let lines = [title].into_iter().chain(details).chain([&next]);
     let lines: Vec<String> = lines.map(|line| escaped(line)).collect();
     lines.join("\n")

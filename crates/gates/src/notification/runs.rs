@@ -19,11 +19,12 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use windlass_api::class::{AUTO_RUN, CheckPhase, NotificationEvent as Event};
 use windlass_api::conditions::{RunCondition, RunReason, Status};
+use windlass_api::decisions::{ABORTED, CHANGES, NEWER_VERSION};
 use windlass_api::run::{StageStatus, UpdateRunStatus};
 use windlass_api::scoped::{MetricCheck, UpdateRun};
 use windlass_api::{Condition, ObjectKey, text};
 use windlass_status::conditions::status;
-use windlass_status::runs::{clusters_in, find, is, stages, tasks};
+use windlass_status::runs::{clusters_in, find, is, note, stages, tasks};
 
 use super::{Data, Notice, bounded, flags, id};
 use crate::legacy;
@@ -144,6 +145,7 @@ fn open_approvals(stage: &StageStatus) -> impl Iterator<Item = Fact<'_>> {
     let open = tasks(stage).filter(|task| {
         is(&task.conditions, RunCondition::ApprovalRequestCreated)
             && !is(&task.conditions, RunCondition::ApprovalRequestApproved)
+            && !is(&task.conditions, RunCondition::Skipped)
     });
     open.map(|task| {
         let name = &stage.stage_name;
@@ -173,7 +175,7 @@ fn failed_check<'a>(
             .status
             .as_ref()
             .filter(|it| it.phase == CheckPhase::Failed)?;
-        let is_own = check.spec.stage_name == stage.stage_name;
+        let is_own = check.spec.stage_name == stage.stage_name && !check.spec.dry_run;
         is_own.then_some((&*check.spec.check_name, &*failed.message))
     };
     let (check, why) = match checks {
@@ -205,8 +207,15 @@ fn data(run: &UpdateRun, new: &UpdateRunStatus, fact: &Fact<'_>) -> Data {
     };
     let name_if = |event| fact.name.filter(|_| fact.event == event).map(str::to_owned);
     let labels = run.metadata.labels.as_ref();
+    let noted = |type_| bounded(&note(new, type_)?.message);
+    let subject = format!("{key} of placement {placement}");
     Data {
-        title: title(&format!("{key} of placement {placement}"), fact),
+        title: match note(new, ABORTED).filter(|_| fact.event == Event::RunFailed) {
+            Some(_) => format!("Update run {subject} was aborted"),
+            None => title(&subject, fact),
+        },
+        changes: noted(CHANGES),
+        newer_version: noted(NEWER_VERSION),
         message: bounded(message),
         summary: summary.as_deref().and_then(bounded),
         command: command(&key, fact),
@@ -231,7 +240,7 @@ fn split_summary(message: &str) -> (&str, Option<&str>) {
     }
 }
 
-/// What has made a run fail. Its last message only counts the failed clusters, so use the summary from the message
+/// What has made a run fail, on all clusters. Use the summary from the message
 /// before it, or else the problem of the first failed cluster.
 fn cause(run: &UpdateRun, new: &UpdateRunStatus) -> Option<String> {
     let old = run.status.as_ref();

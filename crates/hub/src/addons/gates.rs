@@ -11,6 +11,7 @@ use windlass_api::class::{
     CLASS, DEPENDS_ON, GateCondition, GateReason, class_of, dependencies_of,
 };
 use windlass_api::conditions::Status;
+use windlass_api::decisions::{GATES_SKIPPED, PAUSED};
 use windlass_api::division::REPLICAS_DIVIDED;
 use windlass_api::moves::MoveCondition;
 use windlass_api::placement::RolloutStrategyType;
@@ -127,12 +128,19 @@ pub(super) fn unless_unverified(placement: &Placement, index: u64, message: Stri
     })
 }
 
-/// Whether a condition is about failovers, a rebalance or divided replicas.
-fn is_about_moves(condition: &windlass_api::Condition) -> bool {
-    MoveCondition::parse(&condition.type_).is_some() || condition.type_ == REPLICAS_DIVIDED
+/// Whether a condition matters even if the render is available.
+fn is_remark(condition: &windlass_api::Condition) -> bool {
+    match condition.type_.as_str() {
+        PAUSED | GATES_SKIPPED => status(condition) == Status::True,
+        other => {
+            let is_ours = MoveCondition::parse(other).is_some()
+                || [REPLICAS_DIVIDED, GateCondition::ClassApplied.as_str()].contains(&other);
+            is_ours && status(condition) == Status::False
+        }
+    }
 }
 
-/// Adds to the message why the placement can't move, or can't divide replicas.
+/// Adds to the message why the placement can't move, divide replicas or use its class, and what users have decided.
 pub(super) fn with_obstacles(placement: &Placement, mut placed: Placed) -> Placed {
     let message = match &mut placed {
         Placed::Available(message) | Placed::Progressing(message) | Placed::Failing(message) => {
@@ -145,7 +153,7 @@ pub(super) fn with_obstacles(placement: &Placement, mut placed: Placed) -> Place
         .status
         .iter()
         .flat_map(|it| it.conditions.iter().flatten());
-    for obstacle in conditions.filter(|it| is_about_moves(it) && status(it) == Status::False) {
+    for obstacle in conditions.filter(|it| is_remark(it)) {
         if !message.contains(&obstacle.message) {
             *message = format!("{}. {}", message.trim_end_matches('.'), obstacle.message);
         }
@@ -156,7 +164,7 @@ pub(super) fn with_obstacles(placement: &Placement, mut placed: Placed) -> Place
 /// A status in KubeFleet's form has no condition Ready, but it has those of the gates.
 fn first_closed(placement: &Placement, all: &[windlass_api::Condition]) -> Option<Readiness> {
     let closed = all.iter().find(|condition| {
-        GateCondition::parse(&condition.type_).is_some()
+        GateCondition::parse(&condition.type_).is_some_and(|it| it != GateCondition::ClassApplied)
             && status(condition) == Status::False
             && condition.observed_generation >= placement.metadata.generation
     })?;

@@ -351,7 +351,9 @@ fn secrets_of(spec: &RepositorySpec) -> impl Iterator<Item = &str> {
 }
 
 /// Name of the placement of an Addon.
-pub(crate) fn name_of(addon: &Addon) -> String {
+#[doc(hidden)]
+#[must_use]
+pub fn name_of(addon: &Addon) -> String {
     match &addon.spec.placement.reference {
         Some(reference) => reference.name.clone(),
         None => format!("addon-{}", addon.name_any()),

@@ -8,7 +8,8 @@ use dashmap::{DashMap, Entry};
 use kube::runtime::watcher;
 use kube::{Api, Client};
 use windlass_api::ObjectKey;
-use windlass_api::class::PlacementClass;
+use windlass_api::class::status::StoredClass;
+use windlass_api::class::{GateReason, PlacementClass};
 use windlass_api::scoped::{MetricCheck, UpdateRun, UpdateStrategy};
 use windlass_cluster::cache::OnChange;
 use windlass_cluster::{Cache, CacheSet, clock};
@@ -27,7 +28,7 @@ const FIRST_LISTS: Duration = Duration::from_secs(5);
 
 /// The change handlers of the caches.
 pub(crate) struct Handlers {
-    pub class: OnChange<PlacementClass>,
+    pub class: OnChange<StoredClass>,
     pub check: OnChange<MetricCheck>,
     pub strategy: OnChange<UpdateStrategy>,
     /// Called once, when all caches have their first lists.
@@ -36,14 +37,14 @@ pub(crate) struct Handlers {
 
 struct Watches {
     set: CacheSet,
-    classes: Cache<PlacementClass>,
+    classes: Cache<StoredClass>,
     checks: ScopedCache<MetricCheck>,
     strategies: ScopedCache<UpdateStrategy>,
     syncing: tokio::task::JoinHandle<()>,
 }
 
 /// A class object, and the result of its validation.
-type Validated = (Arc<PlacementClass>, Result<Arc<Class>, Problem>);
+type Validated = (Arc<StoredClass>, Result<Arc<Class>, Problem>);
 
 /// A valid class, and its health rules.
 type Valid = (Arc<Class>, Arc<Rules>);
@@ -54,7 +55,7 @@ pub(crate) enum LastRules {
     Listing,
     /// The first list of classes has failed.
     Unlisted,
-    /// This process has seen no valid version of the class, or the last one does not allow the placement.
+    /// No valid version of the class is known, or the last one does not allow the placement.
     Unusable,
     Known(Arc<Rules>),
 }
@@ -198,13 +199,47 @@ impl Classes {
         self.watches.get()?.checks.get(key)
     }
 
-    fn validate(&self, name: &str, object: &Arc<PlacementClass>) -> Result<Arc<Class>, Problem> {
-        let class = Arc::new(Class::new(Arc::clone(object))?);
-        let rules = Rules::compile(&object.spec.health_rules);
-        let rules = rules.map_err(|why| Problem::class_invalid(name, &why))?;
-        let valid = (Arc::clone(&class), Arc::new(rules));
-        self.last_valid.insert(name.to_owned(), valid);
-        Ok(class)
+    /// The class with this name, or its last valid form while it has a mistake.
+    pub fn usable(&self, name: &str) -> Option<Arc<Class>> {
+        match self.get(name) {
+            Err(problem) if problem.reason == GateReason::ClassInvalid => {
+                self.last_valid.get(name).map(|last| Arc::clone(&last.0))
+            }
+            other => other.ok(),
+        }
+    }
+
+    /// A class as it is stored, and the result of its validation.
+    pub fn validated(&self, name: &str) -> Option<Validated> {
+        drop(self.listed(self.watches.get()?, name));
+        self.validated.get(name).map(|known| known.clone())
+    }
+
+    /// Puts a class whose status the hub has written into the cache, without waiting for the watch.
+    pub fn observe(&self, class: StoredClass) {
+        if let Some(watches) = self.watches.get() {
+            watches.classes.observe(class);
+        }
+    }
+
+    fn validate(&self, name: &str, object: &StoredClass) -> Result<Arc<Class>, Problem> {
+        let compile = |class: PlacementClass| {
+            let rules = Rules::compile(&class.spec.health_rules);
+            let class = Arc::new(Class::new(Arc::new(class))?);
+            let rules = rules.map_err(|why| Problem::class_invalid(name, &why))?;
+            Ok((class, Arc::new(rules)))
+        };
+        let known = self.last_valid.get(name).map(|last| last.clone());
+        // A new status changes nothing, and compiled rules are compared by their address.
+        let same = known.clone().filter(|last| {
+            last.0.spec() == &object.spec && last.0.object().metadata.uid == object.metadata.uid
+        });
+        let valid: Result<Valid, Problem> = same.map_or_else(|| compile(object.class()), Ok);
+        let stored = || compile(object.last_valid()?).ok();
+        if let Some(last) = valid.clone().ok().or(known).or_else(stored) {
+            self.last_valid.insert(name.to_owned(), last);
+        }
+        valid.map(|(class, _)| class)
     }
 
     /// The metric checks that name a run.

@@ -10,12 +10,13 @@
 //! | is due | one for each distinct query | one |
 //!
 //! The status has all that a new process needs. A measurement that could not be written stays in memory, and the retry
-//! writes it without a new query.
+//! writes it without a new query. After a change of a class, the actor also writes the status of the class.
 
+mod class_status;
 mod prometheus;
 mod subject;
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -28,10 +29,10 @@ use windlass_api::class::{CheckPhase, MetricCheckStatus};
 use windlass_api::scoped::{MetricCheck, UpdateRun};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Writer};
-use windlass_gates::check::{Reading, skipped};
+use windlass_gates::check::{Check, Gaps, Reading, skipped};
 use windlass_status::conditions::time;
 
-use self::prometheus::Servers;
+use self::prometheus::{Question, Servers};
 use self::subject::{Idle, Subject, class_for, run_for};
 use crate::caches::classes::BY_CLASS;
 use crate::endpoint::Secrets;
@@ -68,7 +69,34 @@ struct Round {
     digest: String,
     ended: Timestamp,
     /// The readings and their series, until the status is known to have them.
-    unwritten: Option<(Arc<[Reading]>, CheckSeries)>,
+    unwritten: Option<(Arc<Measured>, CheckSeries)>,
+}
+
+/// The result of a measurement's queries.
+#[derive(Default)]
+struct Measured {
+    readings: Vec<Reading>,
+    /// The query for each cluster, or the only one.
+    queries: Vec<Question>,
+    /// The results that have series without a number, by query.
+    gaps: HashMap<String, Gaps>,
+}
+
+impl Measured {
+    /// Adds the measurement to a status, with the query that has decided it.
+    fn record(&self, check: &Check, status: &mut MetricCheckStatus, ended: Timestamp) {
+        check.record(status, &self.readings, ended);
+        let cluster = status
+            .measurements
+            .last()
+            .and_then(|it| it.cluster.as_ref());
+        let mut queries = self.queries.iter();
+        let query = queries.find(|(about, _)| cluster.is_none() || about.as_ref() == cluster);
+        status.query = query.map(|(_, text)| text.clone());
+        if let Some(gaps) = query.and_then(|(_, text)| self.gaps.get(text)) {
+            gaps.explain(status);
+        }
+    }
 }
 
 impl CheckActor {
@@ -112,6 +140,7 @@ impl CheckActor {
                 for check in runs.flat_map(|run| world.classes.checks_of(&run)) {
                     world.queues.checks.add(Checks::One(ObjectKey::of(&*check)));
                 }
+                class_status::write(world, &self.writer, &class).await?;
                 Ok(Next::Event)
             }
         }
@@ -136,7 +165,14 @@ impl CheckActor {
             Ok(subject) if self.awaits_answers(&subject) => Ok(Next::After(AWAIT_ANSWERS)),
             Ok(subject) => self.advance(&object, &run, &subject).await,
             Err(Idle::ForNow) => Ok(Next::After(LOOK_AGAIN)),
-            Err(Idle::Over) => Ok(Next::Event),
+            Err(Idle::Over) => {
+                // A dry run outlasts its stage, so only its status can say that it has ended.
+                if let Some(mut status) = object.status.clone().filter(|_| object.spec.dry_run) {
+                    status.next_measurement_time = None;
+                    self.write(&object, &run, status).await?;
+                }
+                Ok(Next::Event)
+            }
         }
     }
 
@@ -144,7 +180,7 @@ impl CheckActor {
     /// the clusters may run a later version.
     fn inherited_at(&self, subject: &Subject<'_>) -> Option<Instant> {
         let (time, instant) = self.leads_since.get()?;
-        (subject.available < *time).then_some(*instant)
+        (subject.coverage.since() < *time).then_some(*instant)
     }
 
     fn awaits_answers(&self, subject: &Subject<'_>) -> bool {
@@ -162,7 +198,7 @@ impl CheckActor {
     ) -> Result<Next, ApiError> {
         let (key, check) = (ObjectKey::of(object), subject.check);
         let series = self.metrics.of(subject.class.name(), check.name());
-        let mut status = check.prepared(object.status.as_ref(), subject.available);
+        let mut status = check.prepared_for(object.status.as_ref(), subject.coverage);
         let round = self.round_of(object, &status);
         let ended = round.as_ref().map(|round| round.ended);
         let wait = |status: &MetricCheckStatus| {
@@ -170,14 +206,14 @@ impl CheckActor {
             Duration::try_from(wait).unwrap_or_default()
         };
         match round.and_then(|round| round.unwritten).zip(ended) {
-            Some(((readings, _), ended)) => check.record(&mut status, &readings, ended),
+            Some(((measured, _), ended)) => measured.record(check, &mut status, ended),
             None if status.phase != CheckPhase::Failed && wait(&status).is_zero() => {
-                let readings = self.measure(subject, &series).await;
+                let measured = self.measure(subject, &series).await;
                 let round = Round {
                     uid: object.uid(),
                     digest: status.check_digest,
                     ended: clock::precise_now(),
-                    unwritten: Some((readings.into(), series)),
+                    unwritten: Some((Arc::new(measured), series)),
                 };
                 self.rounds.insert(key, round);
                 // The queries took time. The next reconcile writes their result if the check still applies.
@@ -192,14 +228,15 @@ impl CheckActor {
         })
     }
 
-    async fn measure(&self, subject: &Subject<'_>, series: &CheckSeries) -> Vec<Reading> {
+    async fn measure(&self, subject: &Subject<'_>, series: &CheckSeries) -> Measured {
         let (query, stage) = (subject.check.query(), &subject.stage.stage_name);
         let (mut readings, mut questions, mut known) = (Vec::new(), Vec::new(), HashSet::new());
         let is_per_cluster = query.is_per_cluster();
         let is_inherited = self.inherited_at(subject).is_some();
-        for binding in subject.bindings(&self.world) {
+        let labels = subject.placement_labels(&self.world);
+        for binding in subject.due(clock::precise_now()) {
             let name = binding.spec.target_cluster.as_str();
-            if let Some(why) = subject.doubt(&self.world, &binding, is_inherited) {
+            if let Some(why) = subject.doubt(&self.world, binding, is_inherited) {
                 readings.push((Some(name.to_owned()), Err(why)));
                 continue;
             }
@@ -207,15 +244,23 @@ impl CheckActor {
                 continue;
             };
             let about = is_per_cluster.then(|| name.to_owned());
-            match query.expand(&subject.placement, stage, (name, cluster.labels())) {
+            match query.expand_with(&subject.placement, &labels, stage, (name, cluster.labels())) {
                 Ok(text) if known.insert(text.clone()) => questions.push((about, text)),
                 Ok(_) => {}
                 Err(why) => readings.push((about, Err(why))),
             }
         }
         let prometheus = subject.check.prometheus();
-        readings.extend(self.servers.ask(prometheus, questions, series).await);
-        readings
+        let (answers, gaps) = self
+            .servers
+            .ask(prometheus, questions.clone(), series)
+            .await;
+        readings.extend(answers);
+        Measured {
+            readings,
+            queries: questions,
+            gaps,
+        }
     }
 
     /// The last round, if it was for this object and for the definition in this status.

@@ -1,5 +1,6 @@
 //! Sends the queries of one measurement.
 
+use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -7,12 +8,13 @@ use dashmap::DashMap;
 use futures::{StreamExt, stream};
 use http::header::{ACCEPT, CACHE_CONTROL, CONTENT_TYPE};
 use http::{HeaderMap, HeaderValue, Method};
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use url::{Origin, Url, form_urlencoded};
 use windlass_api::class::Prometheus;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_cluster::clock;
-use windlass_gates::check::{Answer, Reading, values_of};
+use windlass_gates::check::{Answer, Gaps, Reading, gaps_of, values_of};
 
 use crate::endpoint::{Access, EndpointError, Request, Secrets};
 use crate::observe::checks::CheckSeries;
@@ -51,6 +53,7 @@ struct Server {
     url: Url,
     access: Arc<Access>,
     slots: Arc<Semaphore>,
+    gaps: Mutex<HashMap<String, Gaps>>,
 }
 
 impl Servers {
@@ -62,19 +65,21 @@ impl Servers {
         }
     }
 
-    /// Asks the questions. The readings have their order. Some are missing only if others are errors.
+    /// Asks the questions. The readings have their order. Some are missing only if others are errors. Also
+    /// returns the results that have series without a number, by query.
     pub async fn ask(
         &self,
         prometheus: &Prometheus,
         questions: Vec<Question>,
         series: &CheckSeries,
-    ) -> Vec<Reading> {
+    ) -> (Vec<Reading>, HashMap<String, Gaps>) {
         let server = match self.server(prometheus).await {
             Ok(server) => server,
-            Err(why) => return vec![(None, Err(why))],
+            Err(why) => return (vec![(None, Err(why))], HashMap::new()),
         };
-        let server = &server;
-        ask_all(questions, |query| server.ask(query, series)).await
+        let shared = &server;
+        let readings = ask_all(questions, |query| shared.ask(query, series)).await;
+        (readings, server.gaps.into_inner())
     }
 
     async fn server(&self, prometheus: &Prometheus) -> Result<Server, String> {
@@ -85,6 +90,7 @@ impl Servers {
         };
         Ok(Server {
             slots: self.slots.of(url.origin()),
+            gaps: Mutex::default(),
             url,
             access,
         })
@@ -145,7 +151,12 @@ impl Server {
         let answer = self.access.send(request(self.url.clone(), &query)).await;
         series.query_ended(clock::monotonic() - begun);
         let body = answer.map_err(explain)?;
-        values_of(&body).map_err(|why| format!("the server answered HTTP 200, but {why}"))
+        let values =
+            values_of(&body).map_err(|why| format!("the server answered HTTP 200, but {why}"))?;
+        if values.iter().any(|value| value.is_nan()) {
+            self.gaps.lock().insert(query, gaps_of(&body));
+        }
+        Ok(values)
     }
 }
 

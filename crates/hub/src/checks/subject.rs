@@ -1,22 +1,25 @@
 //! Finds what a metric check measures. Tenants may be able to create such objects, so only the names in one count.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt;
+use windlass_aggregator::reachable::unreachable_since;
 use windlass_api::ObjectKey;
-use windlass_api::class::class_of;
+use windlass_api::class::{CheckPhase, class_of};
 use windlass_api::conditions::RunCondition;
 use windlass_api::names::master_snapshot_index;
 use windlass_api::run::{ClusterStatus, StageStatus};
 use windlass_api::scoped::{Binding, MetricCheck, UpdateRun};
+use windlass_cluster::clock;
 use windlass_gates::Class;
-use windlass_gates::check::Check;
+use windlass_gates::check::{Check, Coverage, STUCK_AFTER};
 use windlass_plan::binding_status::kept::kept_record;
 use windlass_plan::cluster::is_push;
 use windlass_plan::owner::placement_of_run;
-use windlass_plan::planner::gates::{check_name, is_rollback};
+use windlass_plan::planner::gates::{check_name, dry_check_name, is_rollback};
+use windlass_plan::record::FAILED_OVER;
 use windlass_plan::removal::selected;
 use windlass_rollout::run::{available_since, measured_stages};
 use windlass_status::assignment::OverrideSnapshots;
@@ -24,6 +27,9 @@ use windlass_status::runs;
 
 use crate::caches::classes::run_of;
 use crate::world::World;
+
+/// A dry run ends after this many measurements if its stage has ended.
+const DRY_MEASUREMENTS: usize = 60;
 
 /// Why a check is not measured.
 pub(super) enum Idle {
@@ -39,16 +45,21 @@ pub(super) struct Subject<'a> {
     pub class: &'a Class,
     pub check: &'a Check,
     pub stage: &'a StageStatus,
-    pub available: Timestamp,
-    /// The index that the run rolls out.
-    index: Option<u64>,
+    pub coverage: Coverage,
+    /// The bindings of the stage's clusters that can be measured, and when each became available.
+    clusters: Vec<(Arc<Binding>, Timestamp)>,
 }
 
 /// The run whose plan asks for this object. A run has one such object per stage and check, so others cause no query.
 pub(super) fn run_for(world: &World, object: &MetricCheck) -> Option<Arc<UpdateRun>> {
     let (run, spec) = (world.runs.get(&run_of(object))?, &object.spec);
+    let name = if spec.dry_run {
+        dry_check_name
+    } else {
+        check_name
+    };
     let is_its_own = run.metadata.uid.as_ref() == Some(&spec.run_uid)
-        && object.name_any() == check_name(&run, &spec.stage_name, &spec.check_name);
+        && object.name_any() == name(&run, &spec.stage_name, &spec.check_name);
     is_its_own.then_some(run)
 }
 
@@ -67,45 +78,77 @@ impl<'a> Subject<'a> {
         run: &'a UpdateRun,
         class: Option<&'a Class>,
     ) -> Result<Self, Idle> {
-        let (stage, available) = measured_stage(run, &object.spec.stage_name)?;
+        let stage = measured_stage(run, object)?;
         let class = class.ok_or(Idle::ForNow)?;
         let mut checks = class.checks().iter();
-        let check = checks.find(|check| check.name() == object.spec.check_name);
-        let check = check.filter(|check| check.applies_to(&stage.stage_name));
+        let check = checks.find(|it| {
+            it.name() == object.spec.check_name && it.is_dry_run() == object.spec.dry_run
+        });
         let check = check.ok_or(Idle::ForNow)?;
         let placement = placement_of_run(run);
-        if is_rollback(run, &world.bindings_of(&placement)) {
+        let bindings = world.bindings_of(&placement);
+        let updated = Updated::of(world, run, &bindings);
+        // The plan knows more about the clusters that will change, so it decides which stage stands in.
+        let is_missing = |name: &String| {
+            let stages = run
+                .status
+                .iter()
+                .flat_map(|it| it.stages_status.iter().flatten());
+            stages
+                .filter(|it| it.stage_name == *name)
+                .all(|it| updated.first_change(it).is_none())
+        };
+        let applies = check.applies_to(&stage.stage_name) || check.stages().iter().any(is_missing);
+        if !applies || is_rollback(run, &bindings) {
             return Err(Idle::ForNow);
         }
+        let clusters = Vec::from_iter(
+            updated
+                .of_stage(stage)
+                .map(|(_, it, since)| (Arc::clone(it), since)),
+        );
+        if clusters.is_empty() && check.is_dry_run() {
+            return Err(Idle::Over);
+        }
+        let early = || updated.first_change(stage).map(Coverage::Early);
+        let coverage = available_since(stage)
+            .map(Coverage::Complete)
+            .or_else(early);
         Ok(Self {
             placement,
             class,
             check,
             stage,
-            available,
-            index: runs::index_used(run),
+            coverage: coverage.ok_or(Idle::ForNow)?,
+            clusters,
         })
     }
 
-    /// The bindings of the stage's clusters that have the run's version, and that the placement still selects.
-    pub fn bindings(&self, world: &World) -> Vec<Arc<Binding>> {
-        let all = world.bindings_of(&self.placement);
-        // A cluster that has left and joined again has a new binding, with another version.
-        let by_cluster: HashMap<&str, &Arc<Binding>> = selected(&all)
-            .map(|binding| (binding.spec.target_cluster.as_str(), binding))
-            .collect();
-        let with_version = |cluster: &ClusterStatus| {
-            let binding = *by_cluster.get(&*cluster.cluster_name)?;
-            let name = &binding.spec.resource_snapshot_name;
-            let has_it = master_snapshot_index(&self.placement.name, name) == self.index
-                && OverrideSnapshots::from(&binding.spec) == cluster.into();
-            has_it.then(|| Arc::clone(binding))
+    /// The bindings to measure. While the stage goes on, the metrics of its last clusters still show the old version.
+    pub fn due(&self, now: Timestamp) -> impl Iterator<Item = &Binding> {
+        // The times in a status are rounded down.
+        let delay = self.check.initial_delay();
+        let delay = delay + delay.min(SignedDuration::from_secs(1));
+        let is_due = move |since: Timestamp| match self.coverage {
+            Coverage::Early(first) => since <= first || since.duration_until(now) >= delay,
+            Coverage::Complete(_) => true,
         };
-        let clusters = self.stage.clusters.iter();
-        clusters
-            .filter(|cluster| runs::is(&cluster.conditions, RunCondition::Succeeded))
-            .filter_map(with_version)
-            .collect()
+        self.clusters
+            .iter()
+            .filter(move |(_, since)| is_due(*since))
+            .map(|(binding, _)| &**binding)
+    }
+
+    /// The labels of the placement, and of the Addons that use it.
+    pub fn placement_labels(&self, world: &World) -> BTreeMap<String, String> {
+        let mut labels = BTreeMap::new();
+        if self.placement.namespace.is_empty() {
+            let addons = world.addons.of_placement(&self.placement.name);
+            labels.extend(addons.iter().flat_map(|addon| addon.labels().clone()));
+        }
+        let placement = world.placements.get(&self.placement);
+        labels.extend(placement.iter().flat_map(|it| it.labels().clone()));
+        labels
     }
 
     /// Why the metrics of a cluster may be those of another version. `is_inherited`: an earlier leader has updated it.
@@ -128,27 +171,90 @@ impl<'a> Subject<'a> {
     /// Whether all clusters have told this process which version they run. An agent only reports changes, so its
     /// silence proves nothing.
     pub fn is_confirmed(&self, world: &World) -> bool {
-        self.bindings(world).iter().all(|binding| {
+        self.clusters.iter().all(|(binding, _)| {
             let cluster = world.cluster(&binding.spec.target_cluster);
             cluster.is_none_or(|cluster| is_push(&cluster) && world.confirmed.has(binding))
         })
     }
 }
 
-/// A stage whose checks apply now, and when it became available.
-fn measured_stage<'a>(
+/// The clusters that have a run's version, that the placement still selects, and whose work no other has taken over.
+struct Updated<'a> {
     run: &'a UpdateRun,
-    name: &str,
-) -> Result<(&'a StageStatus, Timestamp), Idle> {
+    by_cluster: HashMap<&'a str, &'a Arc<Binding>>,
+}
+
+impl<'a> Updated<'a> {
+    fn of(world: &World, run: &'a UpdateRun, bindings: &'a [Arc<Binding>]) -> Self {
+        let is_lost = |binding: &Binding| {
+            let cluster = || world.cluster(&binding.spec.target_cluster);
+            FAILED_OVER.is_set(binding)
+                && cluster().is_none_or(|it| unreachable_since(&it).is_some())
+        };
+        // A cluster that has left and joined again has a new binding, with another version.
+        let serving = selected(bindings).filter(|it| !is_lost(it));
+        Self {
+            run,
+            by_cluster: serving.map(|it| (&*it.spec.target_cluster, it)).collect(),
+        }
+    }
+
+    /// Those that the run has finished in a stage, each with its binding and the time.
+    fn of_stage(
+        &self,
+        stage: &'a StageStatus,
+    ) -> impl Iterator<Item = (&'a ClusterStatus, &'a Arc<Binding>, Timestamp)> {
+        let index = runs::index_used(self.run);
+        let done = stage
+            .clusters
+            .iter()
+            .filter(|it| runs::is(&it.conditions, RunCondition::Succeeded));
+        done.filter_map(move |cluster| {
+            let binding = *self.by_cluster.get(&*cluster.cluster_name)?;
+            let name = &binding.spec.resource_snapshot_name;
+            let has_it = master_snapshot_index(&self.run.spec.placement_name, name) == index
+                && OverrideSnapshots::from(&binding.spec) == cluster.into();
+            let done = runs::find(&cluster.conditions, RunCondition::Succeeded)?;
+            has_it.then_some((cluster, binding, done.last_transition_time.0))
+        })
+    }
+
+    fn first_change(&self, stage: &'a StageStatus) -> Option<Timestamp> {
+        let changed = self
+            .of_stage(stage)
+            .filter(|(cluster, ..)| runs::is_changed(cluster));
+        changed.map(|(.., since)| since).min()
+    }
+}
+
+/// The stage of a check, if it is measured now.
+fn measured_stage<'a>(run: &'a UpdateRun, object: &MetricCheck) -> Result<&'a StageStatus, Idle> {
     let status = run.status.as_ref().ok_or(Idle::ForNow)?;
-    let has_ended = runs::find(&status.conditions, RunCondition::Succeeded).is_some();
-    if has_ended || status.rollback_status.is_some() || run.metadata.deletion_timestamp.is_some() {
+    let is_it = |stage: &&StageStatus| stage.stage_name == object.spec.stage_name;
+    if status.rollback_status.is_some() || run.metadata.deletion_timestamp.is_some() {
         return Err(Idle::Over);
     }
-    let is_it = |stage: &&StageStatus| stage.stage_name == name;
+    if let Some(stage) = measured_stages(status).into_iter().find(is_it) {
+        return Ok(stage);
+    }
     let stage = status.stages_status.iter().flatten().find(is_it);
-    let available = stage.and_then(available_since).ok_or(Idle::ForNow)?;
-    let stage = measured_stages(status).into_iter().find(is_it);
-    // The stage is measured again if the run finds that it has not written the next stage's first binding.
-    Ok((stage.ok_or(Idle::ForNow)?, available))
+    let ended = stage.filter(|it| runs::is(&it.conditions, RunCondition::Succeeded));
+    match ended {
+        Some(stage) if object.spec.dry_run => {
+            lacks_result(object).then_some(stage).ok_or(Idle::Over)
+        }
+        _ if runs::find(&status.conditions, RunCondition::Succeeded).is_some() => Err(Idle::Over),
+        // The stage is measured again if the run finds that it has not written the next stage's first binding.
+        _ => Err(Idle::ForNow),
+    }
+}
+
+/// Whether a dry run has neither passed nor failed on the whole stage, and may still do so.
+fn lacks_result(object: &MetricCheck) -> bool {
+    object.status.as_ref().is_none_or(|status| {
+        let since = status.inconclusive_since.as_ref();
+        status.phase == CheckPhase::Measuring
+            && status.measurements.len() < DRY_MEASUREMENTS
+            && since.is_none_or(|since| since.0.duration_until(clock::now()) < STUCK_AFTER)
+    })
 }

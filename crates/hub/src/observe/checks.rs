@@ -99,7 +99,12 @@ impl Observer {
         let message = &status.message;
         let mut transition = match status.phase {
             CheckPhase::Failed => {
-                let note = format!("Check {name} of stage {stage} failed: {message}");
+                let dry = if check.spec.dry_run {
+                    " in a dry run"
+                } else {
+                    ""
+                };
+                let note = format!("Check {name} of stage {stage} failed{dry}: {message}");
                 Transition {
                     cluster: status.measurements.last().and_then(|it| it.cluster.clone()),
                     ..Transition::warning("CheckFailed", "Measure", note)

@@ -2,7 +2,6 @@
 
 use prometheus::{IntCounterVec, Opts, Registry};
 use windlass_api::class::PlacementClass;
-use windlass_cluster::Change;
 use windlass_status::transitions::Transition;
 
 use super::Observer;
@@ -50,11 +49,15 @@ impl NotificationCounts {
     }
 
     /// Keeps a series for each receiver and result. Without a series at 0, `increase` would miss the first failure.
-    pub fn class_changed(&self, change: &Change<PlacementClass>) {
-        let old = receivers(change.old.as_deref());
-        let new = receivers(change.new.as_deref());
+    pub fn class_changed(
+        &self,
+        name: &str,
+        old: Option<&PlacementClass>,
+        new: Option<&PlacementClass>,
+    ) {
+        let (old, new) = (receivers(old), receivers(new));
         for fate in Fate::ALL {
-            let labels = |receiver| [change.key.name.as_str(), receiver, fate.as_str()];
+            let labels = |receiver| [name, receiver, fate.as_str()];
             for receiver in old.iter().filter(|receiver| !new.contains(receiver)) {
                 drop(self.0.remove_label_values(&labels(receiver)));
             }

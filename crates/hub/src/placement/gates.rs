@@ -12,6 +12,7 @@ use windlass_gates::{Class, Problem};
 use windlass_plan::overrides::version::Version;
 use windlass_plan::placement::gates::Source;
 use windlass_plan::planner::gates::{GatePlan, Gates};
+use windlass_plan::planner::lag::Lag;
 use windlass_plan::planner::picture::Picture;
 
 use super::actor::Actor;
@@ -57,6 +58,21 @@ impl Source for Cached<'_> {
     fn override_snapshot(&self, key: &ObjectKey) -> Option<Version> {
         self.0.overrides.version(key)
     }
+
+    fn last_valid_class(&self, name: &str) -> Option<Arc<Class>> {
+        self.0.classes.usable(name)
+    }
+
+    fn lag(&self, placement: &ObjectKey) -> Arc<Lag> {
+        let queues = &self.0.queues;
+        queues
+            .dependents
+            .lag_of(placement, || queues.placements.add(placement.clone()))
+    }
+
+    fn has_dependents(&self) -> bool {
+        self.0.queues.dependents.is_dependency(self.1)
+    }
 }
 
 impl Actor {
@@ -70,7 +86,7 @@ impl Actor {
         gates.brake = self.world.queues.failovers.brake();
         gates.omits_evictions =
             picture.evictions.all.is_empty() && !self.open_evictions(&key).is_empty();
-        if let Some(memory) = gates.class().and_then(|_| self.memory.get(&key)) {
+        if let Some(memory) = self.memory.get(&key).filter(|_| !gates.is_empty()) {
             gates.due.clone_from(&memory.due_run);
             gates.write_error.clone_from(&memory.gate_error);
         }
@@ -83,6 +99,14 @@ impl Actor {
         picture: &mut Picture,
         plan: &GatePlan,
     ) -> Result<(), ApiError> {
+        let queues = &self.world.queues;
+        for dependent in plan
+            .lag
+            .iter()
+            .flat_map(|lag| queues.dependents.publish(&picture.key(), lag))
+        {
+            self.world.triggers.binding_status(dependent);
+        }
         let written = self.send_gates(picture, plan).await;
         let mut memory = self.memory.entry(picture.key()).or_default();
         memory.due_run.clone_from(&plan.due);
@@ -95,11 +119,13 @@ impl Actor {
 
     async fn send_gates(&self, picture: &mut Picture, plan: &GatePlan) -> Result<(), ApiError> {
         let (key, client) = (picture.key(), self.writer.client());
-        if let Some(record) = &plan.record {
+        let record = plan.record.clone().map(|record| (AUTO_RUN_RECORD, record));
+        if record.is_some() || !plan.annotations.is_empty() {
             let mut changed = Placement::clone(&picture.placement);
+            let all = plan.annotations.iter().cloned().chain(record);
             changed
                 .annotations_mut()
-                .insert(AUTO_RUN_RECORD.to_owned(), record.clone());
+                .extend(all.map(|(key, value)| (key.to_owned(), value)));
             let live = self.writer.replace(&changed).await?;
             self.world.placements.observe(live.clone());
             picture.placement = Arc::new(live);

@@ -17,7 +17,7 @@ use super::actor::Actor;
 impl Actor {
     /// Subscribes a placement that can move to what its moves depend on. Call this before reading its picture.
     pub(super) fn follow_fleet(&self, placement: &Placement) {
-        let class = class_of(placement).and_then(|name| self.world.classes.get(name).ok());
+        let class = class_of(placement).and_then(|name| self.world.classes.usable(name));
         let key = ObjectKey::of(placement);
         // The removal of an unhealthy copy outlasts the request for a rebalance.
         let mut conditions = placement

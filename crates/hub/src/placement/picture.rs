@@ -295,10 +295,10 @@ impl Actor {
         selection: &Arc<Selection>,
     ) -> Result<(Arc<Selection>, Arc<Workloads>), ApiError> {
         let selection = Arc::clone(selection);
+        let last_valid = || self.world.classes.usable(class_of(&*picture.placement)?);
         if class.is_none_or(|class| {
-            class
-                .as_ref()
-                .is_ok_and(|class| class.spec().replicas.is_none())
+            let class = class.clone().ok().or_else(last_valid);
+            class.is_some_and(|class| class.spec().replicas.is_none())
         }) {
             return Ok((selection, Arc::default()));
         }

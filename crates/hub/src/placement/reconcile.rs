@@ -8,7 +8,7 @@
 //! | a policy snapshot, or the first resource snapshot | the last decision stays in force, and the status reports why |
 //! | the status of an update run | the run waits, and its clusters don't change |
 //! | a binding | the others are written, and the status reports why |
-//! | an automatic run, its record or a metric check | the rollout waits, and the status reports why |
+//! | an automatic run, its record, a pause or a metric check | the rollout waits, and the status reports why |
 //! | the status | a shorter one reports why |
 
 use std::sync::Arc;
@@ -102,6 +102,7 @@ impl Actor {
         self.world.queues.rate_limit.begins(key, bindings);
         if placement.metadata.deletion_timestamp.is_some() {
             self.world.decisions.forget(key);
+            self.world.queues.dependents.forget(key);
             self.world.observer.rollout_ended(key);
             let next = self.remove(key, &placement).await;
             let evicted = self.evict_deleted(&placement).await;

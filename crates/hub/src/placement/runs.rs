@@ -19,13 +19,14 @@ use windlass_plan::planner::open::OpenRun;
 use windlass_plan::planner::output::{RunStep, sooner};
 use windlass_plan::planner::picture::Picture;
 use windlass_plan::planner::runs::{ended, grace, named_index, request, with_labels};
-use windlass_rollout::run::{is_initialized, may_be_compressed};
+use windlass_rollout::run::{available_since, is_initialized, may_be_compressed};
 use windlass_status::conditions::NewCondition;
 
 use super::actor::{Actor, until};
 use super::state::State;
 use crate::caches::scoped::get_live;
 use crate::installed::{crd_of, missing_field};
+use crate::queues::Checks;
 
 impl Actor {
     /// The runs of a placement that are not over, from the caches.
@@ -220,7 +221,21 @@ impl Actor {
         let live = writer.replace_status(&changed).await?;
         self.world.observer.run_status(run, live.status.as_ref());
         self.notifier.run_status(run, live.status.as_ref());
+        let has_finished_stage = finished_stages(&live) != finished_stages(run);
         self.world.runs.observe(live);
+        // A check that has measured the first clusters of the stage starts again with all of them.
+        for check in self
+            .world
+            .classes
+            .checks_of(run)
+            .iter()
+            .filter(|_| has_finished_stage)
+        {
+            self.world
+                .queues
+                .checks
+                .add(Checks::One(ObjectKey::of(&**check)));
+        }
         Ok(())
     }
 
@@ -295,4 +310,13 @@ impl Actor {
         }
         Ok(())
     }
+}
+
+/// The number of stages whose clusters have all finished.
+fn finished_stages(run: &UpdateRun) -> usize {
+    let stages = run
+        .status
+        .iter()
+        .flat_map(|it| it.stages_status.iter().flatten());
+    stages.filter_map(available_since).count()
 }

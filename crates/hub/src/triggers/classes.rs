@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use kube::{Resource, ResourceExt};
-use windlass_api::class::{DEPENDS_ON, PlacementClass};
+use windlass_api::class::DEPENDS_ON;
+use windlass_api::class::status::StoredClass;
 use windlass_api::scoped::{Binding, MetricCheck, Placement};
 use windlass_cluster::Change;
 use windlass_plan::owner::{placement_of, placement_of_run};
@@ -43,12 +44,13 @@ impl Triggers {
         let notifications = self.observer.notifications.clone();
         Handlers {
             class: Arc::new(move |change| {
-                of_class(Some(&change.key.name));
                 class_checks.add(Checks::OfClass(change.key.name.clone()));
-                notifications.class_changed(change);
-                let spec =
-                    |class: &Option<Arc<PlacementClass>>| class.as_ref().map(|it| it.spec.clone());
-                if spec(&change.old) != spec(&change.new) {
+                let [old, new] =
+                    [&change.old, &change.new].map(|it| it.as_deref().map(StoredClass::class));
+                notifications.class_changed(&change.key.name, old.as_ref(), new.as_ref());
+                let is_status = old.zip(new).is_some_and(|(old, new)| old.spec == new.spec);
+                if !is_status {
+                    of_class(Some(&change.key.name));
                     deliver(Some(&change.key.name));
                 }
             }),

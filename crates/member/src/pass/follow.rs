@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use windlass_cluster::discovery::KnownKind;
-use windlass_render::availability::Availability;
+use windlass_render::availability::{Availability, UNOBSERVED};
 use windlass_render::cause::Workload;
 
 use crate::pass::facts::PassFacts;
@@ -46,9 +46,12 @@ pub(crate) fn assess_by_rules(watches: &Watches, work: &str, items: &mut [Item<'
         item.assess_by(&*rules);
         let live = item.live.as_deref().filter(|_| item.verdict.is_some());
         let left = live.and_then(|live| all.patience(live, item.applied));
-        if left.is_some() && item.verdict == Some(Availability::Available) {
-            let why = "its controller has not observed the new generation yet";
-            item.verdict = Some(Availability::NotYet(why.to_owned()));
+        let is_decided = matches!(
+            item.verdict,
+            Some(Availability::Available | Availability::Failed(_))
+        );
+        if left.is_some() && is_decided {
+            item.verdict = Some(Availability::NotYet(UNOBSERVED.to_owned()));
             item.retry = item.retry.into_iter().chain(left).min();
         }
     }

@@ -7,9 +7,9 @@ use std::time::Duration;
 use kube::core::DynamicObject;
 use parking_lot::{Mutex, RwLock};
 use windlass_cluster::clock::{self, Instant};
-use windlass_render::availability::{HealthRules, has_outdated_status};
+use windlass_render::availability::{HealthRules, has_earlier_status};
 
-/// How long a controller may take to observe a write. Some never update `status.observedGeneration`.
+/// How long a controller may take to observe a write if its rule has `ignoreObservedGeneration`.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// The rules, by the name of the Work. Works without rules have no entry.
@@ -37,7 +37,7 @@ impl RulesByWork {
     /// previous version would make the new one available.
     pub fn patience(&self, live: &DynamicObject, is_written_now: bool) -> Option<Duration> {
         let uid = live.metadata.uid.as_ref()?;
-        if !has_outdated_status(live) {
+        if !has_earlier_status(live) {
             return None;
         }
         let (now, mut deadlines) = (clock::monotonic(), self.deadlines.lock());

@@ -18,7 +18,8 @@ use windlass_status::conditions::{find, is_true, status};
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 use windlass_status::health_rules::{
-    AGENT_CANNOT_EVALUATE, APPLIED, FAILED, RULES_EVALUATED, RULES_UNKNOWN, condition,
+    AGENT_CANNOT_EVALUATE, APPLIED, FAILED, FINAL_FAILURE, RULES_EVALUATED, RULES_UNKNOWN,
+    condition,
 };
 
 use super::report::Report;
@@ -95,8 +96,12 @@ impl Report<'_> {
             Some(Availability::Failed(why)) => Some((&it.id, why)),
             _ => None,
         });
-        if let Some((id, why)) = failed.min() {
-            let reason = Cause::ObjectFailed.as_str();
+        let first = failed.min_by_key(|&(id, why)| (!rules.is_failure_final(id), id, why));
+        if let Some((id, why)) = first {
+            let reason = match rules.is_failure_final(id) {
+                true => FINAL_FAILURE,
+                false => Cause::ObjectFailed.as_str(),
+            };
             self.add(FAILED, Status::True, reason, format!("{id}: {why}"));
         }
     }

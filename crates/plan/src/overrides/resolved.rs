@@ -96,7 +96,7 @@ impl Lists {
         OverrideSnapshots::from(spec).into()
     }
 
-    fn naming<'a>(named: impl IntoIterator<Item = &'a Version>) -> Self {
+    pub(crate) fn naming<'a>(named: impl IntoIterator<Item = &'a Version>) -> Self {
         let mut lists = Self::default();
         for version in named {
             let key = version.key();
@@ -209,6 +209,11 @@ impl Resolved {
     /// The current versions of the overrides that apply to the placement, in order.
     pub(crate) fn current(&self) -> &[Version] {
         &self.current
+    }
+
+    /// Whether the current versions of all overrides have their snapshots.
+    pub(crate) const fn is_stored(&self) -> bool {
+        self.pending.is_empty()
     }
 
     /// Whether the current version of an override will get its snapshot in a moment.

@@ -3,11 +3,12 @@
 //! | situation | what happens |
 //! |---|---|
 //! | the record is outdated | it is updated, and nothing else |
-//! | a run is active, and is not stuck or no newer version exists | it continues |
-//! | the latest version has not had its run | a run for it |
+//! | a run is active, and no newer version may replace it ([`wanted`]) | it continues, unless it is stuck |
+//! | the latest version has not had its run | a run for it, unless the placement is paused |
 //! | clusters lack the last version that succeeded, or are no longer selected | one catch-up run for only these clusters |
 //!
-//! A cluster without any version doesn't wait for a run: it gets the last version that succeeded.
+//! A cluster without any version doesn't wait for a run: it gets the last version that succeeded. Nor does one that
+//! has that content under another index.
 
 mod progress;
 
@@ -22,7 +23,9 @@ use windlass_api::conditions::{RunCondition, RunReason};
 use windlass_api::run::{RunState, UpdateRunSpec};
 use windlass_api::scoped::UpdateRun;
 use windlass_api::text;
+use windlass_gates::{Class, SETTLE_TIME};
 use windlass_rollout::run::{Init, is_initialized};
+use windlass_status::duration;
 use windlass_status::ready::Readiness;
 use windlass_status::runs::{clusters, clusters_in, find, index_used};
 
@@ -42,17 +45,18 @@ use super::runs::{RunFacts, RunPlanner, is_initialized_by, run_binding, unresolv
 use super::stored::StoredBinding;
 use super::succeeded::Succeeded;
 use super::summary::is_in_progress;
+use super::wanted::{self, Fate};
 use crate::effect::Effect;
 use crate::owner::owner_reference;
 use crate::removal::is_selected;
 
-/// How long a version must stay the latest before its run starts. One `kubectl apply` changes objects one by one, and
-/// a run of its first change would delay the others until that run ends.
-const QUIET: SignedDuration = SignedDuration::from_secs(2);
-/// The same for a placement that a backup has brought back, possibly before its resources and overrides.
+/// The settle time of a placement that a backup has brought back, possibly before its resources and overrides.
 const QUIET_AFTER_RESTORE: SignedDuration = SignedDuration::from_mins(2);
 /// Maximum length of a run's name.
 const LONGEST_NAME: usize = 63;
+
+/// Maximum length of the cause of a failure in a message, in bytes.
+const LONGEST_CAUSE: usize = 200;
 
 /// The inputs of the decision.
 struct Auto<'a> {
@@ -92,11 +96,8 @@ pub(super) fn decide<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
     if admit(context, plan) || picture.unselected.is_some() || !picture.is_external() {
         return;
     }
-    let Some(settings) = context
-        .gates
-        .class()
-        .and_then(|it| it.spec().auto_run.as_ref())
-    else {
+    let gates = context.gates;
+    let Some(settings) = gates.auto_run().filter(|_| gates.class_problem().is_none()) else {
         return;
     };
     let facts = &RunFacts::decided(
@@ -135,6 +136,22 @@ pub(super) fn decide<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
     plan.report.auto_run = Some(auto.decide(catch_up, plan));
     if let Some(succeeded) = &auto.succeeded {
         start_new_clusters(context, succeeded, &draft.runs, &mut draft.clusters);
+        if auto.progress.active().is_none() {
+            rename(succeeded, &mut draft.clusters);
+        }
+    }
+}
+
+/// Gives clusters the snapshots of the last version that succeeded if they already have its content, as after a revert.
+fn rename(succeeded: &Succeeded<'_>, all: &mut Clusters<'_>) {
+    for stored in succeeded.misnamed() {
+        let version = succeeded.on(&stored.binding.spec);
+        let cluster = all.get_mut(stored.cluster).filter(|it| it.update.is_none());
+        if let Some(cluster) = cluster.filter(|it| it.had() != Some(&version))
+            && cluster.may(Change::Settings)
+        {
+            cluster.give(version, Origin::Inherited);
+        }
     }
 }
 
@@ -171,7 +188,7 @@ fn start_new_clusters(
     {
         let change = match cluster.record.lost_snapshot {
             Some(_) => Change::Replacement,
-            None => Change::Update,
+            None => Change::CatchUp,
         };
         let was_selected = cluster.stored.is_some_and(|it| is_selected(it.binding));
         if was_selected && !busy.contains(&*cluster.name) && cluster.may(change) {
@@ -188,11 +205,12 @@ fn not_started(why: &str) -> Note {
 impl Auto<'_> {
     fn decide(&self, catch_up: Option<String>, plan: &mut GatePlan) -> Note {
         let (picture, record) = (self.context.picture, &self.context.auto_runs);
-        let latest = &self.progress.latest;
+        let latest = self.context.latest_version();
         let is_new = record.started.as_ref() != Some(&latest.digest) && self.has_work();
-        let intent = |version: &RecordedVersion, catch_up| Intent {
+        let intent = |version: &RecordedVersion, catch_up: Option<String>| Intent {
             after: record.last_uid(picture),
             version: version.clone(),
+            is_return: catch_up.is_none() && wanted::is_return(self.context),
             catch_up,
         };
         let active = self.progress.active();
@@ -205,15 +223,28 @@ impl Auto<'_> {
             }
             _ => None,
         };
-        plan.due = next.as_ref().map(|next| self.due(next));
+        let known = self.context.gates.due.as_ref();
+        plan.due = next
+            .as_ref()
+            .map(|it| Due::after(known, digest(&json!(it)), picture.now));
+        let is_held = is_new && self.context.gates.decided.is_paused();
+        let yields = |run| is_stuck(run) || wanted::fate(self.context, run) == Fate::Replaced;
         match (active, next) {
             (Some(run), None) => in_progress(run, ""),
-            (Some(run), Some(_)) if !is_stuck(run) => {
+            (Some(run), Some(_)) if is_held || !yields(run) => {
                 let index = latest.index;
+                plan.report.newer = Some(format!("A newer version waits: index {index}"));
                 in_progress(
                     run,
                     &format!("; index {index} with the current overrides is next"),
                 )
+            }
+            (None, Some(_)) if is_held => {
+                let message = format!(
+                    "Index {} waits until the placement is resumed",
+                    latest.index
+                );
+                Note::new(GateReason::Paused, &message)
             }
             (_, Some(next)) => self.start(&next, plan),
             (None, None) => self.at_rest(),
@@ -228,37 +259,42 @@ impl Auto<'_> {
             && (!picture.manifests.is_empty() || self.progress.bound().next().is_some())
     }
 
-    fn due(&self, intent: &Intent) -> Due {
-        let digest = digest(&json!(intent));
-        let known = self.context.gates.due.as_ref();
-        let known = known.filter(|known| known.digest == digest);
-        let now = self.context.picture.now;
-        let since = known.map_or(now, |known| known.since.min(now));
-        Due { digest, since }
-    }
-
     /// Plans the creation of a run, unless it could not be initialized. That would use up the version's only run.
     fn start(&self, intent: &Intent, plan: &mut GatePlan) -> Note {
         let run = self.new_run(intent);
         if let Some(why) = self.obstacle(&run) {
             return not_started(&why);
         }
-        let since = plan.due.as_ref().map(|due| due.since);
         let is_restored = self.context.auto_runs.succeeded().is_some()
             && self.succeeded.is_none()
             && self.progress.bound().next().is_none();
-        let quiet = if is_restored {
-            QUIET_AFTER_RESTORE
-        } else {
-            QUIET
+        let settle_time = self
+            .context
+            .gates
+            .class()
+            .map_or(SETTLE_TIME, Class::settle_time);
+        let quiet = match intent {
+            _ if is_restored => QUIET_AFTER_RESTORE.max(settle_time),
+            // A version that has succeeded is complete, so a long settle time would only delay it.
+            Intent {
+                is_return: true, ..
+            }
+            | Intent {
+                catch_up: Some(_), ..
+            } => settle_time.min(SETTLE_TIME),
+            _ => settle_time,
         };
-        let at = since.and_then(|since| since.checked_add(quiet).ok());
+        let at = plan.due.as_ref().and_then(|due| due.end(quiet));
         let at = at.filter(|at| *at > self.context.picture.now && !self.context.gates.skips_delay);
         let note = match &self.context.gates.write_error {
             Some(why) => not_started(why),
             None if is_restored => in_progress(
                 &run,
                 " when it has not changed for 2m, because a restore may be in progress",
+            ),
+            None if quiet > SETTLE_TIME => in_progress(
+                &run,
+                &format!(" when it has not changed for {}", duration::show(quiet)),
             ),
             None => in_progress(&run, ""),
         };
@@ -364,12 +400,9 @@ impl Auto<'_> {
 
     /// The note while no run is active or due.
     fn at_rest(&self) -> Note {
-        let (record, latest) = (&self.context.auto_runs, &self.progress.latest);
+        let (record, latest) = (&self.context.auto_runs, self.context.latest_version());
         let what = if record.succeeded() != Some(latest) && self.has_work() {
-            format!(
-                "Index {} with the current overrides was not rolled out",
-                latest.index
-            )
+            format!("Index {} was not rolled out", latest.index)
         } else if record.catch_up.is_some() {
             "Some clusters could not catch up".to_owned()
         } else if self.has_work() {
@@ -378,9 +411,13 @@ impl Auto<'_> {
             let message = "An update run starts when the placement selects objects and clusters";
             return Note::new(GateReason::UpToDate, message);
         };
+        let cause = text::shortened(&self.progress.last_outcome(), LONGEST_CAUSE);
+        let mut letters = cause.trim_end_matches('.').chars();
+        let first = letters.next().unwrap_or_default().to_uppercase();
         let message = format!(
-            "{what}: {}. Apply another version, or create an update run to try again",
-            self.progress.last_outcome()
+            "{first}{}. {what}; to try again: windlass run retry {}",
+            letters.as_str(),
+            self.context.picture.key()
         );
         Note::new(GateReason::VersionNotRolledOut, &message)
     }

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 
 use kube_core::ResourceExt;
 use windlass_api::binding::{BindingSpec, BindingState};
+use windlass_api::decisions::Gate;
 use windlass_api::names;
 use windlass_api::snapshot::ClusterDecision;
 use windlass_render::data::only_retains;
@@ -153,8 +154,14 @@ impl<'a> ClusterPlan<'a> {
 
     /// Whether nothing holds back a change. If something does, the cluster now waits for it.
     pub fn may(&mut self, change: Change) -> bool {
+        self.may_skipping(change, &[])
+    }
+
+    /// As [`Self::may`], for a version that passes these gates.
+    pub fn may_skipping(&mut self, change: Change, skipped: &[Gate]) -> bool {
         let mut is_free = true;
-        for hold in self.holds.iter().filter(|hold| hold.stops(change)) {
+        let stopping = self.holds.iter().filter(|hold| hold.stops(change));
+        for hold in stopping.filter(|hold| !hold.is_skipped(skipped)) {
             is_free = false;
             if !self.waits_for.contains(hold) {
                 self.waits_for.push(hold.clone());

@@ -1,5 +1,6 @@
 //! What all steps of a plan read.
 
+use std::cell::OnceCell;
 use std::collections::HashMap;
 use std::sync::Arc;
 
@@ -7,17 +8,22 @@ use kube_core::ResourceExt;
 use windlass_aggregator::reachable::unreachable_since;
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::Rebalance;
-use windlass_api::scoped::Binding;
-use windlass_gates::windows::Closed;
+use windlass_api::names::master_snapshot;
+use windlass_api::run::ClusterStatus;
+use windlass_api::scoped::{Binding, UpdateRun};
 use windlass_gates::{Class, Failover};
+use windlass_status::assignment::Assignment;
+use windlass_status::runs::index_used;
 
 use super::gates::Gates;
-use super::gates::auto_run_record::AutoRunRecord;
+use super::gates::auto_run_record::{AutoRunRecord, RecordedVersion};
+use super::gates::hold::Hold;
+use super::gates::windows::WindowStates;
 use super::other_clusters::OtherClusters;
 use super::picture::Picture;
 use super::replicas;
 use super::stored::StoredBinding;
-use super::version::Versions;
+use super::version::{Version, Versions};
 use crate::record::Labels;
 use crate::removal::is_selected;
 use crate::snapshots::LatestSnapshot;
@@ -58,8 +64,8 @@ pub(crate) struct Context<'a> {
     pub latest: &'a LatestSnapshot,
     /// Name of the latest policy snapshot.
     pub policy_snapshot: &'a str,
-    /// The state of the windows, if they allow no update now.
-    pub closed: Option<Closed>,
+    pub(super) windows: WindowStates<'a>,
+    latest_version: OnceCell<RecordedVersion>,
     /// The request for a rebalance, if it is valid.
     pub rebalance: Option<Rebalance>,
     pub(super) auto_runs: AutoRunRecord,
@@ -79,7 +85,7 @@ impl<'a> Context<'a> {
         latest: &'a LatestSnapshot,
         policy_snapshot: &'a str,
     ) -> Self {
-        let versions = Versions::new(active, latest);
+        let versions = Versions::new(active, latest, &input.gates.earlier_overrides);
         let read = |binding| StoredBinding::of(active, &versions, binding);
         let named = |it: &'a Arc<MemberCluster>| Some((it.metadata.name.as_deref()?, &**it));
         let mut ending: HashMap<&str, Vec<&Binding>> = HashMap::new();
@@ -96,7 +102,8 @@ impl<'a> Context<'a> {
             others: input.others,
             latest,
             policy_snapshot,
-            closed: input.gates.closed(active.now),
+            windows: WindowStates::new(active, input.gates),
+            latest_version: OnceCell::new(),
             rebalance: Rebalance::of(&active.placement).and_then(Result::ok),
             auto_runs: AutoRunRecord::of(&active.placement),
             stored: active.bindings.iter().map(read).collect(),
@@ -142,6 +149,54 @@ impl<'a> Context<'a> {
     /// Whether a binding asks for the latest snapshot, with the current overrides, labels and apply strategy.
     pub(super) fn is_up_to_date(&self, stored: &StoredBinding<'_>) -> bool {
         stored.version == Some(self.versions.latest(&stored.binding.spec))
+    }
+
+    /// Whether a binding asks for the content that is on the hub now, whatever its snapshots are called.
+    pub(super) fn has_latest(&self, stored: &StoredBinding<'_>) -> bool {
+        let latest = self.versions.latest(&stored.binding.spec);
+        stored
+            .version
+            .as_ref()
+            .is_some_and(|it| it.has_content_of(&latest))
+    }
+
+    /// The version that is on the hub now, for all clusters.
+    pub(super) fn latest_version(&self) -> &RecordedVersion {
+        self.latest_version
+            .get_or_init(|| RecordedVersion::latest(self.picture, self.latest))
+    }
+
+    /// Whether [`Self::latest_version`] has everything that users have applied.
+    pub(super) fn is_latest_known(&self) -> bool {
+        let picture = self.picture;
+        picture.unselected.is_none() && !picture.snapshot_waits && picture.overrides.is_stored()
+    }
+
+    /// Whether a recorded version has the content that is on the hub now.
+    pub(super) fn is_latest(&self, version: &RecordedVersion) -> bool {
+        version.has_content_of(self.latest_version(), &|key| {
+            self.versions.override_snapshot(key)
+        })
+    }
+
+    /// The version that a run gives a cluster, with the cluster's current labels.
+    pub(super) fn version_in(&self, run: &UpdateRun, entry: &ClusterStatus) -> Option<Version> {
+        let snapshot = master_snapshot(&run.spec.placement_name, index_used(run)?);
+        let apply = run.status.as_ref()?.applied_strategy.as_ref();
+        let (name, assignment) = (
+            &entry.cluster_name,
+            Assignment::new(&snapshot, entry.into(), apply),
+        );
+        Some(
+            self.versions
+                .with_labels(name, assignment, self.labels(name)),
+        )
+    }
+
+    /// The gates that are closed for a cluster.
+    pub(super) fn holds_on(&self, cluster: &str, has_version: bool) -> Vec<Hold> {
+        let window = self.windows.hold(cluster, self.labels(cluster));
+        self.gates.holds_on(cluster, has_version, window)
     }
 
     /// The failover settings of the class.

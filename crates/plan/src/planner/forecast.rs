@@ -17,12 +17,15 @@ use windlass_api::moves::REBALANCE;
 use windlass_api::scoped::Binding;
 use windlass_api::{Time, names, text};
 use windlass_gates::Problem;
+use windlass_gates::windows::Closed;
 
 pub use self::run::{Check, Run, Stage};
 use super::context::{Context, Input};
 use super::entry::{Plan, decide, plan};
 use super::gates::hold::{Change, Held};
+use super::gates::is_rollback;
 use super::gates::report::Note;
+use super::gates::windows::WindowStates;
 use super::gates::{GatePlan, Gates, Source};
 use super::output::PlacementPlan;
 use super::picture::Picture;
@@ -152,7 +155,13 @@ pub fn can_move(picture: &Picture, gates: &Gates) -> bool {
 /// When the windows of a placement open next, if they are closed.
 #[must_use]
 pub fn next_opening(picture: &Picture, gates: &Gates) -> Option<Timestamp> {
-    gates.closed(picture.now)?.opens_at
+    let windows = WindowStates::new(picture, gates);
+    let clusters = picture.clusters.iter();
+    let mut held = Held::default();
+    for hold in clusters.filter_map(|it| windows.hold(&it.name_any(), it.labels())) {
+        held.add("", &hold);
+    }
+    held.by_window?.opens_at
 }
 
 /// Adds the snapshots that a plan creates to a picture. Old ones stay, because nothing depends on their deletion.
@@ -232,13 +241,16 @@ impl Settled {
                 name: name.to_owned(),
                 message: note.message.clone(),
             }),
-            problems: problems.map(Notice::of_problem).collect(),
-            closed_window: context.closed.map(|closed| ClosedWindow {
+            problems: problems
+                .map(Notice::of_problem)
+                .chain(report.pause().map(Notice::of_note))
+                .collect(),
+            closed_window: self.closed_window(context).map(|closed| ClosedWindow {
                 opens_at: closed.opens_at.map(Time),
                 waits: closed.awaited(),
             }),
             dependencies: waiting(&held),
-            holds_back: held.by_problem || held.by_window || !held.by_dependency.is_empty(),
+            holds_back: !held.is_empty(),
             no_run: report
                 .auto_run
                 .as_ref()
@@ -249,10 +261,30 @@ impl Settled {
         }
     }
 
+    /// The closed windows of the selected clusters that open first.
+    fn closed_window(&self, context: &Context<'_>) -> Option<Closed> {
+        let mut held = Held::default();
+        for name in self
+            .plan
+            .schedule
+            .selected
+            .iter()
+            .map(|it| &it.cluster_name)
+        {
+            let hold = context.windows.hold(name, context.labels(name));
+            hold.iter().for_each(|hold| held.add(name, hold));
+        }
+        held.by_window
+    }
+
     /// The gates that clusters would wait for. The hub's plan has only those of a run's current stage.
     fn held(&self, context: &Context<'_>, run: Option<&Run>) -> Held {
         if !self.picture.is_external() {
             return self.gated.report.held.clone();
+        }
+        // No gate holds the return to a version that has succeeded.
+        if self.gated.run.iter().any(|run| is_rollback(run, &[])) {
+            return Held::default();
         }
         let behind = context.selected().filter(|it| !context.is_up_to_date(it));
         let staged = run
@@ -264,9 +296,11 @@ impl Settled {
             .chain(staged.map(String::as_str));
         let removed = run.iter().flat_map(|run| &run.removes);
         let changes = updated.map(|it| (it, Change::Update));
+        let versioned = context.selected().filter(|it| it.version.is_some());
+        let versioned = BTreeSet::from_iter(versioned.map(|it| it.cluster));
         let mut held = Held::default();
         for (cluster, change) in changes.chain(removed.map(|it| (&**it, Change::Removal))) {
-            let holds = self.gates.holds_on(cluster, context.closed);
+            let holds = context.holds_on(cluster, versioned.contains(cluster));
             for hold in holds.iter().filter(|hold| hold.stops(change)) {
                 held.add(cluster, hold);
             }

@@ -1,12 +1,14 @@
 //! What a placement's class and dependencies add to its picture and to its plan (docs/reference/classes.md).
 
 pub(super) mod auto_run_record;
+pub(super) mod decided;
 pub(super) mod division_report;
 pub(super) mod hold;
 pub(super) mod move_report;
 pub(super) mod report;
 pub(super) mod runs;
 pub(crate) mod source;
+pub(super) mod windows;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,20 +16,22 @@ use std::sync::Arc;
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingState;
-use windlass_api::class::{class_of, dependencies_of};
+use windlass_api::class::{AutoRun, GateReason, class_of, dependencies_of};
 use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStrategy};
 use windlass_gates::dependencies::resolve;
-use windlass_gates::windows::Closed;
 use windlass_gates::{Class, Problem};
-use windlass_status::assignment::Assignment;
+use windlass_status::assignment::{Assignment, OverrideSnapshots};
 use windlass_status::freshness::lag;
 use windlass_status::ready::{Facts, Readiness, classify};
 
-use self::auto_run_record::AutoRunRecord;
-use self::hold::Hold;
+use self::auto_run_record::{AutoRunRecord, RecordedVersion, key_of};
+use self::decided::Decided;
+use self::hold::{Hold, Upgrade};
 use self::report::Report;
-pub use self::runs::{check_name, is_rollback};
+pub use self::runs::{check_name, dry_check_name, is_rollback};
 pub(crate) use self::source::Source;
+use super::lag::Lag;
+use super::paused;
 use super::picture::Picture;
 use crate::brake::Brake;
 use crate::move_plan::MovePlan;
@@ -39,9 +43,18 @@ use crate::workloads::Workloads;
 #[derive(Clone, Debug, Default)]
 pub struct Gates {
     pub(super) class: Option<Result<Arc<Class>, Problem>>,
+    /// The last valid form of the class, while it is invalid.
+    pub(super) last_valid: Option<Arc<Class>>,
+    pub(super) decided: Decided,
+    /// Whether the placement has a class, and strategy External.
+    pub(super) is_external: bool,
+    /// Whether other placements depend on this one.
+    pub(super) has_dependents: bool,
+    /// The override snapshots that the record, the open runs and a rollback name, as far as they exist.
+    pub(super) earlier_overrides: BTreeMap<ObjectKey, Version>,
     pub(super) dependencies: Option<Result<Vec<Dependency>, Problem>>,
     pub(super) checks: Vec<Arc<MetricCheck>>,
-    /// With automatic runs, all runs of the placement.
+    /// With automatic runs or dependents, all runs of the placement.
     pub(super) runs: Vec<Arc<UpdateRun>>,
     /// The strategy of automatic runs.
     pub(super) strategy: Option<Arc<UpdateStrategy>>,
@@ -69,13 +82,27 @@ pub(super) struct Dependency {
     placed: BTreeSet<String>,
     /// The clusters on which its assigned version is available.
     ready: BTreeSet<String>,
+    lag: Arc<Lag>,
 }
 
-/// An automatic run that is needed, and since when.
+/// An automatic run or a rolling update that is needed, and since when.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Due {
-    pub(super) digest: String,
-    pub(super) since: Timestamp,
+    digest: String,
+    since: Timestamp,
+}
+
+impl Due {
+    /// The state after a plan that needs what this digest stands for.
+    pub(super) fn after(known: Option<&Self>, digest: String, now: Timestamp) -> Self {
+        let known = known.filter(|known| known.digest == digest);
+        let since = known.map_or(now, |known| known.since.min(now));
+        Self { digest, since }
+    }
+
+    pub(super) fn end(&self, settle_time: SignedDuration) -> Option<Timestamp> {
+        self.since.checked_add(settle_time).ok()
+    }
 }
 
 /// The writes for a placement's class, in order. They follow those of its update runs.
@@ -84,6 +111,12 @@ pub struct Due {
 pub struct GatePlan {
     /// A new value of the placement's annotation [`windlass_api::class::AUTO_RUN_RECORD`].
     pub record: Option<String>,
+    /// Other annotations of the placement to set, for the decisions of users.
+    #[doc(hidden)]
+    pub annotations: Vec<(&'static str, String)>,
+    /// For the placements that depend on this one, if there are any.
+    #[doc(hidden)]
+    pub lag: Option<Lag>,
     /// An automatic run to create. It starts after a later plan has added it to the record.
     pub run: Option<UpdateRun>,
     /// Metric checks to create.
@@ -106,6 +139,8 @@ impl Gates {
         let (placement, key) = (&*picture.placement, picture.key());
         let mut gates = Self {
             workloads: source.workloads(),
+            decided: Decided::of(picture),
+            has_dependents: source.has_dependents(),
             ..Self::default()
         };
         if dependencies_of(placement).next().is_some() {
@@ -113,51 +148,104 @@ impl Gates {
             let found = resolve(placement, source);
             gates.dependencies = Some(found.map(|all| all.iter().map(read).collect()));
         }
-        let Some(name) = class_of(placement) else {
-            return gates;
-        };
-        let class = source.class(name);
-        let class = class.and_then(|class| class.admits(&key).map(|()| class));
-        let checks = picture.runs.iter().map(|open| source.checks(&open.run));
-        gates.checks = checks.flatten().collect();
-        let auto_run = class
-            .iter()
-            .find_map(|class| class.spec().auto_run.as_ref());
-        if let Some(auto_run) = auto_run.filter(|_| picture.is_external()) {
-            let strategy = |namespace: &str| {
-                source.strategy(&ObjectKey::namespaced(namespace, &auto_run.strategy_name))
-            };
-            gates.strategy = strategy("").or_else(|| strategy(&key.namespace));
-            gates.runs = source.runs(&key);
-            let record = AutoRunRecord::of(placement);
-            for key in record.succeeded().iter().flat_map(|it| it.override_keys()) {
-                let found = source.override_snapshot(&key);
-                gates.succeeded_overrides.extend(found.map(|it| (key, it)));
-            }
+        if let Some(name) = class_of(placement) {
+            gates.read_class(picture, name, source);
         }
-        gates.class = Some(class);
+        if picture.is_external() && (gates.has_dependents || gates.auto_run().is_some()) {
+            gates.runs = source.runs(&key);
+        }
+        gates.read_overrides(picture, source);
         gates
     }
 
-    /// The placement's class, if it has one that it can use.
-    #[must_use]
-    pub fn class(&self) -> Option<&Class> {
-        self.class.as_ref()?.as_deref().ok()
+    fn read_class(&mut self, picture: &Picture, name: &str, source: &dyn Source) {
+        let (key, class) = (picture.key(), source.class(name));
+        if class
+            .as_ref()
+            .is_err_and(|it| it.reason == GateReason::ClassInvalid)
+        {
+            self.last_valid = source
+                .last_valid_class(name)
+                .filter(|it| it.admits(&key).is_ok());
+        }
+        self.class = Some(class.and_then(|class| class.admits(&key).map(|()| class)));
+        let checks = picture.runs.iter().map(|open| source.checks(&open.run));
+        self.checks = checks.flatten().collect();
+        let auto_run = self
+            .class()
+            .and_then(|class| class.spec().auto_run.as_ref());
+        self.strategy = auto_run.and_then(|auto_run| {
+            let strategy = |namespace: &str| {
+                source.strategy(&ObjectKey::namespaced(namespace, &auto_run.strategy_name))
+            };
+            strategy("").or_else(|| strategy(&key.namespace))
+        });
+        self.is_external = picture.is_external();
     }
 
-    /// Whether the placement has neither a class nor dependencies.
-    pub(super) const fn is_empty(&self) -> bool {
-        self.class.is_none() && self.dependencies.is_none()
+    /// Reads the override snapshots that are no longer current, and that no binding may name.
+    fn read_overrides(&mut self, picture: &Picture, source: &dyn Source) {
+        let read = |key: ObjectKey| source.override_snapshot(&key).map(|it| (key, it));
+        let target = self.decided.rollback_target().unwrap_or_default();
+        let mut keys = BTreeSet::from_iter(target.overrides.iter().map(|text| key_of(text)));
+        let entries = picture
+            .runs
+            .iter()
+            .flat_map(|open| windlass_status::runs::clusters(&open.run));
+        for entry in entries {
+            let previous = entry.previous.iter().map(OverrideSnapshots::from);
+            keys.extend(
+                previous
+                    .chain([entry.into()])
+                    .flat_map(OverrideSnapshots::keys),
+            );
+        }
+        if self.auto_run().is_some() {
+            let record = AutoRunRecord::of(&picture.placement);
+            let succeeded = record
+                .succeeded()
+                .into_iter()
+                .flat_map(RecordedVersion::override_keys);
+            self.succeeded_overrides.extend(succeeded.filter_map(read));
+            keys.extend(
+                record
+                    .preceding
+                    .iter()
+                    .flat_map(RecordedVersion::override_keys),
+            );
+        }
+        self.earlier_overrides.clone_from(&self.succeeded_overrides);
+        self.earlier_overrides
+            .extend(keys.into_iter().filter_map(read));
+    }
+
+    /// The placement's class, if it has one that it can use. An invalid class starts no rollout, but everything else
+    /// goes on with its last valid form.
+    #[must_use]
+    pub fn class(&self) -> Option<&Class> {
+        let current = self.class.as_ref()?.as_deref().ok();
+        current.or(self.last_valid.as_deref())
+    }
+
+    /// The settings of automatic runs, if the placement has such runs.
+    pub(super) fn auto_run(&self) -> Option<&AutoRun> {
+        self.class()?
+            .spec()
+            .auto_run
+            .as_ref()
+            .filter(|_| self.is_external)
+    }
+
+    /// Whether the placement has neither a class nor dependencies, and is not paused.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.class.is_none() && self.dependencies.is_none() && !self.decided.is_paused()
     }
 
     pub(super) fn has_windows(&self) -> bool {
         self.class()
             .is_some_and(|class| !class.windows().is_empty())
-    }
-
-    /// The state of the windows, if they allow no update at that time.
-    pub(super) fn closed(&self, now: Timestamp) -> Option<Closed> {
-        self.class()?.windows().closed(now)
     }
 
     pub(super) fn class_problem(&self) -> Option<&Problem> {
@@ -168,9 +256,10 @@ impl Gates {
         self.dependencies.as_ref()?.as_ref().err()
     }
 
-    /// Why no rollout starts on any cluster.
-    pub(super) fn problem(&self) -> Option<&Problem> {
-        self.class_problem().or(self.dependency_problem())
+    /// Why nothing can fail over or rebalance.
+    pub(super) fn obstacle_to_moves(&self) -> Option<&Problem> {
+        let class = self.class_problem().filter(|_| self.last_valid.is_none());
+        class.or(self.dependency_problem())
     }
 
     /// The first dependency that a cluster waits for. It completes a sentence that ends with "waits".
@@ -184,14 +273,36 @@ impl Gates {
         Some(format!("for dependency {} to be {state}", first.key))
     }
 
-    /// The gates that are closed for a cluster. A problem of the class hides the others.
-    pub(super) fn holds_on(&self, cluster: &str, closed: Option<Closed>) -> Vec<Hold> {
+    /// The dependency whose latest version a cluster lacks. One whose version has failed comes first.
+    fn upgrade(&self, cluster: &str) -> Option<Upgrade> {
+        let all = self.dependencies.as_ref()?.as_ref().ok()?;
+        let behind = all
+            .iter()
+            .filter(|it| it.placed.contains(cluster) && it.lag.includes(cluster));
+        let first = behind.min_by_key(|it| !it.lag.has_failed)?;
+        Some(Upgrade {
+            dependency: first.key.to_string(),
+            has_failed: first.lag.has_failed,
+        })
+    }
+
+    /// The gates that are closed for a cluster, given the state of its windows. A problem of the class hides the others.
+    pub(super) fn holds_on(
+        &self,
+        cluster: &str,
+        has_version: bool,
+        window: Option<Hold>,
+    ) -> Vec<Hold> {
         if self.class_problem().is_some() {
             return vec![Hold::ClassProblem];
         }
         let holds = [
             self.dependency_problem().map(|_| Hold::DependencyProblem),
-            closed.map(|_| Hold::Window),
+            self.decided.is_paused().then_some(Hold::Paused),
+            window,
+            self.upgrade(cluster)
+                .filter(|_| has_version)
+                .map(Hold::Upgrade),
             self.dependency(cluster).map(Hold::Dependency),
         ];
         holds.into_iter().flatten().collect()
@@ -208,6 +319,7 @@ impl Dependency {
         let cluster = |binding: &Arc<Binding>| binding.spec.target_cluster.clone();
         let ready = selected(&bindings).filter(|binding| is_ready(picture, binding));
         Self {
+            lag: source.lag(&key),
             key,
             placed: selected(&bindings).map(cluster).collect(),
             ready: ready.map(cluster).collect(),
@@ -234,8 +346,11 @@ fn is_ready(picture: &Picture, binding: &Binding) -> bool {
         )
 }
 
-/// The resource snapshot that newly selected clusters get. It must not expire.
+/// The resource snapshot that newly selected clusters get, or that a rolling update goes back to. It must not expire.
 pub(super) fn pinned(picture: &Picture) -> Option<String> {
+    if !picture.is_external() {
+        return paused::snapshot_of(picture, &Decided::of(picture).rollback_target()?);
+    }
     class_of(&*picture.placement)?;
     AutoRunRecord::of(&picture.placement)
         .succeeded()?

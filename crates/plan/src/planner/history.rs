@@ -10,13 +10,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::collections::{CollectMap, StableSort};
-use windlass_api::conditions::RunCondition;
+use windlass_api::conditions::{RunCondition, RunReason};
+use windlass_api::decisions::RETRY_OF;
 use windlass_api::run::{ClusterStatus, ClusterVersion};
 use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
 use windlass_api::{ObjectKey, names};
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::runs::{self, clusters, index_used};
 
+use super::bindings::on;
 use super::gates::auto_run_record::is_catch_up;
 use super::picture::Picture;
 use super::runs::{grace, named_index};
@@ -291,8 +293,8 @@ impl<'a> History<'a> {
     }
 }
 
-/// The overrides for a new run: the current ones, unless it has the annotation [`OVERRIDES_BEFORE`]. `runs` are all
-/// runs of its placement, and `find` looks up a snapshot.
+/// The overrides for a new run: the current ones, unless it is a retry or has the annotation [`OVERRIDES_BEFORE`].
+/// `runs` are all runs of its placement, and `find` looks up a snapshot.
 #[must_use]
 pub fn overrides_for(
     picture: &Picture,
@@ -301,6 +303,12 @@ pub fn overrides_for(
     find: &dyn Fn(&ObjectKey) -> Option<Version>,
 ) -> Resolved {
     let index = named_index(run).and_then(|index| index.parse().ok());
+    let retried = run.annotations().get(RETRY_OF);
+    let is_retried =
+        |it: &&&UpdateRun| it.metadata.name.as_ref() == retried && index_used(it) == index;
+    if let Some(first) = runs.iter().find(is_retried).filter(|_| retried.is_some()) {
+        return overrides_of_retry(picture, first, current, find);
+    }
     let Some((before, index)) = run.annotations().get(OVERRIDES_BEFORE).zip(index) else {
         return current;
     };
@@ -329,6 +337,24 @@ pub fn overrides_for(
     overrides
 }
 
+/// The overrides with which a run has tried its version. A tenant gets the current ones of administrators.
+fn overrides_of_retry(
+    picture: &Picture,
+    first: &UpdateRun,
+    current: Resolved,
+    find: &dyn Fn(&ObjectKey) -> Option<Version>,
+) -> Resolved {
+    let mut overrides = current.within(picture.key(), picture.clusters.clone());
+    for entry in clusters(first) {
+        let mut lists = Lists::from(OverrideSnapshots::from(entry));
+        if Scope::of(first) == Scope::Namespaced {
+            lists.cluster = overrides.lists(&on(&entry.cluster_name)).cluster;
+        }
+        overrides.restore(&entry.cluster_name, lists, None, find);
+    }
+    overrides
+}
+
 /// Sort key for runs. Times have whole seconds, so within one second the run that was written last sorts last.
 fn order(run: &UpdateRun) -> impl Ord + use<> {
     let starts =
@@ -351,7 +377,9 @@ fn has(cluster: &ClusterStatus, type_: RunCondition) -> bool {
 
 fn has_rolled_back(run: &UpdateRun) -> bool {
     let status = run.status.as_ref();
-    status.is_some_and(|status| runs::is(&status.conditions, RunCondition::RolledBack))
+    let back = status.and_then(|status| runs::find(&status.conditions, RunCondition::RolledBack));
+    // Clusters that had no other version keep the failed one.
+    back.is_some_and(|it| it.status == "True" || it.reason == RunReason::NothingToGoBackTo.as_str())
 }
 
 #[cfg(test)]

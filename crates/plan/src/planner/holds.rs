@@ -3,10 +3,13 @@
 use std::collections::HashSet;
 
 use windlass_api::binding::BindingState;
+use windlass_api::decisions::Gate;
+use windlass_gates::SETTLE_TIME;
 
 use super::cluster::Clusters;
 use super::context::Context;
 use super::draft::Draft;
+use super::gates::Due;
 use super::gates::hold::{Held, Hold};
 use super::output::sooner;
 use super::slots;
@@ -15,8 +18,17 @@ use crate::overrides::resolved::Lists;
 
 pub(crate) fn note<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
     let picture = context.picture;
+    let (skipped, is_settling) = match picture.is_external() {
+        true => (Vec::new(), false),
+        false => (skipped(context), is_settling(context, draft)),
+    };
     for cluster in draft.clusters.iter_mut() {
-        cluster.holds = context.gates.holds_on(&cluster.name, context.closed);
+        let has_version = cluster.had().is_some();
+        cluster.holds = context.holds_on(&cluster.name, has_version);
+        cluster
+            .holds
+            .extend((is_settling && has_version).then_some(Hold::Settling));
+        cluster.holds.retain(|hold| !hold.is_skipped(&skipped));
         // An update run waits for overrides before it starts.
         if !picture.is_external() && picture.overrides.waits(&cluster.spec()) {
             cluster.holds.push(Hold::Overrides);
@@ -25,6 +37,32 @@ pub(crate) fn note<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
     if context.gates.has_windows() {
         note_lost_bindings(context, &mut draft.clusters);
     }
+}
+
+/// The gates that the latest version passes in a rolling update.
+fn skipped(context: &Context<'_>) -> Vec<Gate> {
+    let decided = &context.gates.decided;
+    let is_skipped = |gate: &Gate| {
+        decided.get(gate.skip()).is_some() && decided.skips(*gate, &context.latest_version().digest)
+    };
+    Gate::ALL.into_iter().filter(is_skipped).collect()
+}
+
+/// Whether a rolling update with dependencies has only just got its latest version.
+fn is_settling(context: &Context<'_>, draft: &mut Draft<'_>) -> bool {
+    let (gates, now) = (context.gates, context.picture.now);
+    if gates.dependencies.is_none() || gates.skips_delay {
+        return false;
+    }
+    let due = Due::after(
+        gates.due.as_ref(),
+        context.latest_version().digest.clone(),
+        now,
+    );
+    let end = due.end(SETTLE_TIME).filter(|end| *end > now);
+    draft.gates.due = Some(due);
+    draft.gates.wake_at = sooner(draft.gates.wake_at, end);
+    end.is_some()
 }
 
 /// Marks the new bindings that follow one that was evicted or deleted, or whose cluster leaves. They need no window. A
@@ -70,9 +108,9 @@ pub(super) fn report(context: &Context<'_>, draft: &mut Draft<'_>) {
             held.add(&cluster.name, hold);
         }
     }
-    let closed = context.closed.filter(|_| held.by_window);
     let plan = &mut draft.gates;
-    plan.wake_at = sooner(plan.wake_at, closed.and_then(|it| it.until));
-    plan.report
-        .add(context.picture, context.gates, closed, held);
+    if held.by_window.is_some() || !context.picture.runs.is_empty() {
+        plan.wake_at = sooner(plan.wake_at, context.windows.next_change());
+    }
+    plan.report.add(context.picture, context.gates, held);
 }

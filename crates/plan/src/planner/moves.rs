@@ -205,7 +205,7 @@ struct Obstacle {
 
 fn obstacle(context: &Context<'_>) -> Option<Obstacle> {
     let (picture, mut state) = (context.picture, MoveState::Blocked);
-    let why = if let Some(problem) = context.gates.problem() {
+    let why = if let Some(problem) = context.gates.obstacle_to_moves() {
         problem.message.clone()
     } else if class_of(&*picture.placement).is_some() && context.gates.class().is_none() {
         "the placement's class is not known".to_owned()

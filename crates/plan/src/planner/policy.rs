@@ -15,6 +15,7 @@ use windlass_scheduler::Schedule;
 use windlass_status::conditions::NewCondition;
 use windlass_status::kubefleet::policy_hash;
 
+use super::gates::decided::Decided;
 use super::picture::Picture;
 
 /// The writes of policy snapshots, in order.
@@ -197,6 +198,7 @@ fn annotations(
         Some(number) => existing.insert(labels::NUMBER_OF_CLUSTERS.to_owned(), number.to_string()),
         None => existing.remove(labels::NUMBER_OF_CLUSTERS),
     };
+    Decided::of(picture).copy_to(&mut existing);
     existing
 }
 

@@ -10,7 +10,7 @@
 //! | a cluster has timed out on the latest version | Stalled | Timeout |
 //! | a cluster blocks the rollout | Reconciling | the commonest cause |
 //! | too few clusters are selected | Reconciling | that of Scheduled |
-//! | a cluster waits for the class, a dependency, a window or an automatic run | Stalled if a user must act, else Reconciling | that of the gate |
+//! | a cluster waits for the class, a dependency, a window, the end of a pause or an automatic run | Stalled if a user must act, else Reconciling | that of the gate |
 //! | all clusters are updated, but checks still measure, or the automatic run did not succeed | Reconciling, or Stalled | RunInProgress, VersionNotRolledOut |
 //! | all reachable clusters are updated, but divided replicas are moving, left over or refused | Stalled if a user must act, else Reconciling | that of ReplicasDivided |
 //! | a reachable cluster is not updated | Reconciling | Progressing, or RolloutPending if it waits for an update run |
@@ -123,7 +123,15 @@ fn decide(
         false => gates.blocker(pause.is_some()),
     };
     if let Some(pause) = gate.map(|gate| &gate.message).or(pause.as_ref()) {
-        message = format!("{message} {pause}.");
+        // A table cuts a long message, so the cause comes first. A failed version has no progress to report.
+        message = match gate.map(|gate| gate.reason) {
+            _ if summary.blocking().next().is_some() => format!("{message} {pause}."),
+            Some(GateReason::VersionNotRolledOut) if unfulfilled.is_none() => pause.clone(),
+            _ => format!("{pause}. {message}"),
+        };
+    }
+    if let Some(newer) = gates.newer.as_ref().filter(|_| !is_done) {
+        message = format!("{message} {newer}.");
     }
     let objection = division_report::objection(status);
     let reason = match (summary.blocking().next(), unfulfilled) {

@@ -26,9 +26,9 @@ pub(super) fn workloads(gates: &Gates) -> Option<&Workloads> {
         refused: Vec::new(),
         unknown: BTreeSet::new(),
     };
-    match &gates.class {
-        Some(Err(_)) => None,
-        Some(Ok(class)) if class.spec().replicas.is_some() => gates.workloads.as_deref(),
+    match gates.class() {
+        None if gates.class_problem().is_some() => None,
+        Some(class) if class.spec().replicas.is_some() => gates.workloads.as_deref(),
         _ => Some(&NONE),
     }
 }

@@ -18,6 +18,9 @@ use crate::selection::former::RULES;
 use crate::selection::renders;
 use crate::snapshots::{Group, LatestSnapshot, annotation};
 
+/// Maximum length of the list of a snapshot's images, in bytes.
+const IMAGES_LIMIT: usize = 8192;
+
 /// The writes of resource snapshots, in order.
 #[derive(Debug, Default)]
 pub struct SnapshotPlan {
@@ -195,6 +198,7 @@ fn new_group(picture: &Picture, index: u64, hash: &str) -> Vec<Snapshot> {
             ]);
             let renders = renders::named(picture.manifests.iter().map(|manifest| &**manifest));
             annotations.extend(renders.map(|named| (labels::ADDON_RENDERS.to_owned(), named)));
+            annotations.extend(images(picture).map(|all| (labels::IMAGES.to_owned(), all)));
             (names::master_snapshot(&key.name, index), annotations)
         } else {
             let part = position as u64 - 1;
@@ -212,6 +216,15 @@ fn new_group(picture: &Picture, index: u64, hash: &str) -> Vec<Snapshot> {
     }
     objects.rotate_left(1);
     objects
+}
+
+/// The value of [`labels::IMAGES`]. Only update runs report images.
+fn images(picture: &Picture) -> Option<String> {
+    let objects = picture.manifests.iter().map(|manifest| &manifest.object);
+    let all = picture
+        .is_external()
+        .then(|| crate::images::of_objects(objects))?;
+    Some(Vec::from_iter(all).join(" ")).filter(|text| text.len() <= IMAGES_LIMIT)
 }
 
 fn snapshot(

@@ -1,7 +1,7 @@
 //! The step of a rolling update. [`plan_rolling`] has its budgets.
 //!
 //! Windows don't limit two kinds of change: a return to the version that a cluster had before, and a new binding that
-//! follows a lost one.
+//! follows a lost one. While the placement is paused, [`Paused`] chooses the versions.
 
 use std::collections::HashSet;
 
@@ -18,6 +18,7 @@ use super::cluster::{ClusterPlan, Origin, Role};
 use super::context::Context;
 use super::draft::Draft;
 use super::gates::hold::{Change, Hold};
+use super::paused::Paused;
 use super::protection::would_hold;
 use super::version::Version;
 use crate::binding_status::kept;
@@ -37,7 +38,8 @@ pub(crate) fn update<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
         _ => true,
     };
     let clusters = draft.clusters.iter_mut().filter(takes_part);
-    let turns = Vec::from_iter(clusters.map(|cluster| Turn::of(context, cluster)));
+    let paused = Paused::of(context);
+    let turns = Vec::from_iter(clusters.map(|cluster| Turn::of(context, paused.as_ref(), cluster)));
     let plan = within_budget(context, &turns);
     draft.wake_at = plan.wake_at;
     let updated: HashSet<&String> = plan.update.iter().chain(&plan.bind).collect();
@@ -83,16 +85,33 @@ enum Waits {
 }
 
 impl<'a, 'b> Turn<'a, 'b> {
-    fn of(context: &Context<'_>, cluster: &'b mut ClusterPlan<'a>) -> Self {
+    fn of(
+        context: &Context<'_>,
+        paused: Option<&Paused<'_>>,
+        cluster: &'b mut ClusterPlan<'a>,
+    ) -> Self {
         let latest = context.versions.latest(&cluster.spec());
-        let gap = gap(cluster, &latest);
+        let is_revert = is_revert(context, cluster, &latest);
+        let instead = paused.and_then(|it| it.version(cluster, &latest, is_revert));
+        let gap = gap(
+            cluster,
+            instead.as_ref().map_or(&latest, |(version, _)| version),
+        );
+        if instead
+            .as_ref()
+            .is_some_and(|(version, _)| *version != latest)
+        {
+            // The status must say that the cluster lacks the version on the hub.
+            cluster.waits_for.extend([Hold::Paused, Hold::Turn]);
+        }
         // A report of differences changes nothing on a cluster.
         let is_gated = gap == Gap::Objects
             && matches!(cluster.role, Role::Selected | Role::Extra)
             && !latest.apply.reports_diff();
-        let (version, change) = match lost_version(context, cluster) {
-            Some(version) => (version, Change::Replacement),
-            None if is_revert(context, cluster, &latest) => (latest, Change::Revert),
+        let lost = lost_version(context, cluster).map(|version| (version, Change::Replacement));
+        let (version, change) = match lost.or(instead) {
+            Some(chosen) => chosen,
+            None if is_revert && paused.is_none() => (latest, Change::Revert),
             None => (latest, Change::Update),
         };
         let waits = if !cluster.may(Change::Settings) {
@@ -160,7 +179,7 @@ fn gap(cluster: &ClusterPlan<'_>, latest: &Version) -> Gap {
 
 /// The version that a new binding gets instead of the latest one, because it follows a lost one outside a window.
 fn lost_version(context: &Context<'_>, cluster: &ClusterPlan<'_>) -> Option<Version> {
-    let is_needed = cluster.given().is_none() && context.closed.is_some();
+    let is_needed = cluster.given().is_none() && cluster.holds.iter().any(Hold::is_window);
     let snapshot = cluster
         .record
         .lost_snapshot

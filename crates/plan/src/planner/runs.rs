@@ -2,22 +2,25 @@
 
 mod exceptions;
 mod facts;
+mod fallback;
 mod gates;
+mod measured;
+mod notes;
 mod planner;
 mod replacements;
-mod superseded;
 
 use std::collections::HashMap;
 use std::sync::Arc;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube_core::{Resource, ResourceExt};
+use windlass_api::decisions::{CHANGES, CHANGES_ANNOTATION};
 use windlass_api::labels;
 use windlass_api::run::{ApprovalRequestSpec, UpdateRunStatus};
 use windlass_api::scoped::{ApprovalRequest, Scope, UpdateRun};
 use windlass_rollout::run::{self, Ask, Init, RunPlan, holder, is_initialized, is_over, refuse};
 use windlass_status::assignment::{Assignment, OverrideSnapshots};
-use windlass_status::runs::clusters_in;
+use windlass_status::runs::{clusters_in, note};
 
 use self::facts::is_final;
 pub use self::facts::{
@@ -29,6 +32,7 @@ pub(crate) use self::planner::RunPlanner;
 pub(crate) use self::planner::run_binding;
 use super::cluster::{Clusters, Origin, Role, RunOrigin};
 use super::context::Context;
+use super::decisions::needs_pause;
 use super::draft::Draft;
 use super::gates::auto_run_record::Admission;
 use super::open::OpenRun;
@@ -77,11 +81,19 @@ pub(super) fn advance<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
     };
     for step in &draft.runs.steps {
         follow(context, step, &mut draft.clusters);
-        let is_rolling = step.run.metadata.name == draft.runs.rolling;
-        if let Some(gated) = GatedRun::of(context, &step.run).filter(|_| is_rolling) {
-            draft.gates.checks = gated.missing_checks(&step.plan.status);
-            draft.gates.report.measuring = gated.measuring(&step.plan.status);
-            GatedRun::note_waits(&step.plan.status, &mut draft.clusters);
+        let (status, report) = (&step.plan.status, &mut draft.gates.report);
+        let gated = GatedRun::of(context, &step.run);
+        draft
+            .gates
+            .checks
+            .extend(gated.iter().flat_map(|it| it.missing_checks(status)));
+        if step.run.metadata.name != draft.runs.rolling {
+            continue;
+        }
+        report.is_going_back = gated.is_none() || status.rollback_status.is_some();
+        if let Some(gated) = gated {
+            report.measuring = gated.measuring(status);
+            gated.note_waits(status, &mut draft.clusters);
         }
     }
     if draft.runs.needs_current {
@@ -158,7 +170,12 @@ pub(crate) fn steps(planner: &RunPlanner<'_>) -> RunsPlan {
     let must_yield = |open: &OpenRun| open.is_stuck && by(&open.run).is_some();
     // A run that takes over waits until the superseded run has ended.
     if !picture.runs.iter().any(must_yield) {
-        for open in last {
+        // A rollback starts after the pause is written, so that no crash lets an automatic run undo it.
+        let is_writable = planner.context.gates.write_error.is_none();
+        for open in last
+            .into_iter()
+            .filter(|it| !(is_writable && needs_pause(planner.context, &it.run)))
+        {
             let decided = planner.advance(&open.run, &open.requests, None);
             plan.wake_at = sooner(plan.wake_at, decided.wake_at);
             plan.continues |= has_next_step(planner, open, &decided);
@@ -279,6 +296,9 @@ pub fn request(run: &UpdateRun, ask: &Ask) -> ApprovalRequest {
     ];
     let pair = |(key, value): (&str, &str)| (key.to_owned(), value.to_owned());
     request.metadata.labels = Some(known.into_iter().map(pair).collect());
+    let changes = run.status.as_ref().and_then(|status| note(status, CHANGES));
+    request.metadata.annotations =
+        changes.map(|it| [(CHANGES_ANNOTATION.to_owned(), it.message.clone())].into());
     let scope = Scope::of(run);
     request.metadata.owner_references = Some(vec![OwnerReference {
         api_version: UpdateRun::api_version(&scope).into_owned(),

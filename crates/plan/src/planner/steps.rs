@@ -4,7 +4,9 @@
 
 use super::context::Context;
 use super::draft::Draft;
-use super::{auto_run, division, evictions, holds, moves, rolling, runs, scheduling};
+use super::{
+    auto_run, decisions, division, evictions, holds, lag, moves, rolling, runs, scheduling,
+};
 
 pub(crate) type Step = for<'a> fn(&'a Context<'a>, &mut Draft<'a>);
 
@@ -25,6 +27,10 @@ pub(crate) const STEPS: &[&[Step]] = &[
         runs::advance,
         // Asks for automatic runs, and gives new clusters the last version that succeeded.
         auto_run::decide,
+        // Records and reports what people have decided with commands.
+        decisions::record,
+        // Tells the placements that depend on this one which clusters lack its latest version.
+        lag::note,
         // Marks the copies whose replicas must move before their eviction.
         evictions::mark,
         // Gives each cluster its share of the replicas. That depends on its role and version, so it comes last.

@@ -33,7 +33,7 @@ impl<'a> Succeeded<'a> {
     /// None if no version has succeeded, or its snapshot is lost.
     pub fn of(context: &'a Context<'a>) -> Option<Self> {
         let (picture, version) = (context.picture, context.auto_runs.succeeded()?);
-        let is_latest = *version == RecordedVersion::latest(picture, context.latest);
+        let is_latest = version == context.latest_version();
         Some(Self {
             context,
             version,
@@ -64,12 +64,30 @@ impl<'a> Succeeded<'a> {
             lists.as_snapshots(),
             self.version.apply.as_ref(),
         );
-        self.context.versions.on(&spec.target_cluster, assignment)
+        let (context, cluster) = (self.context, &spec.target_cluster);
+        context
+            .versions
+            .with_labels(cluster, assignment, context.labels(cluster))
     }
 
-    /// The clusters that have another version, and that a catch-up run updates. A cluster that a later run has
-    /// updated and left behind is not among them, because it must not go back unless somebody asks for that.
+    /// The clusters that have other content, and that a catch-up run updates.
     pub fn lagging(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
+        self.behind().filter(|it| !self.has_content(it))
+    }
+
+    /// The clusters that have this content under the names of other snapshots. They need no run.
+    pub fn misnamed(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
+        self.behind().filter(|it| self.has_content(it))
+    }
+
+    pub fn has_content(&self, stored: &StoredBinding<'_>) -> bool {
+        let has = stored.version.as_ref();
+        has.is_some_and(|it| it.has_content_of(&self.on(&stored.binding.spec)))
+    }
+
+    /// The clusters that have another version. A cluster that a later run has updated and left behind is not among
+    /// them, because it must not go back unless somebody asks for that.
+    fn behind(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
         let picture = self.context.picture;
         // Runs skip a cluster that has failed over. It catches up on its way back.
         let (replaced, name) = (slots::replaced(picture), picture.placement.name_any());

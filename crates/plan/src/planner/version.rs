@@ -2,7 +2,9 @@
 //! planner reads each of them into a [`Version`].
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 
+use windlass_api::ObjectKey;
 use windlass_api::binding::BindingSpec;
 use windlass_api::run::ClusterVersion;
 use windlass_api::scoped::Binding;
@@ -13,7 +15,8 @@ use windlass_status::digest::Digest;
 use super::bindings::Digests;
 use super::picture::Picture;
 use crate::effect::Effect;
-use crate::overrides::resolved::Lists;
+use crate::overrides::resolved::{Lists, effects_of};
+use crate::overrides::version::Version as OverrideVersion;
 use crate::record::Labels;
 use crate::snapshots::LatestSnapshot;
 
@@ -58,12 +61,19 @@ impl Version {
 pub(crate) struct Versions<'a> {
     picture: &'a Picture,
     latest: &'a LatestSnapshot,
+    /// Override snapshots that the picture may lack.
+    earlier: &'a BTreeMap<ObjectKey, OverrideVersion>,
     digests: RefCell<Digests>,
 }
 
 impl<'a> Versions<'a> {
-    pub fn new(picture: &'a Picture, latest: &'a LatestSnapshot) -> Self {
+    pub fn new(
+        picture: &'a Picture,
+        latest: &'a LatestSnapshot,
+        earlier: &'a BTreeMap<ObjectKey, OverrideVersion>,
+    ) -> Self {
         Self {
+            earlier,
             picture,
             latest,
             digests: RefCell::default(),
@@ -109,8 +119,18 @@ impl<'a> Versions<'a> {
         labels: &Labels,
     ) -> Version {
         let overrides = &self.picture.overrides;
-        let effect = overrides.effect_on(cluster, assignment.overrides, labels);
-        self.with_effect(assignment, effect)
+        let found = assignment.overrides.keys().map(|key| {
+            let known = overrides.version(key);
+            known.or_else(|missing| self.earlier.get(&missing.key).cloned().ok_or(missing))
+        });
+        let found = Vec::from_iter(found);
+        let effect = || Effect::of(&effects_of(&self.picture.key(), &found, cluster, labels));
+        self.with_effect(assignment, (!found.is_empty()).then(effect))
+    }
+
+    pub fn override_snapshot(&self, key: &ObjectKey) -> Option<OverrideVersion> {
+        let known = self.picture.overrides.version(key.clone()).ok();
+        known.or_else(|| self.earlier.get(key).cloned())
     }
 
     fn with_effect(&self, assignment: Assignment<'_>, effect: Option<Effect>) -> Version {

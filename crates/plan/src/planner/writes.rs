@@ -131,7 +131,7 @@ impl<'a> Next<'a> {
             )
         };
         let way_back = match self.cluster.had() {
-            Some(had) if change != Change::Revert => {
+            Some(had) if !matches!(change, Change::Revert | Change::Rollback) => {
                 let available = self.cluster.stored.filter(is_available);
                 available.and(had.content).map(WayBack::To)
             }

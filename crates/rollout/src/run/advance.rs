@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
+use windlass_api::decisions::{ABORTED, ABORTED_BY_USER};
 use windlass_api::run::{ClusterStatus, MembershipChanges, OnExceeded, RunState, UpdateRunStatus};
 use windlass_api::scoped::UpdateRun;
 use windlass_api::{names, text};
-use windlass_status::runs::{clusters_in, index_used};
+use windlass_status::runs::{clusters_in, index_used, note};
 
 use super::gates::Wait;
 use super::pass::{NAMED, Pass, Verdict};
@@ -17,7 +18,7 @@ use super::stage::fail_stage;
 use super::stamp::{self, Stamp};
 use super::view::{Exceptions, RunPlan, RunView};
 use super::walk::{self, Clusters, Found, is_skipped};
-use super::{back, init, removal, stage};
+use super::{back, init, relapse, removal, stage, tasks};
 
 /// Maximum length of the list of clusters that have joined.
 const JOINED: usize = 1000;
@@ -77,10 +78,12 @@ pub fn hold(run: &UpdateRun, why: &str, now: Timestamp) -> UpdateRunStatus {
 /// | is not initialized, or is over | nothing |
 /// | was taken over by another run | it fails, and names that run |
 /// | has a placement that can no longer be rolled out | it fails |
+/// | is aborted | it ends, or its rollback begins, whatever its state |
 /// | has state Initialize | nothing |
 /// | has membershipChanges Fail, and something has changed | it fails |
 /// | is being rolled back | the next step of the rollback |
 /// | has a check that failed | it fails, or its rollback begins |
+/// | has finished clusters that are unavailable | it waits for them, or counts them as failed |
 /// | otherwise | its stages in order, then the stage that removes |
 ///
 /// A run with state Stop starts no more clusters. It waits for those in progress, and is then stopped. This undoes
@@ -127,8 +130,14 @@ fn decide(
     if let Some(why) = view.unfit {
         return end(stamp, status, Err(why.to_owned()));
     }
+    if let Some(abort) = &exceptions.abort
+        && note(status, ABORTED).is_none()
+    {
+        stamp.note(status, ABORTED, abort.reason, &abort.message);
+    }
+    let aborted = note(status, ABORTED).map(|it| it.message.clone());
     let state = view.run.spec.state.unwrap_or_default();
-    if state == RunState::Initialize {
+    if state == RunState::Initialize && aborted.is_none() {
         return;
     }
     let strict = view.run.spec.membership_changes == Some(MembershipChanges::Fail);
@@ -136,6 +145,7 @@ fn decide(
     if strict
         && view.is_settled
         && status.rollback_status.is_none()
+        && aborted.is_none()
         && let Some(why) = changed(view, status)
     {
         return end(stamp, status, Err(why));
@@ -154,26 +164,45 @@ fn decide(
         apply: status.applied_strategy.clone().unwrap_or_default(),
         stages: strategy.map_or(&[], |strategy| strategy.stages.as_slice()),
         total: clusters_in(status).count(),
-        may_begin: state == RunState::Run,
+        // A user can stop the rollback after a revert, but an abort is the later decision about a stopped run.
+        may_begin: state == RunState::Run
+            || note(status, ABORTED).is_some_and(|it| it.reason == ABORTED_BY_USER),
+        skips_tasks: Some(view)
+            .filter(|_| exceptions.is_rollback)
+            .and_then(|view| tasks::all_skipped(view, stamp, status, plan)),
     };
-    let verdict = if status.rollback_status.is_some() {
-        replacements::join_rollback(&pass, status);
-        back::step(&pass, status, plan)
-    } else {
-        replacements::join(&pass, status);
-        forward(&pass, status, plan)
-    };
-    let verdict = match verdict {
-        Verdict::Exceeded(message, OnExceeded::Rollback) => {
-            back::begin(&pass, status, &message);
-            replacements::join_rollback(&pass, status);
-            back::step(&pass, status, plan)
-        }
-        Verdict::Exceeded(message, OnExceeded::Stop) => Verdict::Failed(message),
-        other => other,
-    };
+    let verdict = next(&pass, status, aborted, plan);
     note_joined(&pass, status, plan);
     conclude(&pass, status, verdict);
+}
+
+/// The next step forward, or of the rollback.
+fn next(
+    pass: &Pass<'_>,
+    status: &mut UpdateRunStatus,
+    aborted: Option<String>,
+    plan: &mut RunPlan,
+) -> Verdict {
+    if status.rollback_status.is_none() {
+        replacements::join(pass, status);
+        let verdict = match aborted {
+            Some(why) => Verdict::Exceeded(why, OnExceeded::Rollback),
+            None => forward(pass, status, plan),
+        };
+        let Verdict::Exceeded(why, OnExceeded::Rollback) = verdict else {
+            return verdict;
+        };
+        stage::fail_open(
+            pass.stamp,
+            status.stages_status.get_or_insert_default(),
+            &why,
+        );
+        if let Err(message) = back::begin(pass, status, &why) {
+            return Verdict::Failed(message);
+        }
+    }
+    replacements::join_rollback(pass, status);
+    back::step(pass, status, plan)
 }
 
 fn conclude(pass: &Pass<'_>, status: &mut UpdateRunStatus, verdict: Verdict) {
@@ -416,7 +445,13 @@ fn forward(pass: &Pass<'_>, status: &mut UpdateRunStatus, plan: &mut RunPlan) ->
     if let Some(verdict) = stage::revoke(pass, status.stages_status.get_or_insert_default()) {
         return verdict;
     }
-    let mut stages = status.stages_status.take().unwrap_or_default();
+    let stages = status.stages_status.get_or_insert_default();
+    let relapses = relapse::judge(pass, stages, plan);
+    if !pass.clusters.exceptions.unavailable.is_empty()
+        && let Some((why, then)) = stage::too_many(pass, stages.iter())
+    {
+        return Verdict::Exceeded(why, then);
+    }
     let mut verdict = Verdict::Done;
     for at in 0..stages.len() {
         let (earlier, rest) = stages.split_at_mut(at);
@@ -427,14 +462,25 @@ fn forward(pass: &Pass<'_>, status: &mut UpdateRunStatus, plan: &mut RunPlan) ->
             continue;
         }
         verdict = match pass.stages.get(at) {
-            Some(config) => stage::step(pass, config, earlier, current, plan),
+            Some(config) => stage::step(pass, config, earlier, current, &relapses, plan),
             None => Verdict::Failed("status.stagedUpdateStrategySnapshot lacks a stage".into()),
         };
         if !matches!(verdict, Verdict::Done) {
             break;
         }
     }
-    status.stages_status = Some(stages);
+    if let (Verdict::Done, Some(last)) = (&verdict, stages.last())
+        && !relapses.is_empty()
+    {
+        let stage = last.stage_name.clone();
+        return match pass.may_begin {
+            true => Verdict::Waiting {
+                stage,
+                waits: relapses,
+            },
+            false => Verdict::Stopped(stage),
+        };
+    }
     match (verdict, &mut status.deletion_stage_status) {
         (Verdict::Done, Some(stage)) => removal::step(pass, stage, plan),
         (verdict, _) => verdict,

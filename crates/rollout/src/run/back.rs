@@ -1,4 +1,4 @@
-//! The rollback of a run on which too many clusters have failed. The clusters that it updated get their previous
+//! The rollback of a run that has failed or was aborted. The clusters that it updated get their previous
 //! version, in reverse order and with the same concurrency, and each is recorded. If the rollback fails, it stops and
 //! reports that.
 
@@ -21,10 +21,16 @@ use super::view::{RunBinding, RunPlan, is_bound_to, is_fresh};
 use super::walk::{self, Found, Walk, Way};
 
 /// Records the start of the rollback.
-pub fn begin(pass: &Pass<'_>, status: &mut UpdateRunStatus, why: &str) {
+///
+/// # Errors
+/// No cluster can go back. Contains the message with which the run ends.
+pub fn begin(pass: &Pass<'_>, status: &mut UpdateRunStatus, why: &str) -> Result<(), String> {
     let stages = status.stages_status.as_deref().unwrap_or_default();
+    let left_behind = &pass.clusters.exceptions.left_behind;
+    let goes_back =
+        |it: &&ClusterStatus| it.previous.is_some() || left_behind.contains(&*it.cluster_name);
     let back = stages.iter().rev().filter_map(|stage| {
-        let moved = stage.clusters.iter().filter(|c| c.previous.is_some());
+        let moved = stage.clusters.iter().filter(goes_back);
         let clusters: Vec<ClusterStatus> =
             moved.rev().map(|cluster| way_back(pass, cluster)).collect();
         (!clusters.is_empty()).then(|| StageStatus {
@@ -33,11 +39,39 @@ pub fn begin(pass: &Pass<'_>, status: &mut UpdateRunStatus, why: &str) {
             ..StageStatus::default()
         })
     });
-    status.rollback_status = Some(back.collect());
+    let back = Vec::from_iter(back);
+    let all = || back.iter().flat_map(|stage| &stage.clusters);
+    if all().all(is_kept) {
+        let kept = kept(all()).unwrap_or_else(|| "the run has changed no cluster".to_owned());
+        return Err(format!("{why}; {kept}"));
+    }
+    status.rollback_status = Some(back);
     let list = &mut status.conditions;
     let reason = RunReason::UpdateRunRollingBack;
     pass.stamp
         .set(list, RunCondition::RolledBack, Status::Unknown, reason, why);
+    Ok(())
+}
+
+/// Whether a cluster of a rollback keeps the run's version, because it had no other.
+fn is_kept(cluster: &ClusterStatus) -> bool {
+    let skipped = stamp::find(&cluster.conditions, RunCondition::Skipped);
+    skipped.is_some_and(|it| it.reason == RunReason::NothingToGoBackTo.as_str())
+}
+
+/// Names the clusters that keep the run's version, if there are any.
+fn kept<'a>(all: impl Iterator<Item = &'a ClusterStatus>) -> Option<String> {
+    let names = Vec::from_iter(all.filter(|it| is_kept(it)).map(|it| &it.cluster_name));
+    let count = names.len();
+    (count > 0).then(|| {
+        format!(
+            "{} {} this version, because {} had no other: {}",
+            text::count(count, "cluster"),
+            text::agree(count, "keeps", "keep"),
+            text::agree(count, "it", "they"),
+            text::some_of(names, NAMED)
+        )
+    })
 }
 
 pub fn way_back(pass: &Pass<'_>, cluster: &ClusterStatus) -> ClusterStatus {
@@ -89,7 +123,14 @@ impl<'a> Back<'a> {
 
     fn is_from(&self, cluster: &ClusterStatus, has: &BindingSpec) -> bool {
         let there = self.there.get(cluster.cluster_name.as_str());
-        is_fresh(has) || there.is_some_and(|there| is_bound_to(has, self.pass.assignment(there)))
+        is_fresh(has)
+            || self
+                .pass
+                .clusters
+                .exceptions
+                .left_behind
+                .contains(&*cluster.cluster_name)
+            || there.is_some_and(|there| is_bound_to(has, self.pass.assignment(there)))
     }
 }
 
@@ -148,12 +189,20 @@ pub fn step(pass: &Pass<'_>, status: &mut UpdateRunStatus, plan: &mut RunPlan) -
     if let (Verdict::Done, Some(waits)) = (&verdict, cut_off) {
         return waits;
     }
+    let stages = status.rollback_status.iter().flatten();
     let (how, reason, message) = match verdict {
-        Verdict::Done => (
-            Status::True,
-            RunReason::UpdateRunRolledBack,
-            format!("{why}; {}", outcome(status)),
-        ),
+        Verdict::Done => match kept(stages.flat_map(|stage| &stage.clusters)) {
+            None => (
+                Status::True,
+                RunReason::UpdateRunRolledBack,
+                format!("{why}; {}", outcome(status)),
+            ),
+            Some(kept) => (
+                Status::False,
+                RunReason::NothingToGoBackTo,
+                format!("{why}; {}; {kept}", outcome(status)),
+            ),
+        },
         Verdict::Failed(problem) => (
             Status::False,
             RunReason::UpdateRunRollbackFailed,
@@ -170,7 +219,9 @@ pub fn step(pass: &Pass<'_>, status: &mut UpdateRunStatus, plan: &mut RunPlan) -
 /// The result of the rollback.
 fn outcome(status: &UpdateRunStatus) -> String {
     let stages = status.rollback_status.iter().flatten();
-    let all = stages.flat_map(|stage| &stage.clusters);
+    let all = stages
+        .flat_map(|stage| &stage.clusters)
+        .filter(|it| !is_kept(it));
     let (skipped, back): (Vec<_>, Vec<_>) = all.partition(|cluster| walk::is_skipped(cluster));
     let mut text = format!(
         "{} {} previous version again",

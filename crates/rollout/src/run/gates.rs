@@ -1,13 +1,16 @@
 //! What holds a run back besides its tasks: metric checks, windows and dependencies.
 //!
-//! The checks of a stage apply from when its clusters have finished until a later stage changes a binding. So they
-//! also apply while the run waits for the next stage's approval, or for a window. A rollback has no gates.
+//! The checks of a stage apply from when its first changed cluster has finished until a later stage changes a binding.
+//! So they hold the stage's other clusters, and also apply while the run waits for the next stage's approval, or for a
+//! window. A rollback has no gates.
 
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{ClusterStatus, StageStatus, UpdateRunStatus};
+
+use windlass_status::runs::is_changed;
 
 use super::stamp;
 
@@ -19,9 +22,15 @@ pub struct Gates<'a> {
     pub all: Option<Wait>,
     /// What single clusters wait for before they get a version. It completes a sentence that ends with "waits".
     pub clusters: BTreeMap<&'a str, String>,
+    /// The same for the clusters that the run removes.
+    #[doc(hidden)]
+    pub removals: BTreeMap<&'a str, String>,
     /// The checks that have not released a stage, by the stage's name.
     pub checks: BTreeMap<String, Vec<Wait>>,
-    /// The stages that have checks, and whether a check names the stage, so that no other stage can stand in for it.
+    /// The checks that have not passed on the first clusters of a stage, by the stage's name.
+    #[doc(hidden)]
+    pub early_checks: BTreeMap<String, Vec<Wait>>,
+    /// The stages that have checks, and whether no other stage can stand in for it if it loses its clusters.
     pub checked: BTreeMap<String, bool>,
     /// The name of a stage whose check has failed, and why.
     pub failed: Option<(String, String)>,
@@ -51,6 +60,10 @@ impl Wait {
             for_what,
             is_stuck: true,
         }
+    }
+
+    pub(super) fn on_cluster(for_what: &str, cluster: &str) -> Self {
+        Self::expected(format!("{for_what} on cluster {cluster}"))
     }
 
     /// Completes a sentence that ends with "waits".
@@ -83,7 +96,10 @@ impl Gates<'_> {
             return Vec::new();
         }
         let stages = measured(earlier, current).into_iter();
-        let waits = stages.filter_map(|stage| self.checks.get(&stage.stage_name));
+        let waits = stages.filter_map(|stage| match available_since(stage) {
+            Some(_) => self.checks.get(&stage.stage_name),
+            None => self.early_checks.get(&stage.stage_name),
+        });
         waits.flatten().cloned().collect()
     }
 }
@@ -104,12 +120,15 @@ pub fn measured_stages(status: &UpdateRunStatus) -> Vec<&StageStatus> {
 
 fn measured<'a>(earlier: &'a [StageStatus], current: &'a StageStatus) -> Vec<&'a StageStatus> {
     let mut stages: Vec<&StageStatus> = earlier.iter().chain([current]).collect();
-    let is_changed =
-        |cluster: &ClusterStatus| cluster.previous.is_some() && !waits_for_write(cluster);
-    let has_changed = |stage: &&StageStatus| stage.clusters.iter().any(is_changed);
+    let is_written = |cluster: &ClusterStatus| is_changed(cluster) && !waits_for_write(cluster);
+    let has_changed = |stage: &&StageStatus| stage.clusters.iter().any(is_written);
     let first = stages.iter().rposition(has_changed).unwrap_or(0);
     stages.drain(..first);
-    stages.retain(|stage| available_since(stage).is_some());
+    stages.retain(|stage| {
+        available_since(stage)
+            .or_else(|| first_change(stage))
+            .is_some()
+    });
     stages
 }
 
@@ -130,4 +149,14 @@ pub fn available_since(stage: &StageStatus) -> Option<Timestamp> {
         }
     }
     last
+}
+
+/// When the first changed cluster of a stage became available.
+#[doc(hidden)]
+#[must_use]
+pub fn first_change(stage: &StageStatus) -> Option<Timestamp> {
+    let changed = stage.clusters.iter().filter(|it| is_changed(it));
+    let done = changed.filter(|it| stamp::is(&it.conditions, RunCondition::Succeeded));
+    done.filter_map(|it| stamp::since(&it.conditions, RunCondition::Succeeded))
+        .min()
 }

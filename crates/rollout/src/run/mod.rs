@@ -17,6 +17,7 @@ mod gates;
 mod holder;
 mod init;
 mod pass;
+mod relapse;
 mod removal;
 mod replacements;
 mod room;
@@ -28,8 +29,13 @@ mod view;
 mod walk;
 
 pub use advance::{advance, advance_with, fail, hold, is_initialized, is_over};
-pub use gates::{Gates, Wait, available_since, measured_stages};
+pub use gates::{Gates, Wait, available_since, first_change, measured_stages};
 pub use holder::{holder, superseded};
 pub use init::{Init, InitView, Overrides, Snapshot, init, refuse, wait};
+pub use relapse::Unavailable;
 pub use room::may_be_compressed;
-pub use view::{Ask, Exceptions, Member, Move, RunBinding, RunPlan, RunView, Target, version_of};
+#[doc(hidden)]
+pub use stamp::Stamp;
+pub use view::{
+    Abort, Ask, Exceptions, Member, Move, RunBinding, RunPlan, RunView, Target, version_of,
+};

@@ -1,7 +1,7 @@
 //! One pass over a run: its input and its result.
 
 use windlass_api::placement::ApplyStrategy;
-use windlass_api::run::{ClusterStatus, OnExceeded, StageConfig};
+use windlass_api::run::{ClusterStatus, FailureThreshold, OnExceeded, StageConfig};
 use windlass_status::assignment::Assignment;
 
 use super::gates::Wait;
@@ -42,9 +42,26 @@ pub(super) struct Pass<'a> {
     /// Number of clusters in the run.
     pub total: usize,
     pub may_begin: bool,
+    /// Why the run skips all waiting times and approvals, if it does.
+    pub skips_tasks: Option<String>,
 }
 
 impl Pass<'_> {
+    /// The thresholds for the whole run: its own, and that of the class.
+    pub fn thresholds(&self) -> impl Iterator<Item = &FailureThreshold> {
+        let own = self.view.run.spec.failure_threshold.iter();
+        own.chain(&self.clusters.exceptions.threshold)
+    }
+
+    /// The threshold that says what counts as a failure in a stage.
+    pub fn threshold_of<'a>(&'a self, config: &'a StageConfig) -> Option<&'a FailureThreshold> {
+        config
+            .failure_threshold
+            .iter()
+            .chain(self.thresholds())
+            .next()
+    }
+
     /// What the run rolls out to a cluster.
     pub fn assignment<'a>(&'a self, cluster: &'a ClusterStatus) -> Assignment<'a> {
         Assignment::new(&self.snapshot, cluster.into(), Some(&self.apply))

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use windlass_api::conditions::{RunCondition, RunReason};
 use windlass_api::run::{ClusterStatus, StageStatus};
 
+use super::gates::Wait;
 use super::pass::{Pass, Verdict};
 use super::stage::{finish, mark_stopped, under_way};
 use super::stamp;
@@ -70,9 +71,14 @@ fn remove(pass: &Pass<'_>, stage: &mut StageStatus, plan: &mut RunPlan) -> Found
         found.unfinished += 1;
         let goes_anyway = bindings.iter().all(|binding| binding.deleting);
         if !is_started(cluster) {
-            let closed = &pass.clusters.exceptions.gates.all;
+            let (gates, name) = (&pass.clusters.exceptions.gates, &*cluster.cluster_name);
+            let own = gates
+                .removals
+                .get(name)
+                .map(|what| Wait::on_cluster(what, name));
+            let closed = gates.all.clone().or(own);
             if (!pass.may_begin || closed.is_some()) && !goes_anyway {
-                found.held = closed.iter().cloned().collect();
+                found.held = closed.into_iter().collect();
                 continue;
             }
             start(pass.stamp, cluster);

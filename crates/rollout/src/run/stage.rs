@@ -5,6 +5,7 @@ use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{ClusterStatus, FailureThreshold, OnExceeded, StageConfig, StageStatus};
 use windlass_api::text;
 use windlass_status::assignment::Assignment;
+use windlass_status::runs::is_changed;
 
 use super::gates::Wait;
 use super::pass::{NAMED, Pass, Verdict};
@@ -39,40 +40,44 @@ impl Way for Forward<'_> {
     }
 }
 
-/// Whether too many clusters of a stage or of the run have failed.
-fn too_many(
+/// Whether too many clusters of one of these stages, or of all together, have failed.
+pub(super) fn too_many<'a>(
     pass: &Pass<'_>,
-    config: &StageConfig,
-    earlier: &[StageStatus],
-    stage: &StageStatus,
-    failed: &[String],
+    stages: impl Iterator<Item = &'a StageStatus>,
 ) -> Option<(String, OnExceeded)> {
-    let of_stage = config.failure_threshold.as_ref().and_then(|threshold| {
+    let mut all = Vec::new();
+    for (stage, config) in stages.zip(pass.stages) {
+        let failed = Vec::from_iter(stage.clusters.iter().filter(|it| walk::has_failed(it)));
         let of_what = format!("stage {}", stage.stage_name);
-        over(threshold, failed, stage.clusters.len(), &of_what)
-    });
-    of_stage.or_else(|| {
-        let threshold = pass.view.run.spec.failure_threshold.as_ref()?;
-        let before = earlier.iter().flat_map(|stage| &stage.clusters);
-        let before = before.filter(|cluster| walk::has_failed(cluster));
-        let mut all: Vec<String> = before.map(|c| c.cluster_name.clone()).collect();
-        all.extend(failed.iter().cloned());
-        over(threshold, &all, pass.total, "the run")
-    })
+        let threshold = config.failure_threshold.as_ref();
+        let found = threshold.and_then(|it| over(it, &failed, stage.clusters.len(), &of_what));
+        if found.is_some() {
+            return found;
+        }
+        all.extend(failed);
+    }
+    let mut thresholds = pass.thresholds();
+    let (message, _) = thresholds.find_map(|it| over(it, &all, pass.total, "the run"))?;
+    Some((message, on_failure(pass, None)))
 }
 
+/// The message starts with the cause on the first cluster.
 fn over(
     threshold: &FailureThreshold,
-    failed: &[String],
+    failed: &[&ClusterStatus],
     total: usize,
     of_what: &str,
 ) -> Option<(String, OnExceeded)> {
     let then = exceeded(threshold, failed.len(), total)?;
-    let names = text::some_of(failed, NAMED);
+    let first = failed.first()?;
+    let cause = stamp::find(&first.conditions, RunCondition::Succeeded)?;
+    let names = text::some_of(failed.iter().map(|it| &it.cluster_name), NAMED);
     let allowed = super::threshold::allowed(&threshold.max_failures, total);
     Some((
         format!(
-            "{} of {} of {of_what} failed, but at most {allowed} may fail: {names}",
+            "cluster {} failed: {}; {} of {} of {of_what} failed, but at most {allowed} may fail: {names}",
+            first.cluster_name,
+            cause.message,
             failed.len(),
             text::count(total, "cluster")
         ),
@@ -80,17 +85,35 @@ fn over(
     ))
 }
 
-/// Advances one stage, including the tasks before and after it.
+/// Why a stage needs none of its tasks, if it doesn't.
+fn needs_no_tasks<'a>(pass: &'a Pass<'_>, stage: &StageStatus) -> Option<&'a str> {
+    let exceptions = pass.clusters.exceptions;
+    let stays = |cluster: &ClusterStatus| {
+        !is_changed(cluster)
+            && (!walk::is_open(cluster) || exceptions.unchanged.contains(&*cluster.cluster_name))
+    };
+    let is_idle = exceptions.is_rollback && stage.clusters.iter().all(stays);
+    let idle = is_idle.then_some("The rollback changes no cluster of this stage");
+    pass.skips_tasks.as_deref().or(idle)
+}
+
+/// Advances one stage, including the tasks before and after it. `relapses` are the waits for clusters that have become
+/// unavailable after their update.
 pub(super) fn step(
     pass: &Pass<'_>,
     config: &StageConfig,
     earlier: &[StageStatus],
     stage: &mut StageStatus,
+    relapses: &[Wait],
     plan: &mut RunPlan,
 ) -> Verdict {
     let gates = &pass.clusters.exceptions.gates;
+    let holds = |stage: &StageStatus| [relapses, &gates.checks_for(earlier, stage)].concat();
     if stage.clusters.is_empty() {
         return pass_over(pass, stage);
+    }
+    if let Some(why) = needs_no_tasks(pass, stage) {
+        tasks::skip(pass.stamp, stage, why);
     }
     if stage.start_time.is_none() {
         if !pass.may_begin {
@@ -99,69 +122,77 @@ pub(super) fn step(
         match tasks::before(pass.view, pass.stamp, stage, plan) {
             Err(why) => return break_off(pass.stamp, stage, &why),
             Ok(tasks) if !tasks.is_empty() => {
-                let checks = gates.checks_for(earlier, stage);
-                return wait(pass.stamp, stage, tasks, checks);
+                let holds = holds(stage);
+                return wait(pass.stamp, stage, tasks, holds);
             }
             Ok(_) => {}
         }
     }
+    let found = match update(pass, config, earlier, stage, &holds, plan) {
+        Ok(found) => found,
+        Err(verdict) => {
+            plan.moves.clear();
+            return *verdict;
+        }
+    };
+    if found.unfinished > 0 {
+        return under_way(pass, stage, found, "Clusters are being updated");
+    }
+    if let Some(why) = gates.unmeasurable(stage) {
+        fail_stage(pass.stamp, stage, &why);
+        return Verdict::Exceeded(why, on_failure(pass, Some(config)));
+    }
+    let holds = holds(stage);
+    after(pass, config, stage, holds, plan)
+}
+
+/// Follows and starts the clusters of a stage. Fails with the verdict that ends the run.
+fn update(
+    pass: &Pass<'_>,
+    config: &StageConfig,
+    earlier: &[StageStatus],
+    stage: &mut StageStatus,
+    holds: &dyn Fn(&StageStatus) -> Vec<Wait>,
+    plan: &mut RunPlan,
+) -> Result<Found, Box<Verdict>> {
     let Some(limit) = limit_of(config, stage.clusters.len()) else {
         let why = "maxConcurrency is neither a number nor a percentage";
-        return break_off(pass.stamp, stage, why);
+        return Err(break_off(pass.stamp, stage, why).into());
     };
-    let threshold = config.failure_threshold.as_ref();
-    let mut walk = Walk {
+    let (way, gates) = (Forward { pass }, &pass.clusters.exceptions.gates);
+    let walk = Walk {
         clusters: &pass.clusters,
         stamp: pass.stamp,
         limit,
         may_begin: pass.may_begin,
         is_forward: true,
-        threshold: threshold.or(pass.view.run.spec.failure_threshold.as_ref()),
+        threshold: pass.threshold_of(config),
         longest: room::message_of(pass.total),
         waits: &[],
     };
-    let way = Forward { pass };
     if !gates.checks.is_empty() {
         walk::note_unwritten(&walk, &way, stage);
     }
-    let mut waits = gates.checks_for(earlier, stage);
-    waits.extend(gates.all.clone());
-    walk.waits = &waits;
-    let mut found = walk::go_on(&walk, &way, stage, plan);
+    let waits_of = |stage: &StageStatus| [&holds(stage), gates.all.as_slice()].concat();
+    let waits = &waits_of(stage);
+    let mut found = walk::go_on(&Walk { waits, ..walk }, &way, stage, plan);
     if let Some((cluster, why)) = &found.changed {
         let why = format!("cluster {cluster}: {why}");
-        plan.moves.clear();
-        return break_off(pass.stamp, stage, &why);
+        return Err(break_off(pass.stamp, stage, &why).into());
     }
-    if let Some((message, then)) = too_many(pass, config, earlier, stage, &found.failed) {
+    if let Some((message, then)) = too_many(pass, earlier.iter().chain([&*stage])) {
         fail_stage(pass.stamp, stage, &message);
-        plan.moves.clear();
-        return Verdict::Exceeded(message, then);
+        return Err(Verdict::Exceeded(message, then).into());
     }
-    walk::begin(&walk, &way, stage, plan, &mut found);
-    if found.unfinished == 0 {
-        if let Some(why) = gates.unmeasurable(stage) {
-            fail_stage(pass.stamp, stage, &why);
-            return Verdict::Exceeded(why, after_failed_check(pass, Some(config)));
-        }
-        let checks = gates.checks_for(earlier, stage);
-        return after(pass, config, stage, checks, plan);
-    }
-    under_way(pass, stage, found, "Clusters are being updated")
+    // The first cluster may just have finished, and its checks then hold the others.
+    let waits = &waits_of(stage);
+    walk::begin(&Walk { waits, ..walk }, &way, stage, plan, &mut found);
+    Ok(found)
 }
 
 /// Finishes a stage without clusters.
 fn pass_over(pass: &Pass<'_>, stage: &mut StageStatus) -> Verdict {
-    let message = match pass
-        .clusters
-        .exceptions
-        .gates
-        .checked
-        .get(&stage.stage_name)
-    {
-        Some(true) => "No cluster of the placement is in this stage, so its checks don't apply",
-        _ => "No cluster of the placement is in this stage",
-    };
+    let message = "No cluster of the placement is in this stage";
     finish(
         pass.stamp,
         stage,
@@ -243,25 +274,28 @@ fn wait(stamp: Stamp, stage: &mut StageStatus, tasks: Vec<String>, gates: Vec<Wa
 /// Fails the stage whose check has failed, although it may have succeeded before.
 pub(super) fn revoke(pass: &Pass<'_>, stages: &mut [StageStatus]) -> Option<Verdict> {
     let (name, why) = pass.clusters.exceptions.gates.failed.as_ref()?;
-    for stage in stages {
-        let is_waiting = stamp::find(&stage.conditions, RunCondition::Progressing).is_some()
-            && stamp::find(&stage.conditions, RunCondition::Succeeded).is_none();
-        if stage.stage_name == *name || is_waiting {
-            fail_stage(pass.stamp, stage, why);
-        }
+    fail_open(pass.stamp, stages, why);
+    for stage in stages.iter_mut().filter(|it| it.stage_name == *name) {
+        fail_stage(pass.stamp, stage, why);
     }
     let config = pass.stages.iter().find(|config| config.name == *name);
-    Some(Verdict::Exceeded(
-        why.clone(),
-        after_failed_check(pass, config),
-    ))
+    Some(Verdict::Exceeded(why.clone(), on_failure(pass, config)))
 }
 
-fn after_failed_check(pass: &Pass<'_>, config: Option<&StageConfig>) -> OnExceeded {
+/// Fails the stage that the run is in.
+pub(super) fn fail_open(stamp: Stamp, stages: &mut [StageStatus], why: &str) {
+    for stage in stages {
+        if stamp::find(&stage.conditions, RunCondition::Progressing).is_some()
+            && stamp::find(&stage.conditions, RunCondition::Succeeded).is_none()
+        {
+            fail_stage(stamp, stage, why);
+        }
+    }
+}
+
+fn on_failure(pass: &Pass<'_>, config: Option<&StageConfig>) -> OnExceeded {
     let of_stage = config.and_then(|config| config.failure_threshold.as_ref());
-    let mut thresholds = of_stage
-        .into_iter()
-        .chain(&pass.view.run.spec.failure_threshold);
+    let mut thresholds = of_stage.into_iter().chain(pass.thresholds());
     let then = thresholds.find_map(|threshold| threshold.on_exceeded);
     then.unwrap_or_default()
 }

@@ -12,6 +12,7 @@ pub use windlass_status::runs::{find, is};
 pub type List = Option<Vec<Condition>>;
 
 /// The generation and time for conditions.
+#[doc(hidden)]
 #[derive(Clone, Copy)]
 pub struct Stamp {
     /// Generation of the run.
@@ -21,6 +22,7 @@ pub struct Stamp {
 }
 
 impl Stamp {
+    #[must_use]
     pub fn of(run: &UpdateRun, now: Timestamp) -> Self {
         let generation = run.metadata.generation;
         Self { generation, now }
@@ -48,6 +50,24 @@ impl Stamp {
             observed_generation: self.generation,
         };
         conditions::set(list.get_or_insert_default(), new, self.now);
+    }
+
+    /// Sets a condition of a run to True whose type is not a [`RunCondition`]. `kubectl get` shows the last condition,
+    /// so this one follows Initialized.
+    pub fn note(self, status: &mut UpdateRunStatus, type_: &str, reason: &str, message: &str) {
+        let list = status.conditions.get_or_insert_default();
+        let new = NewCondition {
+            type_,
+            status: Status::True,
+            reason,
+            message: message.to_owned(),
+            observed_generation: self.generation,
+        };
+        let known = list.len();
+        conditions::set(list, new, self.now);
+        if list.len() > known && known > 0 {
+            list[1..].rotate_right(1);
+        }
     }
 
     /// Every condition gets the current generation, because a change of the run's state undoes nothing.

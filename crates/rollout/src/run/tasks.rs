@@ -2,12 +2,56 @@
 
 use jiff::Timestamp;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
-use windlass_api::run::{StageConfig, StageStatus, TaskStatus, TaskType};
+use windlass_api::decisions::{NOW, NOW_STAGE, TASKS_SKIPPED, now_request};
+use windlass_api::run::{StageConfig, StageStatus, TaskStatus, TaskType, UpdateRunStatus};
 use windlass_api::scoped::ApprovalRequest;
 use windlass_status::duration;
+use windlass_status::runs::note;
 
 use super::stamp::{self, Stamp};
 use super::view::{Ask, RunPlan, RunView};
+
+/// Why a rollback skips all its tasks; none unless a user has asked for that, and an approver has agreed. An approval
+/// request lets the API server check the rights.
+pub fn all_skipped(
+    view: &RunView<'_>,
+    stamp: Stamp,
+    status: &mut UpdateRunStatus,
+    plan: &mut RunPlan,
+) -> Option<String> {
+    if let Some(known) = note(status, TASKS_SKIPPED) {
+        return Some(known.message.clone());
+    }
+    view.run.metadata.annotations.as_ref()?.get(NOW)?;
+    let mut task = TaskStatus {
+        type_: TaskType::Approval,
+        approval_request_name: view.run.metadata.name.as_deref().map(now_request),
+        conditions: None,
+    };
+    approval(view, stamp, &mut task, NOW_STAGE, true, plan).ok()?;
+    let approved = stamp::find(&task.conditions, RunCondition::ApprovalRequestApproved)?;
+    let message = format!(
+        "The rollback skips waiting times and approvals. {}",
+        approved.message
+    );
+    stamp.note(status, TASKS_SKIPPED, &approved.reason, &message);
+    Some(message)
+}
+
+/// Marks the tasks of a stage that are not done as skipped.
+pub fn skip(stamp: Stamp, stage: &mut StageStatus, why: &str) {
+    let before = stage.before_stage_task_status.iter_mut().flatten();
+    for task in before.chain(stage.after_stage_task_status.iter_mut().flatten()) {
+        let done = [
+            RunCondition::ApprovalRequestApproved,
+            RunCondition::WaitTimeElapsed,
+        ];
+        if !done.iter().any(|type_| stamp::is(&task.conditions, *type_)) {
+            let reason = RunReason::UpdateRunRollingBack;
+            stamp.set_true(&mut task.conditions, RunCondition::Skipped, reason, why);
+        }
+    }
+}
 
 /// Checks the tasks before a stage. Returns what the stage still waits for; empty if nothing.
 pub fn before(
@@ -54,7 +98,7 @@ fn wait(
     finished: Timestamp,
     plan: &mut RunPlan,
 ) -> Option<String> {
-    if stamp::is(&task.conditions, RunCondition::WaitTimeElapsed) {
+    if stamp::is(&task.conditions, RunCondition::WaitTimeElapsed) || is_skipped(task) {
         return None;
     }
     let tasks = config.after_stage_tasks.as_deref().unwrap_or_default();
@@ -87,7 +131,7 @@ fn approval(
     before: bool,
     plan: &mut RunPlan,
 ) -> Result<Option<String>, String> {
-    if stamp::is(&task.conditions, RunCondition::ApprovalRequestApproved) {
+    if stamp::is(&task.conditions, RunCondition::ApprovalRequestApproved) || is_skipped(task) {
         return Ok(None);
     }
     let run = view.run.metadata.name.as_deref().unwrap_or_default();
@@ -144,6 +188,10 @@ fn approval(
         format!("Approval request {name} waits for an answer"),
     );
     waits
+}
+
+fn is_skipped(task: &TaskStatus) -> bool {
+    stamp::is(&task.conditions, RunCondition::Skipped)
 }
 
 /// Name of a stage's approval request.

@@ -2,6 +2,7 @@
 
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use windlass_api::Condition;
 use windlass_api::conditions::BindingReason;
 use windlass_api::run::{FailureKind, FailureThreshold, OnExceeded};
 use windlass_status::defaults::Amount;
@@ -14,7 +15,7 @@ use super::view::RunBinding;
 const UNAVAILABLE_AFTER: SignedDuration = SignedDuration::from_mins(5);
 
 /// How long a failure must last before it counts.
-const SETTLES: SignedDuration = SignedDuration::from_secs(5);
+pub(super) const SETTLES: SignedDuration = SignedDuration::from_secs(5);
 
 /// The state of a cluster with the run's version.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,10 +55,7 @@ pub fn judge(
     let Some(threshold) = threshold else {
         return Judgement::Going(None);
     };
-    let counts = |kind| {
-        let listed = threshold.count.as_ref();
-        listed.is_none_or(|listed| listed.contains(&kind))
-    };
+    let counts = |kind| counts(threshold, kind);
     let late = counts(FailureKind::Unavailable);
     if kind != FailureKind::Unavailable && counts(kind) {
         let settled = settled_at(binding, kind, since);
@@ -69,8 +67,8 @@ pub fn judge(
     if !late {
         return Judgement::Going(None);
     }
-    // The author of a health rule has said what a failure is, so the run need not wait for a recovery.
-    let failure = binding.why.filter(|why| why.type_ == health_rules::FAILED);
+    // Most rules report a failure for states that pass, such as a start. Only the author knows if this one doesn't.
+    let failure = binding.why.filter(|why| is_final(why));
     if let Some(failure) = failure {
         let began = failure.last_transition_time.0.max(since);
         return match began.checked_add(SETTLES).unwrap_or(Timestamp::MAX) {
@@ -78,8 +76,7 @@ pub fn judge(
             _ => Judgement::Failed(failure.message.clone()),
         };
     }
-    let text = threshold.unavailable_after.as_deref();
-    let after = text.and_then(duration::parse).unwrap_or(UNAVAILABLE_AFTER);
+    let after = unavailable_after(threshold);
     let at = since.checked_add(after).unwrap_or(Timestamp::MAX);
     if at > now {
         return Judgement::Going(Some(at));
@@ -89,6 +86,23 @@ pub fn judge(
         duration::show(after),
         pending_message(binding)
     ))
+}
+
+/// Whether a threshold counts failures of a kind.
+pub fn counts(threshold: &FailureThreshold, kind: FailureKind) -> bool {
+    let listed = threshold.count.as_ref();
+    listed.is_none_or(|listed| listed.contains(&kind))
+}
+
+/// How long a cluster may be unavailable.
+pub fn unavailable_after(threshold: &FailureThreshold) -> SignedDuration {
+    let text = threshold.unavailable_after.as_deref();
+    text.and_then(duration::parse).unwrap_or(UNAVAILABLE_AFTER)
+}
+
+/// Whether a health rule reports a failure from which the object will not recover.
+pub fn is_final(why: &Condition) -> bool {
+    why.type_ == health_rules::FAILED && why.reason == health_rules::FINAL_FAILURE
 }
 
 /// When a failure starts to count. After a single lost answer, the hub retries within a second or two. This must not

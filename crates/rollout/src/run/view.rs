@@ -6,12 +6,13 @@ use jiff::Timestamp;
 use windlass_api::Condition;
 use windlass_api::binding::{BindingSpec, BindingState};
 use windlass_api::placement::{ApplyStrategy, NamespacedName};
-use windlass_api::run::{ClusterStatus, ClusterVersion, UpdateRunStatus};
+use windlass_api::run::{ClusterStatus, ClusterVersion, FailureThreshold, UpdateRunStatus};
 use windlass_api::scoped::{ApprovalRequest, UpdateRun};
 use windlass_status::assignment::{Assignment, OverrideSnapshots};
 use windlass_status::ready::Readiness;
 
 use super::gates::Gates;
+use super::relapse::Unavailable;
 
 /// A run at one moment, and everything that it depends on.
 #[derive(Clone, Copy)]
@@ -47,7 +48,7 @@ pub struct Exceptions<'a> {
     pub relabelled: BTreeSet<&'a str>,
     /// Clusters whose overrides the run changed through labels, so that a rollback must restore the labels.
     pub relabelled_back: BTreeSet<&'a str>,
-    /// The version that each cluster really ran before the run, if the version in its binding never reached it.
+    /// The version that a rollback gives a cluster, if that is not the one that its binding had before the run.
     pub ran: BTreeMap<&'a str, ClusterVersion>,
     /// Clusters that are no longer selected, but whose resources protection keeps.
     pub protected: BTreeSet<&'a str>,
@@ -69,6 +70,33 @@ pub struct Exceptions<'a> {
     pub draining: BTreeSet<&'a str>,
     /// Clusters that run no replica of a divided workload.
     pub without_replicas: BTreeSet<&'a str>,
+    /// Clusters that have the content of the run's version, whatever their snapshots are called.
+    #[doc(hidden)]
+    pub unchanged: BTreeSet<&'a str>,
+    /// Clusters that are not available. Those that the run has finished hold it.
+    #[doc(hidden)]
+    pub unavailable: BTreeMap<&'a str, Unavailable>,
+    /// Clusters that an earlier run has left on a version that never succeeded. A rollback takes them to `ran`, too.
+    #[doc(hidden)]
+    pub left_behind: BTreeSet<&'a str>,
+    /// The threshold of the placement's class.
+    #[doc(hidden)]
+    pub threshold: Option<FailureThreshold>,
+    /// Why the run ends early, and takes its clusters back.
+    #[doc(hidden)]
+    pub abort: Option<Abort>,
+    /// The run brings back an earlier version, so a stage that changes nothing needs no tasks.
+    #[doc(hidden)]
+    pub is_rollback: bool,
+}
+
+/// Why a run ends early although nothing has failed.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub struct Abort {
+    /// The reason of the run's condition Aborted.
+    pub reason: &'static str,
+    pub message: String,
 }
 
 /// A member cluster.

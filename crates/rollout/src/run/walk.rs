@@ -10,6 +10,7 @@ use windlass_api::run::{ClusterStatus, FailureThreshold, StageStatus};
 use windlass_api::text;
 use windlass_status::assignment::Assignment;
 use windlass_status::ready::Readiness;
+use windlass_status::runs::SAME_CONTENT;
 
 use super::gates::Wait;
 use super::stamp::{self, Stamp};
@@ -110,6 +111,7 @@ impl<'a> Clusters<'a> {
 }
 
 /// The parameters of one pass over the clusters of a stage.
+#[derive(Clone, Copy)]
 pub struct Walk<'a> {
     /// The clusters of the placement.
     pub clusters: &'a Clusters<'a>,
@@ -155,8 +157,9 @@ impl<'a> Walk<'a> {
         found.unfinished += 1;
         if found.held.is_empty() {
             found.held = self.waits.to_vec();
-            let own = own.map(|what| Wait::expected(format!("{what} on cluster {name}")));
-            found.held.extend(own);
+            found
+                .held
+                .extend(own.map(|what| Wait::on_cluster(what, name)));
         }
         true
     }
@@ -291,7 +294,7 @@ fn follow(
                 "Somebody else changed binding {} while the run was updating the cluster",
                 binding.name
             );
-            fail(walk, cluster, &message);
+            fail(walk.stamp, walk.longest, cluster, &message);
             found
                 .changed
                 .get_or_insert((cluster.cluster_name.clone(), message));
@@ -322,7 +325,7 @@ fn follow(
     }
     match judged {
         Judgement::Done => succeed(walk, cluster),
-        Judgement::Failed(why) => fail(walk, cluster, &why),
+        Judgement::Failed(why) => fail(walk.stamp, walk.longest, cluster, &why),
         Judgement::Going(at) => {
             found.unfinished += 1;
             if walk.is_forward || binding.readiness != Readiness::Unreachable {
@@ -416,6 +419,13 @@ fn begin_with(
         plan.wake(now.checked_add(TRIED_AGAIN).unwrap_or(Timestamp::MAX));
     }
     start(walk.stamp, cluster);
+    let unchanged = &walk.clusters.exceptions.unchanged;
+    if !has && walk.is_forward && unchanged.contains(&*cluster.cluster_name) {
+        let mut list = cluster.conditions.iter_mut().flatten();
+        if let Some(started) = list.find(|it| it.type_ == RunCondition::Started.as_str()) {
+            SAME_CONTENT.clone_into(&mut started.reason);
+        }
+    }
     in_reach(walk, cluster, out_of_reach(binding));
     found.unfinished += 1;
     found.under_way += 1;
@@ -440,7 +450,7 @@ pub fn note_time(
     }
 }
 
-fn stuck_at(since: Timestamp) -> Timestamp {
+pub fn stuck_at(since: Timestamp) -> Timestamp {
     since.checked_add(STUCK_AFTER).unwrap_or(Timestamp::MAX)
 }
 
@@ -493,14 +503,15 @@ fn succeed(walk: &Walk<'_>, cluster: &mut ClusterStatus) {
         .set_true(list, RunCondition::Succeeded, reason, &message);
 }
 
-fn fail(walk: &Walk<'_>, cluster: &mut ClusterStatus, why: &str) {
+/// Records the failure of a cluster, with a message of at most `longest` bytes.
+pub fn fail(stamp: Stamp, longest: usize, cluster: &mut ClusterStatus, why: &str) {
     stamp::remove(&mut cluster.conditions, RunCondition::InReach);
-    walk.stamp.set(
+    stamp.set(
         &mut cluster.conditions,
         RunCondition::Succeeded,
         Status::False,
         RunReason::ClusterUpdatingFailed,
-        short(why, walk.longest),
+        short(why, longest),
     );
 }
 

@@ -4,6 +4,7 @@ use serde::Serialize;
 use windlass_aggregator::readiness::Readiness;
 use windlass_api::Condition;
 use windlass_api::class::{GateCondition, GateReason, class_of, dependencies_of};
+use windlass_api::decisions::{GATES_SKIPPED, PAUSED};
 use windlass_api::division::REPLICAS_DIVIDED;
 use windlass_api::moves::MoveCondition;
 use windlass_api::scoped::Placement;
@@ -29,6 +30,9 @@ pub struct Gates<'a> {
     /// The conditions about failovers, rebalancing and divided replicas, whatever their status.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub moves: Vec<&'a Condition>,
+    /// The conditions about a pause and about skipped gates, while those last.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub decisions: Vec<&'a Condition>,
 }
 
 impl<'a> Gates<'a> {
@@ -42,7 +46,10 @@ impl<'a> Gates<'a> {
         let is_move = |condition: &&Condition| {
             condition.type_ == REPLICAS_DIVIDED || MoveCondition::parse(&condition.type_).is_some()
         };
+        let is_decision =
+            |it: &&Condition| it.status == "True" && [PAUSED, GATES_SKIPPED].contains(&&*it.type_);
         Self {
+            decisions: conditions(placement).iter().filter(is_decision).collect(),
             moves: conditions(placement).iter().filter(is_move).collect(),
             class: class_of(placement),
             depends_on: dependencies_of(placement).collect(),
@@ -53,7 +60,12 @@ impl<'a> Gates<'a> {
     /// The closed gates and blocked moves that a message doesn't already report.
     fn besides(&self, message: &str) -> impl Iterator<Item = &'a Condition> {
         let blocked = self.moves.iter().filter(|it| it.status == "False");
-        let closed = self.closed.iter().chain(blocked).copied();
+        let closed = self
+            .decisions
+            .iter()
+            .chain(&self.closed)
+            .chain(blocked)
+            .copied();
         closed.filter(move |condition| !message.contains(&condition.message))
     }
 

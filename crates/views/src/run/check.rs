@@ -26,6 +26,12 @@ pub struct Check {
     pub active: bool,
     /// The state in words.
     pub message: String,
+    /// The query that has decided the last measurement, as it was sent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub query: Option<String>,
+    /// Whether the check has no effect on the run.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub dry_run: bool,
     /// The user who skipped the check.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub skipped_by: Option<String>,
@@ -53,6 +59,10 @@ impl Check {
     /// The hub leaves a status as it is when the run moves on, so only the run knows whether the check `applies`.
     pub(super) fn of(object: &MetricCheck, applies: bool) -> Self {
         let status = object.status.clone().unwrap_or_default();
+        // A dry run holds no stage, so it goes on until it has a result.
+        let goes_on = object.status.is_none() || status.next_measurement_time.is_some();
+        let applies =
+            applies || object.spec.dry_run && status.phase == CheckPhase::Measuring && goes_on;
         let state = match status.phase {
             CheckPhase::Failed => CheckState::Failed,
             _ if object.spec.skipped_by.is_some() => CheckState::Skipped,
@@ -77,6 +87,8 @@ impl Check {
             state,
             active,
             message,
+            query: status.query,
+            dry_run: object.spec.dry_run,
             skipped_by,
             passes: status.passes,
             failures: status.failures,

@@ -46,6 +46,8 @@ pub enum Phase {
     RollbackFailed,
     /// The run is being deleted before it has ended.
     Deleting,
+    /// A user has ended the run, or has reverted its version.
+    Aborted,
 }
 
 impl Phase {
@@ -68,6 +70,7 @@ impl Phase {
             | Self::Initialized
             | Self::Waiting
             | Self::Stopped
+            | Self::Aborted
             | Self::Superseded => Tone::Waiting,
         }
     }
@@ -92,6 +95,7 @@ impl Phase {
             Self::RolledBack => "Failed, rolled back",
             Self::RollbackFailed => "Failed, rollback failed",
             Self::Deleting => "Deleting",
+            Self::Aborted => "Aborted",
         }
     }
 }
@@ -183,6 +187,8 @@ pub enum TaskState {
     Waiting,
     /// The approval was given, or the wait time has passed.
     Done,
+    /// A rollback has gone on without the task.
+    Skipped,
 }
 
 impl TaskState {
@@ -195,6 +201,8 @@ impl TaskState {
             (TaskType::TimedWait, Self::Pending) => (Tone::Waiting, "Wait"),
             (TaskType::TimedWait, Self::Waiting) => (Tone::Busy, "Waits"),
             (TaskType::TimedWait, Self::Done) => (Tone::Good, "Waited"),
+            (TaskType::Approval, Self::Skipped) => (Tone::Unknown, "Approval skipped"),
+            (TaskType::TimedWait, Self::Skipped) => (Tone::Unknown, "Wait skipped"),
         }
     }
 }

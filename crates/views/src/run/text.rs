@@ -171,7 +171,7 @@ fn hint(run: &View, flags: &str) -> Option<String> {
 
 /// What the state and the message of a run leave out about its class.
 fn gate_notes(run: &View, flags: &str) -> Vec<String> {
-    let mut notes = Vec::new();
+    let mut notes = Vec::from_iter(run.notes().into_iter().map(line));
     if run.auto_run == Some(AutoRun::CatchUp) {
         notes.push(
             "this run changes only the clusters that lag behind the last version that succeeded"
@@ -209,6 +209,9 @@ fn checks(run: &View, now: Timestamp) -> String {
     let mut text = format!("\n{}\n", rows.next().unwrap_or_default());
     for (row, (_, check)) in rows.zip(run.checks()) {
         let _ = writeln!(text, "{row}\n  {}", line(&check.message));
+        if let Some(query) = &check.query {
+            let _ = writeln!(text, "  query: {}", line(query));
+        }
         let mut recent = check.measurements.rchunks(RECENT);
         if let Some((recent, last)) = recent.next().zip(check.measurements.last()) {
             let values = line(&Vec::from_iter(recent.iter().map(describe)).join(", "));
@@ -236,7 +239,11 @@ fn check_row(stage: &str, check: &Check, now: Timestamp) -> Vec<String> {
     cells([
         &line(&check.name),
         stage,
-        check.state.label().1,
+        &format!(
+            "{}{}",
+            check.state.label().1,
+            if check.dry_run { " (dry run)" } else { "" }
+        ),
         &bounds.unwrap_or_else(dash),
         &passes,
         &failures,
@@ -288,6 +295,7 @@ fn describe_task(
     let message = line(&task.message);
     match (task.state, task.type_) {
         (TaskState::Done, _) => ("Done", message),
+        (TaskState::Skipped, _) => ("Skipped", message),
         (TaskState::Pending, _) => ("Pending", String::new()),
         (TaskState::Waiting, TaskType::Approval) => {
             let request = task.approval_request.as_deref().unwrap_or_default();

@@ -4,12 +4,16 @@ use jiff::Timestamp;
 use serde::Serialize;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
+use windlass_api::decisions::{
+    ABORTED, CHANGES, Gate, NEWER_VERSION, REQUESTED_BY, TASKS_SKIPPED, by,
+};
 use windlass_api::run::{
     ClusterStatus, RunState, StageStatus, TaskStatus, TaskType, UpdateRunStatus,
 };
 use windlass_api::scoped::{MetricCheck, Placement, UpdateRun};
 use windlass_api::{Condition, ObjectKey, Time};
 use windlass_rollout::run::measured_stages;
+use windlass_status::runs::note;
 use windlass_status::{conditions, duration};
 
 use super::check::Check;
@@ -59,6 +63,15 @@ pub struct View {
     pub joined_clusters: Vec<String>,
     /// The stages of the rollback.
     pub rollback: Vec<Stage>,
+    /// The images that the run changes, in words.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) changes: Option<String>,
+    /// Says that a newer version waits.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) newer_version: Option<String>,
+    /// What users have decided about the run, one sentence each.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) decisions: Vec<String>,
 }
 
 /// The numbers of clusters, by result.
@@ -129,7 +142,9 @@ impl Stage {
     pub fn failed_check(&self) -> Option<&str> {
         let is_cause = match self.checks.as_slice() {
             [] => legacy::names_check(&self.message),
-            all => all.iter().any(|check| check.state == CheckState::Failed),
+            all => all
+                .iter()
+                .any(|check| check.state == CheckState::Failed && !check.dry_run),
         };
         (self.state == StageState::Failed && is_cause).then_some(&self.message)
     }
@@ -185,6 +200,23 @@ impl View {
         self.ended || self.state == Phase::Deleting
     }
 
+    /// What people should know before they approve: the changed images, a newer version, and decisions of users.
+    #[doc(hidden)]
+    pub fn notes(&self) -> Vec<&str> {
+        let all = self
+            .changes
+            .iter()
+            .chain(&self.newer_version)
+            .chain(&self.decisions);
+        all.map(String::as_str).collect()
+    }
+
+    /// Says that a newer version waits, if one does.
+    #[doc(hidden)]
+    pub fn newer_version(&self) -> Option<&str> {
+        self.newer_version.as_deref()
+    }
+
     /// Each metric check, with the name of its stage.
     pub fn checks(&self) -> impl Iterator<Item = (&str, &Check)> {
         let stages = self.stages.iter();
@@ -197,14 +229,14 @@ impl View {
             None => legacy::names_check(&self.message),
             Some(_) => self
                 .checks()
-                .any(|(_, check)| check.state == CheckState::Measuring),
+                .any(|(_, check)| check.state == CheckState::Measuring && !check.dry_run),
         };
         matches!(self.state, Phase::Waiting | Phase::Stuck) && is_measuring
     }
 
     /// Whether a skip of this check would help the run: it is stuck, and the check can't be measured.
     pub fn is_stuck_on(&self, _stage: &str, check: &Check) -> bool {
-        self.state == Phase::Stuck && check.active && check.is_inconclusive
+        self.state == Phase::Stuck && check.active && check.is_inconclusive && !check.dry_run
     }
 
     /// Gives each updating cluster the message from the placement's status, which says what it waits for.
@@ -273,7 +305,30 @@ pub fn of(run: &UpdateRun) -> View {
         stages,
         joined_clusters: status.joined_clusters.clone().unwrap_or_default(),
         rollback: of_stages(&status.rollback_status, Direction::Back),
+        changes: note(status, CHANGES).map(|it| it.message.clone()),
+        newer_version: note(status, NEWER_VERSION)
+            .filter(|_| !has_ended(status))
+            .map(|it| it.message.clone()),
+        decisions: decisions(run, status),
     }
+}
+
+fn decisions(run: &UpdateRun, status: &UpdateRunStatus) -> Vec<String> {
+    let annotations = run.metadata.annotations.as_ref();
+    let user = |key: &str| Some(by(Some(annotations?.get(key)?)));
+    let requested = user(REQUESTED_BY).filter(|it| !it.is_empty());
+    let skips = Gate::ALL.map(|gate| {
+        Some(format!(
+            "The run passes the {}, as decided{}",
+            gate.text(),
+            user(gate.skip_by())?
+        ))
+    });
+    let now = note(status, TASKS_SKIPPED).map(|it| it.message.clone());
+    let all = [requested.map(|by| format!("Requested{by}")), now]
+        .into_iter()
+        .chain(skips);
+    all.flatten().collect()
 }
 
 fn find(list: &List, type_: RunCondition) -> Option<&Condition> {
@@ -318,8 +373,11 @@ fn phase<'a>(run: &UpdateRun, status: &'a UpdateRunStatus) -> (Phase, Option<&'a
                 return (Phase::Superseded, Some(by));
             }
             return match back.map(|c| (c, conditions::status(c))) {
+                Some((back, _)) if back.reason == RunReason::UpdateRunRollbackFailed.as_str() => {
+                    (Phase::RollbackFailed, Some(back))
+                }
+                _ if note(status, ABORTED).is_some() => (Phase::Aborted, Some(condition)),
                 Some((back, Status::True)) => (Phase::RolledBack, Some(back)),
-                Some((back, Status::False)) => (Phase::RollbackFailed, Some(back)),
                 _ => (Phase::Failed, Some(condition)),
             };
         }
@@ -438,7 +496,8 @@ fn of_task(
 ) -> Task {
     let list = &task.conditions;
     let done = find_true(list, RunCondition::ApprovalRequestApproved)
-        .or_else(|| find_true(list, RunCondition::WaitTimeElapsed));
+        .or_else(|| find_true(list, RunCondition::WaitTimeElapsed))
+        .or_else(|| find_true(list, RunCondition::Skipped));
     let asked = find_true(list, RunCondition::ApprovalRequestCreated).is_some();
     let wait_time = (task.type_ == TaskType::TimedWait)
         .then(|| wait_time(&stage.stage_name, status))
@@ -449,6 +508,7 @@ fn of_task(
         _ => None,
     };
     let state = match done {
+        Some(it) if it.type_ == RunCondition::Skipped.as_str() => TaskState::Skipped,
         Some(_) => TaskState::Done,
         None if has_failed => TaskState::Pending,
         None if asked || until.is_some() => TaskState::Waiting,

@@ -1,21 +1,28 @@
-//! `windlass rollback`: creates the update run that brings back an earlier version.
+//! `windlass rollback`: brings back an earlier version, with an update run or in a paused rolling update.
 
 use kube::ResourceExt;
-use windlass_client::Failure;
-use windlass_client::rollback::{Request, Rollback, UnderWay, create, plan};
-use windlass_views::reference::PLACEMENTS;
+use windlass_api::class::AUTO_RUN_RECORD;
+use windlass_api::decisions::{NOW, PAUSED};
+use windlass_api::scoped::Placement;
+use windlass_api::{ObjectKey, text};
+use windlass_client::rollback::{Request, Rollback, UnderWay, create, plan, rolling};
+use windlass_client::{Failure, decisions, runs};
+use windlass_cluster::Writer;
+use windlass_status::conditions::is_true;
+use windlass_views::placement::is_external;
+use windlass_views::run::state::Phase;
+use windlass_views::run::view;
+use windlass_views::run::{has_ended, is_under_way};
 
-use crate::flags::namespace::At;
+use crate::flags::placement::{UNCONFIRMED, Which};
 use crate::terminal::stdio::print_line;
 
 const FIELD_MANAGER: &str = "windlass-rollback";
 
 #[derive(clap::Args)]
 pub struct Args {
-    /// The placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME.
-    placement: String,
     #[command(flatten)]
-    at: At,
+    of: Which,
     /// Index of the resource snapshot to go back to. Default: the version that the clusters ran before, also if
     /// only overrides have changed since.
     #[arg(long)]
@@ -26,16 +33,53 @@ pub struct Args {
     /// Apply the current overrides to the earlier version. Default: the overrides that the clusters ran with it.
     #[arg(long)]
     current_overrides: bool,
+    /// Skip the waiting times and approvals of the stages, also of a rollback in progress. This needs the right to
+    /// approve.
+    #[arg(long)]
+    now: bool,
 }
 
 pub async fn run(mut args: Args) -> Result<(), Failure> {
-    let placement = args.at.enter(&args.placement, &PLACEMENTS)?;
-    let hub = args.at.connection.writer(FIELD_MANAGER).await?;
-    let mut request = Request::new(placement);
+    let (hub, placement) = args.of.read(FIELD_MANAGER).await?;
+    let (key, flags) = (ObjectKey::of(&placement), args.of.at.flags());
+    let mut request = Request::new(key.clone());
     (request.to, request.strategy) = (args.to, args.strategy);
     request.current_overrides = args.current_overrides;
-    let flags = args.at.flags();
-    let follow = |name: &str| format!("To follow it: windlass run watch {name}{flags}");
+    if !is_external(&placement) {
+        return without_run(&hub, &placement, &request, &flags).await;
+    }
+    if args.now {
+        decisions::require_approver(&hub, &key.namespace).await?;
+    }
+    let name = match plan(&hub, &request).await? {
+        Ok(mut rollback) => {
+            rollback
+                .run
+                .annotations_mut()
+                .extend(args.now.then(|| (NOW.to_owned(), "true".to_owned())));
+            start(&hub, &key, rollback).await?
+        }
+        Err(UnderWay { name, index, .. }) => {
+            print_line(&format!("{name} already goes back to index {index}"));
+            name
+        }
+    };
+    let run = ObjectKey::namespaced(&key.namespace, &name);
+    if args.now {
+        decisions::hurry(&hub, &run).await?;
+        print_line("It skips all waiting times and approvals");
+    }
+    if placement.annotations().contains_key(AUTO_RUN_RECORD)
+        && is_paused_for(&hub, &key, &run).await
+    {
+        print_line(&paused(&key, &flags));
+    }
+    print_line(&format!("To follow it: windlass run watch {name}{flags}"));
+    Ok(())
+}
+
+/// Creates the run, and returns its name.
+async fn start(hub: &Writer, placement: &ObjectKey, rollback: Rollback) -> Result<String, Failure> {
     let Rollback {
         run,
         from,
@@ -44,20 +88,11 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
         undoes,
         warning,
         ..
-    } = match plan(&hub, &request).await? {
-        Ok(rollback) => rollback,
-        Err(UnderWay { name, index, .. }) => {
-            print_line(&format!(
-                "{name} already goes back to index {index}\n{}",
-                follow(&name)
-            ));
-            return Ok(());
-        }
-    };
+    } = rollback;
     if let Some(warning) = warning {
         print_line(&warning);
     }
-    create(&hub, &run).await?;
+    create(hub, &run).await?;
     for other in ends {
         print_line(&format!(
             "{other} is in progress; it ends, because the rollback takes over"
@@ -69,11 +104,70 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
         None => format!("from index {from} to {to}"),
     };
     print_line(&format!(
-        "{} {name} rolls placement {} back {way}, with strategy {}\n{}",
+        "{} {name} rolls placement {placement} back {way}, with strategy {}",
         run.kind_text(),
-        request.placement,
         run.spec.staged_rollout_strategy_name,
-        follow(&name)
     ));
+    Ok(name)
+}
+
+/// The hub decides about the pause before the run's first step.
+async fn is_paused_for(hub: &Writer, placement: &ObjectKey, run: &ObjectKey) -> bool {
+    let has_begun = async || {
+        let run = runs::read(hub, run).await.ok()?;
+        (has_ended(&run) || is_under_way(&run) && view::of(&run).state != Phase::Starting)
+            .then_some(())
+    };
+    decisions::confirmed(has_begun).await;
+    let placement = decisions::placement_when(hub, placement, |_| true).await;
+    placement.is_some_and(|it| decisions::is_paused(&it))
+}
+
+fn paused(placement: &ObjectKey, flags: &str) -> String {
+    format!(
+        "The placement is paused, so that the version on the hub doesn't come back. After you have fixed or reverted \
+         it: windlass resume {}{flags}",
+        placement.name
+    )
+}
+
+async fn without_run(
+    hub: &Writer,
+    placement: &Placement,
+    request: &Request,
+    flags: &str,
+) -> Result<(), Failure> {
+    let key = &request.placement;
+    let rolling = rolling::plan(hub, placement, request).await?;
+    let (to, follow) = (
+        rolling.target.index,
+        format!("To follow it: windlass status {}{flags} --watch", key.name),
+    );
+    if rolling.is_under_way {
+        print_line(&format!(
+            "placement {key} already goes back to index {to}\n{follow}"
+        ));
+        return Ok(());
+    }
+    let reason = format!("rollback to index {to}");
+    decisions::pause(hub, placement, &reason, Some(&rolling.target)).await?;
+    let way = match rolling.from == [to] {
+        true => format!("to the overrides that index {to} had before"),
+        false => format!("from index {} to {to}", text::list(&rolling.from)),
+    };
+    let is_reported = |it: &Placement| {
+        it.status
+            .iter()
+            .flat_map(|it| &it.conditions)
+            .any(|it| is_true(it, PAUSED))
+    };
+    let confirmed = decisions::placement_when(hub, key, is_reported).await;
+    print_line(&format!(
+        "placement {key} rolls back {way}\n{}\n{follow}",
+        paused(key, flags)
+    ));
+    if confirmed.is_none() {
+        print_line(UNCONFIRMED);
+    }
     Ok(())
 }

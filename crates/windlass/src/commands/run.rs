@@ -2,6 +2,7 @@
 
 mod act;
 mod checks;
+mod decide;
 mod list;
 mod watch;
 
@@ -9,6 +10,7 @@ use std::time::Duration;
 
 use kube::Api;
 use windlass_api::ObjectKey;
+use windlass_api::decisions::Gate;
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_client::Failure;
 use windlass_client::runs::read;
@@ -17,6 +19,7 @@ use windlass_hub::caches::scoped::api_in;
 use windlass_views::reference::{PLACEMENTS, RUNS, Reference};
 use windlass_views::run::{text, view};
 
+use self::decide::Either;
 use crate::flags::namespace::At;
 use crate::flags::{reference, values};
 use crate::terminal::output::Output;
@@ -77,15 +80,27 @@ enum Command {
         /// Name of the stage; not needed if only one approval is pending.
         stage: Option<String>,
     },
-    /// Let a run continue without one of its metric checks, for one stage. The check records your user name.
+    /// Let one version pass a gate: a metric check in one stage, the windows or the dependencies. Your user name is
+    /// recorded. For windows and dependencies, a placement means its latest version, also in a rolling update.
     Skip {
         #[command(flatten)]
-        of: Which,
+        of: Either,
         /// Name of the check.
-        check: String,
+        #[arg(required_unless_present_any = ["windows", "dependencies"], conflicts_with_all = ["windows", "dependencies"])]
+        check: Option<String>,
         /// Name of the stage; not needed if the check applies to only one stage now.
         stage: Option<String>,
+        /// Pass closed windows and freezes.
+        #[arg(long)]
+        windows: bool,
+        /// Don't wait for dependencies.
+        #[arg(long)]
+        dependencies: bool,
     },
+    /// End a run, and take its clusters back to the version that they had.
+    Abort(Either),
+    /// Start another run for the version of one that has failed, with all gates. A placement means the version on the hub.
+    Retry(Either),
     /// Stop a run: it starts no more clusters, and waits for those in progress.
     Stop(Which),
     /// Resume a stopped run, or start an initialized one.
@@ -127,7 +142,6 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
     if let Command::Show { of, .. }
     | Command::Watch { of, .. }
     | Command::Approve { of, .. }
-    | Command::Skip { of, .. }
     | Command::Stop(of)
     | Command::Resume(of)
     | Command::Start(of) = &mut args.command
@@ -142,18 +156,7 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
             watch,
             output,
         } => {
-            if all_namespaces {
-                at.namespace.clear();
-            }
-            let of = placement
-                .map(|word| reference::parse(&word, &PLACEMENTS))
-                .transpose()?;
-            // A name alone, and `rp/NAME` with -A, mean the placements of that name in all namespaces.
-            let is_one =
-                |of: &&Reference| !of.is_bare() && (!all_namespaces || of.namespace.is_some());
-            if let Some(of) = of.as_ref().filter(is_one) {
-                at.namespace = reference::key(of, &at.namespace, &at.connection)?.namespace;
-            }
+            let of = listed(&mut at, placement.as_deref(), all_namespaces)?;
             list::run(&at, of.as_ref(), output, watch).await
         }
         Command::Show {
@@ -168,10 +171,49 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
             timeout,
         } => follow(&of, output, timeout).await,
         Command::Approve { of, stage } => act::approve(&of, stage.as_deref()).await,
-        Command::Skip { of, check, stage } => checks::skip(&of, &check, stage.as_deref()).await,
+        Command::Skip {
+            of,
+            check: Some(check),
+            stage,
+            ..
+        } => checks::skip(of, &check, stage.as_deref()).await,
+        Command::Skip {
+            of,
+            windows,
+            dependencies,
+            ..
+        } => {
+            let gates = [
+                windows.then_some(Gate::Windows),
+                dependencies.then_some(Gate::Dependencies),
+            ];
+            decide::skip(of, &Vec::from_iter(gates.into_iter().flatten())).await
+        }
+        Command::Abort(of) => decide::abort(of).await,
+        Command::Retry(of) => decide::retry(of).await,
         Command::Stop(of) => act::stop(&of).await,
         Command::Resume(of) | Command::Start(of) => act::resume(&of).await,
     }
+}
+
+/// The placement whose runs are listed. Sets the namespace to list.
+fn listed(
+    at: &mut At,
+    placement: Option<&str>,
+    all_namespaces: bool,
+) -> Result<Option<Reference>, Failure> {
+    if all_namespaces {
+        at.namespace.clear();
+    }
+    let of = placement
+        .map(|word| reference::parse(word, &PLACEMENTS))
+        .transpose()?;
+    // A name alone, and `rp/NAME` with -A, mean the placements of that name in all namespaces.
+    let is_one = |of: &&Reference| !of.is_bare() && (!all_namespaces || of.namespace.is_some());
+    if let Some(of) = of.as_ref().filter(is_one) {
+        at.namespace = reference::key(of, &at.namespace, &at.connection)?.namespace;
+    }
+    Ok(of)
 }
 
 async fn show(of: &Which, output: Output) -> Result<(), Failure> {

@@ -10,7 +10,8 @@ use super::reference;
 /// Where runs are looked for.
 #[derive(clap::Args)]
 pub struct At {
-    /// Namespace of StagedUpdateRuns. Without it, commands use ClusterStagedUpdateRuns, and lists show both.
+    /// Namespace of ResourcePlacements and StagedUpdateRuns. Without it, commands use the cluster-scoped kinds, and lists
+    /// show both.
     #[arg(
         long,
         short,

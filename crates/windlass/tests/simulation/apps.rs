@@ -364,6 +364,9 @@ impl Wish {
         let mut spec = json!({ "checks": Vec::from_iter(rules.checks.iter().map(check)), "windows": self.windows(rules) });
         if self.has(Feature::AutoRuns) {
             spec["autoRun"] = json!({ "strategyName": self.name });
+            if self.has(Feature::Replace) {
+                spec["autoRun"]["onNewVersion"] = json!("Replace");
+            }
             if let Some(on_exceeded) = self.app.on_exceeded {
                 spec["autoRun"]["failureThreshold"] = json!({ "maxFailures": 0, "count": ["Unavailable"],
                     "unavailableAfter": "2m", "onExceeded": on_exceeded });

@@ -22,11 +22,6 @@ pub fn is_expected(violation: &Violation) -> bool {
 
 pub const EXPECTED: &[Expected] = &[
     Expected {
-        name: "failover-switches-off-checks",
-        rule: Rule::Unmeasured,
-        situation: Situation::CanaryFailedOver,
-    },
-    Expected {
         name: "failover-switches-off-approval",
         rule: Rule::Unapproved,
         situation: Situation::CanaryLostBeforeApproval,
@@ -35,11 +30,6 @@ pub const EXPECTED: &[Expected] = &[
         name: "failover-spreads-failed-version",
         rule: Rule::FailedVersionSpreads,
         situation: Situation::MoveAfterFailedRun,
-    },
-    Expected {
-        name: "dead-canary-is-measured",
-        rule: Rule::MeasuresLostCluster,
-        situation: Situation::FailoverOfMeasuredCluster,
     },
     Expected {
         name: "rebuild-freezes-divided-app",
@@ -55,71 +45,6 @@ pub const EXPECTED: &[Expected] = &[
         name: "takeover-without-room",
         rule: Rule::FailoverServesNothing,
         situation: Situation::NoRoomForReplicas,
-    },
-    Expected {
-        name: "withdrawn-version-rolls-out",
-        rule: Rule::WithdrawnVersionSpreads,
-        situation: Situation::VersionWithdrawn,
-    },
-    Expected {
-        name: "failed-canary-promoted",
-        rule: Rule::EarlierStageNotReady,
-        situation: Situation::CanaryCrashed,
-    },
-    Expected {
-        name: "rollback-undone-by-secret",
-        rule: Rule::RollbackUndone,
-        situation: Situation::EditAfterRollback,
-    },
-    Expected {
-        name: "checks-skipped-without-canary",
-        rule: Rule::Unmeasured,
-        situation: Situation::CanaryNotSelected,
-    },
-    Expected {
-        name: "checks-skipped-by-rolling-update",
-        rule: Rule::ChecksIgnored,
-        situation: Situation::ChecksOfRollingUpdate,
-    },
-    Expected {
-        name: "checks-skipped-by-override",
-        rule: Rule::Unmeasured,
-        situation: Situation::CanaryUnchanged,
-    },
-    Expected {
-        name: "stage-measured-too-late",
-        rule: Rule::MeasuredTooLate,
-        situation: Situation::BadVersionInLongStage,
-    },
-    Expected {
-        name: "dependency-upgrade-order",
-        rule: Rule::DependencyOutdated,
-        situation: Situation::DependencyChanged,
-    },
-    Expected {
-        name: "rollback-leaves-placement-stalled",
-        rule: Rule::NotReadyWithoutCause,
-        situation: Situation::RevertAfterRollback,
-    },
-    Expected {
-        name: "revert-blocks-the-fix",
-        rule: Rule::NotReadyWithoutCause,
-        situation: Situation::RevertAfterFailure,
-    },
-    Expected {
-        name: "retry-does-not-roll-back",
-        rule: Rule::NotRolledBack,
-        situation: Situation::RetryFailed,
-    },
-    Expected {
-        name: "rule-ignores-old-status",
-        rule: Rule::EarlierStageNotReady,
-        situation: Situation::OperatorLags,
-    },
-    Expected {
-        name: "flux-failed-rolls-back",
-        rule: Rule::FailsWithoutCause,
-        situation: Situation::OperatorDoubts,
     },
     Expected {
         name: "silent-agent-no-candidate",
@@ -190,10 +115,5 @@ pub const EXPECTED: &[Expected] = &[
         name: "restore-hides-running-version",
         rule: Rule::StatusSilent,
         situation: Situation::CopyWithoutVersion,
-    },
-    Expected {
-        name: "rollback-waits-for-stages",
-        rule: Rule::RollbackWaits,
-        situation: Situation::RollbackWithWaitingTime,
     },
 ];

@@ -139,6 +139,8 @@ pub enum Feature {
     NoCanary,
     ManualRuns,
     AutoRuns,
+    /// `onNewVersion: Replace`.
+    Replace,
     ApproveBefore,
     ApproveAfter,
     /// The first stage has a waiting time.
@@ -225,9 +227,20 @@ pub enum Act {
     Class {
         edit: ClassState,
     },
-    /// Creates a run for the latest version. That is also how to retry one.
+    /// Creates a run for the latest version.
     Run,
     Rollback,
+    RollbackNow,
+    Pause,
+    Resume,
+    Abort,
+    Retry,
+    Skip {
+        gate: Gate,
+    },
+    History,
+    /// A GitOps tool replaces the placement, which drops the annotations of others.
+    Sync,
     StopRun,
     ResumeRun,
     DeleteRun,
@@ -245,6 +258,13 @@ pub enum Act {
     Await {
         member: usize,
     },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Gate {
+    Windows,
+    Dependencies,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -10,6 +10,7 @@
 //! | `ending` | stops the faults, and follows the advice in the statuses until everything is ready |
 
 mod clerk;
+mod decisions;
 mod ending;
 pub mod hubs;
 mod members;

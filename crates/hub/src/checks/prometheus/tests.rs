@@ -68,7 +68,12 @@ async fn checks_share_the_limit_of_their_server_and_of_no_other() {
         let measure = async |url: &&str| {
             let url = query_url(url).unwrap();
             let (slots, access) = (slots.of(url.origin()), Arc::default());
-            let server = Server { url, access, slots };
+            let server = Server {
+                url,
+                access,
+                slots,
+                gaps: Mutex::default(),
+            };
             ask_all(questions(100), |query| server.ask(query, &series)).await
         };
         let all = futures::future::join_all(urls.iter().map(measure));

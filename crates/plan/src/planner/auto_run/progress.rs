@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::RunCondition;
+use windlass_api::decisions::{ABORTED, VERSION_WITHDRAWN};
 use windlass_api::names::master_snapshot_index;
 use windlass_api::run::RunState;
 use windlass_api::scoped::UpdateRun;
@@ -34,7 +35,7 @@ const KEPT: usize = 10;
 pub(super) struct Progress<'a> {
     context: &'a Context<'a>,
     /// The version that is on the hub now.
-    pub latest: RecordedVersion,
+    latest: &'a RecordedVersion,
     /// In the order in which they ended. Those that have not come last.
     runs: Vec<Arc<UpdateRun>>,
 }
@@ -68,7 +69,7 @@ impl<'a> Progress<'a> {
         });
         Self {
             context,
-            latest: RecordedVersion::latest(picture, context.latest),
+            latest: context.latest_version(),
             runs,
         }
     }
@@ -101,39 +102,66 @@ impl<'a> Progress<'a> {
     /// The record, with everything that has happened since it was written.
     pub fn updated(&self) -> AutoRunRecord {
         let mut record = self.context.auto_runs.clone();
-        self.note_success(&mut record);
-        if record.started.as_ref() != Some(&self.latest.digest) {
-            self.note_start(&mut record);
-        }
+        self.note_successes(&mut record);
         let bindings = &self.context.picture.bindings;
         if let Some(success) = &mut record.success {
-            if self.active().is_some_and(|run| is_rollback(run, bindings)) {
-                success.version = None;
-            }
             // After a restore or a revert, the same version has another index.
             let version = success.version.as_mut();
-            if let Some(version) = version.filter(|it| it.digest == self.latest.digest) {
-                version.clone_from(&self.latest);
+            if let Some(version) = version.filter(|it| self.context.is_latest(it)) {
+                version.clone_from(self.latest);
             }
+            let is_rejected = |run: &UpdateRun| {
+                let is_target = Intent::of(run).is_some_and(|it| {
+                    Some(&it.version.digest) == success.version.as_ref().map(|it| &it.digest)
+                });
+                is_rollback(run, bindings) && !is_target
+            };
+            if self.active().is_some_and(is_rejected) {
+                success.version = None;
+            }
+        }
+        if record.started.as_ref() != Some(&self.latest.digest) {
+            self.note_start(&mut record);
         }
         record
     }
 
-    /// Records the last run that succeeded. If there has never been one, the version that all clusters share counts.
-    fn note_success(&self, record: &mut AutoRunRecord) {
-        let Some(run) = self.last_success() else {
-            if *record == AutoRunRecord::default() {
-                record.success = self.shared_version().map(|it| self.success(None, it));
+    /// Records the runs that have succeeded since the last known one. If there has never been one, the version that
+    /// all clusters share counts.
+    fn note_successes(&self, record: &mut AutoRunRecord) {
+        if self.last_success().is_none() && *record == AutoRunRecord::default() {
+            record.success = self.shared_version().map(|it| self.success(None, it));
+        }
+        let all = self
+            .runs
+            .iter()
+            .filter(|run| has_succeeded(run) && !is_catch_up(run));
+        let all = Vec::from_iter(all);
+        let known = record.success.as_ref().and_then(|it| it.run.as_ref());
+        let last = all
+            .iter()
+            .position(|run| run.metadata.name.as_ref() == known);
+        for run in all.into_iter().skip(last.map_or(0, |at| at + 1)) {
+            let end = ended_at(run).unwrap_or(Timestamp::MIN);
+            if record
+                .success
+                .as_ref()
+                .is_some_and(|known| end < known.time.0)
+            {
+                continue;
             }
-            return;
-        };
-        let end = ended_at(run).unwrap_or(Timestamp::MIN);
-        let known = record.success.as_ref();
-        if known.is_none_or(|known| known.run != run.metadata.name && end >= known.time.0) {
+            let version = self.version_of(run);
+            let before = record.success.take().and_then(|known| known.version);
+            let digest = |it: &Option<RecordedVersion>| it.as_ref().map(|it| it.digest.clone());
+            if is_rollback(run, &self.context.picture.bindings) {
+                record.preceding = None;
+            } else if digest(&before) != digest(&version) {
+                record.preceding = before;
+            }
             record.success = Some(Success {
                 run: run.metadata.name.clone(),
                 time: time(end),
-                version: self.version_of(run),
+                version,
             });
         }
     }
@@ -141,7 +169,7 @@ impl<'a> Progress<'a> {
     /// Records the latest version if it needs no run: it has had one, or it runs already.
     fn note_start(&self, record: &mut AutoRunRecord) {
         let runs = || self.runs.iter().enumerate();
-        let tried = runs().rfind(|(_, run)| self.is_for_latest(run));
+        let tried = runs().rfind(|(_, run)| self.is_for_latest(run) && !is_withdrawn(run));
         let is_undone = |at: usize| {
             runs().skip(at + 1).any(|(_, later)| {
                 later.annotations().contains_key(OVERRIDES_BEFORE)
@@ -149,13 +177,24 @@ impl<'a> Progress<'a> {
                         && index_used(later).is_some_and(|it| it < self.latest.index)
             })
         };
+        let has_returned = || record.succeeded() == Some(self.latest) && !self.has_failed_content();
         if tried.is_some_and(|(at, run)| !has_succeeded(run) || is_undone(at)) {
             record.started = Some(self.latest.digest.clone());
-        } else if self.active().is_none() && self.runs_everywhere() && self.is_trusted(record) {
+        } else if self.active().is_none()
+            && (has_returned() || self.runs_everywhere() && self.is_trusted(record))
+        {
             record.started = Some(self.latest.digest.clone());
             let run = record.success.take().and_then(|known| known.run);
             record.success = Some(self.success(run, self.latest.clone()));
         }
+    }
+
+    /// Whether a cluster has other content than the latest, from a run that has not succeeded or no longer exists.
+    fn has_failed_content(&self) -> bool {
+        let good = self.runs.iter().filter(|run| has_succeeded(run));
+        let good = Vec::from_iter(good.map(|run| &run.metadata.uid));
+        let mut others = self.bound().filter(|it| !self.context.has_latest(it));
+        others.any(|it| !good.contains(&&it.record.update_run))
     }
 
     /// Whether what the clusters run may count as a success. After a failed attempt it may be that attempt's version.
@@ -193,7 +232,7 @@ impl<'a> Progress<'a> {
     }
 
     fn runs_everywhere(&self) -> bool {
-        self.bound().next().is_some() && self.bound().all(|it| self.context.is_up_to_date(it))
+        self.bound().next().is_some() && self.bound().all(|it| self.context.has_latest(it))
     }
 
     /// The version of all clusters, unless a run that did not succeed has brought it.
@@ -251,14 +290,18 @@ impl<'a> Progress<'a> {
         })
     }
 
-    /// Why the last attempt has not left its version on the clusters.
+    /// Why the last attempt has not left its version on the clusters. This is the first part of the run's message.
     pub fn last_outcome(&self) -> String {
         let last = self.runs.iter().rfind(|run| is_over(run));
-        let is_recorded = |run: &Arc<UpdateRun>| run.metadata.uid == self.context.auto_runs.run;
-        let is_known =
-            |run: &&Arc<UpdateRun>| !is_automatic(run) || self.runs.iter().any(is_recorded);
-        let Some(run) = last.filter(is_known) else {
-            return "its update run no longer exists".to_owned();
+        // The record names no run if a tool has replaced the placement.
+        let recorded = self.context.auto_runs.run.as_ref();
+        let exists = recorded.is_none_or(|uid| {
+            self.runs
+                .iter()
+                .any(|it| it.metadata.uid.as_ref() == Some(uid))
+        });
+        let Some(run) = last.filter(|run| exists || !is_automatic(run)) else {
+            return "the update run no longer exists".to_owned();
         };
         let (name, status) = (run.name_any(), run.status.as_ref());
         let end = status.and_then(|it| {
@@ -266,7 +309,12 @@ impl<'a> Progress<'a> {
             succeeded.or_else(|| runs::find(&it.conditions, RunCondition::Initialized))
         });
         match end.filter(|_| !has_succeeded(run)) {
-            Some(end) => format!("update run {name} failed: {}", end.message),
+            Some(end) => end
+                .message
+                .split("; ")
+                .next()
+                .unwrap_or_default()
+                .to_owned(),
             None => format!("update run {name} has rolled out another version"),
         }
     }
@@ -287,6 +335,11 @@ impl<'a> Progress<'a> {
 fn has_succeeded(run: &UpdateRun) -> bool {
     let status = run.status.as_ref();
     status.is_some_and(|status| runs::is(&status.conditions, RunCondition::Succeeded))
+}
+
+fn is_withdrawn(run: &UpdateRun) -> bool {
+    let aborted = run.status.as_ref().and_then(|it| runs::note(it, ABORTED));
+    aborted.is_some_and(|it| it.reason == VERSION_WITHDRAWN)
 }
 
 fn ended_at(run: &UpdateRun) -> Option<Timestamp> {

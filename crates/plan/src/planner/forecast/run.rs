@@ -11,6 +11,7 @@ use windlass_status::duration;
 
 use crate::planner::context::Context;
 use crate::planner::gates::auto_run_record::is_catch_up;
+use crate::planner::gates::is_rollback;
 use crate::planner::runs::{RunFacts, RunPlanner};
 
 /// An automatic run that would start.
@@ -111,13 +112,18 @@ impl Stage {
         let is_used = !status.clusters.is_empty();
         let tasks =
             |all: &Option<Vec<StageTask>>| all.clone().filter(|_| is_used).unwrap_or_default();
-        let mut threscontext = config
+        let mut thresholds = config
             .failure_threshold
             .iter()
             .chain(&run.spec.failure_threshold);
-        let on_failure = threscontext.find_map(|threshold| threshold.on_exceeded);
+        let on_failure = thresholds.find_map(|threshold| threshold.on_exceeded);
         let checks = class.checks().iter();
-        let checks = checks.filter(|check| is_used && check.applies_to(&config.name));
+        let checks = checks.filter(|check| {
+            is_used
+                && check.applies_to(&config.name)
+                && !check.is_dry_run()
+                && !is_rollback(run, &[])
+        });
         let checks = checks.map(|check| Check {
             name: check.name().to_owned(),
             limits: check.limits(),

@@ -44,6 +44,9 @@ pub struct AutoRunRecord {
     pub catch_up: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub success: Option<Success>,
+    /// The version that succeeded before the last one. None after a rollback, because a person has rejected that one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub preceding: Option<RecordedVersion>,
 }
 
 /// The last success.
@@ -85,6 +88,9 @@ pub struct Intent {
     /// For a catch-up run, the digest of what it is for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub catch_up: Option<String>,
+    /// The version has succeeded before, so that the run is a rollback.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_return: bool,
 }
 
 /// Whether a run that is not initialized may start.
@@ -199,10 +205,35 @@ impl RecordedVersion {
     }
 
     pub fn override_keys(&self) -> impl Iterator<Item = ObjectKey> {
-        self.overrides.iter().map(|key| match key.split_once('/') {
-            Some((namespace, name)) => ObjectKey::namespaced(namespace, name),
-            None => ObjectKey::cluster(key),
-        })
+        self.overrides.iter().map(|text| key_of(text))
+    }
+
+    /// Whether this has the content of `latest`, whatever the snapshots are called. `find` looks up an override snapshot.
+    pub fn has_content_of(
+        &self,
+        latest: &Self,
+        find: &dyn Fn(&ObjectKey) -> Option<Version>,
+    ) -> bool {
+        let contents = |of: &Self| {
+            let content = |key| find(&key).map(|it| (it.parent(), it.content().to_string()));
+            of.override_keys()
+                .map(content)
+                .collect::<Option<BTreeSet<_>>>()
+        };
+        if !self.digest.is_empty() {
+            return self.digest == latest.digest;
+        }
+        self.hash == latest.hash
+            && self.apply == latest.apply
+            && contents(self).is_some_and(|it| Some(it) == contents(latest))
+    }
+}
+
+/// Reads `NAME` or `NAMESPACE/NAME`.
+pub fn key_of(text: &str) -> ObjectKey {
+    match text.split_once('/') {
+        Some((namespace, name)) => ObjectKey::namespaced(namespace, name),
+        None => ObjectKey::cluster(text),
     }
 }
 

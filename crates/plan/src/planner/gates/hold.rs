@@ -2,15 +2,25 @@
 
 use std::collections::BTreeMap;
 
+use jiff::Timestamp;
+use windlass_api::decisions::Gate;
+use windlass_gates::windows::Closed;
+
 /// A change on a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change {
     /// It gets a new version.
     Update,
+    /// It gets a version that has succeeded on other clusters.
+    CatchUp,
+    /// It has failed over, and gets the version of the copy that does its work.
+    Follow,
     /// It replaces a binding that the placement has lost, and gets no new version.
     Replacement,
     /// It returns to the version that it had before.
     Revert,
+    /// A user has rolled it back.
+    Rollback,
     /// Its binding changes, but none of its objects.
     Settings,
     /// It loses the placement.
@@ -24,10 +34,18 @@ pub enum Hold {
     ClassProblem,
     /// The dependencies can't be resolved.
     DependencyProblem,
-    /// The windows are closed.
-    Window,
+    /// A user has paused the placement.
+    Paused,
+    /// The cluster's windows are closed.
+    Window(Closed),
+    /// A window needs the cluster's time zone. The text completes a sentence that ends with "waits for".
+    TimeZone(String),
     /// A dependency is not ready on the cluster. The text completes a sentence that ends with "waits".
     Dependency(String),
+    /// The cluster lacks the latest version of a dependency.
+    Upgrade(Upgrade),
+    /// The version is so new that a change of a dependency may still follow in the same apply.
+    Settling,
     /// An override that would change the cluster has no snapshot yet. New content must not come with its old version.
     Overrides,
     /// A move relies on the version that the cluster has.
@@ -38,29 +56,75 @@ pub enum Hold {
     Count,
 }
 
+/// The upgrade of a dependency that a cluster waits for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Upgrade {
+    pub dependency: String,
+    pub has_failed: bool,
+}
+
+impl Upgrade {
+    fn awaited(&self) -> String {
+        let failed = if self.has_failed {
+            ", whose newer version has failed,"
+        } else {
+            ""
+        };
+        format!("for dependency {}{failed} to be upgraded", self.dependency)
+    }
+}
+
 impl Hold {
     pub const fn stops(&self, change: Change) -> bool {
-        use Change::{Removal, Replacement, Revert, Settings, Update};
+        use Change::{CatchUp, Follow, Removal, Replacement, Rollback, Settings, Update};
+        let is_forward = matches!(change, Update | CatchUp | Follow);
         match self {
-            Self::ClassProblem => matches!(change, Update | Replacement | Revert | Removal),
-            Self::DependencyProblem => matches!(change, Update | Replacement | Removal),
-            Self::Window => matches!(change, Update | Removal),
-            Self::Dependency(_) => matches!(change, Update | Replacement),
-            Self::Overrides | Self::Move | Self::Turn | Self::Count => {
-                matches!(change, Update | Replacement | Revert | Settings)
-            }
+            Self::ClassProblem => !matches!(change, Rollback | Settings),
+            Self::DependencyProblem => is_forward || matches!(change, Replacement | Removal),
+            Self::Paused | Self::Settling => matches!(change, Update),
+            Self::Window(_) | Self::TimeZone(_) => is_forward || matches!(change, Removal),
+            Self::Dependency(_) => is_forward || matches!(change, Replacement),
+            Self::Upgrade(_) => matches!(change, Update | CatchUp),
+            Self::Overrides | Self::Move | Self::Turn | Self::Count => !matches!(change, Removal),
         }
+    }
+
+    /// The gate that a user can skip to end the hold.
+    pub const fn gate(&self) -> Option<Gate> {
+        match self {
+            Self::Window(_) | Self::TimeZone(_) => Some(Gate::Windows),
+            Self::DependencyProblem | Self::Dependency(_) | Self::Upgrade(_) | Self::Settling => {
+                Some(Gate::Dependencies)
+            }
+            Self::ClassProblem
+            | Self::Paused
+            | Self::Overrides
+            | Self::Move
+            | Self::Turn
+            | Self::Count => None,
+        }
+    }
+
+    pub fn is_window(&self) -> bool {
+        self.gate() == Some(Gate::Windows)
+    }
+
+    pub fn is_skipped(&self, skipped: &[Gate]) -> bool {
+        self.gate().is_some_and(|gate| skipped.contains(&gate))
     }
 
     /// What an update run waits for before it changes the cluster. The text completes a sentence that ends with "waits".
     #[allow(clippy::match_same_arms, reason = "the reasons differ")]
-    pub fn awaited(&self) -> Option<&str> {
+    pub fn awaited(&self) -> Option<String> {
         match self {
-            Self::Dependency(what) => Some(what),
+            Self::Window(closed) => Some(format!("{},", closed.awaited())),
+            Self::TimeZone(what) => Some(format!("for {what}")),
+            Self::Dependency(what) => Some(what.clone()),
+            Self::Upgrade(upgrade) => Some(upgrade.awaited()),
             // These hold the whole run, with its checks and removals (`GatedRun::gates`).
-            Self::ClassProblem | Self::DependencyProblem | Self::Window => None,
+            Self::ClassProblem | Self::DependencyProblem | Self::Paused => None,
             // These arise only in a rolling update, or after the run's step.
-            Self::Overrides | Self::Move | Self::Turn | Self::Count => None,
+            Self::Settling | Self::Overrides | Self::Move | Self::Turn | Self::Count => None,
         }
     }
 }
@@ -69,20 +133,51 @@ impl Hold {
 #[derive(Clone, Debug, Default)]
 pub struct Held {
     pub by_problem: bool,
-    pub by_window: bool,
-    /// The text of [`Hold::Dependency`], by cluster.
+    pub by_pause: bool,
+    /// The closed windows that open first.
+    pub by_window: Option<Closed>,
+    /// What the first cluster without a time zone waits for, as a sentence.
+    pub by_time_zone: Option<String>,
+    /// What clusters wait for from a dependency. The texts complete a sentence that ends with "waits".
     pub by_dependency: BTreeMap<String, String>,
+    /// One of those clusters waits for a version that has failed.
+    pub by_failed_dependency: bool,
 }
 
 impl Held {
     pub fn add(&mut self, cluster: &str, hold: &Hold) {
         match hold {
             Hold::ClassProblem | Hold::DependencyProblem => self.by_problem = true,
-            Hold::Window => self.by_window = true,
-            Hold::Dependency(what) => {
-                self.by_dependency.insert(cluster.to_owned(), what.clone());
+            Hold::Paused => self.by_pause = true,
+            Hold::Window(closed) => {
+                let all = self.by_window.into_iter().chain([*closed]);
+                self.by_window = all.min_by_key(|it| it.opens_at.unwrap_or(Timestamp::MAX));
             }
-            Hold::Overrides | Hold::Move | Hold::Turn | Hold::Count => {}
+            Hold::TimeZone(what) => {
+                let sentence = || {
+                    format!("Cluster {cluster} waits for its {what}, because a window uses that")
+                };
+                self.by_time_zone.get_or_insert_with(sentence);
+            }
+            Hold::Dependency(what) => {
+                self.by_dependency
+                    .entry(cluster.to_owned())
+                    .or_insert_with(|| what.clone());
+            }
+            Hold::Upgrade(upgrade) => {
+                self.by_dependency
+                    .entry(cluster.to_owned())
+                    .or_insert_with(|| upgrade.awaited());
+                self.by_failed_dependency |= upgrade.has_failed;
+            }
+            Hold::Settling | Hold::Overrides | Hold::Move | Hold::Turn | Hold::Count => {}
         }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        !(self.by_problem || self.by_pause)
+            && self.by_window.is_none()
+            && self.by_time_zone.is_none()
+            && self.by_dependency.is_empty()
     }
 }

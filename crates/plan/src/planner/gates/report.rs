@@ -3,11 +3,11 @@
 use windlass_aggregator::readiness::State;
 use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::conditions::Status;
+use windlass_api::decisions::{GATES_SKIPPED, PAUSE, PAUSE_BY, PAUSED, RESUMED, by};
 use windlass_api::moves::MoveCondition;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::scoped::Scope;
-use windlass_api::text;
-use windlass_gates::windows::Closed;
+use windlass_api::{Condition, text};
 use windlass_gates::{Class, Problem};
 use windlass_status::conditions::{NewCondition, remove, set};
 
@@ -21,6 +21,8 @@ use crate::planner::picture::Picture;
 const NAMED: usize = 3;
 /// Maximum length of a message, in bytes.
 const LONGEST: usize = 1024;
+
+const USE_EXTERNAL: &str = "to use all of it, set spec.strategy.type to External";
 
 /// The state of one gate.
 #[derive(Clone, Debug)]
@@ -51,6 +53,8 @@ impl Note {
             | GateReason::ClassNotAllowed
             | GateReason::DependencyNotAllowed
             | GateReason::DependencyCycle
+            | GateReason::DependencyFailed
+            | GateReason::Paused
             | GateReason::VersionNotRolledOut => State::Stalled,
             _ => State::Reconciling,
         }
@@ -62,6 +66,18 @@ impl Note {
 pub struct Report {
     pub class: Option<Note>,
     pub auto_run: Option<Note>,
+    /// The part of the class that can't apply.
+    unused: Option<Note>,
+    /// The pause, while it lasts.
+    pause: Option<Note>,
+    /// Who has ended the last pause.
+    resumed: Option<String>,
+    /// Which gates a version passes, and who has decided that.
+    pub skipped: Option<String>,
+    /// Says that a newer version waits for the active run.
+    pub newer: Option<String>,
+    /// The active run is a rollback, which no pause holds.
+    pub is_going_back: bool,
     window: Option<Note>,
     dependencies: Option<Note>,
     /// Conditions that stay as they are, because the plan could not decide them.
@@ -78,18 +94,40 @@ pub struct Report {
 }
 
 impl Report {
-    /// Adds the notes about the class, its windows and the dependencies. `closed`: the windows, if a cluster waits for them.
-    pub fn add(&mut self, picture: &Picture, gates: &Gates, closed: Option<Closed>, held: Held) {
+    /// Adds the notes about the class, a pause, the windows and the dependencies.
+    pub fn add(&mut self, picture: &Picture, gates: &Gates, held: Held) {
         self.class = gates.class.as_ref().map(|class| match class {
             Ok(class) => Note::new(GateReason::ClassValid, &applies(class, picture)),
             Err(problem) => Note::of_problem(problem),
         });
-        self.window = closed.map(|closed| {
-            let message = format!("The rollout waits {}", closed.awaited());
-            Note::new(GateReason::WindowClosed, &message)
+        self.unused = gates.class().and_then(|class| {
+            let (name, unused) = (class.name(), unused(class, picture)?);
+            let message = format!(
+                "PlacementClass {name} can't apply {unused} to a rolling update; {USE_EXTERNAL}"
+            );
+            Some(Note::new(GateReason::StrategyNotExternal, &message))
         });
+        let decided = &gates.decided;
+        if decided.is_paused() {
+            let message = format!(
+                "The placement is {}; to continue: windlass resume {}",
+                decided.pause(),
+                picture.key()
+            );
+            self.pause = Some(Note::new(GateReason::Paused, &message));
+        } else if decided.get(PAUSE).is_some() {
+            self.resumed = Some(format!(
+                "The placement was resumed{}",
+                by(decided.get(PAUSE_BY))
+            ));
+        }
+        let closed = held
+            .by_window
+            .map(|it| format!("The rollout waits {}", it.awaited()));
+        let closed = held.by_time_zone.clone().or(closed);
+        self.window = closed.map(|message| Note::new(GateReason::WindowClosed, &message));
         self.dependencies = gates.dependencies.as_ref().map(|all| match all {
-            Ok(_) => waiting(&held),
+            Ok(_) => waiting(picture, &held),
             Err(problem) => Note::of_problem(problem),
         });
         if picture.unselected.is_some() && !gates.is_empty() {
@@ -98,22 +136,31 @@ impl Report {
         self.held = held;
     }
 
-    /// Whether the placement names a class or dependencies.
-    pub const fn has_any(&self) -> bool {
-        self.class.is_some() || self.dependencies.is_some()
+    pub const fn pause(&self) -> Option<&Note> {
+        self.pause.as_ref()
     }
 
-    /// The gate that the rollout waits for. `is_paused`: under strategy External, no run is updating a cluster.
-    pub fn blocker(&self, is_paused: bool) -> Option<&Note> {
-        let is_problem =
-            |note: &&Note| !note.is_true && note.reason != GateReason::DependencyNotReady;
+    /// Whether the placement names a class or dependencies, or is paused.
+    pub const fn has_any(&self) -> bool {
+        self.class.is_some() || self.dependencies.is_some() || self.pause.is_some()
+    }
+
+    /// The gate that the rollout waits for. `is_idle`: under strategy External, no run is updating a cluster.
+    pub fn blocker(&self, is_idle: bool) -> Option<&Note> {
+        let per_cluster = [GateReason::DependencyNotReady, GateReason::DependencyFailed];
+        let is_problem = |note: &&Note| !note.is_true && !per_cluster.contains(&note.reason);
         let problems = self.class.iter().chain(&self.dependencies);
         let problems = problems
             .filter(is_problem)
-            .filter(|_| is_paused || self.held.by_problem);
-        let auto_run = self.auto_run.iter().filter(|_| is_paused);
+            .filter(|_| is_idle || self.held.by_problem);
+        let pause = self
+            .pause
+            .iter()
+            .filter(|_| self.held.by_pause || is_idle && !self.is_going_back);
+        let auto_run = self.auto_run.iter().filter(|_| is_idle);
         let dependencies = self.dependencies.iter().filter(|note| !is_problem(note));
         let mut all = problems
+            .chain(pause)
             .chain(auto_run)
             .chain(&self.window)
             .chain(dependencies);
@@ -130,9 +177,10 @@ impl Report {
     /// Sets and removes the conditions.
     pub fn write_to(&self, picture: &Picture, status: &mut PlacementStatus) {
         let list = status.conditions.get_or_insert_default();
-        let mut is_set = false;
+        let mut is_set = self.write_decisions(picture, list);
         for (type_, note) in [
             (GateCondition::ClassReady, &self.class),
+            (GateCondition::ClassApplied, &self.unused),
             (GateCondition::AutoRun, &self.auto_run),
             (GateCondition::WindowOpen, &self.window),
             (GateCondition::DependenciesReady, &self.dependencies),
@@ -172,25 +220,59 @@ impl Report {
             windlass_aggregator::order(Scope::of(&*picture.placement), list);
         }
     }
-}
 
-fn applies(class: &Class, picture: &Picture) -> String {
-    let (name, spec) = (class.name(), class.spec());
-    let unused = match (spec.auto_run.is_some(), spec.checks.is_empty()) {
-        (true, false) => "its autoRun and checks",
-        (true, true) => "its autoRun",
-        (false, false) => "its checks",
-        (false, true) => "",
-    };
-    match picture.is_external() || unused.is_empty() {
-        true => format!("PlacementClass {name} applies"),
-        false => format!(
-            "PlacementClass {name} applies, except for {unused}; to use all of it, set spec.strategy.type to External"
-        ),
+    /// Sets and removes the conditions about the decisions of users. Returns whether one was set.
+    fn write_decisions(&self, picture: &Picture, list: &mut Vec<Condition>) -> bool {
+        let pause = self
+            .pause
+            .as_ref()
+            .map(|it| (Status::True, PAUSED, &it.message));
+        let pause = pause.or(self.resumed.as_ref().map(|it| (Status::False, RESUMED, it)));
+        let skipped = self
+            .skipped
+            .as_ref()
+            .map(|it| (Status::True, GATES_SKIPPED, it));
+        let mut is_set = false;
+        for (type_, state) in [(PAUSED, pause), (GATES_SKIPPED, skipped)] {
+            let Some((status, reason, message)) = state else {
+                remove(list, type_);
+                continue;
+            };
+            let new = NewCondition {
+                type_,
+                status,
+                reason,
+                message: message.clone(),
+                observed_generation: picture.placement.metadata.generation,
+            };
+            is_set |= set(list, new, picture.now);
+        }
+        is_set
     }
 }
 
-fn waiting(held: &Held) -> Note {
+/// The parts of a class that need strategy External, if the placement has another one.
+fn unused(class: &Class, picture: &Picture) -> Option<&'static str> {
+    let spec = Some(class.spec()).filter(|_| !picture.is_external())?;
+    match (spec.auto_run.is_some(), spec.checks.is_empty()) {
+        (true, false) => Some("its autoRun and checks"),
+        (true, true) => Some("its autoRun"),
+        (false, false) => Some("its checks"),
+        (false, true) => None,
+    }
+}
+
+fn applies(class: &Class, picture: &Picture) -> String {
+    let name = class.name();
+    match unused(class, picture) {
+        None => format!("PlacementClass {name} applies"),
+        Some(unused) => {
+            format!("PlacementClass {name} applies, except for {unused}; {USE_EXTERNAL}")
+        }
+    }
+}
+
+fn waiting(picture: &Picture, held: &Held) -> Note {
     let count = held.by_dependency.len();
     if count == 0 {
         return Note::new(
@@ -208,8 +290,13 @@ fn waiting(held: &Held) -> Note {
             text::agree(more, "waits", "wait")
         ));
     }
-    Note::new(
-        GateReason::DependencyNotReady,
-        &format!("Cluster {}", parts.join("; ")),
-    )
+    let message = format!("Cluster {}", parts.join("; "));
+    if !held.by_failed_dependency {
+        return Note::new(GateReason::DependencyNotReady, &message);
+    }
+    let message = format!(
+        "{message}. Fix or revert the dependency, or run windlass run skip {} --dependencies",
+        picture.key()
+    );
+    Note::new(GateReason::DependencyFailed, &message)
 }

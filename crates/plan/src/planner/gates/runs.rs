@@ -6,6 +6,7 @@ use std::sync::Arc;
 use kube_core::ResourceExt;
 use serde_json::json;
 use windlass_api::binding::BindingSpec;
+use windlass_api::decisions::RETRY_OF;
 use windlass_api::names;
 use windlass_api::run::UpdateStrategySpec;
 use windlass_api::scoped::{Binding, UpdateRun};
@@ -13,15 +14,19 @@ use windlass_gates::Class;
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::runs::{clusters, index_used};
 
-use super::auto_run_record::{digest, is_automatic};
+use super::auto_run_record::{Intent, digest, is_automatic};
 use crate::overrides::OVERRIDES_BEFORE;
 use crate::removal::selected;
 
-/// Whether a user's run only takes clusters back, so that no gate applies to it. A run is no rollback if it gives a
-/// cluster a later index or the current overrides, because these may have failed their checks.
+/// Whether a run only takes clusters back, so that no gate applies to it. An automatic run does if it returns to a
+/// version that has succeeded. A user's run is no rollback if it gives a cluster a later index or the current overrides,
+/// because these may have failed their checks.
 #[must_use]
 pub fn is_rollback(run: &UpdateRun, bindings: &[Arc<Binding>]) -> bool {
-    let Some(index) = index_used(run).filter(|_| !is_automatic(run)) else {
+    if is_automatic(run) {
+        return Intent::of(run).is_some_and(|intent| intent.is_return);
+    }
+    let Some(index) = index_used(run).filter(|_| !run.annotations().contains_key(RETRY_OF)) else {
         return false;
     };
     // Without an index, the annotation of `windlass rollback` has no effect.
@@ -53,15 +58,22 @@ pub fn is_rollback(run: &UpdateRun, bindings: &[Arc<Binding>]) -> bool {
 
 /// Why a class can't gate the runs of a strategy.
 pub fn unknown_stage(class: &Class, name: &str, strategy: &UpdateStrategySpec) -> Option<String> {
-    class.checks().iter().find_map(|check| {
-        let is_known = |stage: &&String| strategy.stages.iter().any(|it| it.name == **stage);
-        let stage = check.stages().iter().find(|stage| !is_known(stage))?;
-        Some(format!(
-            "check {} of PlacementClass {} names stage {stage}, but strategy {name} has no such stage",
-            check.name(),
-            class.name()
+    let is_unknown = |stage: &&String| strategy.stages.iter().all(|it| it.name != **stage);
+    let of_check = class.checks().iter().find_map(|check| {
+        let stage = check.stages().iter().find(is_unknown)?;
+        Some((format!("check {}", check.name()), stage))
+    });
+    let of_window = || {
+        Some((
+            "a window".to_owned(),
+            class.windows().stages().find(is_unknown)?,
         ))
-    })
+    };
+    let (part, stage) = of_check.or_else(of_window)?;
+    Some(format!(
+        "{part} of PlacementClass {} names stage {stage}, but strategy {name} has no such stage",
+        class.name()
+    ))
 }
 
 /// The name of a run's metric check. It depends on the run's UID, so that a later run of the same name gets its own
@@ -70,6 +82,13 @@ pub fn unknown_stage(class: &Class, name: &str, strategy: &UpdateStrategySpec) -
 pub fn check_name(run: &UpdateRun, stage: &str, check: &str) -> String {
     let suffix = digest(&json!([run.metadata.uid, stage, check]));
     format!("{}-{stage}-{check}-{}", run.name_any(), &suffix[..6])
+}
+
+/// As [`check_name`], for a dry run. If the check gets its effect during a run, it is measured anew.
+#[doc(hidden)]
+#[must_use]
+pub fn dry_check_name(run: &UpdateRun, stage: &str, check: &str) -> String {
+    format!("{}-dry", check_name(run, stage, check))
 }
 
 #[cfg(test)]

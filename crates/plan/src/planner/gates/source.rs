@@ -9,6 +9,7 @@ use windlass_gates::dependencies::Placements;
 use windlass_gates::{Class, Problem};
 
 use crate::overrides::version::Version;
+use crate::planner::lag::Lag;
 use crate::workloads::Workloads;
 
 /// The objects that gates depend on.
@@ -32,5 +33,23 @@ pub trait Source: Placements {
     /// The value of [`super::Gates::workloads`].
     fn workloads(&self) -> Option<Arc<Workloads>> {
         None
+    }
+
+    /// The last valid form of a class that is invalid now.
+    #[doc(hidden)]
+    fn last_valid_class(&self, _name: &str) -> Option<Arc<Class>> {
+        None
+    }
+
+    /// Where a dependency lacks its latest version. Only the hub knows that.
+    #[doc(hidden)]
+    fn lag(&self, _placement: &ObjectKey) -> Arc<Lag> {
+        Arc::default()
+    }
+
+    /// Whether another placement needs the [`Lag`] of this one.
+    #[doc(hidden)]
+    fn has_dependents(&self) -> bool {
+        false
     }
 }

@@ -34,7 +34,7 @@ pub(super) fn catch_up(
     let change = if is_older {
         Change::Revert
     } else {
-        Change::Update
+        Change::Follow
     };
     let has_content = has.is_some_and(|it| it.has_content_of(&version));
     if (is_older || is_proven) && copy.may(change) {

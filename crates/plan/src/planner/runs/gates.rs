@@ -7,86 +7,162 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube_core::{Resource, ResourceExt};
 use windlass_api::class::{CheckPhase, GateReason, MetricCheckSpec};
 use windlass_api::conditions::RunCondition;
+use windlass_api::decisions::Gate;
 use windlass_api::labels;
 use windlass_api::run::{DELETION_STAGE, StageStatus, UpdateRunStatus};
 use windlass_api::scoped::{MetricCheck, Scope, UpdateRun};
 use windlass_gates::Class;
-use windlass_gates::check::{Check, STUCK_AFTER, Standing};
-use windlass_rollout::run::{Gates, Wait, available_since, measured_stages};
+use windlass_gates::check::{Check, Coverage, STUCK_AFTER, Standing};
+use windlass_rollout::run::{Gates, Wait, available_since, first_change, measured_stages};
 use windlass_status::runs;
 
+use super::measured::{Effect, Stages};
 use crate::planner::cluster::Clusters;
 use crate::planner::context::Context;
+use crate::planner::decisions::skipped_by_run;
 use crate::planner::gates::auto_run_record::is_catch_up;
-use crate::planner::gates::hold::Change;
+use crate::planner::gates::hold::{Change, Hold};
 use crate::planner::gates::report::Note;
-use crate::planner::gates::runs::{check_name, is_rollback, unknown_stage};
+use crate::planner::gates::runs::{check_name, dry_check_name, is_rollback, unknown_stage};
+use crate::planner::output::sooner;
+use crate::planner::wanted::{self, Fate};
 
 /// An update run to which gates apply.
 pub(super) struct GatedRun<'a> {
     context: &'a Context<'a>,
     run: &'a UpdateRun,
+    /// The gates that a user lets it pass.
+    skipped: Vec<Gate>,
 }
 
 impl<'a> GatedRun<'a> {
-    /// None if the placement has no gates, or the run is a rollback.
+    /// None if the run is a rollback.
     pub fn of(context: &'a Context<'a>, run: &'a UpdateRun) -> Option<Self> {
-        let applies = !context.gates.is_empty() && !is_rollback(run, &context.picture.bindings);
-        applies.then_some(Self { context, run })
+        let applies = !is_rollback(run, &context.picture.bindings);
+        applies.then(|| Self {
+            context,
+            run,
+            skipped: skipped_by_run(context, run),
+        })
     }
 
-    /// The gates for all its clusters, and when they change even if no object does.
-    pub fn gates(&self, status: &UpdateRunStatus) -> (Gates<'static>, Option<Timestamp>) {
-        let (run, mut gates) = (self.run, Gates::default());
-        let class = self.context.gates.class();
-        let strategy = &run.spec.staged_rollout_strategy_name;
-        let unknown = class.zip(status.strategy_snapshot.as_ref());
+    fn change(&self) -> Change {
+        match is_catch_up(self.run) {
+            true => Change::CatchUp,
+            false => Change::Update,
+        }
+    }
+
+    /// The gates, and when they change even if no object does. `holds` are those of single clusters.
+    pub fn gates<'b>(
+        &self,
+        status: &UpdateRunStatus,
+        holds: &[(&'b str, Vec<Hold>)],
+    ) -> (Gates<'b>, Option<Timestamp>) {
+        let (context, mut gates) = (self.context, Gates::default());
+        let strategy = &self.run.spec.staged_rollout_strategy_name;
+        let unknown = context.gates.class().zip(status.strategy_snapshot.as_ref());
         let unknown = unknown.and_then(|(class, stages)| unknown_stage(class, strategy, stages));
         let because = |why: &String| Wait::stuck(format!("because {why}"));
         // The checks are unknown, so no stage may end either.
-        let broken = self.context.gates.class_problem().map(|it| &it.message);
+        let broken = context.gates.class_problem().map(|it| &it.message);
         let broken = broken.or(unknown.as_ref()).map(because);
-        let problem = self
-            .context
-            .gates
-            .problem()
-            .map(|problem| because(&problem.message));
-        let window = self
-            .context
-            .closed
-            .map(|closed| Wait::expected(closed.awaited()));
-        gates.all = broken.clone().or(problem).or(window);
+        let problem = context.gates.dependency_problem();
+        let problem = problem.filter(|_| !self.skipped.contains(&Gate::Dependencies));
+        gates.all = broken
+            .clone()
+            .or(problem.map(|it| because(&it.message)))
+            .or_else(|| self.pause());
         gates.failed = self.failed_check();
-        let mut wake_at = self.context.closed.and_then(|closed| closed.until);
-        let measured = measured_stages(status);
-        for stage in status.stages_status.iter().flatten() {
-            let mut waits = Vec::from_iter(broken.clone());
-            for check in self.checks_of(stage) {
-                let is_required = !check.stages().is_empty() && !is_catch_up(run);
-                *gates.checked.entry(stage.stage_name.clone()).or_default() |= is_required;
-                let Some((wait, stuck_at)) = self.wait_for(stage, check) else {
-                    continue;
-                };
-                waits.push(wait);
-                if stuck_at > self.context.picture.now
-                    && measured.iter().any(|it| std::ptr::eq(*it, stage))
-                {
-                    wake_at = wake_at.into_iter().chain([stuck_at]).min();
-                }
-            }
-            gates.checks.insert(stage.stage_name.clone(), waits);
+        for (cluster, holds) in holds {
+            let awaited = |change| {
+                let stopping = holds
+                    .iter()
+                    .filter(|it| it.stops(change) && !it.is_skipped(&self.skipped));
+                stopping
+                    .filter_map(Hold::awaited)
+                    .next()
+                    .map(|what| (*cluster, what))
+            };
+            gates.clusters.extend(awaited(self.change()));
+            gates.removals.extend(awaited(Change::Removal));
         }
+        let stages = status.stages_status.iter().flatten();
+        for stage in stages.filter(|_| !context.gates.is_empty()) {
+            gates
+                .checks
+                .insert(stage.stage_name.clone(), Vec::from_iter(broken.clone()));
+        }
+        let wake_at = self.add_checks(status, &mut gates);
         (gates, wake_at)
     }
 
-    fn checks_of(&self, stage: &StageStatus) -> impl Iterator<Item = &'a Check> {
-        let checks = self
-            .context
+    /// The wait of a run whose version must not advance for now.
+    fn pause(&self) -> Option<Wait> {
+        let decided = &self.context.gates.decided;
+        if decided.is_paused() && Hold::Paused.stops(self.change()) {
+            return Some(Wait::expected(format!(
+                "because the placement is {}",
+                decided.pause()
+            )));
+        }
+        let is_replaced = wanted::fate(self.context, self.run) == Fate::Replaced;
+        is_replaced
+            .then(|| Wait::expected("for the run of a newer version to take over".to_owned()))
+    }
+
+    /// Adds the checks that hold stages. Returns when one of them is stuck.
+    fn add_checks(&self, status: &UpdateRunStatus, gates: &mut Gates<'_>) -> Option<Timestamp> {
+        self.checks().next()?;
+        let (now, measured) = (self.context.picture.now, measured_stages(status));
+        let (stages, mut wake_at) = (Stages::of(self.context, self.run, status), None);
+        for (at, &(stage, effect)) in stages.all.iter().enumerate() {
+            let name = &stage.stage_name;
+            for check in self.checks_of(&stages, at).filter(|it| !it.is_dry_run()) {
+                let has_stand_in =
+                    stages.has_stand_in(at, &|stage| self.object(stage, check).is_some());
+                *gates.checked.entry(name.clone()).or_default() |=
+                    !check.stages().is_empty() && !has_stand_in;
+                if effect == Effect::Gone && has_stand_in {
+                    continue;
+                }
+                let available = available_since(stage);
+                let early = Coverage::Early(first_change(stage).unwrap_or(now));
+                let early =
+                    Some(early).filter(|_| effect == Effect::Changed && available.is_none());
+                let complete = Coverage::Complete(available.unwrap_or(now));
+                for (coverage, waits) in [
+                    (early, &mut gates.early_checks),
+                    (Some(complete), &mut gates.checks),
+                ] {
+                    let Some((wait, stuck_at)) =
+                        coverage.and_then(|it| self.wait_for(name, check, it))
+                    else {
+                        continue;
+                    };
+                    waits.entry(name.clone()).or_default().push(wait);
+                    if stuck_at > now && measured.iter().any(|it| std::ptr::eq(*it, stage)) {
+                        wake_at = sooner(wake_at, Some(stuck_at));
+                    }
+                }
+            }
+        }
+        wake_at
+    }
+
+    fn checks(&self) -> impl Iterator<Item = &'a Check> + use<'a> {
+        self.context
             .gates
             .class()
             .into_iter()
-            .flat_map(Class::checks);
-        checks.filter(|check| check.applies_to(&stage.stage_name))
+            .flat_map(Class::checks)
+    }
+
+    /// The checks that measure the stage at this position.
+    fn checks_of(&self, stages: &Stages<'_>, at: usize) -> impl Iterator<Item = &'a Check> {
+        self.checks().filter(move |check| {
+            stages.applies(check, at, &|stage| self.object(stage, check).is_some())
+        })
     }
 
     fn objects(&self) -> impl Iterator<Item = &'a Arc<MetricCheck>> {
@@ -94,30 +170,32 @@ impl<'a> GatedRun<'a> {
         all.filter(|object| self.run.metadata.uid.as_ref() == Some(&object.spec.run_uid))
     }
 
-    fn object(&self, stage: &str, check: &str) -> Option<&'a MetricCheck> {
-        let name = check_name(self.run, stage, check);
+    fn object(&self, stage: &str, check: &Check) -> Option<&'a MetricCheck> {
+        let name = object_name(self.run, stage, check);
         let found = self.objects().find(|it| it.name_any() == name);
         found.map(|object| &**object)
     }
 
     /// A recorded failure counts even if the class has changed or disappeared since.
     fn failed_check(&self) -> Option<(String, String)> {
-        let failed = self.objects().filter_map(|object| {
-            let status = object.status.as_ref();
-            let status = status.filter(|status| status.phase == CheckPhase::Failed)?;
-            let (stage, check) = (&object.spec.stage_name, &object.spec.check_name);
-            let why = format!("check {check} of stage {stage} failed: {}", status.message);
-            Some((stage.clone(), why))
-        });
+        let failed = self
+            .objects()
+            .filter(|it| !it.spec.dry_run)
+            .filter_map(|object| {
+                let status = object.status.as_ref();
+                let status = status.filter(|status| status.phase == CheckPhase::Failed)?;
+                let (stage, check) = (&object.spec.stage_name, &object.spec.check_name);
+                let why = format!("check {check} of stage {stage} failed: {}", status.message);
+                Some((stage.clone(), why))
+            });
         failed.min()
     }
 
     /// The wait for a check, and from when it is stuck; none if the check releases the stage.
-    fn wait_for(&self, stage: &StageStatus, check: &Check) -> Option<(Wait, Timestamp)> {
-        let (now, name) = (self.context.picture.now, &stage.stage_name);
-        let object = self.object(name, check.name());
-        let available = available_since(stage).unwrap_or(now);
-        let (why, mut stuck_at) = match check.standing(object, available, now) {
+    fn wait_for(&self, name: &str, check: &Check, coverage: Coverage) -> Option<(Wait, Timestamp)> {
+        let (now, available) = (self.context.picture.now, coverage.since());
+        let object = self.object(name, check);
+        let (why, mut stuck_at) = match check.standing_for(object, coverage, now) {
             Standing::Released => return None,
             Standing::Waits { why, stuck_at } => (why, stuck_at),
             _ => (None, Timestamp::MAX),
@@ -141,24 +219,47 @@ impl<'a> GatedRun<'a> {
         Some((wait, stuck_at))
     }
 
+    /// The checks that measure now, each with its stage. A dry run holds no stage, so it goes on after the stage's end.
+    fn active<'s>(&self, status: &'s UpdateRunStatus) -> Vec<(&'s str, &'a Check)> {
+        if self.checks().next().is_none() {
+            return Vec::new();
+        }
+        let (stages, measured) = (
+            Stages::of(self.context, self.run, status),
+            measured_stages(status),
+        );
+        let mut active = Vec::new();
+        for (at, &(stage, effect)) in stages.all.iter().enumerate() {
+            let is_measured = measured.iter().any(|it| std::ptr::eq(*it, stage));
+            let has_succeeded =
+                effect != Effect::Gone && runs::is(&stage.conditions, RunCondition::Succeeded);
+            let checks = self
+                .checks_of(&stages, at)
+                .filter(|it| is_measured || it.is_dry_run() && has_succeeded);
+            active.extend(checks.map(|check| (&*stage.stage_name, check)));
+        }
+        active
+    }
+
     /// The metric checks that the run with this status needs and lacks.
     pub fn missing_checks(&self, status: &UpdateRunStatus) -> Vec<MetricCheck> {
-        let mut missing = Vec::new();
-        for stage in measured_stages(status) {
-            let name = &stage.stage_name;
-            let checks = self.checks_of(stage).map(Check::name);
-            let checks = checks.filter(|check| self.object(name, check).is_none());
-            missing.extend(checks.map(|check| new_check(self.run, name, check)));
-        }
+        let missing = self
+            .active(status)
+            .into_iter()
+            .filter(|(stage, check)| self.object(stage, check).is_none());
         missing
+            .map(|(stage, check)| new_check(self.run, stage, check))
+            .collect()
     }
 
     /// A note about a run whose checks measure, so that it may still fail.
     pub fn measuring(&self, status: &UpdateRunStatus) -> Option<Note> {
-        let mut stages = measured_stages(status).into_iter();
         // The checks of a class that can't be used are unknown, and hold the run, too.
         let is_checked = self.context.gates.class_problem().is_some()
-            || stages.any(|stage| self.checks_of(stage).next().is_some());
+            || self
+                .active(status)
+                .iter()
+                .any(|(_, check)| !check.is_dry_run());
         let progressing =
             runs::find(&status.conditions, RunCondition::Progressing).filter(|_| is_checked)?;
         let message = format!(
@@ -170,7 +271,7 @@ impl<'a> GatedRun<'a> {
     }
 
     /// Lets the clusters of its current stage wait for their gates.
-    pub fn note_waits(status: &UpdateRunStatus, clusters: &mut Clusters<'_>) {
+    pub fn note_waits(&self, status: &UpdateRunStatus, clusters: &mut Clusters<'_>) {
         let is_open =
             |it: &&StageStatus| runs::find(&it.conditions, RunCondition::Succeeded).is_none();
         let stage = runs::stages(status).find(is_open);
@@ -179,22 +280,30 @@ impl<'a> GatedRun<'a> {
         };
         let change = match stage.stage_name == DELETION_STAGE {
             true => Change::Removal,
-            false => Change::Update,
+            false => self.change(),
         };
         for entry in stage.clusters.iter().filter(|it| it.conditions.is_none()) {
             if let Some(cluster) = clusters.get_mut(&entry.cluster_name) {
-                cluster.may(change);
+                cluster.may_skipping(change, &self.skipped);
             }
         }
     }
 }
 
-fn new_check(run: &UpdateRun, stage: &str, check: &str) -> MetricCheck {
+fn object_name(run: &UpdateRun, stage: &str, check: &Check) -> String {
+    match check.is_dry_run() {
+        true => dry_check_name(run, stage, check.name()),
+        false => check_name(run, stage, check.name()),
+    }
+}
+
+fn new_check(run: &UpdateRun, stage: &str, check: &Check) -> MetricCheck {
     let mut spec = MetricCheckSpec::default();
     spec.run_name = run.name_any();
     spec.run_uid = run.uid().unwrap_or_default();
     stage.clone_into(&mut spec.stage_name);
-    check.clone_into(&mut spec.check_name);
+    check.name().clone_into(&mut spec.check_name);
+    spec.dry_run = check.is_dry_run();
     let scope = Scope::of(run);
     let owner = OwnerReference {
         api_version: UpdateRun::api_version(&scope).into_owned(),
@@ -204,7 +313,7 @@ fn new_check(run: &UpdateRun, stage: &str, check: &str) -> MetricCheck {
         ..OwnerReference::default()
     };
     let namespace = run.metadata.namespace.as_deref().unwrap_or_default();
-    let mut object = MetricCheck::new(&check_name(run, stage, check), spec).within(namespace);
+    let mut object = MetricCheck::new(&object_name(run, stage, check), spec).within(namespace);
     object.labels_mut().extend([
         (labels::TARGET_RUN.to_owned(), run.name_any()),
         (labels::TARGET_STAGE.to_owned(), stage.to_owned()),

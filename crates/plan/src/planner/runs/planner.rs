@@ -1,9 +1,11 @@
 //! Gives [`windlass_rollout::run`] its view of a placement.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use kube_core::ResourceExt;
+use windlass_api::conditions::RunCondition;
 use windlass_api::placement::ApplyStrategy;
 use windlass_api::scoped::{ApprovalRequest, Scope, UpdateRun, UpdateStrategy};
 use windlass_rollout::run::{
@@ -13,20 +15,20 @@ use windlass_status::freshness::Freshness;
 use windlass_status::health_rules;
 use windlass_status::processing::reachable_since;
 use windlass_status::ready::Readiness;
+use windlass_status::runs::find;
 
 use super::facts::{
     RunFacts, first_unmet_condition, members, unfit, unfulfilled, unknown_strategy, unresolved,
     wants_latest,
 };
 use super::gates::GatedRun;
-use super::{exceptions, replacements};
+use super::{exceptions, fallback, notes, replacements};
 use crate::overrides::resolved::Resolved;
 use crate::planner::bindings::{apply_strategy, on};
 use crate::planner::cluster::Clusters;
 use crate::planner::context::Context;
 use crate::planner::gates::auto_run_record::is_catch_up;
 use crate::planner::gates::hold::Hold;
-use crate::planner::gates::is_rollback;
 use crate::planner::output::sooner;
 use crate::planner::protection::would_hold;
 use crate::planner::stored::StoredBinding;
@@ -42,8 +44,8 @@ pub(crate) struct RunPlanner<'a> {
     apply: ApplyStrategy,
     /// Deselected clusters that protection keeps.
     protected: BTreeSet<&'a str>,
-    /// What single clusters wait for before they get a version.
-    awaited: BTreeMap<&'a str, String>,
+    /// What holds back single clusters.
+    holds: Vec<(&'a str, Vec<Hold>)>,
 }
 
 impl<'a> RunPlanner<'a> {
@@ -61,18 +63,17 @@ impl<'a> RunPlanner<'a> {
             members,
             apply: apply_strategy(picture.strategy()),
             protected: protected.map(|it| it.cluster).collect(),
-            awaited: BTreeMap::new(),
+            holds: Vec::new(),
         }
     }
 
     /// Lets runs wait for what holds back single clusters.
     pub(super) fn with_holds(mut self, clusters: &Clusters<'a>) -> Self {
-        for cluster in clusters.iter() {
-            let awaited = cluster.holds.iter().find_map(Hold::awaited);
-            let awaited = cluster.stored.zip(awaited);
-            self.awaited
-                .extend(awaited.map(|(stored, what)| (stored.cluster, what.to_owned())));
-        }
+        let held = clusters
+            .iter()
+            .filter(|it| !it.holds.is_empty() && it.stays());
+        self.holds
+            .extend(held.filter_map(|it| Some((it.stored?.cluster, it.holds.clone()))));
         self
     }
 
@@ -130,7 +131,7 @@ impl<'a> RunPlanner<'a> {
         });
         let earlier_apply = catch_up.as_ref().map(|(succeeded, _)| succeeded.apply());
         let view = InitView {
-            run,
+            run: &self.with_threshold(run),
             unfit: unfit.as_deref(),
             waits: waits.as_deref(),
             strategy: strategy.map(|strategy| &strategy.spec),
@@ -149,7 +150,25 @@ impl<'a> RunPlanner<'a> {
                 (lists.cluster, lists.namespaced)
             },
         };
-        init(&view, picture.now)
+        let mut result = init(&view, picture.now);
+        if let Init::Status(status) = &mut result {
+            notes::changes(self.context, run, overrides, status);
+        }
+        result
+    }
+
+    /// A run as it counts for its size: with the threshold of the class if that may roll it back.
+    fn with_threshold<'r>(&self, run: &'r UpdateRun) -> Cow<'r, UpdateRun> {
+        let mut run = Cow::Borrowed(run);
+        let threshold = self
+            .context
+            .gates
+            .auto_run()
+            .and_then(|it| it.failure_threshold.as_ref());
+        if threshold.is_some() && run.spec.failure_threshold.is_none() {
+            run.to_mut().spec.failure_threshold = threshold.cloned();
+        }
+        run
     }
 
     /// The next step of a run.
@@ -174,16 +193,22 @@ impl<'a> RunPlanner<'a> {
             unfit: unfit.as_deref(),
             superseded_by,
         };
-        let mut exceptions = exceptions::of(self.context, run);
+        let (context, now) = (self.context, self.facts.picture.now);
+        let mut exceptions = exceptions::of(context, run, &self.bindings);
         exceptions.protected.clone_from(&self.protected);
         let mut wake_at = None;
-        if let Some((gated, status)) = GatedRun::of(self.context, run).zip(run.status.as_ref()) {
-            (exceptions.gates, wake_at) = gated.gates(status);
+        if let Some((gated, status)) = GatedRun::of(context, run).zip(run.status.as_ref()) {
+            (exceptions.gates, wake_at) = gated.gates(status, &self.holds);
         }
-        if !self.awaited.is_empty() && !is_rollback(run, &self.facts.picture.bindings) {
-            exceptions.gates.clusters.clone_from(&self.awaited);
+        let mut plan = advance_with(&view, &exceptions, now);
+        // This reads all runs of the placement, so it waits until the run goes back or fails.
+        if plan.status.rollback_status.is_some()
+            || find(&plan.status.conditions, RunCondition::Succeeded).is_some()
+        {
+            fallback::note(context, run, &mut exceptions);
+            plan = advance_with(&view, &exceptions, now);
         }
-        let mut plan = advance_with(&view, &exceptions, self.facts.picture.now);
+        notes::newer_version(context, run, &mut plan.status);
         plan.wake_at = sooner(plan.wake_at, wake_at);
         plan
     }

@@ -77,6 +77,9 @@ pub async fn approve(of: &Which, stage: Option<&str>) -> Result<(), Failure> {
         return Ok(());
     }
     print_line(&approved(&stage, &request, approval.by.as_deref()));
+    for note in view.notes() {
+        print_line(&line(note));
+    }
     if view.state == Phase::Stopped {
         print_line(&format!(
             "The run is stopped: the approval takes effect when you resume it (windlass run resume {}{flags})",

@@ -4,8 +4,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use kube::Client;
 use kube::runtime::watcher;
+use kube::{Client, ResourceExt};
 use tokio::sync::watch;
 use windlass_api::scoped::{MetricCheck, Placement, UpdateRun};
 use windlass_client::{Failure, api_failure, checks};
@@ -14,7 +14,8 @@ use windlass_views::run::may_have_checks;
 use windlass_views::run::skip::Request;
 use windlass_views::table::line;
 
-use super::{FIELD_MANAGER, Which};
+use super::Which;
+use super::decide::Either;
 use crate::kubernetes::wait;
 use crate::terminal::stdio::print_line;
 
@@ -92,9 +93,13 @@ impl Drop for Watch {
     }
 }
 
-pub async fn skip(of: &Which, check: &str, stage: Option<&str>) -> Result<(), Failure> {
-    let hub = of.at.connection.writer(FIELD_MANAGER).await?;
-    let run = of.read(&hub).await?;
+pub async fn skip(mut of: Either, check: &str, stage: Option<&str>) -> Result<(), Failure> {
+    let (hub, subject) = of.read().await?;
+    let run = subject.into_run(&hub).await?;
+    let of = Which {
+        run: run.name_any(),
+        at: of.at,
+    };
     let class = match of.placement(&hub, &run).await {
         Some(placement) => checks::class(hub.client(), &placement).await,
         None => None,

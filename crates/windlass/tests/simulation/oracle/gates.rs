@@ -8,10 +8,10 @@ mod intent;
 mod runs;
 mod tests;
 
-use super::history::{Assigned, Assigner, Cluster, Entry, Event, Origin, Past, Phase, RACE};
+use super::history::{Assigned, Assigner, Cluster, Entry, Event, Origin, Past, Phase, RACE, Run};
 use super::rules::Rules;
 use super::verdicts::{Rule, Situation, Verdicts};
-use crate::script::{ClassState, Feature, OnExceeded};
+use crate::script::{ClassState, Feature, Gate, OnExceeded};
 use crate::wish::{Version, Wish};
 
 /// One entry, and what came before it.
@@ -97,7 +97,7 @@ impl Case<'_> {
         let goes_back = if is_staged {
             self.is_rollback(assigned)
         } else {
-            self.is_return(assigned)
+            self.is_return(assigned) || self.is_rolled_back_by_user(assigned)
         };
         self.count(Situation::RolledBack, goes_back && is_staged);
         let is_replacement = self.is_replacement(assigned);
@@ -106,11 +106,15 @@ impl Case<'_> {
             !is_open && (goes_back || is_replacement),
         );
         if goes_back {
+            self.goes_to_last_success(assigned);
             return self.rollback_is_prompt(assigned);
         }
+        self.respects_pause(assigned);
+        let is_let_through = self.passes(Gate::Windows, assigned);
+        self.count(Situation::GateSkipped, !is_open && is_let_through);
         self.require(
             Rule::WindowClosed,
-            is_open || is_replacement,
+            is_open || is_replacement || is_let_through,
             "a binding changes outside a window",
         );
         let before = self.entry.at.saturating_sub(RACE);
@@ -157,11 +161,10 @@ impl Case<'_> {
         let Some((created, run)) = self.past.run(uid).next() else {
             return false;
         };
-        let has_failed = self.wish.app.on_exceeded == Some(OnExceeded::Rollback)
-            && self
-                .past
-                .run(uid)
-                .any(|(_, it)| it.phase == Phase::RollingBack);
+        let may_go_back =
+            |it: &Run| it.is_aborted || self.wish.app.on_exceeded == Some(OnExceeded::Rollback);
+        let mut states = self.past.run(uid);
+        let has_failed = states.any(|(_, it)| it.phase == Phase::RollingBack && may_go_back(it));
         let earlier = || self.past.assignments().filter(|(at, _)| *at <= created);
         let mut own = earlier()
             .filter(|(_, it)| it.cluster == assigned.cluster)
@@ -172,7 +175,8 @@ impl Case<'_> {
         });
         let was_anywhere = earlier().any(|(_, it)| it.version.image == assigned.version.image);
         let was_here = own.any(|(_, it)| it.version == assigned.version);
-        run.origin == Origin::Rollback || has_failed && (was_here || is_new && was_anywhere)
+        run.origin.goes_back()
+            || has_failed && (was_here || is_new && was_anywhere || self.is_last_success(assigned))
     }
 
     /// Whether a rolling update returns a cluster to its previous available version.
@@ -223,7 +227,8 @@ impl Case<'_> {
 
     /// The dependency must have been ready on the cluster with the version that its binding has.
     fn base_is_ready(&mut self, assigned: &Assigned) {
-        let Some(base) = self.base.filter(|_| self.wish.has(Feature::Dependent)) else {
+        let waits = self.wish.has(Feature::Dependent) && !self.passes(Gate::Dependencies, assigned);
+        let Some(base) = self.base.filter(|_| waits) else {
             return;
         };
         let (cluster, since) = (assigned.cluster, self.entry.since);

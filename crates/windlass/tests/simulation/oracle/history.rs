@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::script::{ClassState, Failure};
+use crate::script::{ClassState, Failure, Gate};
 use crate::wish::Version;
 
 /// The time since the simulation began.
@@ -36,6 +36,17 @@ pub enum Event {
     },
     /// A user has skipped a check of the run with this name.
     Skipped(String),
+    /// A user has paused the placement, or may have resumed it.
+    Paused(bool),
+    RollbackAsked,
+    /// A rollback may skip its waiting times and approvals.
+    Hurried,
+    AbortAsked,
+    /// A user lets the version with this image pass a gate. None if the hub may choose a later one.
+    Passes {
+        gate: Gate,
+        image: Option<u64>,
+    },
     /// A user has asked for the app's removal from a cluster.
     Dismissed,
     /// A request to this server has hit a fault, or the cluster gets nothing because it keeps an unknown version.
@@ -103,6 +114,10 @@ pub struct Run {
     pub phase: Phase,
     /// Whether it reports that it is stuck, which a rollback can be, too.
     pub is_stuck: bool,
+    /// Whether a user has stopped it.
+    pub is_stopped: bool,
+    /// Whether it says that a user or a revert has ended it.
+    pub is_aborted: bool,
     /// Whether the run's conditions say that a check has failed.
     pub blames_check: bool,
 }
@@ -128,8 +143,17 @@ impl Run {
 pub enum Origin {
     NewVersion,
     CatchUp,
+    /// An automatic run that says that its version has succeeded before.
+    Return,
     User,
+    Retry,
     Rollback,
+}
+
+impl Origin {
+    pub const fn goes_back(self) -> bool {
+        matches!(self, Self::Return | Self::Rollback)
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

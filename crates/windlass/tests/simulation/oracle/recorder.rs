@@ -189,9 +189,17 @@ impl Recorder {
             }
         }
         let origin = match object["metadata"]["labels"]["windlass.dev/auto-run"].as_str() {
+            Some(_)
+                if object["metadata"]["annotations"]
+                    .to_string()
+                    .contains("isReturn") =>
+            {
+                Origin::Return
+            }
             Some("version") => Origin::NewVersion,
             Some(_) => Origin::CatchUp,
             None if name_of(object).starts_with(&format!("{app}-run-")) => Origin::User,
+            None if name_of(object).starts_with(&format!("{app}-retry-")) => Origin::Retry,
             None => Origin::Rollback,
         };
         Run {
@@ -202,6 +210,8 @@ impl Recorder {
             version: latest,
             phase: view::phase(status),
             is_stuck: view::find(status, "Progressing")["reason"] == "UpdateRunStuck",
+            is_stopped: object["spec"]["state"] == "Stop",
+            is_aborted: condition(status, "Aborted") == "True",
             blames_check: items(&status["conditions"]).any(|it| {
                 let message = text(it, "/message");
                 message.contains("check ") && message.contains(" failed")

@@ -7,7 +7,7 @@ use windlass_sim::text;
 
 use super::Scene;
 use super::availability::Availability;
-use super::history::{Origin, Past};
+use super::history::{Event, Origin, Past, Phase};
 use super::verdicts::{Rule, Situation, Verdicts};
 use super::view::{self, Bound, condition, find, items, parent_of};
 use crate::fleet::{Delivery, HUB};
@@ -41,6 +41,7 @@ pub(super) fn judge(
     if scene.failures.is_empty() {
         rest.sum_is_right();
         rest.content_decides(past);
+        rest.revert_ends_the_run(past);
         rest.keeps_only_unknown_versions(availability);
     }
 }
@@ -62,16 +63,23 @@ fn has_latest(scene: &Scene<'_>, cluster: &str) -> bool {
         )
 }
 
+/// The image of the last run that succeeded.
+fn last_success(past: Past<'_>) -> Option<u64> {
+    let mut runs = past.runs().map(|(_, run)| run);
+    let last = runs.rfind(|it| it.phase == Phase::Succeeded && it.origin != Origin::CatchUp)?;
+    Some(last.version?.image)
+}
+
 impl Rest<'_> {
     fn checks_apply(&mut self) {
         let wish = self.scene.wish;
         if wish.app.has_checks() && !wish.app.is_staged() && wish.has_class() {
-            let says_so = condition(&self.placement["status"], "ClassReady") == "False";
+            let says_so = condition(&self.placement["status"], "ClassApplied") == "False";
             self.verdicts.require_in(
                 Some(Situation::ChecksOfRollingUpdate),
                 Rule::ChecksIgnored,
                 says_so,
-                || "its checks don't apply, and ClassReady is not False".to_owned(),
+                || "its checks don't apply, and ClassApplied is not False".to_owned(),
             );
         }
     }
@@ -105,7 +113,12 @@ impl Rest<'_> {
         {
             return;
         }
-        let (reverted, _) = past.publications().next_back().unwrap();
+        let (reverted, image) = past.publications().next_back().unwrap();
+        if last_success(past) != Some(image)
+            || view::open_run(scene.fleet.server(HUB), wish.name).is_some()
+        {
+            return;
+        }
         let situation = match past.last_run() {
             Some(run) if run.origin == Origin::Rollback && run.phase.is_over() => {
                 Situation::RevertAfterRollback
@@ -125,6 +138,25 @@ impl Rest<'_> {
                 )
             },
         );
+    }
+
+    /// After a revert to the last version that succeeded, no run waits to go on with another image.
+    fn revert_ends_the_run(&mut self, past: Past<'_>) {
+        let wish = self.scene.wish;
+        let is_plain =
+            wish.secret == 0 && wish.has_config && !past.has(&Event::Edited) && !wish.is_divided();
+        let is_reverted = wish.has_class() && last_success(past) == Some(wish.image().tag);
+        let run = past
+            .last_run()
+            .filter(|it| it.origin == Origin::NewVersion && !it.is_stopped);
+        if let Some(run) = run.filter(|_| is_plain && is_reverted) {
+            let goes_on = run.phase == Phase::Active
+                && run.version.is_some_and(|it| it.image != wish.image().tag);
+            self.verdicts
+                .require(Rule::WithdrawnVersionSpreads, !goes_on, || {
+                    format!("run {} goes on after the revert", run.name)
+                });
+        }
     }
 
     fn keeps_only_unknown_versions(&mut self, availability: &Availability) {

@@ -27,6 +27,7 @@ pub enum Rule {
     FailedVersionSpreads,
     WithdrawnVersionSpreads,
     RollbackUndone,
+    PauseIgnored,
     NotRolledBack,
     RollbackWaits,
     WrongVersion,
@@ -81,7 +82,8 @@ situations! {
         DependencyChanged RevertAfterRollback RevertAfterFailure RetryFailed OperatorLags OperatorDoubts
         AgentSilent NodesLost PlacedDuringFailure FailoverOfBrokenVersion ReplacementFull ReplacementWithoutRule
         TakeoverOfRunningApp RestoredAfterScaling ClassDetached RebalanceOfDependency RestoredBeforeFirstVersion
-        RestoreUnnoticed RestoredBeforeRecord ScaledDownWithDeadReplicas RollbackWithWaitingTime CopyWithoutVersion;
+        RestoreUnnoticed RestoredBeforeRecord ScaledDownWithDeadReplicas RollbackWithWaitingTime CopyWithoutVersion
+        ChangedWhilePaused GateSkipped Aborted Replaced Returned;
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -6,7 +6,7 @@
 use windlass_cluster::simulated::Random;
 
 use super::{
-    Act, App, ClassState, Failure, Feature, Happening, Incident, Member, MetricFault, Name,
+    Act, App, ClassState, Failure, Feature, Gate, Happening, Incident, Member, MetricFault, Name,
     OnExceeded, OnReturn, Quality, Rearrangement, Saved, Script, Setting, Step, Trait, Tuning,
     text,
 };
@@ -75,7 +75,8 @@ const ASIDES: [(Feature, u64); 4] = [
     (Feature::Budget, 3),
     (Feature::KeepsDrift, 5),
 ];
-const GATES: [(Feature, u64); 7] = [
+const GATES: [(Feature, u64); 8] = [
+    (Feature::Replace, 2),
     (Feature::ApproveBefore, 6),
     (Feature::ApproveAfter, 3),
     (Feature::Soak, 3),
@@ -309,6 +310,14 @@ impl Draw {
             _ if is_version => return self.follow_version(name, &app),
             Act::Class { .. } => Act::Class { edit },
             Act::StopRun => Act::ResumeRun,
+            Act::Pause | Act::Rollback | Act::RollbackNow => self.one_of(&[
+                Act::Resume,
+                Act::Sync,
+                Act::Rotate,
+                Act::Publish {
+                    quality: Quality::Good,
+                },
+            ]),
             Act::Remove => Act::Place,
             _ => return,
         };
@@ -336,7 +345,7 @@ impl Draw {
         use Quality::{Bad, BadEnvelope, BadOverride, Good, Missing};
         let (member, is_divided) = (self.member(), app.divide.is_some());
         let publish = |quality| Act::Publish { quality };
-        Some(match self.random.below(36) {
+        Some(match self.random.below(44) {
             0..=4 => publish(Good),
             5..=7 if app.has_checks() => publish(Bad),
             8 | 9 => publish(self.one_of(&[Missing, Missing, BadOverride, BadEnvelope])),
@@ -359,7 +368,7 @@ impl Draw {
                 edit: self.one_of(&[Frozen, Frozen, Deleted, Invalid, Misnamed, Detached]),
             },
             25 if app.is_staged() => Act::Run,
-            26 | 27 if app.is_staged() => Act::Rollback,
+            26 | 27 => self.one_of(&[Act::Rollback, Act::RollbackNow]),
             28 if app.is_staged() => Act::StopRun,
             29 if app.is_staged() => Act::DeleteRun,
             30 if !app.is_staged() => Act::DeleteBinding { member },
@@ -369,6 +378,17 @@ impl Draw {
                 to: self.script.members.len(),
             },
             35 => Act::Await { member },
+            36 | 37 => Act::Pause,
+            38 if app.is_staged() => Act::Abort,
+            39 if app.is_staged() => Act::Retry,
+            40 => Act::Skip {
+                gate: Gate::Windows,
+            },
+            41 if app.has(Feature::Dependent) => Act::Skip {
+                gate: Gate::Dependencies,
+            },
+            42 => Act::Sync,
+            43 => Act::History,
             _ => return None,
         })
     }

@@ -80,6 +80,7 @@ impl Clerk {
         let hub = self.stage.fleet.server(HUB);
         for request in view::of_both_scopes(hub, "approvalrequests") {
             if !condition(&request["status"], "Approved").is_empty()
+                || request["spec"]["targetStage"] == "now"
                 || self.age(&request) < *self.approval.lock()
             {
                 continue;

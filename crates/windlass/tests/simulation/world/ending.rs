@@ -18,11 +18,11 @@
 //! | names `windlass recover` | accept the hub's version, or create the run that this command asks for |
 //! | names `windlass join`, or an agent's log says that its token is rejected | join the cluster again |
 //! | reports drift on a member that was restored | delete the Deployment there |
-//! | has a stopped run | resume it |
+//! | names `windlass resume`, or has a stopped run | resume the placement, or the run |
 //! | has a stuck run that names `windlass run skip` | skip the check |
 //! | has a rebalance that can't continue | withdraw it |
 //! | is `Ready`, and says that deselected clusters keep the app until their bindings are deleted | delete those |
-//! | has one of [`ASKS_FOR_RUN`] | create a run |
+//! | has one of [`ASKS_FOR_RUN`] | retry the version, or create a run |
 //!
 //! One run must be enough, unless a cluster joins the placement later, or a fault may still have affected that run.
 
@@ -61,7 +61,7 @@ const TICK: Duration = Duration::from_secs(5);
 const ASKS_FOR_RUN: [&str; 3] = [
     "Waiting for an update run",
     "until the next update run",
-    "create an update run",
+    "windlass run retry",
 ];
 
 /// The last run that users have created for an app in the ending.
@@ -284,6 +284,10 @@ impl World {
         let status = &placement["status"];
         self.remove_obstacles(wish, &placement);
         self.undo_drift(wish, status);
+        if status.to_string().contains("windlass resume") {
+            self.decide(wish, Act::Resume).await;
+            return;
+        }
         let is_kept = status.to_string().contains("windlass recover");
         let recover = format!(
             "recover {} --accept hub --timeout=40s",
@@ -310,11 +314,11 @@ impl World {
             None => is_asked || asks_for_run(status),
         };
         if needs_run {
-            self.attempt_run(wish, runs);
+            self.attempt_run(wish, status, runs).await;
         }
     }
 
-    fn attempt_run(&mut self, wish: &Wish, runs: &mut Attempts) {
+    async fn attempt_run(&mut self, wish: &Wish, status: &Value, runs: &mut Attempts) {
         let uid = |it: &view::Bound| text(&it.object, "/metadata/uid").to_owned();
         let bindings = BTreeSet::from_iter(view::bindings(self.hub(), wish.name).iter().map(uid));
         let has_excuse =
@@ -322,7 +326,10 @@ impl World {
         if runs.get(wish.name).is_none_or(has_excuse) {
             let at = clock::monotonic();
             runs.insert(wish.name, Attempt { at, bindings });
-            self.run(wish);
+            match status.to_string().contains("windlass run retry") {
+                true => self.decide(wish, Act::Retry).await,
+                false => self.run(wish),
+            };
         }
     }
 

@@ -119,9 +119,16 @@ impl World {
             }),
             Act::Stranger { member } => self.add_stranger(&wish, self.member(member)?)?,
             Act::Run => self.run(&wish)?,
-            Act::Rollback | Act::StopRun | Act::ResumeRun | Act::DeleteRun => {
-                self.steer(&wish, act).await?;
-            }
+            Act::StopRun | Act::ResumeRun | Act::DeleteRun => self.steer(&wish, act).await?,
+            Act::Rollback
+            | Act::RollbackNow
+            | Act::Pause
+            | Act::Resume
+            | Act::Abort
+            | Act::Retry
+            | Act::Skip { .. }
+            | Act::History => self.decide(&wish, act).await?,
+            Act::Sync => self.replace_placement(&wish)?,
             Act::DeleteBinding { member } => {
                 let member = self.member(member)?;
                 let binding = view::bindings(self.hub(), wish.name)
@@ -171,6 +178,7 @@ impl World {
     fn remove(&self, mut wish: Wish) {
         wish.is_placed = false;
         self.stage.oracle.allow(wish.name, Licence::Remove(None));
+        self.stage.oracle.add(wish.name, Event::Paused(false));
         for run in view::runs_of(self.hub(), wish.name) {
             self.stage.fleet.delete(&path(&run));
         }
@@ -240,10 +248,6 @@ impl World {
         let command = match act {
             Act::StopRun => format!("run stop {}", open()?),
             Act::ResumeRun => format!("run resume {}", open()?),
-            Act::Rollback => {
-                self.stage.oracle.allow(wish.name, Licence::GoBack);
-                format!("rollback {}", reference(&wish.placement()))
-            }
             _ => {
                 let runs = view::runs_of(self.hub(), wish.name);
                 for run in runs

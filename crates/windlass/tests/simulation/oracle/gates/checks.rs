@@ -49,8 +49,12 @@ impl<'a> Case<'a> {
             let changed = changed.map_or(self.past.created(run), |(_, at)| *at);
             for check in self.checks_of(stage) {
                 let (remain, all) = (self.remaining(run, stage), run.in_stage(stage));
+                if remain.is_empty() {
+                    // The first clusters that change stand in for a stage that is gone.
+                    continue;
+                }
                 // A query for the whole stage has no series for a cluster without Pods, and goes on with a replacement.
-                let needs_each = check.name == ERRORS && !remain.is_empty();
+                let needs_each = check.name == ERRORS;
                 let clusters = if needs_each { remain } else { all.collect() };
                 let judged = clusters.into_iter().map(|cluster| {
                     let series = self.series(run, check, cluster, changed);
@@ -124,10 +128,12 @@ impl<'a> Case<'a> {
         let is_beside = |it: &Assigned| {
             run.in_stage(stage).any(|of| of == it.cluster) && self.wish.is_bad(it.version)
         };
-        let first = self.past.changes_by(run).find(|(_, it)| is_beside(it));
-        if let Some((changed, _)) =
-            first.filter(|_| self.is_checked(run) && self.checks_of(stage).next().is_some())
-        {
+        let mut changes = self.past.changes_by(run);
+        let first = changes.find(|(_, it)| is_beside(it) && !self.is_lost(run, it.cluster));
+        let is_first_stage = (0..stage).all(|earlier| run.in_stage(earlier).next().is_none());
+        let has_checks = self.checks_of(stage).next().is_some()
+            || is_first_stage && run.origin != Origin::CatchUp;
+        if let Some((changed, _)) = first.filter(|_| self.is_checked(run) && has_checks) {
             let is_measured = self
                 .past
                 .samples()

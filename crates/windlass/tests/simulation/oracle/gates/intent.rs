@@ -1,12 +1,13 @@
-//! A version advances only while it is wanted, has not failed, and has its dependency.
+//! A version advances only while it is wanted, has not failed, and has its dependency. A person's decision holds.
 
 use std::time::Duration;
 
 use super::Case;
-use crate::oracle::history::{Assigned, Assigner, Event, Origin, Past, Phase, Run};
+use crate::oracle::history::{Assigned, Assigner, Event, Origin, Past, Phase, Run, Time};
 use crate::oracle::rules::SOAK;
 use crate::oracle::verdicts::{Rule, Situation};
-use crate::script::Feature;
+use crate::script::{ClassState, Feature, Gate, Quality};
+use crate::wish::Version;
 
 /// The hub collects changes for a snapshot, and waits for further ones before it starts a run.
 const SETTLING: Duration = Duration::from_secs(10);
@@ -26,15 +27,22 @@ impl Case<'_> {
         }
     }
 
-    /// Whether an image makes an automatic run pointless: it is a revert, or the run has changed no cluster yet.
+    /// Whether an image makes an automatic run pointless: it is a revert, the run has changed no cluster yet, or the
+    /// class says so. The hub has no version with an invalid envelope.
     fn withdraws(&self, image: u64, run: &Run) -> bool {
         let is_revert = self.last_successes().iter().any(|it| it.image == image);
         run.origin == Origin::NewVersion
             && run.version.is_some_and(|it| it.image != image)
-            && (is_revert || self.past.changes_by(run).next().is_none())
+            && self.wish.image().quality != Quality::BadEnvelope
+            && (is_revert
+                || self.wish.has(Feature::Replace)
+                || self.past.changes_by(run).next().is_none())
     }
 
     pub(super) fn is_still_wanted(&mut self, assigned: &Assigned, run: &Run) {
+        if !self.has_usable_class() {
+            return;
+        }
         let (published, image) = self.past.publications().next_back().unwrap();
         let is_change = assigned
             .before
@@ -57,6 +65,10 @@ impl Case<'_> {
         };
         let begun = self.past.created(rollback);
         let is_undone = published <= begun
+            && !self
+                .past
+                .events_since(begun)
+                .any(|it| *it == Event::Paused(false))
             && self
                 .past
                 .changes_by(rollback)
@@ -64,7 +76,7 @@ impl Case<'_> {
             && self
                 .past
                 .runs()
-                .all(|(at, it)| at < begun || it.origin != Origin::User);
+                .all(|(at, it)| at < begun || !matches!(it.origin, Origin::User | Origin::Retry));
         let is_edited = self
             .past
             .events_since(published)
@@ -79,13 +91,173 @@ impl Case<'_> {
         );
     }
 
-    /// A person's rollback must not leave production on a broken version for the waiting time of the canaries.
+    /// Whether the placement has had its class whenever the hub may have decided.
+    pub(super) fn has_usable_class(&self) -> bool {
+        let classes = self.classes();
+        classes
+            .iter()
+            .all(|it| matches!(it, ClassState::Sound | ClassState::Frozen))
+    }
+
+    /// While a placement is paused, a cluster only gets a version that other clusters have had.
+    pub(super) fn respects_pause(&mut self, assigned: &Assigned) {
+        let states = self
+            .past
+            .values_since(self.entry.since, |event| match event {
+                Event::Paused(is_so) => Some(*is_so),
+                _ => None,
+            });
+        let mut earlier = self.past.all().filter(|it| it.at < self.entry.since);
+        if states.contains(&false) || !earlier.any(|it| it.event == Event::Paused(true)) {
+            return;
+        }
+        let is_repair = match &assigned.by {
+            Assigner::Run(uid) => self
+                .past
+                .run(uid)
+                .any(|(_, it)| it.origin == Origin::CatchUp),
+            Assigner::Move => true,
+            _ => assigned.before.is_none(),
+        };
+        let mut changes = self.past.assignments();
+        let is_known = changes.any(|(_, it)| it.version.image == assigned.version.image);
+        let why = "a cluster gets a new version while its placement is paused";
+        self.require_in(
+            Some(Situation::ChangedWhilePaused),
+            Rule::PauseIgnored,
+            is_repair && is_known,
+            why,
+        );
+    }
+
+    /// Whether a user's rollback of a rolling update may be in force, and explains a change to an earlier image.
+    pub(super) fn is_rolled_back_by_user(&self, assigned: &Assigned) -> bool {
+        let states = self
+            .past
+            .values_since(self.entry.since, |event| match event {
+                Event::RollbackAsked => Some(true),
+                Event::Paused(false) => Some(false),
+                _ => None,
+            });
+        let mut entries = self.past.all();
+        let asked = entries
+            .rfind(|it| it.event == Event::RollbackAsked)
+            .map(|it| it.at);
+        let mut earlier = self
+            .past
+            .publications()
+            .filter(|(at, _)| Some(*at) <= asked);
+        states.contains(&true) && earlier.any(|(_, image)| image == assigned.version.image)
+    }
+
+    /// Whether a user lets this image pass a gate.
+    pub(super) fn passes(&self, gate: Gate, assigned: &Assigned) -> bool {
+        let images = [None, Some(assigned.version.image)];
+        images
+            .into_iter()
+            .any(|image| self.past.has(&Event::Passes { gate, image }))
+    }
+
+    /// Only a user, or a return to an earlier version, aborts a run.
+    pub(super) fn was_aborted(&mut self, run: &Run, created: Time) {
+        let begun = self
+            .past
+            .all()
+            .find(|it| it.at >= created)
+            .map_or(created, |it| it.since);
+        let mut events = self.past.events_since(begun.saturating_sub(SETTLING));
+        let has_cause = events.any(|it| match it {
+            Event::Published(image) => {
+                self.past
+                    .publications()
+                    .filter(|(_, it)| it == image)
+                    .count()
+                    > 1
+            }
+            other => *other == Event::AbortAsked,
+        });
+        let why = format!("run {} is aborted without a cause", run.name);
+        self.require_in(
+            Some(Situation::Aborted),
+            Rule::FailsWithoutCause,
+            has_cause,
+            &why,
+        );
+    }
+
+    /// An automatic run may skip the gates only for an image that clusters have run, and that nobody has taken back since
+    /// its last success.
+    pub(super) fn may_return(&mut self, version: Version) {
+        let has_it = |it: &Run| it.version.is_some_and(|it| it.image == version.image);
+        let mut ends = self
+            .past
+            .runs()
+            .filter(|(_, it)| it.phase == Phase::Succeeded && it.origin != Origin::CatchUp);
+        let rejects = |run: &Run| {
+            let mut changes = self.past.changes_by(run);
+            run.origin.goes_back()
+                && changes.any(|(_, it)| it.before.is_some_and(|it| it.image == version.image))
+        };
+        let last = ends.rfind(|(_, it)| has_it(it) || rejects(it));
+        let has_run = || {
+            self.past
+                .assignments()
+                .any(|(_, it)| it.version.image == version.image)
+        };
+        let is_good = last.map_or_else(has_run, |(_, it)| has_it(it));
+        let why = "a run counts as a rollback, but its image has not succeeded, or was rolled back";
+        self.require_in(Some(Situation::Returned), Rule::WrongVersion, is_good, why);
+    }
+
+    /// The rollback of an automatic run never ends on the image of an earlier run that has failed.
+    pub(super) fn goes_to_last_success(&mut self, assigned: &Assigned) {
+        let Assigner::Run(uid) = &assigned.by else {
+            return;
+        };
+        let is_plain = self
+            .past
+            .run(uid)
+            .all(|(_, it)| it.origin == Origin::NewVersion)
+            && self
+                .past
+                .runs()
+                .all(|(_, it)| !it.origin.goes_back() && it.phase != Phase::Deleted)
+            && self.has_usable_class();
+        let successes = self.last_successes();
+        if is_plain && !successes.is_empty() {
+            let is_right = successes
+                .iter()
+                .any(|it| it.image == assigned.version.image);
+            self.require(
+                Rule::WrongVersion,
+                is_right,
+                "a rollback misses the last version that succeeded",
+            );
+        }
+    }
+
+    /// `rollback --now` must not leave production on a broken version for the waiting time of the canaries.
     pub(super) fn rollback_is_prompt(&mut self, assigned: &Assigned) {
         let Assigner::Run(uid) = &assigned.by else {
             return;
         };
-        let mut states = self.past.run(uid);
-        let Some((created, _)) = states.find(|(_, it)| it.origin == Origin::Rollback) else {
+        let Some((created, _)) = self.past.run(uid).find(|(_, it)| it.origin.goes_back()) else {
+            return;
+        };
+        let hurried = self
+            .past
+            .all()
+            .find(|it| it.at >= created && it.event == Event::Hurried);
+        let is_calm = self.past.all().all(|it| {
+            !matches!(
+                it.event,
+                Event::Failure(..) | Event::Trouble(_) | Event::HubDied
+            )
+        }) && self
+            .past
+            .run(uid)
+            .all(|(_, it)| !it.is_stopped && !it.is_stuck);
+        let Some(hurried) = hurried.filter(|_| is_calm) else {
             return;
         };
         let is_broken = assigned.before.is_some_and(|it| self.wish.is_bad(it));
@@ -96,7 +268,7 @@ impl Case<'_> {
             self.require_in(
                 Some(Situation::RollbackWithWaitingTime),
                 Rule::RollbackWaits,
-                self.entry.since < created + SOAK,
+                self.entry.since < hurried.at + SOAK / 2,
                 "production keeps a broken version while its rollback waits",
             );
         }

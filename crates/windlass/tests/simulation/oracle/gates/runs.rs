@@ -15,7 +15,7 @@ const REPORTED: Duration = Duration::from_secs(10);
 impl Case<'_> {
     pub(super) fn run(&mut self, run: &Run) {
         let Some((_, before)) = self.past.run(&run.uid).next_back() else {
-            return self.only_stuck_runs_are_replaced(run);
+            return self.may_replace(run);
         };
         let created = self.past.created(run);
         if let (None, Some(version)) = (before.version, run.version) {
@@ -32,11 +32,18 @@ impl Case<'_> {
         );
         match run.phase {
             Phase::Deleted => self.count(Situation::RunDeleted, !before.phase.is_over()),
-            Phase::Abandoned => self.count(Situation::Superseded, before.phase == Phase::Stuck),
+            Phase::Abandoned => {
+                self.count(Situation::Superseded, before.phase == Phase::Stuck);
+                self.count(
+                    Situation::Replaced,
+                    before.phase == Phase::Active && run.origin == Origin::NewVersion,
+                );
+            }
+            Phase::RollingBack | Phase::Failed if run.is_aborted => self.was_aborted(run, created),
             Phase::RollingBack | Phase::Failed if before.phase != Phase::RollingBack => {
                 self.failed(run, created);
             }
-            Phase::Succeeded if run.origin != Origin::Rollback => {
+            Phase::Succeeded if !run.origin.goes_back() => {
                 let died = self
                     .past
                     .events_since(created)
@@ -51,7 +58,7 @@ impl Case<'_> {
 
     pub(super) fn renumbered(&mut self, cluster: Cluster, uid: &str) {
         let run = self.past.run(uid).next_back().map(|(_, run)| run);
-        let run = run.filter(|it| it.phase != Phase::RollingBack && it.origin != Origin::Rollback);
+        let run = run.filter(|it| it.phase != Phase::RollingBack && !it.origin.goes_back());
         if let Some((run, turn)) = run.and_then(|run| Some((run, run.clusters.get(cluster)?))) {
             self.gates_are_open(run, Some(turn.stage));
         }
@@ -84,12 +91,16 @@ impl Case<'_> {
         self.is_measured_in_time(run, assigned);
         self.is_approved(run, turn.stage);
         self.is_still_wanted(assigned, run);
-        for earlier in (0..turn.stage).flat_map(|stage| run.in_stage(stage)) {
+        let changed = self.past.changes_by(run).map(|(_, it)| it.cluster);
+        let beside = changed
+            .filter(|it| *it != assigned.cluster && run.in_stage(turn.stage).any(|of| of == *it));
+        let earlier = (0..turn.stage).flat_map(|stage| run.in_stage(stage));
+        for earlier in Vec::from_iter(earlier.chain(beside)) {
             self.works(run, earlier);
         }
     }
 
-    /// A cluster of an earlier stage must have been ready with the version, and must still be.
+    /// A cluster that came earlier in the run must have been ready with the version, and must still be.
     fn works(&mut self, run: &Run, cluster: Cluster) {
         if self.is_lost(run, cluster) {
             return;
@@ -216,7 +227,8 @@ impl Case<'_> {
             })
     }
 
-    fn only_stuck_runs_are_replaced(&mut self, new: &Run) {
+    /// An automatic run replaces one that is stuck, or whose version is no longer wanted.
+    fn may_replace(&mut self, new: &Run) {
         let is_busy = |uid: &str| {
             let states = self
                 .past
@@ -224,24 +236,45 @@ impl Case<'_> {
                     Event::Run(run) if run.uid == uid => Some(run),
                     _ => None,
                 });
-            states
-                .iter()
-                .all(|it| matches!(it.phase, Phase::Active | Phase::RollingBack) && !it.is_stuck)
+            let yields = |it: &Run| {
+                let is_unwanted = new.origin == Origin::Return
+                    || self.wish.has(Feature::Replace)
+                    || self
+                        .past
+                        .changes_by(it)
+                        .all(|(at, _)| at >= self.entry.since);
+                it.phase == Phase::Active
+                    && !it.is_stopped
+                    && !matches!(it.origin, Origin::User | Origin::Rollback)
+                    && new.origin != Origin::CatchUp
+                    && is_unwanted
+            };
+            states.iter().all(|it| {
+                matches!(it.phase, Phase::Active | Phase::RollingBack)
+                    && !it.is_stuck
+                    && !yields(it)
+            })
         };
         let mut others = self
             .past
             .runs()
             .filter(|(_, run)| run.phase == Phase::Created);
         let is_free = others.all(|(_, run)| !is_busy(&run.uid));
-        let is_automatic = matches!(new.origin, Origin::NewVersion | Origin::CatchUp);
+        let is_automatic = matches!(
+            new.origin,
+            Origin::NewVersion | Origin::CatchUp | Origin::Return
+        );
         self.require(
             Rule::UnsoundRun,
             is_free || !is_automatic,
-            "a run is created while another one is active and not stuck",
+            "a run is created while another one is active and wanted",
         );
     }
 
     fn may_start(&mut self, run: &Run, version: Version) {
+        if run.origin == Origin::Return {
+            self.may_return(version);
+        }
         if run.origin == Origin::CatchUp {
             let (cluster, before, was_available, by) = ("", None, false, Assigner::Other);
             let is_right = self.is_last_success(&Assigned {
@@ -338,8 +371,10 @@ impl Case<'_> {
         if has_changed
             && self.wish.app.on_exceeded == Some(OnExceeded::Rollback)
             && self.wish.has(Feature::AutoRuns)
+            && (run.origin == Origin::NewVersion || self.has_usable_class())
         {
-            let situation = (run.origin == Origin::User).then_some(Situation::RetryFailed);
+            let situation = matches!(run.origin, Origin::User | Origin::Retry)
+                .then_some(Situation::RetryFailed);
             let why = "a run fails its check, and leaves the version on its clusters";
             self.require_in(
                 situation,

@@ -111,6 +111,8 @@ fn event(words: &[&str], earlier: &[Entry]) -> Event {
                 clusters: MEMBERS.into_iter().zip([0, 1, 1].map(turn)).collect(),
                 phase,
                 is_stuck: false,
+                is_stopped: false,
+                is_aborted: false,
                 blames_check: false,
             })
         }

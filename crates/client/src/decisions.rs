@@ -1,0 +1,322 @@
+//! Writes what a user decides about a rollout, with the user's name (docs/reference/decisions.md).
+
+use std::time::Duration;
+
+use k8s_openapi::api::authorization::v1::{
+    ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec,
+};
+use kube::core::ApiResource;
+use kube::{Api, Resource, ResourceExt};
+use serde_json::{Value, json};
+use windlass_api::addon::Addon;
+use windlass_api::decisions::{
+    ABORT_BY, Gate, NOW, PAUSE, PAUSE_BY, PAUSE_REASON, RETRY_OF, ROLLBACK_TO, RollbackTarget,
+    SKIP_LATEST, now_request,
+};
+use windlass_api::run::{RunState, UpdateRunSpec};
+use windlass_api::scoped::{ApprovalRequest, Placement, Scope, UpdateRun};
+use windlass_api::{ObjectKey, PLACEMENT_GROUP};
+use windlass_cluster::{ApiError, Writer, clock};
+use windlass_hub::caches::addons::name_of;
+use windlass_hub::caches::scoped::api_in;
+use windlass_plan::planner::history::OVERRIDES_BEFORE;
+use windlass_status::runs::index_used;
+use windlass_views::placement::is_external;
+use windlass_views::run::state::{AutoRun, Phase};
+use windlass_views::run::{has_ended, view};
+
+use crate::{Failure, api_failure, checks, objects, rollback, runs};
+
+/// How long a command waits for the hub to take note of a decision.
+const PATIENCE: Duration = Duration::from_secs(10);
+/// How often it looks meanwhile.
+const POLL: Duration = Duration::from_millis(50);
+
+/// The user's name. An API server before 1.28 doesn't tell it, and that must not stop a command on a bad day.
+pub async fn user(hub: &Writer) -> String {
+    checks::user_name(hub).await.unwrap_or_default()
+}
+
+/// The placement of an Addon, if the Addon exists.
+pub async fn placement_of_addon(hub: &Writer, name: &str) -> Result<Option<ObjectKey>, Failure> {
+    match objects::get(&Api::<Addon>::all(hub.client().clone()), name).await {
+        Ok(addon) => Ok(addon.map(|it| ObjectKey::cluster(name_of(&it)))),
+        Err(ApiError::NotFound(_)) => Ok(None),
+        Err(error) => Err(api_failure("reading the Addon", &error)),
+    }
+}
+
+/// Sets annotations in one write, and leaves everything else to its owners.
+async fn annotate<K>(
+    hub: &Writer,
+    object: &K,
+    values: &[(&str, &str)],
+    doing: &str,
+) -> Result<(), Failure>
+where
+    K: Resource<DynamicType = Scope>,
+{
+    let meta = object.meta();
+    let mut patch = vec![json!({ "op": "test", "path": "/metadata/uid", "value": meta.uid })];
+    let each = values.iter().map(|(key, value)| {
+        json!({ "op": "add", "path": format!("/metadata/annotations/{}", key.replace('/', "~1")), "value": value })
+    });
+    patch.extend(each);
+    let kind = ApiResource::erase::<K>(&Scope::of_namespace(meta.namespace.as_deref()));
+    let name = object.name_any();
+    let send = async |patch: Vec<Value>| match serde_json::from_value(Value::Array(patch)) {
+        Ok(patch) => {
+            hub.json_patch_dyn(&kind, meta.namespace.as_deref(), &name, &patch)
+                .await
+        }
+        Err(error) => Err(ApiError::Rejected(error.to_string())),
+    };
+    let mut sent = send(patch.clone()).await;
+    if matches!(sent, Err(ApiError::Conflict(_))) {
+        // The object has no annotations. The test keeps this from removing those that it has just got.
+        let none = json!({ "op": "test", "path": "/metadata/annotations", "value": null });
+        let empty = json!({ "op": "add", "path": "/metadata/annotations", "value": {} });
+        patch.splice(1..1, [none, empty]);
+        sent = send(patch).await;
+    }
+    match sent {
+        Ok(_) => Ok(()),
+        Err(ApiError::Conflict(_)) => Err(format!("{name} has just changed; try again").into()),
+        Err(error) => Err(api_failure(doing, &error)),
+    }
+}
+
+/// Waits briefly until `read` returns a value. None if the hub doesn't react in time.
+pub async fn confirmed<T>(mut read: impl AsyncFnMut() -> Option<T>) -> Option<T> {
+    let (until, mut pause) = (clock::monotonic() + PATIENCE, POLL);
+    loop {
+        let found = read().await;
+        if found.is_some() || clock::monotonic() >= until {
+            return found;
+        }
+        clock::sleep(pause).await;
+        pause = (pause * 2).min(10 * POLL);
+    }
+}
+
+/// Waits briefly until a placement is in a state.
+pub async fn placement_when(
+    hub: &Writer,
+    key: &ObjectKey,
+    is_so: impl Fn(&Placement) -> bool,
+) -> Option<Placement> {
+    confirmed(async || {
+        objects::existing(hub.client(), key)
+            .await
+            .ok()?
+            .filter(&is_so)
+    })
+    .await
+}
+
+/// Whether a placement's annotation pauses it.
+pub fn is_paused(placement: &Placement) -> bool {
+    let value = placement.annotations().get(PAUSE);
+    value.is_some_and(|it| !it.is_empty() && !it.eq_ignore_ascii_case("false"))
+}
+
+/// Pauses a placement. With a target, a rolling update goes back to it.
+pub async fn pause(
+    hub: &Writer,
+    placement: &Placement,
+    reason: &str,
+    target: Option<&RollbackTarget>,
+) -> Result<(), Failure> {
+    let (user, target) = (user(hub).await, target.map(|it| json!(it).to_string()));
+    let target = target.unwrap_or_default();
+    let values = [
+        (PAUSE, "true"),
+        (PAUSE_BY, &user),
+        (PAUSE_REASON, reason),
+        (ROLLBACK_TO, &target),
+    ];
+    annotate(hub, placement, &values, "pausing the placement").await
+}
+
+/// Ends a pause, and the rollback of a rolling update.
+pub async fn resume(hub: &Writer, placement: &Placement) -> Result<(), Failure> {
+    let user = user(hub).await;
+    let values = [
+        (PAUSE, "false"),
+        (PAUSE_BY, &user),
+        (PAUSE_REASON, ""),
+        (ROLLBACK_TO, ""),
+    ];
+    annotate(hub, placement, &values, "resuming the placement").await
+}
+
+/// Lets the latest version of a placement pass these gates.
+pub async fn skip_for_placement(
+    hub: &Writer,
+    placement: &Placement,
+    gates: &[Gate],
+) -> Result<(), Failure> {
+    let user = user(hub).await;
+    let values = gates
+        .iter()
+        .flat_map(|it| [(it.skip(), SKIP_LATEST), (it.skip_by(), &*user)]);
+    annotate(hub, placement, &Vec::from_iter(values), "skipping the gate").await
+}
+
+/// Lets a run pass these gates.
+pub async fn skip_for_run(hub: &Writer, run: &UpdateRun, gates: &[Gate]) -> Result<(), Failure> {
+    let user = user(hub).await;
+    let new = gates
+        .iter()
+        .filter(|it| !run.annotations().contains_key(it.skip_by()));
+    let values = Vec::from_iter(new.map(|it| (it.skip_by(), &*user)));
+    annotate(hub, run, &values, "skipping the gate").await
+}
+
+/// Ends a run, which takes its clusters back.
+pub async fn abort(hub: &Writer, run: &UpdateRun) -> Result<(), Failure> {
+    annotate(
+        hub,
+        run,
+        &[(ABORT_BY, &user(hub).await)],
+        "aborting the run",
+    )
+    .await
+}
+
+/// Fails if the API server says that the user can't approve in this namespace.
+pub async fn require_approver(hub: &Writer, namespace: &str) -> Result<(), Failure> {
+    let resource = ApprovalRequest::plural(&Scope::of_namespace(Some(namespace))).into_owned();
+    let review = SelfSubjectAccessReview {
+        spec: SelfSubjectAccessReviewSpec {
+            resource_attributes: Some(ResourceAttributes {
+                group: Some(PLACEMENT_GROUP.to_owned()),
+                resource: Some(resource.clone()),
+                subresource: Some("status".to_owned()),
+                namespace: Some(namespace.to_owned()),
+                verb: Some("patch".to_owned()),
+                ..ResourceAttributes::default()
+            }),
+            ..SelfSubjectAccessReviewSpec::default()
+        },
+        ..SelfSubjectAccessReview::default()
+    };
+    let answer = hub.create(&review).await.ok().and_then(|it| it.status);
+    match answer.is_some_and(|it| !it.allowed) {
+        false => Ok(()),
+        true => Err(format!(
+            "--now skips approvals, so it needs an approver's right to patch {resource}/status; nothing was changed. \
+             Ask an approver, or roll back without --now"
+        )
+        .into()),
+    }
+}
+
+/// Lets a rollback skip its waiting times and approvals. The hub asks for one approval of that, and this gives it.
+pub async fn hurry(hub: &Writer, key: &ObjectKey) -> Result<(), Failure> {
+    let run = runs::read(hub, key).await?;
+    if !run.annotations().contains_key(NOW) {
+        annotate(hub, &run, &[(NOW, "true")], "changing the run").await?;
+    }
+    let (name, requests) = (
+        now_request(&key.name),
+        api_in::<ApprovalRequest>(hub.client().clone(), &key.namespace),
+    );
+    let is_asked = confirmed(async || match requests.get_opt(&name).await.ok()? {
+        Some(_) => Some(true),
+        None => has_ended(&runs::read(hub, key).await.ok()?).then_some(false),
+    });
+    match is_asked.await {
+        Some(true) => runs::approve_request(hub, &run, &name, "rollback --now").await.map(drop),
+        Some(false) => Ok(()),
+        None => Err(format!(
+            "the hub has not asked for approval {name}, so {} keeps its waiting times and approvals. Either the hub is \
+             not running, or the run gives a cluster a later version; check the run, and try again",
+            key.name
+        )
+        .into()),
+    }
+}
+
+/// The run that tries a version again: that of an ended run, or else the one on the hub.
+pub async fn retry(
+    hub: &Writer,
+    placement: &Placement,
+    first: Option<&UpdateRun>,
+) -> Result<UpdateRun, Failure> {
+    let key = ObjectKey::of(placement);
+    if !is_external(placement) {
+        return Err(format!(
+            "placement {key} uses RollingUpdate, which has no runs and never gives up"
+        )
+        .into());
+    }
+    let all = rollback::runs(hub, &key).await?;
+    let is_active =
+        |run: &&UpdateRun| !has_ended(run) && run.spec.state != Some(RunState::Initialize);
+    if let Some(active) = all
+        .iter()
+        .rfind(is_active)
+        .or(first.filter(|it| !has_ended(it)))
+    {
+        let name = ObjectKey::of(active);
+        return Err(format!(
+            "update run {name} has not ended; wait for it, or end it: windlass run abort {name}"
+        )
+        .into());
+    }
+    if let Some(first) = first {
+        refuse_retry(first, &key)?;
+    }
+    let of_class = rollback::strategy_of_class(hub.client(), placement)
+        .await
+        .filter(|_| first.is_none());
+    let forward = || {
+        all.iter()
+            .rfind(|it| !it.annotations().contains_key(OVERRIDES_BEFORE))
+    };
+    let model = first.or_else(forward);
+    let strategy = of_class.or_else(|| Some(model?.spec.staged_rollout_strategy_name.clone()));
+    let index = first.and_then(|it| {
+        index_used(it)
+            .map(|it| it.to_string())
+            .or_else(|| it.spec.resource_snapshot_index.clone())
+    });
+    let spec = UpdateRunSpec {
+        placement_name: key.name.clone(),
+        resource_snapshot_index: index,
+        staged_rollout_strategy_name: strategy
+            .ok_or_else(|| format!("placement {key} has had no run to try again"))?,
+        state: Some(RunState::Run),
+        // The class's threshold applies anyway, and may have changed since.
+        failure_threshold: model
+            .filter(|it| AutoRun::of(it).is_none())
+            .and_then(|it| it.spec.failure_threshold.clone()),
+        membership_changes: model.and_then(|it| it.spec.membership_changes),
+    };
+    let mut run =
+        UpdateRun::new(&rollback::run_name(placement, "retry", &all), spec).within(&key.namespace);
+    run.annotations_mut().insert(
+        RETRY_OF.to_owned(),
+        first.map(ResourceExt::name_any).unwrap_or_default(),
+    );
+    Ok(run)
+}
+
+fn refuse_retry(run: &UpdateRun, placement: &ObjectKey) -> Result<(), Failure> {
+    let name = run.name_any();
+    let why = if run.annotations().contains_key(OVERRIDES_BEFORE) {
+        format!("{name} is a rollback; to try it again: windlass rollback {placement}")
+    } else if AutoRun::of(run) == Some(AutoRun::CatchUp) {
+        format!(
+            "{name} is a catch-up run; to roll out the version on the hub: windlass run retry {placement}"
+        )
+    } else if view::of(run).state == Phase::Succeeded {
+        format!(
+            "{name} has succeeded; to roll out the version on the hub: windlass run retry {placement}"
+        )
+    } else {
+        return Ok(());
+    };
+    Err(why.into())
+}

@@ -1,0 +1,238 @@
+//! Chooses the version that a rolling update goes back to. Each binding records the last one that was available on its
+//! cluster before the current one.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::{SignedDuration, Timestamp};
+use kube::ResourceExt;
+use windlass_api::ObjectKey;
+use windlass_api::decisions::{ROLLBACK_TO, RollbackTarget};
+use windlass_api::names::master_snapshot_index;
+use windlass_api::scoped::{Binding, Placement};
+use windlass_cluster::Writer;
+use windlass_plan::owner::{named_by, parent_of_named};
+use windlass_plan::record::LAST_AVAILABLE;
+use windlass_plan::removal::is_selected;
+use windlass_status::assignment::OverrideSnapshots;
+
+use super::overrides::{self, Created};
+use super::{Request, bindings, complete, hashes, running, snapshots, target};
+use crate::{Failure, decisions};
+
+/// Overrides that have changed within this time are one change.
+const ONE_APPLY: SignedDuration = SignedDuration::from_secs(3);
+
+/// The rollback of a rolling update.
+pub struct Rolling {
+    pub target: RollbackTarget,
+    /// The snapshot indexes that the clusters have now, in order.
+    pub from: Vec<u64>,
+    /// The placement already has this target, and some clusters lack it.
+    pub is_under_way: bool,
+}
+
+/// A version on one cluster.
+struct Had {
+    index: u64,
+    /// The override snapshots, by their override.
+    overrides: BTreeMap<ObjectKey, ObjectKey>,
+}
+
+/// The version of a cluster, and the last available one before it.
+struct Step {
+    now: Had,
+    before: Option<Had>,
+}
+
+impl Had {
+    fn new(
+        placement: &str,
+        snapshot: &str,
+        keys: impl IntoIterator<Item = ObjectKey>,
+    ) -> Option<Self> {
+        let mut overrides = BTreeMap::new();
+        overrides.extend(
+            keys.into_iter()
+                .filter_map(|key| Some((parent_of_named(&key)?, key))),
+        );
+        Some(Self {
+            index: master_snapshot_index(placement, snapshot)?,
+            overrides,
+        })
+    }
+}
+
+impl Step {
+    fn of(placement: &str, binding: &Binding) -> Option<Self> {
+        let before = LAST_AVAILABLE.get(binding);
+        let before = before.and_then(|it| {
+            Had::new(
+                placement,
+                it.resource_snapshot_name.as_deref()?,
+                OverrideSnapshots::from(&it).keys(),
+            )
+        });
+        let now = Had::new(
+            placement,
+            &binding.spec.resource_snapshot_name,
+            named_by(&binding.spec),
+        )?;
+        Some(Self { now, before })
+    }
+}
+
+/// For each override that has changed: its snapshot before the change, and after it.
+type Changes = BTreeMap<ObjectKey, [Option<ObjectKey>; 2]>;
+
+/// How the overrides have changed on the clusters that had this index before.
+fn changes(steps: &[Step], index: u64) -> Changes {
+    let pairs = || {
+        steps
+            .iter()
+            .filter_map(|it| Some((it.before.as_ref().filter(|it| it.index == index)?, &it.now)))
+    };
+    let mut changes = Changes::new();
+    for (before, now) in pairs() {
+        for parent in before.overrides.keys().chain(now.overrides.keys()) {
+            let pair = [before, now].map(|it| it.overrides.get(parent).cloned());
+            if pair[0] != pair[1] {
+                let known = changes.entry(parent.clone()).or_default();
+                for (known, key) in known.iter_mut().zip(pair) {
+                    *known = known.take().into_iter().chain(key).max_by_key(age);
+                }
+            }
+        }
+    }
+    changes
+}
+
+/// Orders the snapshots of one override.
+fn age(key: &ObjectKey) -> (usize, String) {
+    (key.name.len(), key.name.clone())
+}
+
+/// The last of the changes that have affected only overrides. Each cluster remembers its own last change, and some of
+/// those are older.
+async fn last_change(hub: &Writer, mut changes: Changes) -> Result<Changes, Failure> {
+    let mut times: BTreeMap<ObjectKey, Timestamp> = BTreeMap::new();
+    for (parent, [before, now]) in &changes {
+        // After a rollback, the earlier version is the newer one.
+        if let Some(now) = now
+            .as_ref()
+            .filter(|now| before.as_ref().map(age) < Some(age(now)))
+            && let Created::At(at) = overrides::created(hub, now).await?
+        {
+            times.insert(parent.clone(), at);
+        }
+    }
+    let last = times.values().max().copied().unwrap_or_default();
+    changes.retain(|parent, _| {
+        times
+            .get(parent)
+            .is_some_and(|at| at.duration_until(last) <= ONE_APPLY)
+    });
+    Ok(changes)
+}
+
+/// The indexes to which the clusters may go back by default. If the newest one is itself a revert, the version before it
+/// is the one that somebody has rejected.
+fn candidates(steps: &[Step], hashes: &BTreeMap<u64, &str>, newest: u64) -> BTreeSet<u64> {
+    let first = hashes
+        .iter()
+        .find(|(_, hash)| Some(*hash) == hashes.get(&newest));
+    let first = first.map_or(newest, |(index, _)| *index);
+    let had = steps
+        .iter()
+        .flat_map(|it| it.before.iter().chain([&it.now]));
+    let worked = BTreeSet::from_iter(
+        had.map(|it| it.index)
+            .filter(|it| *it < first && hashes.contains_key(it)),
+    );
+    match worked.is_empty() {
+        true => hashes.range(..first).map(|(index, _)| *index).collect(),
+        false => worked,
+    }
+}
+
+/// Chooses the target. Writes nothing.
+pub async fn plan(
+    hub: &Writer,
+    placement: &Placement,
+    request: &Request,
+) -> Result<Rolling, Failure> {
+    let key = &request.placement;
+    if request.strategy.is_some() {
+        return Err(format!(
+            "placement {key} uses RollingUpdate, which has no stages; omit --strategy"
+        )
+        .into());
+    }
+    let (snapshots, bindings) = (snapshots(hub, key).await?, bindings(hub, key).await?);
+    let (hashes, running) = (hashes(&snapshots), running(&key.name, &bindings));
+    let selected = bindings.iter().filter(|it| is_selected(it));
+    let steps = Vec::from_iter(selected.filter_map(|it| Step::of(&key.name, it)));
+    let from = Vec::from_iter(running.iter().copied());
+    if let Some(target) =
+        unreached(placement, &steps).filter(|it| request.to.is_none_or(|to| to == it.index))
+    {
+        return Ok(Rolling {
+            target,
+            from,
+            is_under_way: true,
+        });
+    }
+    let newest = running.last().copied().unwrap_or_default();
+    let mut undone = Changes::new();
+    if request.to.is_none() && !request.current_overrides {
+        undone = last_change(hub, changes(&steps, newest)).await?;
+    }
+    let mut index = newest;
+    if undone.is_empty() {
+        index = target(
+            &key.name,
+            request.to,
+            &complete(&snapshots),
+            &running,
+            &candidates(&steps, &hashes, newest),
+        )?;
+        undone = changes(&steps, index);
+        undone.retain(|_, _| !request.current_overrides);
+    }
+    let restored = BTreeSet::from_iter(undone.values().filter_map(|[before, _]| before.clone()));
+    overrides::require(hub, restored.clone(), index).await?;
+    let dropped = undone.iter().filter(|(_, [before, _])| before.is_none());
+    let target = RollbackTarget {
+        index,
+        hash: hashes.get(&index).copied().unwrap_or_default().to_owned(),
+        overrides: restored.iter().map(ToString::to_string).collect(),
+        without: dropped.map(|(parent, _)| parent.to_string()).collect(),
+    };
+    Ok(Rolling {
+        target,
+        from,
+        is_under_way: false,
+    })
+}
+
+/// The target of an earlier rollback, if a cluster lacks it. A repeated command must not go further back then.
+fn unreached(placement: &Placement, steps: &[Step]) -> Option<RollbackTarget> {
+    let text = placement
+        .annotations()
+        .get(ROLLBACK_TO)
+        .filter(|_| decisions::is_paused(placement))?;
+    let target: RollbackTarget = serde_json::from_str(text).ok()?;
+    let is_undone = |(parent, key): (&ObjectKey, &ObjectKey)| {
+        let restores = |text: &String| {
+            text.rsplit_once('-')
+                .is_some_and(|(of, _)| of == parent.to_string())
+        };
+        target.without.contains(&parent.to_string())
+            || target
+                .overrides
+                .iter()
+                .any(|text| restores(text) && *text != key.to_string())
+    };
+    let lacks =
+        |step: &Step| step.now.index != target.index || step.now.overrides.iter().any(is_undone);
+    steps.iter().any(lacks).then_some(target)
+}

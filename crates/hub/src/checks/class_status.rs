@@ -1,0 +1,70 @@
+//! The status of a class: whether it is valid, and its last valid spec, which a later hub process needs.
+
+use kube::core::{ApiResource, DynamicObject};
+use serde_json::json;
+use windlass_api::class::GateReason;
+use windlass_api::class::status::{StoredClass, VALID};
+use windlass_api::conditions::Status;
+use windlass_api::text;
+use windlass_cluster::{ApiError, Writer, clock};
+use windlass_status::conditions::{NewCondition, find, set};
+use windlass_status::transitions::Transition;
+
+use crate::world::World;
+
+/// Maximum length of the message, in bytes.
+const LONGEST: usize = 1024;
+
+/// Writes the status of a class if it is outdated, and reports a new mistake in an event.
+pub(super) async fn write(world: &World, writer: &Writer, name: &str) -> Result<(), ApiError> {
+    let Some((stored, validated)) = world.classes.validated(name) else {
+        return Ok(());
+    };
+    let mut next = StoredClass::clone(&stored);
+    let (status, reason, message) = match &validated {
+        Ok(_) => (Status::True, GateReason::ClassValid, String::new()),
+        Err(problem) => (
+            Status::False,
+            problem.reason,
+            text::shortened(&problem.message, LONGEST),
+        ),
+    };
+    let is_known = find(&stored.status.conditions, VALID).is_some_and(|it| it.message == message);
+    let new = NewCondition {
+        type_: VALID,
+        status,
+        reason: reason.as_str(),
+        message: message.clone(),
+        observed_generation: stored.metadata.generation,
+    };
+    set(&mut next.status.conditions, new, clock::now());
+    if validated.is_ok() {
+        next.status.last_valid_spec = Some(json!(stored.spec));
+    }
+    if next.status == stored.status {
+        return Ok(());
+    }
+    let kind = ApiResource::erase::<StoredClass>(&());
+    let mut object =
+        DynamicObject::new(name, &kind).data(json!({ "spec": next.spec, "status": next.status }));
+    object.metadata = next.metadata.clone();
+    match writer.replace_status_dyn(&kind, &object).await {
+        Ok(live) => {
+            next.metadata = live.metadata;
+            world.classes.observe(next);
+        }
+        // The CRD or the hub's rights are those of an earlier release. Placements still report a mistake.
+        Err(ApiError::NotFound(why) | ApiError::Rejected(why)) => {
+            tracing::info!(
+                class = name,
+                "the status of the class can't be written: {why}"
+            );
+        }
+        Err(error) => return Err(error),
+    }
+    if status == Status::False && !is_known {
+        let event = Transition::warning(reason.as_str(), "Validate", message);
+        world.observer.record_event(&stored.class(), event);
+    }
+    Ok(())
+}

@@ -1,0 +1,134 @@
+//! The images of a version, and how people are told which ones change.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+use windlass_api::text;
+
+/// Kinds whose fields are a user's data or a schema, whatever they are called.
+const OPAQUE: [&str; 3] = ["Secret", "ConfigMap", "CustomResourceDefinition"];
+/// Maximum length of an image's name.
+const LONGEST: usize = 512;
+/// Maximum number of images that a text names.
+const NAMED: usize = 5;
+
+pub type Images = BTreeSet<String>;
+
+/// The values of all fields `image` in these objects, and in those of their envelopes.
+pub fn of_objects<'a>(objects: impl IntoIterator<Item = &'a Value>) -> Images {
+    let mut found = Images::new();
+    objects.into_iter().for_each(|it| collect(it, &mut found));
+    found
+}
+
+/// The images that the patches of an override set.
+pub(crate) fn of_override(spec: &Value) -> Images {
+    let each = |list: &'_ Value| list.as_array().cloned().unwrap_or_default();
+    let mut found = Images::new();
+    for rule in each(&spec["policy"]["overrideRules"]) {
+        for patch in each(&rule["jsonPatchOverrides"]) {
+            match patch["path"].as_str().filter(|it| it.starts_with("/spec")) {
+                Some(path) if path.ends_with("/image") => found.extend(name_in(&patch["value"])),
+                Some(_) => collect(&patch["value"], &mut found),
+                None => {}
+            }
+        }
+    }
+    found
+}
+
+fn collect(value: &Value, found: &mut Images) {
+    match value {
+        Value::Object(_) if OPAQUE.iter().any(|kind| value["kind"] == *kind) => {}
+        Value::Object(fields) => {
+            found.extend(name_in(&value["image"]));
+            fields.values().for_each(|it| collect(it, found));
+        }
+        Value::Array(items) => items.iter().for_each(|it| collect(it, found)),
+        _ => {}
+    }
+}
+
+fn name_in(value: &Value) -> Option<String> {
+    let is_name =
+        |it: &&str| (1..=LONGEST).contains(&it.len()) && it.bytes().all(|it| it.is_ascii_graphic());
+    value.as_str().filter(is_name).map(str::to_owned)
+}
+
+/// The name of an image without its tag and digest.
+fn repository(image: &str) -> &str {
+    let name = image.split('@').next().unwrap_or(image);
+    let tagged = name.rsplit_once(':').filter(|(_, tag)| !tag.contains('/'));
+    tagged.map_or(name, |(repository, _)| repository)
+}
+
+/// One entry for each image that is new or gone, such as `web:1 -> web:2`.
+#[must_use]
+pub fn changes(old: &Images, new: &Images) -> Vec<String> {
+    let mut gone = Vec::from_iter(old.difference(new));
+    let mut changes = Vec::new();
+    for image in new.difference(old) {
+        let before = gone
+            .iter()
+            .position(|it| repository(it) == repository(image));
+        changes.push(match before.map(|at| gone.remove(at)) {
+            Some(before) => format!("{before} -> {image}"),
+            None => image.clone(),
+        });
+    }
+    changes.extend(gone.iter().map(|image| format!("no longer {image}")));
+    changes
+}
+
+/// The changes in one sentence.
+pub(crate) fn sentence(changes: &[String]) -> String {
+    match changes {
+        [] => "No image changes".to_owned(),
+        all => format!("Images: {}", text::some_of(all, NAMED)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn images_come_from_workloads_and_envelopes_but_not_from_data() {
+        let pod =
+            |image: &str| json!({"kind": "Pod", "spec": {"initContainers": [{"image": image}]}});
+        let secret = json!({"kind": "Secret", "data": {"image": "c2VjcmV0"}});
+        let envelope = json!({"kind": "ResourceEnvelope", "data": {"a": pod("db:1"), "b": secret}});
+        let found = of_objects([&pod("web:1"), &envelope, &secret, &pod("two words")]);
+        assert_eq!(Vec::from_iter(found), ["db:1", "web:1"]);
+    }
+
+    #[test]
+    fn an_override_names_the_images_that_it_sets() {
+        let patches = json!([
+            {"path": "/spec/template/spec/containers/0/image", "value": "web:2"},
+            {"path": "/spec/template/spec/containers/-", "value": {"image": "proxy:1"}},
+            {"path": "/data/image", "value": "c2VjcmV0"},
+        ]);
+        let spec = json!({"policy": {"overrideRules": [{"jsonPatchOverrides": patches}]}});
+        assert_eq!(Vec::from_iter(of_override(&spec)), ["proxy:1", "web:2"]);
+    }
+
+    #[test]
+    fn a_change_pairs_images_of_the_same_repository() {
+        let set = |text: &str| text.split_whitespace().map(str::to_owned).collect();
+        for (old, new, expected) in [
+            ("web:1 db:1", "web:1 db:1", "No image changes"),
+            ("web:1 db:1", "web:2 db:1", "Images: web:1 -> web:2"),
+            ("", "web:1", "Images: web:1"),
+            (
+                "r:5000/a r:5000/b",
+                "r:5000/a@sha256:1",
+                "Images: no longer r:5000/b, r:5000/a -> r:5000/a@sha256:1",
+            ),
+        ] {
+            assert_eq!(sentence(&changes(&set(old), &set(new))), expected);
+        }
+    }
+}

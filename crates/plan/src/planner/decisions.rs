@@ -1,0 +1,154 @@
+//! The step that records and reports what people have decided with commands.
+//!
+//! | situation | the placement's annotations |
+//! |---|---|
+//! | a tool has dropped a decision | get it back |
+//! | a skip is for the latest version | name that version, once the API server confirms the selection |
+//! | the version of a skip is replaced, or all clusters have it | say that the skip has ended |
+//! | a user's rollback is about to start, and an automatic run could undo it | pause the placement |
+
+use jiff::SignedDuration;
+use kube_core::ResourceExt;
+use windlass_api::conditions::RunCondition;
+use windlass_api::decisions::{
+    Gate, PAUSE, PAUSE_BY, PAUSE_REASON, REQUESTED_BY, SKIP_ENDED, SKIP_LATEST, by,
+};
+use windlass_api::run::RunState;
+use windlass_api::scoped::UpdateRun;
+use windlass_rollout::run::is_initialized;
+use windlass_status::runs::{clusters, find, index_used};
+
+use super::cluster::{ClusterPlan, Role};
+use super::context::Context;
+use super::draft::Draft;
+use super::gates::auto_run_record::{Intent, is_automatic};
+use super::gates::is_rollback;
+use super::output::{Missing, sooner};
+
+/// When to ask again whether the watches have caught up.
+const LAG_RETRY: SignedDuration = SignedDuration::from_millis(200);
+
+pub(super) fn record<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
+    let mut next = context.gates.decided.clone();
+    let mut skipped = Vec::new();
+    for gate in Gate::ALL {
+        let Some(version) = skip_after(context, gate, draft) else {
+            continue;
+        };
+        if version != SKIP_ENDED {
+            let which = match version == SKIP_LATEST || version == context.latest_version().digest {
+                true => format!("Index {}", context.latest.index),
+                false => "The version of the active run".to_owned(),
+            };
+            let user = by(next.get(gate.skip_by()));
+            skipped.push(format!(
+                "{which} passes the {}, as decided{user}",
+                gate.text()
+            ));
+        }
+        next.0.insert(gate.skip(), version);
+    }
+    let mut runs = context.picture.runs.iter().map(|open| &*open.run);
+    if let Some(run) = runs.find(|run| needs_pause(context, run)) {
+        let user = run.annotations().get(REQUESTED_BY).cloned();
+        let reason = format!("rollback to index {}", index_used(run).unwrap_or_default());
+        let pause = [
+            (PAUSE, "true".to_owned()),
+            (PAUSE_BY, user.unwrap_or_default()),
+            (PAUSE_REASON, reason),
+        ];
+        next.0.extend(pause);
+    }
+    let stored = context.picture.placement.annotations();
+    let changed = next
+        .0
+        .into_iter()
+        .filter(|(key, value)| stored.get(*key) != Some(value));
+    draft.gates.annotations = changed.collect();
+    draft.gates.report.skipped = (!skipped.is_empty()).then(|| skipped.join(". "));
+}
+
+/// The value of a skip after this plan; none if there has never been one.
+fn skip_after(context: &Context<'_>, gate: Gate, draft: &mut Draft<'_>) -> Option<String> {
+    let (picture, value) = (context.picture, context.gates.decided.get(gate.skip())?);
+    if value == SKIP_ENDED || !context.is_latest_known() {
+        return Some(value.to_owned());
+    }
+    let latest = &context.latest_version().digest;
+    if value == SKIP_LATEST {
+        // The user may have applied the version a moment ago.
+        match picture
+            .is_current
+            .or(context.gates.skips_delay.then_some(true))
+        {
+            Some(true) => return Some(latest.clone()),
+            Some(false) => {
+                let again = picture.now.checked_add(LAG_RETRY).ok();
+                draft.gates.wake_at = sooner(draft.gates.wake_at, again);
+            }
+            None => drop(draft.missing.get_or_insert(Missing::Current)),
+        }
+        return Some(value.to_owned());
+    }
+    let waits = |cluster: &ClusterPlan<'_>| {
+        let latest = context.versions.latest(&cluster.spec());
+        matches!(cluster.role, Role::Deselected | Role::Draining)
+            || cluster.role.is_selected()
+                && !cluster.had().is_some_and(|it| it.has_content_of(&latest))
+    };
+    let mut runs = picture.runs.iter();
+    let is_needed = value == latest && draft.clusters.iter().any(waits)
+        || runs.any(|open| has_version(context, &open.run, value));
+    Some(if is_needed { value } else { SKIP_ENDED }.to_owned())
+}
+
+/// Whether a run rolls out the version with this digest.
+fn has_version(context: &Context<'_>, run: &UpdateRun, digest: &str) -> bool {
+    match Intent::of(run) {
+        Some(intent) => intent.version.digest == digest,
+        None => {
+            context.latest_version().digest == digest
+                && index_used(run) == Some(context.latest.index)
+        }
+    }
+}
+
+/// The gates that a run passes.
+pub(super) fn skipped_by_run(context: &Context<'_>, run: &UpdateRun) -> Vec<Gate> {
+    let is_skipped = |gate: &Gate| {
+        let version = context.gates.decided.get(gate.skip());
+        run.annotations().contains_key(gate.skip_by())
+            || version.is_some_and(|it| has_version(context, run, it))
+    };
+    Gate::ALL.into_iter().filter(is_skipped).collect()
+}
+
+/// Whether a run is a user's rollback that has not begun, and the placement would roll forward by itself afterwards.
+/// Once the run has begun, a user can resume the placement.
+pub(super) fn needs_pause(context: &Context<'_>, run: &UpdateRun) -> bool {
+    let gates = context.gates;
+    let is_about_to_begin = run.spec.state == Some(RunState::Run)
+        && is_initialized(run)
+        && run
+            .status
+            .iter()
+            .all(|it| find(&it.conditions, RunCondition::Progressing).is_none());
+    let rolls_forward = gates.auto_run().is_some()
+        || gates.class_problem().is_some() && context.auto_runs.started.is_some();
+    let differs = |entry| {
+        let version = context.version_in(run, entry);
+        version.is_none_or(|it| {
+            !it.has_content_of(
+                &context
+                    .versions
+                    .latest(&super::bindings::on(&entry.cluster_name)),
+            )
+        })
+    };
+    is_about_to_begin
+        && rolls_forward
+        && !gates.decided.is_paused()
+        && !is_automatic(run)
+        && is_rollback(run, &context.picture.bindings)
+        && clusters(run).any(differs)
+}

@@ -1,0 +1,88 @@
+//! What people have decided about a placement, as it is stored (docs/reference/decisions.md).
+//!
+//! A tool that replaces the placement drops its annotations. So the latest policy snapshot has a copy of them, which
+//! counts while the placement lacks a decision. To end a decision, a command sets another value.
+
+use std::collections::BTreeMap;
+
+use kube_core::ResourceExt;
+use windlass_api::decisions::{
+    Gate, OF_PLACEMENT, PAUSE, PAUSE_BY, PAUSE_REASON, ROLLBACK_TO, RollbackTarget, by,
+};
+use windlass_api::{labels, text};
+
+use crate::planner::picture::Picture;
+
+/// Maximum length of the reason for a pause, in characters.
+const LONGEST_REASON: usize = 200;
+
+/// The annotations that are in force.
+#[derive(Clone, Debug, Default)]
+pub struct Decided(pub BTreeMap<&'static str, String>);
+
+impl Decided {
+    pub fn of(picture: &Picture) -> Self {
+        let mut decided = Self::default();
+        for keys in OF_PLACEMENT {
+            let has_it = |all: &BTreeMap<String, String>| all.contains_key(keys[0]);
+            let copies = picture
+                .policies
+                .iter()
+                .filter(|it| has_it(it.annotations()));
+            let copy =
+                copies.max_by_key(|it| it.labels().get(labels::POLICY_INDEX)?.parse::<u64>().ok());
+            let own = Some(picture.placement.annotations()).filter(|it| has_it(it));
+            let source = own.or(copy.map(|it| it.annotations()));
+            let values = keys
+                .iter()
+                .filter_map(|key| Some((*key, source?.get(*key)?.clone())));
+            decided.0.extend(values);
+        }
+        decided
+    }
+
+    /// Makes the annotations of a policy snapshot a copy of these.
+    pub fn copy_to(&self, annotations: &mut BTreeMap<String, String>) {
+        for key in OF_PLACEMENT.into_iter().flatten() {
+            match self.0.get(key) {
+                Some(value) => annotations.insert((*key).to_owned(), value.clone()),
+                None => annotations.remove(*key),
+            };
+        }
+    }
+
+    pub fn get(&self, key: &str) -> Option<&str> {
+        self.0
+            .get(key)
+            .map(String::as_str)
+            .filter(|it| !it.is_empty())
+    }
+
+    /// A value that can't be read pauses, because nothing is lost by waiting.
+    pub fn is_paused(&self) -> bool {
+        self.get(PAUSE)
+            .is_some_and(|it| !it.eq_ignore_ascii_case("false"))
+    }
+
+    /// Completes a sentence that ends with "is": `paused by alice (reason)`.
+    pub fn pause(&self) -> String {
+        let reason = self
+            .get(PAUSE_REASON)
+            .map(|it| format!(" ({})", text::cut_chars(it, LONGEST_REASON)));
+        format!(
+            "paused{}{}",
+            by(self.get(PAUSE_BY)),
+            reason.unwrap_or_default()
+        )
+    }
+
+    /// The version that a paused rolling update goes back to.
+    pub fn rollback_target(&self) -> Option<RollbackTarget> {
+        serde_json::from_str(self.get(ROLLBACK_TO).filter(|_| self.is_paused())?).ok()
+    }
+
+    /// Whether the version with this digest passes a gate.
+    pub fn skips(&self, gate: Gate, digest: &str) -> bool {
+        self.get(gate.skip()) == Some(digest)
+    }
+}

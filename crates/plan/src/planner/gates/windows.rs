@@ -1,0 +1,84 @@
+//! The state of a class's windows for each cluster. Clusters with the same windows share one computation.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, HashMap};
+
+use jiff::Timestamp;
+use windlass_gates::Class;
+use windlass_gates::windows::{Applying, Closed, Subject, Windows};
+use windlass_scheduler::selector::Selector;
+
+use super::Gates;
+use super::hold::Hold;
+use crate::planner::picture::Picture;
+use crate::record::Labels;
+
+pub struct WindowStates<'a> {
+    windows: Option<&'a Windows>,
+    now: Timestamp,
+    /// The stage of each cluster in the open runs.
+    in_runs: HashMap<&'a str, &'a str>,
+    /// The stages of the class's strategy, for the other clusters.
+    stages: Vec<(&'a str, Selector<'a>)>,
+    known: RefCell<BTreeMap<Applying, Option<Closed>>>,
+}
+
+impl<'a> WindowStates<'a> {
+    pub fn new(picture: &'a Picture, gates: &'a Gates) -> Self {
+        let windows = gates
+            .class()
+            .map(Class::windows)
+            .filter(|it| !it.is_empty());
+        let mut states = Self {
+            windows,
+            now: picture.now,
+            in_runs: HashMap::new(),
+            stages: Vec::new(),
+            known: RefCell::default(),
+        };
+        if windows.is_some_and(|it| it.stages().next().is_some()) {
+            let statuses = picture
+                .runs
+                .iter()
+                .filter_map(|open| open.run.status.as_ref());
+            for stage in statuses.flat_map(|it| it.stages_status.iter().flatten()) {
+                let clusters = stage.clusters.iter();
+                states
+                    .in_runs
+                    .extend(clusters.map(|it| (&*it.cluster_name, &*stage.stage_name)));
+            }
+            let stages = gates.strategy.iter().flat_map(|it| &it.spec.stages);
+            let stages = stages.filter_map(|it| {
+                Some((&*it.name, Selector::new(it.label_selector.as_ref()?).ok()?))
+            });
+            states.stages.extend(stages);
+        }
+        states
+    }
+
+    /// What holds a cluster if its windows allow no update now.
+    pub fn hold(&self, cluster: &str, labels: &Labels) -> Option<Hold> {
+        let windows = self.windows?;
+        let by_labels = || Some(self.stages.iter().find(|(_, it)| it.matches(labels))?.0);
+        let stage = self.in_runs.get(cluster).copied().or_else(by_labels);
+        match windows.applying(Subject { stage, labels }) {
+            Err(what) => Some(Hold::TimeZone(what)),
+            Ok(applying) => {
+                let mut known = self.known.borrow_mut();
+                let state = known
+                    .entry(applying)
+                    .or_insert_with_key(|it| windows.closed_for(it, self.now));
+                state.map(Hold::Window)
+            }
+        }
+    }
+
+    /// When to ask again for the clusters that were asked for so far.
+    pub fn next_change(&self) -> Option<Timestamp> {
+        self.known
+            .borrow()
+            .values()
+            .filter_map(|it| (*it)?.until)
+            .min()
+    }
+}

@@ -1,0 +1,91 @@
+//! The step that tells the placements that depend on this one which clusters lack its latest version.
+
+use std::collections::BTreeSet;
+
+use windlass_api::class::GateReason;
+use windlass_api::conditions::RunCondition;
+use windlass_status::ready::Readiness;
+use windlass_status::runs::{index_used, is};
+
+use super::context::Context;
+use super::draft::Draft;
+use super::stored::StoredBinding;
+use crate::selection::error::SelectError;
+
+/// Where a placement has an earlier version than the one on the hub. By default, nowhere.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Lag {
+    /// The latest version is not known yet, so every cluster may lack it.
+    is_unknown: bool,
+    clusters: BTreeSet<String>,
+    /// The latest version has failed, or a user has rolled it back.
+    pub(super) has_failed: bool,
+}
+
+impl Lag {
+    /// The value until the placement has had a plan.
+    #[must_use]
+    pub fn unknown() -> Self {
+        Self {
+            is_unknown: true,
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn includes(&self, cluster: &str) -> bool {
+        self.is_unknown || self.clusters.contains(cluster)
+    }
+}
+
+pub(super) fn note<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
+    let picture = context.picture;
+    if !context.gates.has_dependents {
+        return;
+    }
+    let lag = match context.is_latest_known() {
+        // Users may have applied a version that the hub can't store.
+        false => Lag {
+            has_failed: picture.refused.is_some()
+                || matches!(picture.unselected, Some(SelectError::User(_))),
+            ..Lag::unknown()
+        },
+        true => {
+            // This counts what a cluster was given before this plan, because the plan's writes may fail.
+            let behind = context.selected().filter(|it| !context.has_latest(it));
+            Lag {
+                is_unknown: false,
+                clusters: behind.map(|it| it.cluster.to_owned()).collect(),
+                has_failed: has_failed(context, draft),
+            }
+        }
+    };
+    draft.gates.lag = Some(lag);
+}
+
+fn has_failed(context: &Context<'_>, draft: &Draft<'_>) -> bool {
+    let (picture, gates) = (context.picture, context.gates);
+    if !picture.is_external() {
+        let is_broken = |it: &StoredBinding<'_>| {
+            matches!(
+                it.served.readiness,
+                Readiness::Failed(_) | Readiness::Undisturbed | Readiness::Withheld
+            )
+        };
+        return gates.decided.rollback_target().is_some()
+            || context
+                .selected()
+                .any(|it| is_broken(it) && context.has_latest(it));
+    }
+    if gates.auto_run().is_some() {
+        let note = draft.gates.report.auto_run.as_ref();
+        return note.is_some_and(|it| it.reason == GateReason::VersionNotRolledOut);
+    }
+    let own = gates
+        .runs
+        .iter()
+        .filter(|run| index_used(run) == Some(context.latest.index));
+    let mut statuses = own.filter_map(|run| run.status.as_ref()).peekable();
+    picture.runs.is_empty()
+        && statuses.peek().is_some()
+        && statuses.all(|it| !is(&it.conditions, RunCondition::Succeeded))
+}

@@ -1,0 +1,162 @@
+//! The versions that a paused rolling update gives clusters instead of the latest one.
+//!
+//! | the cluster | gets |
+//! |---|---|
+//! | has no version | that of the others, so that a pause stops neither repairs nor new clusters |
+//! | has one, and a user has rolled back | the target of the rollback |
+//! | has one, and the hub has gone back to a version that other clusters still run | that version |
+//! | otherwise | nothing |
+
+use std::collections::HashSet;
+
+use windlass_api::ObjectKey;
+use windlass_api::collections::StableSort;
+use windlass_api::decisions::RollbackTarget;
+use windlass_render::Cluster;
+use windlass_status::assignment::Assignment;
+
+use super::cluster::ClusterPlan;
+use super::context::Context;
+use super::gates::auto_run_record::key_of;
+use super::gates::hold::Change;
+use super::picture::Picture;
+use super::stand_in::version_for;
+use super::stored::StoredBinding;
+use super::version::Version;
+use crate::overrides::resolved::Lists;
+use crate::overrides::version::Version as OverrideVersion;
+
+pub(super) struct Paused<'a> {
+    context: &'a Context<'a>,
+    target: Option<Target>,
+    /// The cluster whose version new clusters get.
+    model: Option<&'a StoredBinding<'a>>,
+    /// Whether a cluster has the latest version.
+    is_latest_running: bool,
+}
+
+/// The target of a rollback.
+struct Target {
+    snapshot: String,
+    restored: Vec<OverrideVersion>,
+    /// The overrides that are restored or dropped.
+    changed: HashSet<ObjectKey>,
+}
+
+/// The name of the snapshot that a rollback names, if that exists.
+pub(super) fn snapshot_of(picture: &Picture, target: &RollbackTarget) -> Option<String> {
+    let groups = picture
+        .groups
+        .iter()
+        .filter(|(_, it)| it.is_complete() && it.hash() == Some(&target.hash));
+    let (_, group) = groups.min_by_key(|(index, _)| **index != target.index)?;
+    group.name()
+}
+
+impl Target {
+    /// A tenant writes the target, so it never decides about an administrator's overrides.
+    fn of(context: &Context<'_>) -> Option<Self> {
+        let (picture, target) = (context.picture, context.gates.decided.rollback_target()?);
+        let namespace = picture.key().namespace;
+        let is_own = |key: &ObjectKey| namespace.is_empty() || key.namespace == namespace;
+        let applies = |it: &OverrideVersion| {
+            picture
+                .overrides
+                .current()
+                .iter()
+                .any(|now| now.parent() == it.parent())
+        };
+        let named = target
+            .overrides
+            .iter()
+            .map(|text| key_of(text))
+            .filter(is_own);
+        let restored = named.filter_map(|key| context.versions.override_snapshot(&key));
+        let restored = Vec::from_iter(restored.filter(applies));
+        let dropped = target
+            .without
+            .iter()
+            .map(|text| key_of(text))
+            .filter(is_own);
+        Some(Self {
+            snapshot: snapshot_of(picture, &target)?,
+            changed: restored
+                .iter()
+                .map(OverrideVersion::parent)
+                .chain(dropped)
+                .collect(),
+            restored,
+        })
+    }
+
+    fn on(&self, context: &Context<'_>, name: &str, has: &Version) -> Version {
+        let labels = context.labels(name);
+        let kept = has.overrides.keys().into_iter();
+        let kept = kept.filter_map(|key| context.versions.override_snapshot(&key));
+        let mut all = Vec::from_iter(kept.filter(|it| !self.changed.contains(&it.parent())));
+        let matching = self
+            .restored
+            .iter()
+            .filter(|it| it.as_override().matches(Cluster { name, labels }));
+        all.extend(matching.cloned());
+        all.stable_sort_by_key(OverrideVersion::precedence);
+        let lists = Lists::naming(&all);
+        let mut assignment = Assignment::new(&self.snapshot, lists.as_snapshots(), None);
+        assignment.apply = has.apply;
+        context.versions.with_labels(name, assignment, labels)
+    }
+}
+
+impl<'a> Paused<'a> {
+    /// None unless the placement is paused.
+    pub fn of(context: &'a Context<'a>) -> Option<Self> {
+        if !context.gates.decided.is_paused() {
+            return None;
+        }
+        let index = |it: &StoredBinding<'_>| {
+            Some(
+                context
+                    .picture
+                    .groups
+                    .by_name(&it.version.as_ref()?.snapshot)?
+                    .0,
+            )
+        };
+        let is_latest = |it: &StoredBinding<'_>| context.has_latest(it);
+        // During a rollout, the oldest version is the one that has worked.
+        let versioned = context.stored.iter().filter(|it| index(it).is_some());
+        Some(Self {
+            context,
+            target: Target::of(context),
+            model: versioned.min_by_key(|it| (index(it), is_latest(it))),
+            is_latest_running: context.selected().any(is_latest),
+        })
+    }
+
+    /// The version for a cluster, and the kind of change; none if the pause holds it. `is_revert`: the cluster had the
+    /// latest version before.
+    pub fn version(
+        &self,
+        cluster: &ClusterPlan<'_>,
+        latest: &Version,
+        is_revert: bool,
+    ) -> Option<(Version, Change)> {
+        let (context, name) = (self.context, &cluster.name);
+        let rolled_back = |has: &Version| Some(self.target.as_ref()?.on(context, name, has));
+        let (version, change) = match cluster.given() {
+            None => {
+                let same = version_for(context, self.model?, name, None)?;
+                (rolled_back(&same).unwrap_or(same), Change::CatchUp)
+            }
+            Some(has) => match rolled_back(has) {
+                Some(target) => (target, Change::Rollback),
+                None if is_revert && self.is_latest_running => (latest.clone(), Change::Revert),
+                None => return None,
+            },
+        };
+        match version.has_content_of(latest) {
+            true => Some((latest.clone(), change)),
+            false => Some((version, change)),
+        }
+    }
+}

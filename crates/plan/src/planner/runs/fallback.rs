@@ -1,0 +1,111 @@
+//! Where the rollback of a run goes if the placement has automatic runs: to the last version that succeeded. A cluster
+//! may have had another one before the run, from an earlier run that failed or was replaced, or none.
+
+use std::collections::HashMap;
+
+use windlass_api::conditions::RunCondition;
+use windlass_api::names::master_snapshot;
+use windlass_api::placement::ApplyStrategy;
+use windlass_api::run::ClusterStatus;
+use windlass_api::scoped::UpdateRun;
+use windlass_rollout::run::Exceptions;
+use windlass_status::assignment::Assignment;
+use windlass_status::runs::{self, clusters, index_used};
+
+use crate::planner::context::Context;
+use crate::planner::gates::auto_run_record::is_catch_up;
+use crate::planner::gates::is_rollback;
+use crate::planner::succeeded::Succeeded;
+
+/// A run, and what is the same for all its clusters.
+struct Attempt<'a> {
+    uid: Option<&'a String>,
+    snapshot: String,
+    apply: &'a ApplyStrategy,
+    clusters: HashMap<&'a str, &'a ClusterStatus>,
+}
+
+impl<'a> Attempt<'a> {
+    fn of(run: &'a UpdateRun) -> Option<Self> {
+        Some(Self {
+            uid: run.metadata.uid.as_ref(),
+            snapshot: master_snapshot(&run.spec.placement_name, index_used(run)?),
+            apply: run.status.as_ref()?.applied_strategy.as_ref()?,
+            clusters: clusters(run).map(|it| (&*it.cluster_name, it)).collect(),
+        })
+    }
+
+    fn before(&self, cluster: &str) -> Option<Assignment<'a>> {
+        Assignment::from_record(self.clusters.get(cluster)?.previous.as_ref()?, self.apply)
+    }
+
+    fn has_given(&self, cluster: &str, version: &Assignment<'_>) -> bool {
+        let entry = self.clusters.get(cluster);
+        entry.is_some_and(|it| {
+            Assignment::new(&self.snapshot, (*it).into(), Some(self.apply)) == *version
+        })
+    }
+}
+
+/// Adds the clusters that must go to the last version that succeeded, instead of the one that they had.
+pub fn note<'a>(context: &'a Context<'a>, run: &UpdateRun, exceptions: &mut Exceptions<'a>) {
+    let is_new_version =
+        |run: &UpdateRun| !is_catch_up(run) && !is_rollback(run, &context.picture.bindings);
+    let succeeded = context
+        .gates
+        .auto_run()
+        .and_then(|_| Succeeded::of(context));
+    let Some((own, succeeded)) = Attempt::of(run)
+        .zip(succeeded)
+        .filter(|_| is_new_version(run))
+    else {
+        return;
+    };
+    let failed = context.gates.runs.iter().filter(|other| {
+        let has_succeeded = other
+            .status
+            .iter()
+            .any(|it| runs::is(&it.conditions, RunCondition::Succeeded));
+        other.metadata.uid != run.metadata.uid && !has_succeeded && is_new_version(other)
+    });
+    let failed = Vec::from_iter(failed.filter_map(|it| Attempt::of(it)));
+    let hash = |name: &str| {
+        context
+            .picture
+            .groups
+            .by_name(name)
+            .and_then(|(_, it)| it.hash())
+    };
+    for stored in context.selected() {
+        let (cluster, good) = (stored.cluster, succeeded.on(&stored.binding.spec));
+        let Some(entry) = own.clusters.get(cluster) else {
+            continue;
+        };
+        let is_unverified = |had: &Assignment<'_>| {
+            let version = context
+                .versions
+                .with_labels(cluster, *had, context.labels(cluster));
+            !version.has_content_of(&good)
+                && (hash(had.snapshot) != hash(&good.snapshot)
+                    || failed.iter().any(|it| it.has_given(cluster, had)))
+        };
+        let is_left_behind = entry.previous.is_none()
+            && failed
+                .iter()
+                .any(|it| it.uid == stored.record.update_run.as_ref())
+            && !succeeded.has_content(stored);
+        let goes_further = entry.previous.is_some()
+            && own.before(cluster).as_ref().is_none_or(is_unverified)
+            && !context
+                .version_in(run, entry)
+                .is_some_and(|it| it.has_content_of(&good));
+        if is_left_behind || goes_further {
+            exceptions
+                .ran
+                .insert(cluster, good.assignment().to_record(own.apply));
+            exceptions
+                .left_behind
+                .extend(is_left_behind.then_some(cluster));
+        }
+    }
+}

@@ -1,0 +1,99 @@
+//! Which stages of a run a check measures: those that it names. If one of them changes no cluster that is still there,
+//! it also measures the first stage that does. That covers a stage that is empty, unchanged or failed over.
+
+use std::collections::HashSet;
+
+use windlass_api::conditions::{RunCondition, Status};
+use windlass_api::run::{ClusterStatus, StageStatus, UpdateRunStatus};
+use windlass_api::scoped::UpdateRun;
+use windlass_gates::check::Check;
+use windlass_status::runs::{find, is, is_changed};
+
+use super::exceptions::unchanged;
+use crate::planner::context::Context;
+use crate::planner::gates::auto_run_record::is_catch_up;
+use crate::planner::slots;
+
+/// What a run does to the clusters of a stage that can be measured.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Effect {
+    /// The stage has no such cluster.
+    Gone,
+    Unchanged,
+    WillChange,
+    Changed,
+}
+
+/// The stages of a run, in order.
+pub(super) struct Stages<'a> {
+    pub all: Vec<(&'a StageStatus, Effect)>,
+    /// The version has passed its checks before.
+    is_catch_up: bool,
+}
+
+impl<'a> Stages<'a> {
+    pub fn of(context: &Context<'_>, run: &UpdateRun, status: &'a UpdateRunStatus) -> Self {
+        let (picture, unchanged) = (context.picture, unchanged(context, run));
+        let replaced = slots::replaced(picture);
+        let serving = context.selected().filter(|it| {
+            let is_lost = it.record.failed_over.is_some() && !context.is_healthy(it.cluster);
+            !is_lost && !replaced.contains_key(it.cluster) && !slots::is_absent(picture, it.binding)
+        });
+        let serving: HashSet<&str> = serving.map(|it| it.cluster).collect();
+        let effect = |entry: &ClusterStatus| {
+            let (name, list) = (&*entry.cluster_name, &entry.conditions);
+            let has_failed = find(list, RunCondition::Succeeded)
+                .is_some_and(|it| it.status == Status::False.as_str());
+            if !serving.contains(name) || has_failed || is(list, RunCondition::Skipped) {
+                Effect::Gone
+            } else if is_changed(entry) {
+                Effect::Changed
+            } else if is(list, RunCondition::Started) || unchanged.contains(name) {
+                Effect::Unchanged
+            } else {
+                Effect::WillChange
+            }
+        };
+        let stages = status.stages_status.iter().flatten();
+        let stages = stages.map(|it| {
+            (
+                it,
+                it.clusters.iter().map(effect).max().unwrap_or(Effect::Gone),
+            )
+        });
+        Self {
+            all: stages.collect(),
+            is_catch_up: is_catch_up(run),
+        }
+    }
+
+    fn changing(&self) -> impl Iterator<Item = (usize, &'a StageStatus)> {
+        let all = self.all.iter().enumerate();
+        all.filter_map(|(at, (stage, effect))| {
+            (*effect >= Effect::WillChange).then_some((at, *stage))
+        })
+    }
+
+    /// Whether a check measures the stage at this position. `has_measured` says whether it has an object for a stage.
+    pub fn applies(&self, check: &Check, at: usize, has_measured: &dyn Fn(&str) -> bool) -> bool {
+        let Some((stage, effect)) = self.all.get(at) else {
+            return false;
+        };
+        let is_missing = |name: &String| self.changing().all(|(_, it)| it.stage_name != *name);
+        check.applies_to(&stage.stage_name)
+            || *effect >= Effect::WillChange
+                && !self.is_catch_up
+                && check.stages().iter().any(is_missing)
+                && !self
+                    .changing()
+                    .any(|(other, it)| other < at && has_measured(&it.stage_name))
+    }
+
+    /// Whether another stage can show the version if the one at this position has lost its clusters.
+    pub fn has_stand_in(&self, at: usize, has_measured: &dyn Fn(&str) -> bool) -> bool {
+        self.is_catch_up
+            || self
+                .changing()
+                .any(|(other, it)| other > at || other < at && has_measured(&it.stage_name))
+    }
+}

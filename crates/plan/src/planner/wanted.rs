@@ -1,0 +1,82 @@
+//! Whether the version of a run is still wanted. This concerns automatic runs and retries, while the version on the hub
+//! has not had its run. The first matching row applies:
+//!
+//! | situation | the run |
+//! |---|---|
+//! | it is rolling back, or a user has stopped it | stays as it is |
+//! | the hub has the last version that succeeded again | is withdrawn |
+//! | it has changed no cluster | is replaced |
+//! | the hub has the version that succeeded before the last one | is replaced |
+//! | `onNewVersion` is Replace | is replaced |
+//! | otherwise | finishes |
+
+use kube_core::ResourceExt;
+use windlass_api::class::OnNewVersion;
+use windlass_api::decisions::RETRY_OF;
+use windlass_api::run::RunState;
+use windlass_api::scoped::UpdateRun;
+use windlass_status::runs::{clusters, is_changed};
+
+use super::context::Context;
+use super::gates::auto_run_record::{RecordedVersion, is_automatic, is_catch_up};
+use super::gates::is_rollback;
+
+/// What becomes of a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Fate {
+    Finishes,
+    /// It starts no more clusters, and the run of the new version takes over.
+    Replaced,
+    /// It ends, and takes its clusters back.
+    Withdrawn,
+}
+
+/// Whether the version on the hub will get an automatic run that it has not had yet.
+pub(super) fn is_new(context: &Context<'_>) -> bool {
+    context.gates.auto_run().is_some()
+        && context.is_latest_known()
+        && context.selected().next().is_some()
+        && context.auto_runs.started.as_ref() != Some(&context.latest_version().digest)
+}
+
+/// Whether the version on the hub has succeeded last, or before that. Its run is then a rollback.
+pub(super) fn is_return(context: &Context<'_>) -> bool {
+    let record = &context.auto_runs;
+    is_latest(context, record.succeeded()) || is_latest(context, record.preceding.as_ref())
+}
+
+fn is_latest(context: &Context<'_>, version: Option<&RecordedVersion>) -> bool {
+    version.is_some_and(|it| context.is_latest(it))
+}
+
+pub(super) fn fate(context: &Context<'_>, run: &UpdateRun) -> Fate {
+    let (picture, settings) = (context.picture, context.gates.auto_run());
+    let is_going_back = run.status.iter().any(|it| it.rollback_status.is_some());
+    let is_ours = is_automatic(run) || run.annotations().contains_key(RETRY_OF);
+    let Some(settings) =
+        settings.filter(|_| is_ours && !is_going_back && run.spec.state == Some(RunState::Run))
+    else {
+        return Fate::Finishes;
+    };
+    let is_replaceable =
+        || !clusters(run).any(is_changed) || settings.on_new_version == Some(OnNewVersion::Replace);
+    // A change that waits for its snapshot is a new version in a moment. A window must not open for the old one.
+    let is_changing =
+        picture.snapshot_waits && picture.refused.is_none() || picture.overrides.has_pending();
+    if is_changing && is_replaceable() {
+        return Fate::Replaced;
+    }
+    if !is_new(context) {
+        return Fate::Finishes;
+    }
+    if is_latest(context, context.auto_runs.succeeded()) {
+        return match is_catch_up(run) || is_rollback(run, &picture.bindings) {
+            true => Fate::Finishes,
+            false => Fate::Withdrawn,
+        };
+    }
+    match is_replaceable() || is_return(context) {
+        true => Fate::Replaced,
+        false => Fate::Finishes,
+    }
+}

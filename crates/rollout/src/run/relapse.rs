@@ -1,0 +1,110 @@
+//! Judges the clusters again that a run has finished, because a version can fail after it was available.
+//!
+//! | the cluster | the run |
+//! |---|---|
+//! | is available, or no longer has the run's version | goes on |
+//! | is unavailable | starts no other cluster, and doesn't succeed |
+//! | has been so for `unavailableAfter`, or a health rule reports a final failure | counts it as failed |
+
+use jiff::Timestamp;
+use windlass_api::run::{ClusterStatus, FailureKind, FailureThreshold, StageStatus};
+use windlass_status::duration;
+use windlass_status::ready::Readiness;
+
+use super::gates::Wait;
+use super::pass::{NAMED, Pass};
+use super::room;
+use super::threshold::{SETTLES, counts, is_final, pending_message, unavailable_after};
+use super::view::{RunBinding, RunPlan, is_bound_to};
+use super::walk::{self, Place};
+
+/// A cluster that is not available.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug)]
+pub struct Unavailable {
+    /// Since when it has been so, and reachable, without interruption. None while the hub has no current report.
+    pub since: Option<Timestamp>,
+}
+
+/// Fails the clusters that have been unavailable for too long. Returns the waits for the other unavailable ones.
+pub(super) fn judge(pass: &Pass<'_>, stages: &mut [StageStatus], plan: &mut RunPlan) -> Vec<Wait> {
+    if pass.clusters.exceptions.unavailable.is_empty() {
+        return Vec::new();
+    }
+    let mut waits = Vec::new();
+    for (stage, config) in stages.iter_mut().zip(pass.stages) {
+        for cluster in stage.clusters.iter_mut().filter(|it| walk::is_done(it)) {
+            waits.extend(one(pass, pass.threshold_of(config), cluster, plan));
+        }
+    }
+    waits.sort_by_key(|wait| !wait.is_stuck);
+    if waits.len() > NAMED {
+        let more = waits.split_off(NAMED).len();
+        waits.push(Wait::expected(format!("for {more} more")));
+    }
+    waits
+}
+
+fn one(
+    pass: &Pass<'_>,
+    threshold: Option<&FailureThreshold>,
+    cluster: &mut ClusterStatus,
+    plan: &mut RunPlan,
+) -> Option<Wait> {
+    let (name, exceptions) = (cluster.cluster_name.as_str(), pass.clusters.exceptions);
+    let unavailable = exceptions.unavailable.get(name)?;
+    let Place::Bound(binding) = pass.clusters.place(name) else {
+        return None;
+    };
+    if exceptions.absent.contains(name) || !is_bound_to(binding.spec, pass.assignment(cluster)) {
+        return None;
+    }
+    let (why, now) = (pending_message(binding), pass.stamp.now);
+    let what = format!("for cluster {name} to be available again ({why})");
+    let Some(since) = unavailable
+        .since
+        .max(unavailable.since.and(walk::finished_at(cluster)))
+    else {
+        // The hub finds out within seconds whether a cluster answers.
+        return Some(match binding.readiness {
+            Readiness::Unreachable => Wait::stuck(what),
+            _ => Wait::expected(what),
+        });
+    };
+    if let Some((at, message)) = threshold.and_then(|it| failure(binding, it, since)) {
+        if at <= now {
+            walk::fail(pass.stamp, room::message_of(pass.total), cluster, &message);
+            return None;
+        }
+        plan.wake(at);
+    }
+    let stuck_at = walk::stuck_at(since);
+    if stuck_at <= now {
+        return Some(Wait::stuck(what));
+    }
+    plan.wake(stuck_at);
+    Some(Wait::expected(what))
+}
+
+/// When the cluster counts as failed, and why; none if the threshold doesn't count this kind of failure.
+fn failure(
+    binding: &RunBinding<'_>,
+    threshold: &FailureThreshold,
+    since: Timestamp,
+) -> Option<(Timestamp, String)> {
+    let is_unapplied = binding.readiness != Readiness::InProgress;
+    if !(counts(threshold, FailureKind::Unavailable)
+        || is_unapplied && counts(threshold, FailureKind::ApplyFailed))
+    {
+        return None;
+    }
+    let (length, why) = (unavailable_after(threshold), pending_message(binding));
+    let (length, message) = match binding.why.is_some_and(is_final) {
+        true => (SETTLES, why.to_owned()),
+        false => (
+            length,
+            format!("unavailable for {}: {why}", duration::show(length)),
+        ),
+    };
+    Some((since.checked_add(length).ok()?, message))
+}

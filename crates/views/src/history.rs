@@ -1,0 +1,252 @@
+//! The versions of a placement: when each was made, what it changes, where it runs, and how its update runs ended.
+
+use std::collections::BTreeMap;
+use std::fmt::Write;
+
+use jiff::Timestamp;
+use kube_core::ResourceExt;
+use serde::Serialize;
+use serde_json::Value;
+use windlass_api::collections::StableSort;
+use windlass_api::decisions::PAUSED;
+use windlass_api::scoped::{Binding, Placement, Snapshot, UpdateRun};
+use windlass_api::{Time, labels, text};
+use windlass_plan::images::{self, Images};
+use windlass_render::manifest::Manifest;
+use windlass_status::conditions::find;
+
+use crate::run::state::Phase;
+use crate::run::view;
+use crate::table::{cells, line, since, table};
+
+/// How many clusters, images or objects a line names, unless the output is wide.
+const NAMED: usize = 3;
+
+/// The versions of a placement.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct History {
+    /// Who has paused the placement, if it is paused.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    paused: Option<String>,
+    /// Oldest first.
+    pub versions: Vec<Version>,
+}
+
+/// One resource snapshot. Its changes are those from the snapshot before it that still exists.
+#[derive(Serialize, Default)]
+#[serde(rename_all = "camelCase")]
+pub struct Version {
+    index: u64,
+    /// Name of the snapshot.
+    pub snapshot: String,
+    created: Option<Time>,
+    /// The first index with the same content, if this one is a revert.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    same_as: Option<u64>,
+    images: Images,
+    changed_images: Vec<String>,
+    added: Vec<String>,
+    changed: Vec<String>,
+    removed: Vec<String>,
+    /// The clusters that last reported this version.
+    clusters: Vec<String>,
+    /// Oldest first. A change of overrides is another run of the same index.
+    runs: Vec<Run>,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Run {
+    name: String,
+    state: Phase,
+    since: Option<Time>,
+    message: String,
+    notes: Vec<String>,
+}
+
+/// The objects of a version, by their names in messages. Those of envelopes count one by one.
+type Objects = BTreeMap<String, Value>;
+
+fn objects(parts: Vec<Snapshot>) -> Objects {
+    let selected = parts.into_iter().flat_map(|it| it.spec.selected_resources);
+    let opened = windlass_render::open(selected.map(|it| it.0).collect(), &|_| None);
+    let mut objects = Objects::new();
+    for manifest in opened
+        .parts
+        .into_iter()
+        .map(|it| Manifest::of_snapshot(it.object))
+    {
+        objects.insert(manifest.id.to_string(), manifest.object);
+    }
+    objects
+}
+
+impl History {
+    /// `runs` has the newest run last.
+    pub fn of(
+        placement: &Placement,
+        snapshots: Vec<Snapshot>,
+        bindings: &[Binding],
+        runs: &[UpdateRun],
+    ) -> Self {
+        let mut groups: BTreeMap<u64, Vec<Snapshot>> = BTreeMap::new();
+        for snapshot in snapshots {
+            if let Some(index) = snapshot
+                .labels()
+                .get(labels::RESOURCE_INDEX)
+                .and_then(|it| it.parse().ok())
+            {
+                groups.entry(index).or_default().push(snapshot);
+            }
+        }
+        let (mut versions, mut first_with) = (Vec::<Version>::new(), BTreeMap::new());
+        let mut before = Objects::new();
+        for (index, parts) in groups {
+            let master = parts
+                .iter()
+                .find_map(|it| Some((it, it.annotations().get(labels::RESOURCE_HASH)?)));
+            let Some((master, hash)) = master else {
+                continue;
+            };
+            let mut version = Version {
+                index,
+                snapshot: master.name_any(),
+                created: master.creation_timestamp(),
+                same_as: Some(*first_with.entry(hash.clone()).or_insert(index))
+                    .filter(|it| *it != index),
+                ..Version::default()
+            };
+            let now = objects(parts);
+            version.compare(&before, &now);
+            version.locate(bindings, runs);
+            versions.push(version);
+            before = now;
+        }
+        let conditions = placement
+            .status
+            .as_ref()
+            .and_then(|it| it.conditions.as_deref());
+        let paused = find(conditions.unwrap_or_default(), PAUSED).filter(|it| it.status == "True");
+        Self {
+            paused: paused.map(|it| it.message.clone()),
+            versions,
+        }
+    }
+
+    /// A table with a row per version, each followed by its objects and runs.
+    pub fn text(&self, wide: bool, now: Timestamp) -> String {
+        if self.versions.is_empty() {
+            return "the placement has no version yet\n".to_owned();
+        }
+        let most = if wide { usize::MAX } else { NAMED };
+        let mut rows = vec![cells([
+            "INDEX",
+            "AGE",
+            "RUNS ON",
+            "RESULT",
+            "CHANGED IMAGES",
+        ])];
+        rows.extend(self.versions.iter().map(|it| it.row(most, now)));
+        let table = table(&rows);
+        let mut rows = table.lines();
+        let mut all = format!("{}\n", rows.next().unwrap_or_default());
+        for (row, version) in rows.zip(&self.versions) {
+            let _ = writeln!(all, "{row}");
+            for detail in version.details(most, now) {
+                let _ = writeln!(all, "  {}", line(&detail));
+            }
+        }
+        if let Some(paused) = &self.paused {
+            let _ = writeln!(all, "\n{}", line(paused));
+        }
+        all
+    }
+}
+
+impl Version {
+    fn compare(&mut self, before: &Objects, now: &Objects) {
+        self.images = images::of_objects(now.values());
+        self.changed_images = images::changes(&images::of_objects(before.values()), &self.images);
+        for (name, object) in now {
+            match before.get(name) {
+                None => self.added.push(name.clone()),
+                Some(old) if old != object => self.changed.push(name.clone()),
+                Some(_) => {}
+            }
+        }
+        self.removed.extend(
+            before
+                .keys()
+                .filter(|name| !now.contains_key(*name))
+                .cloned(),
+        );
+    }
+
+    fn locate(&mut self, bindings: &[Binding], runs: &[UpdateRun]) {
+        let reports_it = |binding: &&Binding| {
+            let status = binding.status.as_ref();
+            status.and_then(|it| it.observed_resource_snapshot_name.as_ref())
+                == Some(&self.snapshot)
+        };
+        self.clusters = bindings
+            .iter()
+            .filter(reports_it)
+            .map(|it| it.spec.target_cluster.clone())
+            .collect();
+        self.clusters
+            .stable_sort_by(|a, b| text::natural_order(a, b));
+        let own = runs
+            .iter()
+            .map(view::of)
+            .filter(|it| it.index == Some(self.index.to_string()));
+        self.runs.extend(own.map(|view| Run {
+            notes: view.notes().into_iter().map(str::to_owned).collect(),
+            name: view.run,
+            state: view.state,
+            since: view.since,
+            message: view.message,
+        }));
+    }
+
+    fn row(&self, most: usize, now: Timestamp) -> Vec<String> {
+        let some = |all: &[String]| match all {
+            [] => "-".to_owned(),
+            all => line(&text::some_of(all, most)),
+        };
+        cells([
+            &self.index.to_string(),
+            &since(self.created.as_ref(), now),
+            &some(&self.clusters),
+            self.runs.last().map_or("-", |run| run.state.text()),
+            &some(&self.changed_images),
+        ])
+    }
+
+    fn details(&self, most: usize, now: Timestamp) -> Vec<String> {
+        let mut lines = Vec::from_iter(
+            self.same_as
+                .map(|index| format!("has the content of index {index}")),
+        );
+        for (what, names) in [
+            ("added", &self.added),
+            ("changed", &self.changed),
+            ("removed", &self.removed),
+        ] {
+            lines.extend(
+                (!names.is_empty()).then(|| format!("{what}: {}", text::some_of(names, most))),
+            );
+        }
+        for (at, run) in self.runs.iter().enumerate() {
+            let (state, age) = (run.state.text(), since(run.since.as_ref(), now));
+            lines.push(format!(
+                "run {}: {state} {age} ago: {}",
+                run.name, run.message
+            ));
+            // The row has the images of the first run. A later one may change them through overrides.
+            let notes = run.notes.iter().filter(|_| at > 0 || most > NAMED);
+            lines.extend(notes.map(|note| format!("- {note}")));
+        }
+        lines
+    }
+}

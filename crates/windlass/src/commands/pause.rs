@@ -1,0 +1,58 @@
+//! `windlass pause`: keeps a placement from rolling out new versions.
+
+use kube::ResourceExt;
+use windlass_api::ObjectKey;
+use windlass_api::decisions::{PAUSE_BY, PAUSED, by};
+use windlass_api::scoped::Placement;
+use windlass_client::{Failure, decisions};
+use windlass_status::conditions::is_true;
+use windlass_views::table::line;
+
+use crate::flags::placement::{UNCONFIRMED, Which};
+use crate::terminal::stdio::print_line;
+
+#[derive(clap::Args)]
+pub struct Args {
+    #[command(flatten)]
+    of: Which,
+    /// Why the placement is paused. Its status shows this.
+    #[arg(long)]
+    reason: Option<String>,
+}
+
+pub async fn run(mut args: Args) -> Result<(), Failure> {
+    let (hub, placement) = args.of.read("windlass-pause").await?;
+    let key = ObjectKey::of(&placement);
+    let resume = format!(
+        "To continue: windlass resume {}{}",
+        key.name,
+        args.of.at.flags()
+    );
+    if decisions::is_paused(&placement) {
+        let user = by(placement.annotations().get(PAUSE_BY).map(String::as_str));
+        print_line(&line(&format!("placement {key} is already paused{user}")));
+        print_line(&resume);
+        return Ok(());
+    }
+    decisions::pause(
+        &hub,
+        &placement,
+        args.reason.as_deref().unwrap_or_default(),
+        None,
+    )
+    .await?;
+    let is_reported = |it: &Placement| {
+        it.status
+            .iter()
+            .flat_map(|it| &it.conditions)
+            .any(|it| is_true(it, PAUSED))
+    };
+    let confirmed = decisions::placement_when(&hub, &key, is_reported).await;
+    print_line(&format!(
+        "placement {key} is paused: no cluster gets a new version\n{resume}"
+    ));
+    if confirmed.is_none() {
+        print_line(UNCONFIRMED);
+    }
+    Ok(())
+}

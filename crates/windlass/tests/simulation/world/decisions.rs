@@ -1,0 +1,83 @@
+//! The commands with which users decide about a rollout. A command that fails may still have written. So the history gets
+//! what a command allows before it runs, and what it forbids after it has succeeded.
+
+use serde_json::json;
+
+use super::World;
+use super::users::reference;
+use crate::apps::path;
+use crate::fleet::ask;
+use crate::oracle::Licence;
+use crate::oracle::history::Event;
+use crate::oracle::view;
+use crate::script::{Act, Gate};
+use crate::wish::Wish;
+
+impl World {
+    pub(super) async fn decide(&self, wish: &Wish, act: Act) -> Option<()> {
+        let (oracle, name) = (&self.stage.oracle, reference(&wish.placement()));
+        let passes = |gate, image| Event::Passes { gate, image };
+        let (command, allows) = match act {
+            Act::Rollback => (format!("rollback {name}"), Some(Event::RollbackAsked)),
+            Act::RollbackNow => (format!("rollback {name} --now"), Some(Event::RollbackAsked)),
+            Act::Pause => (format!("pause {name}"), None),
+            Act::Resume => (format!("resume {name}"), Some(Event::Paused(false))),
+            Act::Abort => (format!("run abort {name}"), Some(Event::AbortAsked)),
+            Act::Retry => (format!("run retry {name}"), None),
+            Act::Skip { gate } => (
+                format!("run skip {name} --{}", flag(gate)),
+                Some(passes(gate, Some(wish.image().tag))),
+            ),
+            _ => (format!("history {name}"), None),
+        };
+        if matches!(act, Act::Rollback | Act::RollbackNow | Act::Abort) {
+            oracle.allow(wish.name, Licence::GoBack);
+        }
+        allows
+            .into_iter()
+            .for_each(|event| oracle.add(wish.name, event));
+        let result = self.windlass(&command).await.ok();
+        let placement = view::placement(self.hub(), wish.name)?;
+        let forbids = match act {
+            // The hub gives the skip to the version that it sees when it is back.
+            Act::Skip { gate } => {
+                let value = &placement["metadata"]["annotations"]
+                    [format!("windlass.dev/skip-{}", flag(gate))];
+                (value == "latest").then(|| passes(gate, None))
+            }
+            _ if result.is_none() => None,
+            Act::RollbackNow if wish.app.is_staged() => Some(Event::Hurried),
+            Act::Pause | Act::Rollback | Act::RollbackNow
+                if act == Act::Pause || !wish.app.is_staged() =>
+            {
+                Some(Event::Paused(true))
+            }
+            _ => None,
+        };
+        forbids
+            .into_iter()
+            .for_each(|event| oracle.add(wish.name, event));
+        result
+    }
+
+    /// As `kubectl replace` does. The hub can only keep the decisions that it has seen.
+    pub(super) fn replace_placement(&self, wish: &Wish) -> Option<()> {
+        let mut live = view::placement(self.hub(), wish.name)?.as_ref().clone();
+        let paused = live["metadata"]["annotations"]["windlass.dev/pause"] == "true";
+        if paused != (view::condition(&live["status"], "Paused") == "True") {
+            return None;
+        }
+        let annotations = &wish.placement()["metadata"]["annotations"];
+        live["metadata"]["annotations"] =
+            json!(annotations.as_object().cloned().unwrap_or_default());
+        let (is_refused, _) = ask(self.hub(), "PUT", &path(&live), "application/json", &live);
+        (!is_refused).then_some(())
+    }
+}
+
+const fn flag(gate: Gate) -> &'static str {
+    match gate {
+        Gate::Windows => "windows",
+        Gate::Dependencies => "dependencies",
+    }
+}
