@@ -7,6 +7,7 @@ spec:
   allowedNamespaces: [shop, team-*]
   autoRun:
     strategyName: careful
+    onNewVersion: Replace
     failureThreshold: {maxFailures: 0, onExceeded: Rollback}
   checks:
     - name: errors
@@ -27,6 +28,7 @@ spec:
     - group: batch
       kind: Job
       failed: has(status.conditions) && status.conditions.exists(c, c.type == 'Failed' && c.status == 'True')
+      failedIsFinal: true
       current: has(status.conditions) && status.conditions.exists(c, c.type == 'Complete' && c.status == 'True')
   notifications:
     - events: [ApprovalNeeded, RunFailed]

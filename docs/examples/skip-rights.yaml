@@ -1,5 +1,5 @@
 # The rights that `windlass run skip` needs. Bind this role with a ClusterRoleBinding, or with a RoleBinding for the
-# update runs of one namespace.
+# update runs of one namespace. To skip windows or dependencies, a user also needs to patch the run or the placement.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -15,6 +15,7 @@ metadata:
 spec:
   autoRun:
     strategyName: canary-first
+    onNewVersion: Replace
     failureThreshold: {maxFailures: 0, onExceeded: Rollback}
   checks:
     - name: errors
