@@ -124,6 +124,13 @@ impl Windows {
         self.closed_for(&Applying(all.collect()), now)
     }
 
+    /// Whether all clusters have the same windows.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn are_common(&self) -> bool {
+        self.all.iter().all(|it| it.scope.is_common())
+    }
+
     /// The stages that windows name.
     #[doc(hidden)]
     pub fn stages(&self) -> impl Iterator<Item = &String> {

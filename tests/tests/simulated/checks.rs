@@ -99,7 +99,7 @@ pub(crate) fn tests() -> Vec<Group> {
             gates::on_no_data_decides_how_an_empty_result_counts,
             gates::a_second_run_of_the_same_name_is_measured_again,
             gates::a_skipped_check_releases_its_stage_and_sends_no_query,
-            gates::a_run_waits_for_a_skip_if_its_measured_clusters_are_deselected,
+            gates::the_next_stage_is_measured_if_the_canaries_are_deselected,
             gates::a_check_that_names_an_unknown_stage_blocks_the_run,
             gates::a_changed_class_ends_the_initial_delay,
         ])

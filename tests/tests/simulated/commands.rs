@@ -123,7 +123,7 @@ fn every_command_accepts_every_form_of_placement_name(fleet: &Fleet) {
             fleet,
             &format!("rollback {form}"),
             1,
-            &[&format!("{key} uses RollingUpdate")],
+            &["no earlier version is known"],
         );
     }
     for command in [

@@ -220,7 +220,7 @@ fn rollback_passes_over_a_version_that_failed_its_check(fixture: &Fixture) {
             &app.wait().unwrap_err(),
             &[
                 "is stalled",
-                "Index 1 with the current overrides was not rolled out",
+                "Index 1 was not rolled out; to try again: windlass run retry",
             ],
         );
         let run = app.run(1);

@@ -116,7 +116,7 @@ fn rolling_update_placement_is_rejected_with_advice() {
     for strategy in [json!(null), json!({}), json!({ "type": "RollingUpdate" })] {
         let error = require_external(&placement("web", &strategy)).unwrap_err();
         assert!(
-            error.to_string().contains("apply the earlier manifests"),
+            error.to_string().contains("use windlass rollback web"),
             "{error}"
         );
     }

@@ -81,6 +81,7 @@ impl Check {
         status.limits = self.limits();
         let first = after(coverage.since(), self.initial_delay);
         let next = match status.measurements.last() {
+            Some(last) if last.outcome == Outcome::Fail => self.next_after(last).max(first),
             // Early passes have just been dropped, so the interval need not delay the next one.
             Some(last)
                 if status.passes == 0 && (last.time.0 < first || last.outcome == Outcome::Pass) =>

@@ -90,7 +90,9 @@ fn samples_decide_the_phase() {
         ("Fail", "- NaN", ".F"),
         // Every series counts.
         ("Wait", "0,0.02 0.02,NaN", ".F"),
-        ("Wait", "0,NaN 0,NaN 0,NaN", "..."),
+        ("Wait", "0,NaN 0,NaN 0,NaN", "..P"),
+        ("Fail", "NaN,0 NaN,0 NaN,NaN,0", "..P"),
+        ("Wait", "NaN,NaN NaN,NaN NaN,NaN", "..."),
         ("Pass", "NaN,0.02 NaN,0.02", ".F"),
     ];
     for (on_no_data, samples, expected) in rows {

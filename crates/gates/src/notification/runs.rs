@@ -6,7 +6,7 @@
 //! | ApprovalNeeded | a task has created its approval request |
 //! | CheckFailed | a stage fails, and one of its checks has failed |
 //! | RunStuck | the reason of Progressing becomes UpdateRunStuck |
-//! | RollbackStarted | the condition RolledBack appears |
+//! | RollbackStarted | the condition RolledBack appears, unless no cluster can go back |
 //! | RolledBack | RolledBack becomes True |
 //! | RunFailed | Initialized or Succeeded becomes False |
 //! | RunSucceeded | Succeeded becomes True |
@@ -100,6 +100,12 @@ fn facts<'a>(run: &'a UpdateRunStatus, checks: Option<&[&'a MetricCheck]>) -> Ve
     let is_stuck = |it: &&Condition| it.reason == RunReason::UpdateRunStuck.as_str();
     let stuck = condition(RunCondition::Progressing).filter(is_stuck);
     let rolled_back = with(RunCondition::RolledBack, Status::True);
+    let back = run.rollback_status.iter().flatten();
+    let has_way_back = back
+        .flat_map(|stage| &stage.clusters)
+        .any(|it| find(&it.conditions, RunCondition::Skipped).is_none());
+    let rollback = condition(RunCondition::RolledBack)
+        .filter(|it| has_way_back || it.reason != RunReason::NothingToGoBackTo.as_str());
     let failed = with(RunCondition::Succeeded, Status::False)
         .or_else(|| with(RunCondition::Initialized, Status::False));
     let succeeded = with(RunCondition::Succeeded, Status::True);
@@ -114,7 +120,7 @@ fn facts<'a>(run: &'a UpdateRunStatus, checks: Option<&[&'a MetricCheck]>) -> Ve
     facts.extend(stages(run).filter_map(|stage| failed_check(stage, checks)));
     for (event, condition) in [
         (Event::RunStuck, stuck),
-        (Event::RollbackStarted, condition(RunCondition::RolledBack)),
+        (Event::RollbackStarted, rollback),
         (Event::RolledBack, rolled_back),
         (Event::RunFailed, failed),
         (Event::RunSucceeded, succeeded),

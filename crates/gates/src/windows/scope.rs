@@ -51,6 +51,10 @@ impl Scope {
         self.zone_label.is_some()
     }
 
+    pub const fn is_common(&self) -> bool {
+        self.stages.is_none() && self.selector.is_none() && self.zone_label.is_none()
+    }
+
     pub fn includes(&self, subject: Subject<'_>) -> bool {
         let stages = self.stages.as_ref().zip(subject.stage);
         let matches = |selector| Selector::new(selector).is_ok_and(|it| it.matches(subject.labels));

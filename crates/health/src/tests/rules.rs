@@ -73,11 +73,30 @@ fn rules_in_the_style_of_flux_follow_conditions() {
 }
 
 #[test]
-fn the_rule_wins_over_a_lagging_observed_generation() {
-    let rule = json!({"current": "status.phase == 'Up'", "failed": "status.phase == 'Down'"});
-    let object =
-        json!({"metadata": {"generation": 5}, "status": {"observedGeneration": 1, "phase": "Up"}});
-    assert_eq!(word(&rule, &object), "available");
+fn a_rule_waits_for_the_observed_generation_unless_it_opts_out() {
+    for (opts_out, observed, expected) in [
+        (false, json!(4), "not yet"),
+        (false, json!("4"), "not yet"),
+        (false, json!(5), "available"),
+        (false, json!("a1"), "available"),
+        (false, json!(null), "available"),
+        (true, json!(4), "available"),
+    ] {
+        let rule = json!({"current": "status.phase == 'Up'", "ignoreObservedGeneration": opts_out});
+        let status = json!({"observedGeneration": observed, "phase": "Up"});
+        let object = json!({"metadata": {"generation": 5}, "status": status});
+        assert_eq!(word(&rule, &object), expected, "{rule} {object}");
+    }
+}
+
+#[test]
+fn a_rule_waits_for_the_generation_of_the_ready_condition() {
+    let rule = json!({"current": "status.conditions.all(e, e.status == 'True')"});
+    for (observed, expected) in [(4, "not yet"), (5, "available")] {
+        let ready = json!({"type": "Ready", "status": "True", "observedGeneration": observed});
+        let object = json!({"metadata": {"generation": 5}, "status": {"conditions": [ready]}});
+        assert_eq!(word(&rule, &object), expected, "{object}");
+    }
 }
 
 #[test]

@@ -29,7 +29,7 @@ use windlass_api::class::{CheckPhase, MetricCheckStatus};
 use windlass_api::scoped::{MetricCheck, UpdateRun};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Writer};
-use windlass_gates::check::{Check, Gaps, Reading, skipped};
+use windlass_gates::check::{Check, Coverage, Gaps, Reading, skipped};
 use windlass_status::conditions::time;
 
 use self::prometheus::{Question, Servers};
@@ -67,6 +67,7 @@ struct Round {
     uid: Option<String>,
     /// The digest of the check's definition.
     digest: String,
+    coverage: Coverage,
     ended: Timestamp,
     /// The readings and their series, until the status is known to have them.
     unwritten: Option<(Arc<Measured>, CheckSeries)>,
@@ -198,7 +199,14 @@ impl CheckActor {
     ) -> Result<Next, ApiError> {
         let (key, check) = (ObjectKey::of(object), subject.check);
         let series = self.metrics.of(subject.class.name(), check.name());
-        let mut status = check.prepared_for(object.status.as_ref(), subject.coverage);
+        let prepared = |coverage| check.prepared_for(object.status.as_ref(), coverage);
+        // The stage may have finished during the queries. A failure of its first clusters still counts.
+        let unwritten = self.rounds.get(&key).map(|round| round.clone());
+        let unwritten = unwritten.filter(|round| {
+            round.unwritten.is_some() && self.round_of(object, &prepared(round.coverage)).is_some()
+        });
+        let coverage = unwritten.map_or(subject.coverage, |round| round.coverage);
+        let mut status = prepared(coverage);
         let round = self.round_of(object, &status);
         let ended = round.as_ref().map(|round| round.ended);
         let wait = |status: &MetricCheckStatus| {
@@ -212,6 +220,7 @@ impl CheckActor {
                 let round = Round {
                     uid: object.uid(),
                     digest: status.check_digest,
+                    coverage,
                     ended: clock::precise_now(),
                     unwritten: Some((Arc::new(measured), series)),
                 };
@@ -224,6 +233,7 @@ impl CheckActor {
         self.write(object, run, status.clone()).await?;
         Ok(match status.phase {
             CheckPhase::Failed => Next::Event,
+            _ if coverage != subject.coverage => Next::After(Duration::ZERO),
             _ => Next::After(wait(&status)),
         })
     }

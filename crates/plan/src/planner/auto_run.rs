@@ -417,7 +417,7 @@ impl Auto<'_> {
         let message = format!(
             "{first}{}. {what}; to try again: windlass run retry {}",
             letters.as_str(),
-            self.context.picture.key()
+            self.progress.to_retry()
         );
         Note::new(GateReason::VersionNotRolledOut, &message)
     }

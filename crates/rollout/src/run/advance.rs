@@ -197,9 +197,7 @@ fn next(
             status.stages_status.get_or_insert_default(),
             &why,
         );
-        if let Err(message) = back::begin(pass, status, &why) {
-            return Verdict::Failed(message);
-        }
+        back::begin(pass, status, &why);
     }
     replacements::join_rollback(pass, status);
     back::step(pass, status, plan)

@@ -21,10 +21,7 @@ use super::view::{RunBinding, RunPlan, is_bound_to, is_fresh};
 use super::walk::{self, Found, Walk, Way};
 
 /// Records the start of the rollback.
-///
-/// # Errors
-/// No cluster can go back. Contains the message with which the run ends.
-pub fn begin(pass: &Pass<'_>, status: &mut UpdateRunStatus, why: &str) -> Result<(), String> {
+pub fn begin(pass: &Pass<'_>, status: &mut UpdateRunStatus, why: &str) {
     let stages = status.stages_status.as_deref().unwrap_or_default();
     let left_behind = &pass.clusters.exceptions.left_behind;
     let goes_back =
@@ -39,18 +36,11 @@ pub fn begin(pass: &Pass<'_>, status: &mut UpdateRunStatus, why: &str) -> Result
             ..StageStatus::default()
         })
     });
-    let back = Vec::from_iter(back);
-    let all = || back.iter().flat_map(|stage| &stage.clusters);
-    if all().all(is_kept) {
-        let kept = kept(all()).unwrap_or_else(|| "the run has changed no cluster".to_owned());
-        return Err(format!("{why}; {kept}"));
-    }
-    status.rollback_status = Some(back);
+    status.rollback_status = Some(back.collect());
     let list = &mut status.conditions;
     let reason = RunReason::UpdateRunRollingBack;
     pass.stamp
         .set(list, RunCondition::RolledBack, Status::Unknown, reason, why);
-    Ok(())
 }
 
 /// Whether a cluster of a rollback keeps the run's version, because it had no other.
@@ -189,20 +179,8 @@ pub fn step(pass: &Pass<'_>, status: &mut UpdateRunStatus, plan: &mut RunPlan) -
     if let (Verdict::Done, Some(waits)) = (&verdict, cut_off) {
         return waits;
     }
-    let stages = status.rollback_status.iter().flatten();
     let (how, reason, message) = match verdict {
-        Verdict::Done => match kept(stages.flat_map(|stage| &stage.clusters)) {
-            None => (
-                Status::True,
-                RunReason::UpdateRunRolledBack,
-                format!("{why}; {}", outcome(status)),
-            ),
-            Some(kept) => (
-                Status::False,
-                RunReason::NothingToGoBackTo,
-                format!("{why}; {}; {kept}", outcome(status)),
-            ),
-        },
+        Verdict::Done => result(status, &why),
         Verdict::Failed(problem) => (
             Status::False,
             RunReason::UpdateRunRollbackFailed,
@@ -216,7 +194,24 @@ pub fn step(pass: &Pass<'_>, status: &mut UpdateRunStatus, plan: &mut RunPlan) -
     Verdict::Failed(message)
 }
 
-/// The result of the rollback.
+/// The condition `RolledBack` of a finished rollback. It is True only if no cluster keeps the run's version for lack of another.
+fn result(status: &UpdateRunStatus, why: &str) -> (Status, RunReason, String) {
+    let stages = status.rollback_status.iter().flatten();
+    let all = stages.flat_map(|stage| &stage.clusters);
+    let outcome = (!all.clone().all(is_kept)).then(|| outcome(status));
+    let message = match (outcome, kept(all)) {
+        (Some(outcome), None) => {
+            let message = format!("{why}; {outcome}");
+            return (Status::True, RunReason::UpdateRunRolledBack, message);
+        }
+        (Some(outcome), Some(kept)) => format!("{why}; {outcome}; {kept}"),
+        (None, Some(kept)) => format!("{why}; {kept}"),
+        (None, None) => format!("{why}; the run has changed no cluster"),
+    };
+    (Status::False, RunReason::NothingToGoBackTo, message)
+}
+
+/// What has become of the clusters that had another version.
 fn outcome(status: &UpdateRunStatus) -> String {
     let stages = status.rollback_status.iter().flatten();
     let all = stages

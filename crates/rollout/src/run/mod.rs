@@ -32,10 +32,9 @@ pub use advance::{advance, advance_with, fail, hold, is_initialized, is_over};
 pub use gates::{Gates, Wait, available_since, first_change, measured_stages};
 pub use holder::{holder, superseded};
 pub use init::{Init, InitView, Overrides, Snapshot, init, refuse, wait};
-pub use relapse::Unavailable;
 pub use room::may_be_compressed;
 #[doc(hidden)]
 pub use stamp::Stamp;
 pub use view::{
-    Abort, Ask, Exceptions, Member, Move, RunBinding, RunPlan, RunView, Target, version_of,
+    Abort, Ask, Exceptions, Member, Move, RunBinding, RunPlan, RunView, Target, Unavailable, version_of,
 };

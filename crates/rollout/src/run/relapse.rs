@@ -18,14 +18,6 @@ use super::threshold::{SETTLES, counts, is_final, pending_message, unavailable_a
 use super::view::{RunBinding, RunPlan, is_bound_to};
 use super::walk::{self, Place};
 
-/// A cluster that is not available.
-#[doc(hidden)]
-#[derive(Clone, Copy, Debug)]
-pub struct Unavailable {
-    /// Since when it has been so, and reachable, without interruption. None while the hub has no current report.
-    pub since: Option<Timestamp>,
-}
-
 /// Fails the clusters that have been unavailable for too long. Returns the waits for the other unavailable ones.
 pub(super) fn judge(pass: &Pass<'_>, stages: &mut [StageStatus], plan: &mut RunPlan) -> Vec<Wait> {
     if pass.clusters.exceptions.unavailable.is_empty() {

@@ -12,7 +12,6 @@ use windlass_status::assignment::{Assignment, OverrideSnapshots};
 use windlass_status::ready::Readiness;
 
 use super::gates::Gates;
-use super::relapse::Unavailable;
 
 /// A run at one moment, and everything that it depends on.
 #[derive(Clone, Copy)]
@@ -88,6 +87,14 @@ pub struct Exceptions<'a> {
     /// The run brings back an earlier version, so a stage that changes nothing needs no tasks.
     #[doc(hidden)]
     pub is_rollback: bool,
+}
+
+/// A cluster that is not available.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug)]
+pub struct Unavailable {
+    /// Since when it has been so, and reachable, without interruption. None while the hub has no current report.
+    pub since: Option<Timestamp>,
 }
 
 /// Why a run ends early although nothing has failed.

@@ -155,7 +155,7 @@ pub fn a_skipped_check_releases_its_stage_and_sends_no_query(bed: &Bed) {
     });
 }
 
-pub fn a_run_waits_for_a_skip_if_its_measured_clusters_are_deselected(bed: &Bed) {
+pub fn the_next_stage_is_measured_if_the_canaries_are_deselected(bed: &Bed) {
     let app = bed.start("lost", &[Sample::Empty], "", ROLLBACK);
     let check = app.check("errors");
     bed.wait_for(&check, "measurements[*].outcome", "NoData");
@@ -170,12 +170,12 @@ pub fn a_run_waits_for_a_skip_if_its_measured_clusters_are_deselected(bed: &Bed)
         bed.fleet.kubectl("hub", &command);
     };
     patch("crp lost", &format!(r#"{{"policy":{policy}}}"#));
-    eventually("the run names the next step", || {
+    eventually("the check measures the other stage", || {
         let message = app.condition("Progressing", "message");
-        message.contains("skip the check with windlass run skip")
+        message.contains("for check errors of stage prod")
     });
-    assert_eq!(app.versions(&MEMBERS), "1 1 -");
-    patch(&check, r#"{"skippedBy":"ann"}"#);
+    assert_eq!(app.versions(&MEMBERS), "1 1 1");
+    bed.prometheus.script("lost", &[GOOD]);
     app.wait_for("Succeeded", "True");
 }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use kube_core::ResourceExt;
+use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::RunCondition;
 use windlass_api::decisions::{ABORTED, VERSION_WITHDRAWN};
@@ -288,6 +289,20 @@ impl<'a> Progress<'a> {
                 .map(|it| picture.overrides.lists(it));
             lists.is_none_or(|lists| lists.as_snapshots() == OverrideSnapshots::from(cluster))
         })
+    }
+
+    /// What `windlass run retry` needs for the latest version: its automatic run if that has failed last, because
+    /// `windlass run show` has its details, or else the placement.
+    pub fn to_retry(&self) -> ObjectKey {
+        let last = self.runs.iter().rfind(|run| is_over(run));
+        let failed = last.filter(|run| {
+            is_automatic(run)
+                && !is_catch_up(run)
+                && !has_succeeded(run)
+                && index_used(run) == Some(self.latest.index)
+                && self.is_for_latest(run)
+        });
+        failed.map_or_else(|| self.context.picture.key(), |run| ObjectKey::of(&**run))
     }
 
     /// Why the last attempt has not left its version on the clusters. This is the first part of the run's message.

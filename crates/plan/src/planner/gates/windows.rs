@@ -73,6 +73,15 @@ impl<'a> WindowStates<'a> {
         }
     }
 
+    /// The state of the windows, if they are closed, and none of them depends on the cluster.
+    pub fn common(&self) -> Option<Closed> {
+        self.windows.filter(|it| it.are_common())?;
+        match self.hold("", &Labels::new())? {
+            Hold::Window(closed) => Some(closed),
+            _ => None,
+        }
+    }
+
     /// When to ask again for the clusters that were asked for so far.
     pub fn next_change(&self) -> Option<Timestamp> {
         self.known

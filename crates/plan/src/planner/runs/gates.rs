@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube_core::{Resource, ResourceExt};
 use windlass_api::class::{CheckPhase, GateReason, MetricCheckSpec};
@@ -26,6 +26,16 @@ use crate::planner::gates::report::Note;
 use crate::planner::gates::runs::{check_name, dry_check_name, is_rollback, unknown_stage};
 use crate::planner::output::sooner;
 use crate::planner::wanted::{self, Fate};
+
+/// Clusters that have started together finish within moments. One measurement then serves them all.
+const TOGETHER: SignedDuration = SignedDuration::from_secs(5);
+
+/// When the first measurement of a stage is due, if all its clusters have started and only some have finished.
+fn awaits_others(stage: &StageStatus) -> Option<Timestamp> {
+    let has_started = stage.clusters.iter().all(|it| it.conditions.is_some());
+    let first = first_change(stage).filter(|_| has_started && available_since(stage).is_none());
+    first?.checked_add(TOGETHER).ok()
+}
 
 /// An update run to which gates apply.
 pub(super) struct GatedRun<'a> {
@@ -72,14 +82,17 @@ impl<'a> GatedRun<'a> {
         gates.all = broken
             .clone()
             .or(problem.map(|it| because(&it.message)))
-            .or_else(|| self.pause());
+            .or_else(|| self.pause())
+            .or_else(|| self.common_window());
         gates.failed = self.failed_check();
+        let is_common = context.windows.common().is_some();
         for (cluster, holds) in holds {
             let awaited = |change| {
                 let stopping = holds
                     .iter()
                     .filter(|it| it.stops(change) && !it.is_skipped(&self.skipped));
                 stopping
+                    .filter(|it| !(is_common && it.is_window()))
                     .filter_map(Hold::awaited)
                     .next()
                     .map(|what| (*cluster, what))
@@ -111,6 +124,13 @@ impl<'a> GatedRun<'a> {
             .then(|| Wait::expected("for the run of a newer version to take over".to_owned()))
     }
 
+    /// The wait for windows that are the same for all clusters.
+    fn common_window(&self) -> Option<Wait> {
+        let closed = self.context.windows.common();
+        let closed = closed.filter(|_| !self.skipped.contains(&Gate::Windows))?;
+        Some(Wait::expected(closed.awaited()))
+    }
+
     /// Adds the checks that hold stages. Returns when one of them is stuck.
     fn add_checks(&self, status: &UpdateRunStatus, gates: &mut Gates<'_>) -> Option<Timestamp> {
         self.checks().next()?;
@@ -118,6 +138,7 @@ impl<'a> GatedRun<'a> {
         let (stages, mut wake_at) = (Stages::of(self.context, self.run, status), None);
         for (at, &(stage, effect)) in stages.all.iter().enumerate() {
             let name = &stage.stage_name;
+            wake_at = sooner(wake_at, awaits_others(stage).filter(|at| *at > now));
             for check in self.checks_of(&stages, at).filter(|it| !it.is_dry_run()) {
                 let has_stand_in =
                     stages.has_stand_in(at, &|stage| self.object(stage, check).is_some());
@@ -230,7 +251,8 @@ impl<'a> GatedRun<'a> {
         );
         let mut active = Vec::new();
         for (at, &(stage, effect)) in stages.all.iter().enumerate() {
-            let is_measured = measured.iter().any(|it| std::ptr::eq(*it, stage));
+            let is_measured = measured.iter().any(|it| std::ptr::eq(*it, stage))
+                && awaits_others(stage).is_none_or(|at| at <= self.context.picture.now);
             let has_succeeded =
                 effect != Effect::Gone && runs::is(&stage.conditions, RunCondition::Succeeded);
             let checks = self

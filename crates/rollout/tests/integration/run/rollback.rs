@@ -40,7 +40,7 @@ fn failed() -> Fleet {
     fleet
 }
 
-const WHY: &str = "1 of 3 clusters of stage b failed, but at most 0 may fail: b2";
+const WHY: &str = "cluster b2 failed: no such kind; 1 of 3 clusters of stage b failed, but at most 0 may fail: b2";
 
 #[test]
 fn rollback_reverts_stages_and_clusters_in_reverse_order() {
@@ -157,7 +157,9 @@ fn rollback_skips_a_cluster_without_a_previous_version() {
     assert_eq!(says(list, Skipped), "True NothingToGoBackTo");
     fleet.works(&["a1"]);
     fleet.pass();
-    assert_eq!(fleet.says(RolledBack), "True UpdateRunRolledBack");
+    assert_eq!(fleet.says(RolledBack), "False NothingToGoBackTo");
+    let message = fleet.message(RolledBack);
+    assert!(message.ends_with("1 cluster keeps this version, because it had no other: a2"), "{message}");
     assert_eq!(fleet.asking(NEW), ["a2"]);
 }
 
@@ -338,11 +340,10 @@ fn exceeding_the_run_threshold_rolls_back_all_stages() {
     assert_eq!(fleet.pass(), ["b-a1"]);
     fleet.works(&["a1"]);
     fleet.pass();
-    assert_eq!(
-        fleet.message(RolledBack),
-        "1 of 2 clusters of the run failed, but at most 0 may fail: b1; 2 clusters run their previous version \
-         again"
-    );
+    let message = fleet.message(RolledBack);
+    let end = "; 1 of 2 clusters of the run failed, but at most 0 may fail: b1; 2 clusters run their previous \
+               version again";
+    assert!(message.starts_with("cluster b1 failed: ") && message.ends_with(end), "{message}");
 }
 
 #[test]
@@ -353,7 +354,7 @@ fn rollback_finishes_at_once_if_no_binding_was_changed() {
     fleet.pass();
     fleet.later(65);
     assert!(fleet.pass().is_empty());
-    assert_eq!(fleet.says(RolledBack), "True UpdateRunRolledBack");
+    assert_eq!(fleet.says(RolledBack), "False NothingToGoBackTo");
 }
 
 impl Fleet {

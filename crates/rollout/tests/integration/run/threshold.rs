@@ -59,7 +59,7 @@ fn exceeded_threshold_message_names_the_failed_clusters() {
     }
     // No more clusters are started.
     assert!(fleet.pass().is_empty());
-    let why = "4 of 7 clusters of stage a failed, but at most 1 may fail: a1, a2, a3 and 1 more";
+    let why = "cluster a1 failed: no such kind; 4 of 7 clusters of stage a failed, but at most 1 may fail: a1, a2, a3 and 1 more";
     fleet.expect(Status::False, RunReason::UpdateRunFailed);
     assert_eq!(fleet.message(Succeeded), why);
     let stage = fleet.stage("a").conditions.as_ref();
@@ -124,7 +124,7 @@ fn failure_from_before_the_run_counts_only_after_a_retry() {
     assert!(fleet.pass().is_empty());
     assert_eq!(
         fleet.message(Succeeded),
-        "1 of 2 clusters of stage a failed, but at most 0 may fail: a1"
+        "cluster a1 failed: no such kind; 1 of 2 clusters of stage a failed, but at most 0 may fail: a1"
     );
 }
 
@@ -167,7 +167,7 @@ fn run_threshold_counts_all_stages_and_stage_threshold_only_one() {
     fleet.pass();
     assert_eq!(
         fleet.message(Succeeded),
-        "2 of 4 clusters of the run failed, but at most 1 may fail: a1, b2"
+        "cluster a1 failed: x; 2 of 4 clusters of the run failed, but at most 1 may fail: a1, b2"
     );
 
     let none = with(&json!({"maxFailures": 0}));
