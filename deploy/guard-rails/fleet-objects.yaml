@@ -60,7 +60,7 @@ spec:
       - apiGroups: [placement.windlass.dev]
         apiVersions: ["*"]
         operations: [UPDATE]
-        resources: [clustermetricchecks/status, metricchecks/status]
+        resources: [clustermetricchecks/status, metricchecks/status, placementclasses/status]
   matchConditions: []
   validations:
     - expression: "false"

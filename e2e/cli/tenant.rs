@@ -93,7 +93,7 @@ pub(super) fn commands_work_with_rights_in_one_namespace(fleet: &mut Fleet) {
             1,
             "there is no placement tenant/typo",
         ),
-        ("rollback tenant/app", 1, "uses RollingUpdate"),
+        ("rollback tenant/app", 1, "no earlier version is known"),
         (
             "recover tenant/app --cluster member-2",
             0,

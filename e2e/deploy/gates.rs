@@ -72,6 +72,8 @@ pub(super) fn tests() -> Group {
         record_can_be_dropped_or_restored_but_not_forged after [automatic_runs_start_and_wait_for_their_checks],
         tenant_cannot_change_what_classes_rely_on after [automatic_runs_start_and_wait_for_their_checks],
         check_is_skipped_once_and_in_the_name_of_the_user after [automatic_runs_start_and_wait_for_their_checks],
+        decisions_need_the_own_name_and_skips_a_right after [automatic_runs_start_and_wait_for_their_checks],
+        class_with_a_mistake_is_refused_and_only_the_hub_writes_its_status after [automatic_runs_start_and_wait_for_their_checks],
         example_policy_requires_a_class after [automatic_runs_start_and_wait_for_their_checks],
         held_placement_has_a_metric after [check_is_skipped_once_and_in_the_name_of_the_user],
         replaced_placement_gets_its_record_back_without_a_run after [check_is_skipped_once_and_in_the_name_of_the_user],
@@ -358,6 +360,81 @@ fn check_is_skipped_once_and_in_the_name_of_the_user(bed: &Bed) {
                 && bed.condition(scope.placement, "AutoRun", "reason") == "UpToDate"
         });
     }
+}
+
+fn decisions_need_the_own_name_and_skips_a_right(bed: &Bed) {
+    let role = "create clusterrole editor --verb=get,patch --resource=clusterresourceplacements,resourceplacements";
+    bed.fleet.kubectl("hub", role);
+    bed.fleet.kubectl(
+        "hub",
+        "create clusterrolebinding editor --clusterrole=editor --user=editor",
+    );
+    eventually("the role is in force", || {
+        bed.ask("editor", "get crp shop", "").is_ok()
+    });
+    let (own_name, right) = ("only in their own name", "may not skip windows");
+    for scope in &SCOPES {
+        for (who, decision, value, by, expected) in [
+            ("editor", "pause", "true", "editor", ""),
+            ("editor", "pause", "true", "tenant", own_name),
+            ("editor", "skip-windows", "latest", "editor", right),
+            ("editor", "skip-dependencies", "latest", "editor", right),
+            ("tenant", "skip-windows", "latest", "tenant", ""),
+            ("tenant", "skip-windows", "latest", "editor", own_name),
+        ] {
+            let key = format!("windlass.dev/{decision}");
+            let patch =
+                json!({ "metadata": { "annotations": { format!("{key}-by"): by, key: value } } });
+            bed.expect_patch(who, scope.placement, &patch, expected);
+        }
+        for (by, expected) in [("tenant", ""), ("editor", own_name)] {
+            let patch = annotation("windlass.dev/abort-by", Some(by));
+            bed.expect_patch("tenant", &bed.only(scope.runs), &patch, expected);
+        }
+    }
+}
+
+fn class_with_a_mistake_is_refused_and_only_the_hub_writes_its_status(bed: &Bed) {
+    let class = "placementclass production";
+    let check = |more: Value| {
+        let mut check = json!({ "name": "a", "prometheus": { "url": "http://127.0.0.1" }, "query": "up", "max": "1" });
+        check
+            .as_object_mut()
+            .unwrap()
+            .extend(more.as_object().cloned().unwrap());
+        json!({ "checks": [check] })
+    };
+    for (spec, expected) in [
+        (check(json!({ "min": "1e-3" })), ""),
+        (check(json!({ "min": "2" })), "min must not be above max"),
+        (check(json!({ "max": "1%" })), "spec.checks[0].max"),
+        (check(json!({ "interval": "25h" })), "interval must be"),
+        (json!({ "autoRun": { "settleTime": "25h" } }), "at most 24h"),
+        (
+            json!({ "autoRun": { "onNewVersion": "Cancel" } }),
+            "Unsupported value",
+        ),
+        (
+            json!({ "windows": [{ "kind": "Deny", "end": "24.12.2026" }] }),
+            "spec.windows[0].end",
+        ),
+        (
+            json!({ "windows": [{ "kind": "Allow", "from": "09:00", "duration": "200h" }] }),
+            "from 1s to 168h",
+        ),
+    ] {
+        bed.expect_patch(ADMIN, class, &json!({ "spec": spec }), expected);
+    }
+    eventually("the class is valid", || {
+        bed.condition(class, "Valid", "status") == "True"
+    });
+    let status = json!({ "status": { "lastValidSpec": null } });
+    bed.expect_patch(
+        "tenant",
+        &format!("{class} --subresource=status"),
+        &status,
+        "only the hub does",
+    );
 }
 
 fn example_policy_requires_a_class(bed: &Bed) {

@@ -490,6 +490,7 @@ spec:
       resources:
       - clustermetricchecks/status
       - metricchecks/status
+      - placementclasses/status
   validations:
   - expression: "false"
     messageExpression: 'request.userInfo.username + '' may not '' + request.operation

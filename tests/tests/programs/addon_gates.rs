@@ -27,6 +27,7 @@ pub(crate) fn tests() -> Vec<Group> {
         class_gates_an_addon_from_its_creation_and_with_each_change,
         each_render_gets_exactly_one_automatic_run,
         addon_waits_for_the_addon_that_it_depends_on,
+        commands_take_an_addon,
         referenced_placement_must_have_the_class_of_its_addon,
     };
     vec![scenarios.build()]
@@ -184,6 +185,32 @@ fn addon_waits_for_the_addon_that_it_depends_on(bed: &Bed) {
     );
     bed.apply("base", "", "one", INLINE);
     bed.runs("app", "one");
+}
+
+fn commands_take_an_addon(bed: &Bed) {
+    let hub = bed.fleet.kubeconfig("hub").display().to_string();
+    let windlass = |words: &str| {
+        let words = Vec::from_iter(words.split(' ').chain(["--kubeconfig", &hub]));
+        bed.fleet.windlass(&words).unwrap()
+    };
+    for value in ["one", "two"] {
+        bed.apply("dns", "", value, INLINE);
+        bed.runs("dns", value);
+    }
+    windlass("rollback addon/dns");
+    eventually("the member has the first render", || {
+        bed.value("dns") == "one"
+    });
+    // The Addon writes its placement again.
+    bed.apply("dns", FROZEN, "three", INLINE);
+    bed.says("dns", "Paused", "paused by ");
+    let history = windlass("history dns");
+    assert!(history.contains("changed: ConfigMap dns/c"), "{history}");
+    windlass("resume addon/dns");
+    bed.says("dns", "WindowClosed", "");
+    assert_eq!(bed.value("dns"), "one");
+    windlass("run skip addon/dns --windows");
+    bed.runs("dns", "three");
 }
 
 const MINE: &str = "

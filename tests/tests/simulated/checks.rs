@@ -1,5 +1,6 @@
 //! Metric checks, with a fake Prometheus. The first two members are the canaries.
 
+mod coverage;
 mod gates;
 mod server;
 
@@ -102,6 +103,12 @@ pub(crate) fn tests() -> Vec<Group> {
             gates::the_next_stage_is_measured_if_the_canaries_are_deselected,
             gates::a_check_that_names_an_unknown_stage_blocks_the_run,
             gates::a_changed_class_ends_the_initial_delay,
+        ])
+        .together(concurrent![
+            coverage::the_first_cluster_of_a_stage_is_measured_before_the_next_starts,
+            coverage::the_first_stage_that_changes_stands_in_for_an_empty_one,
+            coverage::a_dry_run_measures_without_effect,
+            coverage::a_query_uses_the_labels_of_the_placement,
         ])
         .together(concurrent![
             server::errors_never_quote_the_answer_or_the_url,

@@ -1,9 +1,11 @@
 //! Placement classes: automatic runs, windows and dependencies. Each scenario has its own app.
 
 mod auto_runs;
+mod decisions;
 mod dependencies;
 mod new_clusters;
 mod restarts;
+mod wanted;
 mod windows;
 
 use windlass_tests::{Fleet, Group, concurrent, eventually, scenarios};
@@ -40,6 +42,25 @@ pub(crate) fn tests() -> Vec<Group> {
             dependencies::run_passes_over_a_cluster_that_waits_for_a_dependency,
             dependencies::missing_and_cyclic_dependencies_get_a_condition,
         ])
+.together(concurrent![
+            wanted::revert_ends_the_run_and_takes_its_clusters_back,
+            wanted::newer_version_replaces_a_run_that_has_changed_no_cluster,
+            wanted::new_version_replaces_a_run_if_the_class_says_so,
+            wanted::settle_time_collects_changes,
+            wanted::only_the_return_to_a_version_that_nobody_has_rejected_passes_a_freeze,
+            windows::window_applies_to_its_stages_and_clusters,
+            windows::window_takes_its_time_zone_from_a_label,
+            dependencies::upgrade_waits_for_the_newer_version_of_a_dependency,
+        ])
+.together(concurrent![
+            decisions::rollback_of_a_rolling_update_restores_its_overrides,
+            decisions::rollback_of_a_rolling_update_never_passes_a_freeze_forward,
+            decisions::paused_rolling_update_gives_a_new_cluster_the_version_that_runs,
+            decisions::rollback_of_the_canary_needs_no_approval_for_production,
+            decisions::aborting_a_prepared_run_leaves_the_active_one_alone,
+            auto_runs::class_reports_a_mistake_and_keeps_its_last_valid_spec,
+        ])
+.then("pause_survives_a_replace_and_a_restart", &[], decisions::pause_survives_a_replace_and_a_restart)
 .then("evicted_cluster_is_replaced_during_a_freeze", &[], |fleet| windows::evicted_cluster_is_replaced_during_a_freeze(fleet))
 .then("restored_placement_gets_its_version_without_a_run", &[], |fleet| restarts::restored_placement_gets_its_version_without_a_run(fleet))
 .then("each_version_gets_one_run_wherever_the_hub_dies", &[], restarts::each_version_gets_one_run_wherever_the_hub_dies)
@@ -217,11 +238,20 @@ impl<'a> App<'a> {
         find().unwrap().0
     }
 
-    fn windlass(self, args: &[&str]) {
+    fn try_windlass(self, args: &[&str]) -> Result<String, String> {
         let hub = self.fleet.kubeconfig("hub").display().to_string();
         self.fleet
             .windlass(&[args, &["--kubeconfig", &hub]].concat())
-            .unwrap();
+    }
+
+    fn windlass(self, args: &[&str]) {
+        self.try_windlass(args).unwrap();
+    }
+
+    /// Waits until the clusters have these versions, and the placement is ready.
+    fn wait_until_ready(self, expected: &str) {
+        self.wait_for_versions(expected);
+        self.windlass(&["wait", self.name, "--timeout", "60"]);
     }
 
     /// Approves the stage prod of the open run with this index.

@@ -1,6 +1,7 @@
 //! Classes, dependencies and metric checks in the commands and the dashboard. Each scenario covers both scopes.
 
 mod app;
+mod decisions;
 
 use std::path::Path;
 
@@ -24,6 +25,9 @@ pub(crate) fn tests() -> Vec<Group> {
         viewers_see_checks_only_with_the_right after [a_check_is_shown_and_skipped],
         rollback_passes_over_a_version_that_failed_its_check,
         closed_gates_are_shown_with_the_hubs_times,
+        decisions::rollback_holds_until_a_person_resumes,
+        decisions::aborted_run_is_retried_with_all_gates,
+        decisions::skip_lets_one_version_pass_a_freeze,
     };
     vec![list.build()]
 }
@@ -43,6 +47,14 @@ spec:
   stages:
     - {name: canary, labelSelector: {matchLabels: {stage: canary}}}
     - {name: prod, labelSelector: {matchLabels: {stage: prod}}}
+---
+apiVersion: placement.kubernetes-fleet.io/v1beta1
+kind: ClusterStagedUpdateStrategy
+metadata: {name: slow}
+spec:
+  stages:
+    - {name: canary, labelSelector: {matchLabels: {stage: canary}}, afterStageTasks: [{type: TimedWait, waitTime: 1h}]}
+    - {name: prod, labelSelector: {matchLabels: {stage: prod}}, beforeStageTasks: [{type: Approval}]}
 ",
     );
     let prometheus = FakePrometheus::start();

@@ -177,7 +177,8 @@ impl App<'_> {
 }
 
 fn job_rule() -> Value {
-    json!({"group": "batch", "kind": "Job", "current": "status.succeeded > 0", "failed": "status.failed > 0"})
+    json!({"group": "batch", "kind": "Job", "current": "status.succeeded > 0", "failed": "status.failed > 0",
+        "failedIsFinal": true})
 }
 
 fn config_rule(current: &str) -> Value {
@@ -282,8 +283,9 @@ fn rule_follows_any_field_of_a_custom_resource_in_a_namespaced_placement(fleet: 
             "wait --for=condition=Established crd/sites.demo.example.com --timeout=30s",
         );
     }
-    app.class(&json!({"apiVersion": "demo.example.com/v1", "kind": "Site",
-        "current": "status.pages >= spec.pages", "failed": "status.?phase.orValue('') == 'Down'"}));
+    let mut rule = json!({"apiVersion": "demo.example.com/v1", "kind": "Site",
+        "current": "status.pages >= spec.pages", "failed": "status.?phase.orValue('') == 'Down'"});
+    app.class(&rule);
     app.apply(&json!({"apiVersion": "demo.example.com/v1", "kind": "Site",
         "metadata": {"name": "a", "namespace": "custom"}, "spec": {"pages": 2}}));
     app.apply(&json!({"apiVersion": API, "kind": "ResourcePlacement",
@@ -294,6 +296,11 @@ fn rule_follows_any_field_of_a_custom_resource_in_a_namespaced_placement(fleet: 
     for (status, available, words) in [
         (
             json!({"pages": 2, "observedGeneration": 0}),
+            "False",
+            "has not observed the new generation",
+        ),
+        (
+            json!({"observedGeneration": 1}),
             "True",
             "All objects are available",
         ),
@@ -319,9 +326,11 @@ fn rule_follows_any_field_of_a_custom_resource_in_a_namespaced_placement(fleet: 
     let status = json!({"status": {"pages": 9, "phase": "Up", "observedGeneration": 1}});
     app.patch(member, "sites/a --subresource=status", &status);
     app.is_available(member);
-    // No controller observes the second generation, so the rule decides after a while.
+    // No controller observes the second generation, so the rule decides only if it opts out.
     app.patch("hub", "sites/a", &json!({"spec": {"pages": 3}}));
     app.shows(member, "False", "has not observed the new generation");
+    rule["ignoreObservedGeneration"] = json!(true);
+    app.class(&rule);
     app.is_available(member);
 }
 

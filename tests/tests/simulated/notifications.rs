@@ -37,6 +37,8 @@ pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
         automatic_runs_send_signed_events_for_approvals_and_rollbacks,
         a_failed_check_is_reported_before_its_run_fails,
+        an_approval_names_the_changed_images_and_a_newer_version,
+        an_invalid_class_reports_to_its_last_valid_receivers,
         slack_gets_the_subscribed_events_of_a_namespaced_run,
         a_retry_has_the_same_body_and_keeps_the_order,
         a_hanging_receiver_delays_neither_the_rollout_nor_another_receiver,
@@ -391,4 +393,38 @@ spec: {placementName: app, stagedRolloutStrategyName: missing, state: Run}
     place_in(fleet, "inside", "private");
     hook.wait_for("RunSucceeded");
     assert_eq!(hook.events(), "RunStarted RunSucceeded");
+}
+
+fn an_approval_names_the_changed_images_and_a_newer_version(fleet: &Fleet) {
+    let hook = receiver(fleet, "images", &[]);
+    let receivers = "notifications: [{secretRef: {name: images}, events: [ApprovalNeeded]}]";
+    class(fleet, "images", "at-once", receivers);
+    place(fleet, "images", "External");
+    fleet.kubectl("hub", "create deployment web -n images --image web:1");
+    let kubeconfig = fleet.kubeconfig("hub").display().to_string();
+    let windlass =
+        |words: &[&str]| fleet.windlass(&[words, &["--kubeconfig", &kubeconfig]].concat());
+    windlass(&["wait", "images"]).unwrap();
+    class(fleet, "images", "careful", receivers);
+    fleet.kubectl("hub", "set image -n images deployment/web web=web:2");
+    let request = hook.wait_for("ApprovalNeeded");
+    assert_eq!(data(&request, "changes"), "Images: web:1 -> web:2");
+
+    fleet.kubectl("hub", "set image -n images deployment/web web=web:3");
+    eventually("the run says that a newer version waits", || {
+        let shown = windlass(&["run", "show", &data(&request, "run")]).unwrap();
+        shown.contains("web:1 -> web:2") && shown.contains("A newer version waits")
+    });
+}
+
+fn an_invalid_class_reports_to_its_last_valid_receivers(fleet: &Fleet) {
+    let hook = receiver(fleet, "typo", &[]);
+    let receivers = "notifications: [{secretRef: {name: typo}}]";
+    class(fleet, "typo", "at-once", receivers);
+    place(fleet, "typo", "External");
+    hook.wait_for("RunSucceeded");
+    let window = "windows: [{kind: Deny, end: '2001-01-01', timeZone: Europe/Londn}]";
+    class(fleet, "typo", "at-once", &format!("{receivers}, {window}"));
+    let body = hook.wait_for("RolloutBlocked").body;
+    assert!(body.contains("Europe/Londn"), "{body}");
 }

@@ -134,6 +134,26 @@ async fn last_change(hub: &Writer, mut changes: Changes) -> Result<Changes, Fail
     Ok(changes)
 }
 
+/// Fails if the last change has removed an override. An earlier index would not undo that.
+fn refuse_removal(placement: &Placement, changes: &Changes) -> Result<(), Failure> {
+    let undone = current_target(placement).unwrap_or_default().without;
+    let mut removed = changes.iter().filter(|(_, [_, now])| now.is_none());
+    match removed.find(|(parent, _)| !undone.contains(&parent.to_string())) {
+        None => Ok(()),
+        Some((parent, _)) => Err(format!(
+            "the last change has removed override {parent} from clusters, which a rollback can't undo; apply the \
+             override as it was, or choose an earlier index with --to"
+        )
+        .into()),
+    }
+}
+
+/// The target of the rollback that is in force.
+fn current_target(placement: &Placement) -> Option<RollbackTarget> {
+    let text = placement.annotations().get(ROLLBACK_TO);
+    serde_json::from_str(text.filter(|_| decisions::is_paused(placement))?).ok()
+}
+
 /// The indexes to which the clusters may go back by default. If the newest one is itself a revert, the version before it
 /// is the one that somebody has rejected.
 fn candidates(steps: &[Step], hashes: &BTreeMap<u64, &str>, newest: u64) -> BTreeSet<u64> {
@@ -184,7 +204,11 @@ pub async fn plan(
     let newest = running.last().copied().unwrap_or_default();
     let mut undone = Changes::new();
     if request.to.is_none() && !request.current_overrides {
-        undone = last_change(hub, changes(&steps, newest)).await?;
+        let all = changes(&steps, newest);
+        undone = last_change(hub, all.clone()).await?;
+        if undone.is_empty() {
+            refuse_removal(placement, &all)?;
+        }
     }
     let mut index = newest;
     if undone.is_empty() {
@@ -197,6 +221,13 @@ pub async fn plan(
         )?;
         undone = changes(&steps, index);
         undone.retain(|_, _| !request.current_overrides);
+    }
+    if index > newest {
+        return Err(format!(
+            "index {index} is later than what the clusters of placement {key} run, so it is no rollback; to roll out the \
+             version on the hub, use windlass resume or windlass run skip"
+        )
+        .into());
     }
     let restored = BTreeSet::from_iter(undone.values().filter_map(|[before, _]| before.clone()));
     overrides::require(hub, restored.clone(), index).await?;
@@ -216,11 +247,7 @@ pub async fn plan(
 
 /// The target of an earlier rollback, if a cluster lacks it. A repeated command must not go further back then.
 fn unreached(placement: &Placement, steps: &[Step]) -> Option<RollbackTarget> {
-    let text = placement
-        .annotations()
-        .get(ROLLBACK_TO)
-        .filter(|_| decisions::is_paused(placement))?;
-    let target: RollbackTarget = serde_json::from_str(text).ok()?;
+    let target = current_target(placement)?;
     let is_undone = |(parent, key): (&ObjectKey, &ObjectKey)| {
         let restores = |text: &String| {
             text.rsplit_once('-')

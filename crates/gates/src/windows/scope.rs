@@ -12,7 +12,7 @@ use crate::query::LABEL;
 #[doc(hidden)]
 #[derive(Clone, Copy)]
 pub struct Subject<'a> {
-    /// Its stage. If it has none, the windows of all stages apply, so that no freeze is ignored.
+    /// Its stage. If it has none, the windows of all stages apply.
     pub stage: Option<&'a str>,
     pub labels: &'a BTreeMap<String, String>,
 }

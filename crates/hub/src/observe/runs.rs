@@ -140,6 +140,13 @@ fn asked_at(reported: &UpdateRunStatus) -> Option<jiff::Timestamp> {
     asked.map(|asked| asked.last_transition_time.0).min()
 }
 
+/// Whether a user or a revert has ended a run, and its rollback has not failed.
+fn is_aborted(reported: &UpdateRunStatus) -> bool {
+    let back = find(&reported.conditions, RunCondition::RolledBack);
+    windlass_status::runs::note(reported, windlass_api::decisions::ABORTED).is_some()
+        && back.is_none_or(|it| it.reason != RunReason::UpdateRunRollbackFailed.as_str())
+}
+
 /// A run's state in one word.
 fn state(reported: &UpdateRunStatus, progressing: Option<&Condition>) -> &'static str {
     let status_of = |type_| find(&reported.conditions, type_).map(status);
@@ -148,6 +155,7 @@ fn state(reported: &UpdateRunStatus, progressing: Option<&Condition>) -> &'stati
         status_of(RunCondition::Succeeded),
     ) {
         (_, Some(Status::True)) => return "succeeded",
+        (_, Some(Status::False)) if is_aborted(reported) => return "aborted",
         (_, Some(Status::False)) | (Some(Status::False), _) => return "failed",
         (None | Some(Status::Unknown), _) => return "initializing",
         (Some(Status::True), _) => {}

@@ -197,6 +197,10 @@ fn start_new_clusters(
     }
 }
 
+fn is_going_back(run: &UpdateRun) -> bool {
+    run.status.iter().any(|it| it.rollback_status.is_some())
+}
+
 fn not_started(why: &str) -> Note {
     let message = format!("No update run can start: {why}");
     Note::new(GateReason::RunNotStarted, &message)
@@ -214,8 +218,9 @@ impl Auto<'_> {
             catch_up,
         };
         let active = self.progress.active();
+        let is_held = is_new && self.context.gates.decided.is_paused();
         let next = match &self.succeeded {
-            _ if is_new => Some(intent(latest, None)),
+            _ if is_new && !is_held => Some(intent(latest, None)),
             Some(succeeded)
                 if active.is_none() && catch_up.is_some() && catch_up != record.catch_up =>
             {
@@ -227,11 +232,14 @@ impl Auto<'_> {
         plan.due = next
             .as_ref()
             .map(|it| Due::after(known, digest(&json!(it)), picture.now));
-        let is_held = is_new && self.context.gates.decided.is_paused();
         let yields = |run| is_stuck(run) || wanted::fate(self.context, run) == Fate::Replaced;
         match (active, next) {
-            (Some(run), None) => in_progress(run, ""),
-            (Some(run), Some(_)) if is_held || !yields(run) => {
+            (Some(run), _) if is_going_back(run) && (is_held || !is_new || !yields(run)) => {
+                let message = format!("Update run {} takes its clusters back", run.name_any());
+                Note::new(GateReason::RunInProgress, &message)
+            }
+            (Some(run), None) if !is_held => in_progress(run, ""),
+            (Some(run), _) if is_held || !yields(run) => {
                 let index = latest.index;
                 plan.report.newer = Some(format!("A newer version waits: index {index}"));
                 in_progress(
@@ -239,7 +247,7 @@ impl Auto<'_> {
                     &format!("; index {index} with the current overrides is next"),
                 )
             }
-            (None, Some(_)) if is_held => {
+            (None, None) if is_held => {
                 let message = format!(
                     "Index {} waits until the placement is resumed",
                     latest.index
@@ -247,7 +255,7 @@ impl Auto<'_> {
                 Note::new(GateReason::Paused, &message)
             }
             (_, Some(next)) => self.start(&next, plan),
-            (None, None) => self.at_rest(),
+            (_, None) => self.at_rest(),
         }
     }
 

@@ -7,7 +7,6 @@
 //! | the version of a skip is replaced, or all clusters have it | say that the skip has ended |
 //! | a user's rollback is about to start, and an automatic run could undo it | pause the placement |
 
-use jiff::SignedDuration;
 use kube_core::ResourceExt;
 use windlass_api::conditions::RunCondition;
 use windlass_api::decisions::{
@@ -23,10 +22,7 @@ use super::context::Context;
 use super::draft::Draft;
 use super::gates::auto_run_record::{Intent, is_automatic};
 use super::gates::is_rollback;
-use super::output::{Missing, sooner};
-
-/// When to ask again whether the watches have caught up.
-const LAG_RETRY: SignedDuration = SignedDuration::from_millis(200);
+use super::holds::confirm_selection;
 
 pub(super) fn record<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
     let mut next = context.gates.decided.clone();
@@ -77,18 +73,8 @@ fn skip_after(context: &Context<'_>, gate: Gate, draft: &mut Draft<'_>) -> Optio
     let latest = &context.latest_version().digest;
     if value == SKIP_LATEST {
         // The user may have applied the version a moment ago.
-        match picture
-            .is_current
-            .or(context.gates.skips_delay.then_some(true))
-        {
-            Some(true) => return Some(latest.clone()),
-            Some(false) => {
-                let again = picture.now.checked_add(LAG_RETRY).ok();
-                draft.gates.wake_at = sooner(draft.gates.wake_at, again);
-            }
-            None => drop(draft.missing.get_or_insert(Missing::Current)),
-        }
-        return Some(value.to_owned());
+        let is_known = confirm_selection(context, draft);
+        return Some(if is_known { latest } else { value }.to_owned());
     }
     let waits = |cluster: &ClusterPlan<'_>| {
         let latest = context.versions.latest(&cluster.spec());

@@ -2,16 +2,18 @@
 
 use std::collections::HashSet;
 
+use jiff::SignedDuration;
 use windlass_api::binding::BindingState;
-use windlass_api::decisions::Gate;
+use windlass_api::decisions::{Gate, PAUSED};
 use windlass_gates::SETTLE_TIME;
+use windlass_status::conditions::is_true;
 
 use super::cluster::Clusters;
 use super::context::Context;
 use super::draft::Draft;
 use super::gates::Due;
 use super::gates::hold::{Held, Hold};
-use super::output::sooner;
+use super::output::{Missing, sooner};
 use super::slots;
 use super::stored::StoredBinding;
 use crate::overrides::resolved::Lists;
@@ -22,6 +24,8 @@ pub(crate) fn note<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
         true => (Vec::new(), false),
         false => (skipped(context), is_settling(context, draft)),
     };
+    let is_resuming = is_resuming(context, draft);
+    draft.gates.report.keeps_pause = is_resuming;
     for cluster in draft.clusters.iter_mut() {
         let has_version = cluster.had().is_some();
         cluster.holds = context.holds_on(&cluster.name, has_version);
@@ -29,6 +33,7 @@ pub(crate) fn note<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
             .holds
             .extend((is_settling && has_version).then_some(Hold::Settling));
         cluster.holds.retain(|hold| !hold.is_skipped(&skipped));
+        cluster.holds.extend(is_resuming.then_some(Hold::Settling));
         // An update run waits for overrides before it starts.
         if !picture.is_external() && picture.overrides.waits(&cluster.spec()) {
             cluster.holds.push(Hold::Overrides);
@@ -37,6 +42,45 @@ pub(crate) fn note<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
     if context.gates.has_windows() {
         note_lost_bindings(context, &mut draft.clusters);
     }
+}
+
+/// When to ask again whether the watches have caught up.
+const LAG_RETRY: SignedDuration = SignedDuration::from_millis(200);
+
+/// Whether a user has just resumed a rolling update, and the hub may not have stored the fix that came before that.
+fn is_resuming(context: &Context<'_>, draft: &mut Draft<'_>) -> bool {
+    let (picture, decided) = (context.picture, &context.gates.decided);
+    let mut reported = picture
+        .placement
+        .status
+        .iter()
+        .flat_map(|it| &it.conditions);
+    let has_ended = !decided.is_paused() && reported.any(|it| is_true(it, PAUSED));
+    if !has_ended
+        || picture.is_external()
+        || picture.unselected.is_some()
+        || picture.refused.is_some()
+    {
+        return false;
+    }
+    picture.snapshot_waits || picture.overrides.has_pending() || !confirm_selection(context, draft)
+}
+
+/// Whether the API server confirms that the hub has seen all changes. If not, the hub asks, or asks again.
+pub(super) fn confirm_selection(context: &Context<'_>, draft: &mut Draft<'_>) -> bool {
+    let picture = context.picture;
+    let is_current = picture
+        .is_current
+        .or(context.gates.skips_delay.then_some(true));
+    match is_current {
+        Some(true) => {}
+        Some(false) => {
+            let again = picture.now.checked_add(LAG_RETRY).ok();
+            draft.gates.wake_at = sooner(draft.gates.wake_at, again);
+        }
+        None => drop(draft.missing.get_or_insert(Missing::Current)),
+    }
+    is_current == Some(true)
 }
 
 /// The gates that the latest version passes in a rolling update.

@@ -9,10 +9,11 @@ use windlass_status::runs::{index_used, is};
 
 use super::context::Context;
 use super::draft::Draft;
+use super::runs;
 use super::stored::StoredBinding;
 use crate::selection::error::SelectError;
 
-/// Where a placement has an earlier version than the one on the hub. By default, nowhere.
+/// Where a placement has an earlier version than the one on the hub, or has not passed its checks. By default, nowhere.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Lag {
     /// The latest version is not known yet, so every cluster may lack it.
@@ -52,9 +53,14 @@ pub(super) fn note<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
         true => {
             // This counts what a cluster was given before this plan, because the plan's writes may fail.
             let behind = context.selected().filter(|it| !context.has_latest(it));
+            let unverified = runs::unverified(context, &draft.runs);
             Lag {
                 is_unknown: false,
-                clusters: behind.map(|it| it.cluster.to_owned()).collect(),
+                clusters: behind
+                    .map(|it| it.cluster)
+                    .chain(unverified)
+                    .map(str::to_owned)
+                    .collect(),
                 has_failed: has_failed(context, draft),
             }
         }

@@ -3,17 +3,17 @@
 //! | the cluster | gets |
 //! |---|---|
 //! | has no version | that of the others, so that a pause stops neither repairs nor new clusters |
-//! | has one, and a user has rolled back | the target of the rollback |
+//! | has one, and a user has rolled back | the target of the rollback; if that is later than its own, when its gates open |
 //! | has one, and the hub has gone back to a version that other clusters still run | that version |
 //! | otherwise | nothing |
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
 use windlass_api::decisions::RollbackTarget;
 use windlass_render::Cluster;
-use windlass_status::assignment::Assignment;
+use windlass_status::assignment::{Assignment, OverrideSnapshots};
 
 use super::cluster::ClusterPlan;
 use super::context::Context;
@@ -25,6 +25,8 @@ use super::stored::StoredBinding;
 use super::version::Version;
 use crate::overrides::resolved::Lists;
 use crate::overrides::version::Version as OverrideVersion;
+use crate::owner::{named_by, parent_of_named};
+use crate::record::LAST_AVAILABLE;
 
 pub(super) struct Paused<'a> {
     context: &'a Context<'a>,
@@ -38,6 +40,7 @@ pub(super) struct Paused<'a> {
 /// The target of a rollback.
 struct Target {
     snapshot: String,
+    index: Option<u64>,
     restored: Vec<OverrideVersion>,
     /// The overrides that are restored or dropped.
     changed: HashSet<ObjectKey>,
@@ -53,8 +56,24 @@ pub(super) fn snapshot_of(picture: &Picture, target: &RollbackTarget) -> Option<
     group.name()
 }
 
+fn index_of(picture: &Picture, snapshot: &str) -> Option<u64> {
+    picture.groups.by_name(snapshot).map(|(index, _)| index)
+}
+
+/// The override snapshots of each version that a cluster has, or had before.
+fn known_overrides(context: &Context<'_>) -> BTreeSet<BTreeSet<ObjectKey>> {
+    let mut known = BTreeSet::new();
+    for stored in context.stored.iter().filter(|it| it.version.is_some()) {
+        known.insert(BTreeSet::from_iter(named_by(&stored.binding.spec)));
+        let before = LAST_AVAILABLE.get(stored.binding);
+        known.extend(before.map(|it| BTreeSet::from_iter(OverrideSnapshots::from(&it).keys())));
+    }
+    known
+}
+
 impl Target {
-    /// A tenant writes the target, so it never decides about an administrator's overrides.
+    /// A tenant writes the target, and it passes all gates. So it never decides about an administrator's overrides, and
+    /// only brings back what some cluster has or had.
     fn of(context: &Context<'_>) -> Option<Self> {
         let (picture, target) = (context.picture, context.gates.decided.rollback_target()?);
         let namespace = picture.key().namespace;
@@ -66,20 +85,27 @@ impl Target {
                 .iter()
                 .any(|now| now.parent() == it.parent())
         };
+        let known = known_overrides(context);
+        let was_without = |parent: &ObjectKey| {
+            let is_its = |key| parent_of_named(key).as_ref() == Some(parent);
+            known.iter().any(|keys| !keys.iter().any(is_its))
+        };
         let named = target
             .overrides
             .iter()
             .map(|text| key_of(text))
-            .filter(is_own);
+            .filter(|key| is_own(key) && known.iter().any(|keys| keys.contains(key)));
         let restored = named.filter_map(|key| context.versions.override_snapshot(&key));
         let restored = Vec::from_iter(restored.filter(applies));
         let dropped = target
             .without
             .iter()
             .map(|text| key_of(text))
-            .filter(is_own);
+            .filter(|key| is_own(key) && was_without(key));
+        let snapshot = snapshot_of(picture, &target)?;
         Some(Self {
-            snapshot: snapshot_of(picture, &target)?,
+            index: index_of(picture, &snapshot),
+            snapshot,
             changed: restored
                 .iter()
                 .map(OverrideVersion::parent)
@@ -113,15 +139,8 @@ impl<'a> Paused<'a> {
         if !context.gates.decided.is_paused() {
             return None;
         }
-        let index = |it: &StoredBinding<'_>| {
-            Some(
-                context
-                    .picture
-                    .groups
-                    .by_name(&it.version.as_ref()?.snapshot)?
-                    .0,
-            )
-        };
+        let index =
+            |it: &StoredBinding<'_>| index_of(context.picture, &it.version.as_ref()?.snapshot);
         let is_latest = |it: &StoredBinding<'_>| context.has_latest(it);
         // During a rollout, the oldest version is the one that has worked.
         let versioned = context.stored.iter().filter(|it| index(it).is_some());
@@ -131,6 +150,11 @@ impl<'a> Paused<'a> {
             model: versioned.min_by_key(|it| (index(it), is_latest(it))),
             is_latest_running: context.selected().any(is_latest),
         })
+    }
+
+    fn is_before_target(&self, has: &Version) -> bool {
+        let own = index_of(self.context.picture, &has.snapshot);
+        own < self.target.as_ref().and_then(|it| it.index)
     }
 
     /// The version for a cluster, and the kind of change; none if the pause holds it. `is_revert`: the cluster had the
@@ -149,6 +173,7 @@ impl<'a> Paused<'a> {
                 (rolled_back(&same).unwrap_or(same), Change::CatchUp)
             }
             Some(has) => match rolled_back(has) {
+                Some(target) if self.is_before_target(has) => (target, Change::CatchUp),
                 Some(target) => (target, Change::Rollback),
                 None if is_revert && self.is_latest_running => (latest.clone(), Change::Revert),
                 None => return None,

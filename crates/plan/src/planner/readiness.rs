@@ -125,7 +125,9 @@ fn decide(
     if let Some(pause) = gate.map(|gate| &gate.message).or(pause.as_ref()) {
         // A table cuts a long message, so the cause comes first. A failed version has no progress to report.
         message = match gate.map(|gate| gate.reason) {
-            _ if summary.blocking().next().is_some() => format!("{message} {pause}."),
+            _ if gate.is_none() || summary.blocking().next().is_some() => {
+                format!("{message} {pause}.")
+            }
             Some(GateReason::VersionNotRolledOut) if unfulfilled.is_none() => pause.clone(),
             _ => format!("{pause}. {message}"),
         };

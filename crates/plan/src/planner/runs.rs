@@ -60,6 +60,13 @@ impl RunStep {
     }
 }
 
+/// The clusters that a run has changed, and whose checks may still take the version back.
+pub(super) fn unverified<'a>(context: &'a Context<'a>, plan: &'a RunsPlan) -> Vec<&'a str> {
+    let of =
+        |step: &'a RunStep| Some(GatedRun::of(context, &step.run)?.unverified(&step.plan.status));
+    plan.steps.iter().filter_map(of).flatten().collect()
+}
+
 /// Takes the next step of each update run.
 pub(super) fn advance<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
     let (picture, latest) = (context.picture, context.latest);

@@ -187,7 +187,13 @@ fn next(
         replacements::join(pass, status);
         let verdict = match aborted {
             Some(why) => Verdict::Exceeded(why, OnExceeded::Rollback),
-            None => forward(pass, status, plan),
+            None => match forward(pass, status, plan) {
+                // That would bring back the version that somebody has rejected.
+                Verdict::Exceeded(why, _) if pass.clusters.exceptions.is_rollback => {
+                    Verdict::Failed(why)
+                }
+                other => other,
+            },
         };
         let Verdict::Exceeded(why, OnExceeded::Rollback) = verdict else {
             return verdict;
@@ -450,6 +456,7 @@ fn forward(pass: &Pass<'_>, status: &mut UpdateRunStatus, plan: &mut RunPlan) ->
     {
         return Verdict::Exceeded(why, then);
     }
+    stage::skip_needless_tasks(pass, stages);
     let mut verdict = Verdict::Done;
     for at in 0..stages.len() {
         let (earlier, rest) = stages.split_at_mut(at);

@@ -36,5 +36,6 @@ pub use room::may_be_compressed;
 #[doc(hidden)]
 pub use stamp::Stamp;
 pub use view::{
-    Abort, Ask, Exceptions, Member, Move, RunBinding, RunPlan, RunView, Target, Unavailable, version_of,
+    Abort, Ask, Exceptions, Member, Move, RunBinding, RunPlan, RunView, Target, Unavailable,
+    version_of,
 };

@@ -85,16 +85,30 @@ fn over(
     ))
 }
 
-/// Why a stage needs none of its tasks, if it doesn't.
-fn needs_no_tasks<'a>(pass: &'a Pass<'_>, stage: &StageStatus) -> Option<&'a str> {
+/// Skips the tasks of a rollback that a user has waived, and those that guard no change.
+pub(super) fn skip_needless_tasks(pass: &Pass<'_>, stages: &mut [StageStatus]) {
     let exceptions = pass.clusters.exceptions;
+    if !exceptions.is_rollback {
+        return;
+    }
     let stays = |cluster: &ClusterStatus| {
         !is_changed(cluster)
             && (!walk::is_open(cluster) || exceptions.unchanged.contains(&*cluster.cluster_name))
     };
-    let is_idle = exceptions.is_rollback && stage.clusters.iter().all(stays);
-    let idle = is_idle.then_some("The rollback changes no cluster of this stage");
-    pass.skips_tasks.as_deref().or(idle)
+    // None for the last stage, whose tasks guard the removals.
+    let mut is_rest_idle = None;
+    for stage in stages.iter_mut().rev().filter(|it| !it.clusters.is_empty()) {
+        let is_idle = stage.clusters.iter().all(stays);
+        let idle = is_idle.then_some("The rollback changes no cluster of this stage");
+        if let Some(why) = pass.skips_tasks.as_deref().or(idle) {
+            tasks::skip(pass.stamp, &mut stage.before_stage_task_status, why);
+            tasks::skip(pass.stamp, &mut stage.after_stage_task_status, why);
+        } else if is_rest_idle == Some(true) {
+            let why = "The rollback changes no cluster of a later stage";
+            tasks::skip(pass.stamp, &mut stage.after_stage_task_status, why);
+        }
+        is_rest_idle = Some(is_idle && is_rest_idle != Some(false));
+    }
 }
 
 /// Advances one stage, including the tasks before and after it. `relapses` are the waits for clusters that have become
@@ -111,9 +125,6 @@ pub(super) fn step(
     let holds = |stage: &StageStatus| [relapses, &gates.checks_for(earlier, stage)].concat();
     if stage.clusters.is_empty() {
         return pass_over(pass, stage);
-    }
-    if let Some(why) = needs_no_tasks(pass, stage) {
-        tasks::skip(pass.stamp, stage, why);
     }
     if stage.start_time.is_none() {
         if !pass.may_begin {

@@ -38,10 +38,9 @@ pub fn all_skipped(
     Some(message)
 }
 
-/// Marks the tasks of a stage that are not done as skipped.
-pub fn skip(stamp: Stamp, stage: &mut StageStatus, why: &str) {
-    let before = stage.before_stage_task_status.iter_mut().flatten();
-    for task in before.chain(stage.after_stage_task_status.iter_mut().flatten()) {
+/// Marks the tasks that are not done as skipped.
+pub fn skip(stamp: Stamp, tasks: &mut Option<Vec<TaskStatus>>, why: &str) {
+    for task in tasks.iter_mut().flatten().filter(|it| !is_skipped(it)) {
         let done = [
             RunCondition::ApprovalRequestApproved,
             RunCondition::WaitTimeElapsed,

@@ -84,7 +84,7 @@ pub struct Exceptions<'a> {
     /// Why the run ends early, and takes its clusters back.
     #[doc(hidden)]
     pub abort: Option<Abort>,
-    /// The run brings back an earlier version, so a stage that changes nothing needs no tasks.
+    /// The run brings back an earlier version, so it needs no task that guards nothing, and never undoes itself.
     #[doc(hidden)]
     pub is_rollback: bool,
 }

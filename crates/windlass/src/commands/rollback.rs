@@ -46,6 +46,11 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
     (request.to, request.strategy) = (args.to, args.strategy);
     request.current_overrides = args.current_overrides;
     if !is_external(&placement) {
+        if args.now {
+            print_line(
+                "A rolling update has no waiting times or approvals to skip; its maxUnavailable still applies",
+            );
+        }
         return without_run(&hub, &placement, &request, &flags).await;
     }
     if args.now {

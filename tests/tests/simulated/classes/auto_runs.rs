@@ -19,6 +19,10 @@ pub fn hub_sends_no_request_for_classes_until_a_placement_names_one(fleet: &Flee
     let message = app.wait_for("ClassReady", "ClassValid");
     assert!(message.contains("except for its autoRun"), "{message}");
     assert_eq!(asks(), [true; 3]);
+    assert_eq!(
+        app.condition("ClassApplied", "reason"),
+        "StrategyNotExternal"
+    );
 
     app.place("", ROLLING);
     app.wait_for("ClassReady", "");
@@ -214,4 +218,26 @@ pub fn rollback_passes_over_the_version_of_a_stuck_run(fleet: &Fleet) {
     app.wait_for("AutoRun", "VersionNotRolledOut");
     assert_eq!(app.results(), "0/True 1/False 2/False");
     app.wait_for_versions("1 1 1");
+}
+
+pub fn class_reports_a_mistake_and_keeps_its_last_valid_spec(fleet: &Fleet) {
+    let with_zone = |zone: &str| {
+        let window = format!("{{kind: Deny, end: '2001-01-01', timeZone: {zone}}}");
+        class(fleet, "zone", &format!("windows: [{window}]"));
+    };
+    with_zone("Europe/London");
+    wait_for(fleet, "placementclass zone", "Valid", "ClassValid");
+    with_zone("Europe/Londn");
+    let message = wait_for(fleet, "placementclass zone", "Valid", "ClassInvalid");
+    assert!(message.contains("Europe/Londn"), "{message}");
+    let kept = "{.status.lastValidSpec.windows[0].timeZone}";
+    assert_eq!(
+        fleet.get("hub", "placementclass zone", kept),
+        "Europe/London"
+    );
+    eventually("the class has an event", || {
+        let path = "{range .items[*]}{.regarding.kind}/{.regarding.name}/{.reason} {end}";
+        let events = fleet.get("hub", "events.events.k8s.io -A", path);
+        events.contains("PlacementClass/zone/ClassInvalid")
+    });
 }

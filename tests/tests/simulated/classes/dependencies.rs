@@ -2,7 +2,7 @@
 
 use windlass_tests::{Fleet, eventually};
 
-use super::{App, EXTERNAL, ROLLING, wait_for};
+use super::{App, BAD, EXTERNAL, ROLLING, wait_for};
 
 pub fn app_reaches_each_cluster_after_its_dependency(fleet: &Fleet) {
     let base = App::new(fleet, "base");
@@ -75,4 +75,37 @@ pub fn missing_and_cyclic_dependencies_get_a_condition(fleet: &Fleet) {
 
     egg.place("", ROLLING);
     hen.wait_for_versions("1 1 1");
+}
+
+pub fn upgrade_waits_for_the_newer_version_of_a_dependency(fleet: &Fleet) {
+    let db = App::new(fleet, "db").place("windlass.dev/class: approved", EXTERNAL);
+    let shop = App::new(fleet, "shop").place("windlass.dev/depends-on: db", ROLLING);
+    db.approve("0");
+    shop.wait_until_ready("1 1 1");
+    db.push("2");
+    shop.push("2");
+    shop.wait_for_versions("2 1 1");
+    let message = shop.wait_for("Ready", "DependencyNotReady");
+    assert!(
+        message.contains("for dependency db to be upgraded"),
+        "{message}"
+    );
+    db.approve("1");
+    shop.wait_until_ready("2 2 2");
+
+    db.place("windlass.dev/class: auto", EXTERNAL);
+    db.override_with(BAD);
+    shop.push("3");
+    db.wait_for("Stalled", "VersionNotRolledOut");
+    shop.wait_for("Stalled", "DependencyFailed");
+    assert_eq!(shop.versions(), "2 2 2");
+    shop.windlass(&["run", "skip", "shop", "--dependencies"]);
+    shop.wait_for_versions("3 3 3");
+    shop.wait_for("GatesSkipped", "");
+
+    // The skip was for one version, and a rollback needs none.
+    shop.push("4");
+    shop.wait_for("Stalled", "DependencyFailed");
+    shop.windlass(&["rollback", "shop"]);
+    shop.wait_for_versions("2 2 2");
 }

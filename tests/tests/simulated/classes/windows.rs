@@ -5,9 +5,9 @@ use windlass_tests::{Fleet, eventually};
 
 use super::{App, EXTERNAL, ROLLING, class, wait_for};
 
-const END: &str = "2999-01-01T00:00:00Z";
+pub const END: &str = "2999-01-01T00:00:00Z";
 
-fn freeze(until: &str) -> String {
+pub fn freeze(until: &str) -> String {
     format!("windows: [{{kind: Deny, start: '2000-01-01', end: '{until}'}}]")
 }
 
@@ -103,6 +103,53 @@ pub fn run_starts_when_the_window_opens_and_a_rollback_needs_none(fleet: &Fleet)
     until(END);
     app.windlass(&["rollback", "night"]);
     app.wait_for_versions("1 1 1");
+}
+
+pub fn window_applies_to_its_stages_and_clusters(fleet: &Fleet) {
+    let deny = |scope: &str| {
+        let window = format!("{{kind: Deny, end: '{END}', {scope}}}");
+        class(
+            fleet,
+            "scoped",
+            &format!("autoRun: {{strategyName: plain}}, windows: [{window}]"),
+        );
+    };
+    fleet.kubectl("hub", "label cluster member-2 region=europe");
+    deny("stages: [prod]");
+    let app = App::new(fleet, "scoped").place("windlass.dev/class: scoped", EXTERNAL);
+    app.wait_for("WindowOpen", "WindowClosed");
+    assert_eq!(app.versions(), "1 - -");
+
+    deny("clusterSelector: {matchLabels: {region: europe}}");
+    app.wait_for_versions("1 - 1");
+    let run = format!("csur {}", app.run("0/Open"));
+    let message = wait_for(fleet, &run, "Progressing", "UpdateRunWaiting");
+    assert!(message.ends_with("on cluster member-2"), "{message}");
+    fleet.kubectl("hub", "label cluster member-2 region-");
+    app.settle("1 1 1");
+}
+
+pub fn window_takes_its_time_zone_from_a_label(fleet: &Fleet) {
+    let window = "{kind: Deny, end: '2999-01-01', timeZone: '${MEMBER-CLUSTER-LABEL-KEY-zone}'}";
+    class(fleet, "local", &format!("windows: [{window}]"));
+    let app = App::new(fleet, "local").place_on(&[3], "windlass.dev/class: local", ROLLING);
+    for (label, expected) in [
+        (
+            "zone=Nowhere",
+            "member-3 waits for its label zone to name a time zone",
+        ),
+        ("zone=Asia.Tokyo", "opens at 2998-12-31T15:00:00Z"),
+        ("zone=America_New_York", "opens at 2999-01-01T05:00:00Z"),
+    ] {
+        fleet.kubectl(
+            "hub",
+            &format!("label cluster member-3 --overwrite {label}"),
+        );
+        eventually(expected, || {
+            app.condition("WindowOpen", "message").contains(expected)
+        });
+    }
+    assert_eq!(app.versions(), "- - -");
 }
 
 pub fn evicted_cluster_is_replaced_during_a_freeze(fleet: &Fleet) {

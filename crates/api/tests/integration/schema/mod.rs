@@ -241,7 +241,8 @@ fn windlass_kinds_have_one_version_and_the_expected_metadata() {
         // kstatus must not report an object as Current before its first reconcile.
         let unobserved = version.pointer("/schema/openAPIV3Schema/properties/status/default");
         let expected = serde_json::json!({"observedGeneration": -1});
-        let is_reconciled = has_status && !kind.ends_with("MetricCheck") && kind != "PlacementClass";
+        let is_reconciled =
+            has_status && !kind.ends_with("MetricCheck") && kind != "PlacementClass";
         assert_eq!(unobserved, is_reconciled.then_some(&expected), "{kind}");
         let about = version
             .pointer("/schema/openAPIV3Schema/description")

@@ -121,6 +121,14 @@ impl<'a> Progress<'a> {
                 success.version = None;
             }
         }
+        // A withdrawn version has not failed, so it gets another run if it comes back.
+        let mut own = self.runs.iter().filter(|it| it.metadata.uid == record.run);
+        let withdrawn = own
+            .find(|it| is_withdrawn(it))
+            .and_then(|it| Intent::of(it));
+        if withdrawn.is_some_and(|it| Some(it.version.digest) == record.started) {
+            record.started = None;
+        }
         if record.started.as_ref() != Some(&self.latest.digest) {
             self.note_start(&mut record);
         }

@@ -44,7 +44,7 @@ pub enum Hold {
     Dependency(String),
     /// The cluster lacks the latest version of a dependency.
     Upgrade(Upgrade),
-    /// The version is so new that a change of a dependency may still follow in the same apply.
+    /// The version is so new that a change of a dependency may still follow, or a fix may have preceded a resume.
     Settling,
     /// An override that would change the cluster has no snapshot yet. New content must not come with its old version.
     Overrides,

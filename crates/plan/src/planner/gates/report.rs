@@ -72,6 +72,8 @@ pub struct Report {
     pause: Option<Note>,
     /// Who has ended the last pause.
     resumed: Option<String>,
+    /// The condition Paused stays as it is, because the end of the pause has not taken effect.
+    pub keeps_pause: bool,
     /// Which gates a version passes, and who has decided that.
     pub skipped: Option<String>,
     /// Says that a newer version waits for the active run.
@@ -234,6 +236,9 @@ impl Report {
             .map(|it| (Status::True, GATES_SKIPPED, it));
         let mut is_set = false;
         for (type_, state) in [(PAUSED, pause), (GATES_SKIPPED, skipped)] {
+            if type_ == PAUSED && self.keeps_pause {
+                continue;
+            }
             let Some((status, reason, message)) = state else {
                 remove(list, type_);
                 continue;
@@ -258,7 +263,11 @@ fn unused(class: &Class, picture: &Picture) -> Option<&'static str> {
         (true, false) => Some("its autoRun and checks"),
         (true, true) => Some("its autoRun"),
         (false, false) => Some("its checks"),
-        (false, true) => None,
+        (false, true) => class
+            .windows()
+            .stages()
+            .next()
+            .map(|_| "the stages of its windows"),
     }
 }
 

@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
 
 use jiff::Timestamp;
+use windlass_api::run::RunState;
 use windlass_gates::Class;
 use windlass_gates::windows::{Applying, Closed, Subject, Windows};
 use windlass_scheduler::selector::Selector;
@@ -16,9 +17,9 @@ use crate::record::Labels;
 pub struct WindowStates<'a> {
     windows: Option<&'a Windows>,
     now: Timestamp,
-    /// The stage of each cluster in the open runs.
+    /// The stage of each cluster in the runs that have started.
     in_runs: HashMap<&'a str, &'a str>,
-    /// The stages of the class's strategy, for the other clusters.
+    /// The stages of the class's strategy. They come first, because a tenant may write the strategy of a run.
     stages: Vec<(&'a str, Selector<'a>)>,
     known: RefCell<BTreeMap<Applying, Option<Closed>>>,
 }
@@ -40,6 +41,7 @@ impl<'a> WindowStates<'a> {
             let statuses = picture
                 .runs
                 .iter()
+                .filter(|open| open.run.spec.state.unwrap_or_default() != RunState::Initialize)
                 .filter_map(|open| open.run.status.as_ref());
             for stage in statuses.flat_map(|it| it.stages_status.iter().flatten()) {
                 let clusters = stage.clusters.iter();
@@ -60,7 +62,16 @@ impl<'a> WindowStates<'a> {
     pub fn hold(&self, cluster: &str, labels: &Labels) -> Option<Hold> {
         let windows = self.windows?;
         let by_labels = || Some(self.stages.iter().find(|(_, it)| it.matches(labels))?.0);
-        let stage = self.in_runs.get(cluster).copied().or_else(by_labels);
+        let stage = by_labels().or_else(|| self.in_runs.get(cluster).copied());
+        if stage.is_some() || windows.stages().next().is_none() {
+            return self.hold_in(windows, stage, labels);
+        }
+        // The cluster may belong to any stage, so the windows of each must be open.
+        let mut named = windows.stages();
+        named.find_map(|stage| self.hold_in(windows, Some(stage), labels))
+    }
+
+    fn hold_in(&self, windows: &Windows, stage: Option<&str>, labels: &Labels) -> Option<Hold> {
         match windows.applying(Subject { stage, labels }) {
             Err(what) => Some(Hold::TimeZone(what)),
             Ok(applying) => {

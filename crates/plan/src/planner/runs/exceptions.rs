@@ -5,7 +5,9 @@ use std::collections::{BTreeSet, HashMap};
 use kube_core::ResourceExt;
 use windlass_api::class::class_of;
 use windlass_api::conditions::{Stage, Status};
-use windlass_api::decisions::{ABORT_BY, ABORTED_BY_USER, VERSION_WITHDRAWN, by};
+use windlass_api::decisions::{
+    ABORT_BY, ABORTED_BY_USER, NOW, REQUESTED_BY, VERSION_WITHDRAWN, by,
+};
 use windlass_api::run::ClusterVersion;
 use windlass_api::scoped::UpdateRun;
 use windlass_rollout::run::{Abort, Exceptions, RunBinding, Unavailable};
@@ -63,9 +65,12 @@ pub(super) fn of<'a>(
     replacements::note(context, run, &mut all);
     all.blocked = summary::blocked_in(picture, context.latest, run);
     all.is_partial = is_catch_up(run);
-    all.is_rollback = is_rollback(run, &picture.bindings);
+    let goes_back = is_rollback(run, &picture.bindings);
+    // A run that a user has written as a manifest does what it says, as in KubeFleet.
+    let is_ours = [REQUESTED_BY, NOW].map(|key| run.annotations().contains_key(key));
+    all.is_rollback = goes_back && (is_automatic(run) || is_ours.contains(&true));
     all.abort = abort(context, run);
-    let of_class = context.gates.auto_run().filter(|_| !all.is_rollback);
+    let of_class = context.gates.auto_run().filter(|_| !goes_back);
     all.threshold = of_class.and_then(|it| it.failure_threshold.clone());
     if all.is_rollback || context.gates.class().is_some() {
         all.unchanged = unchanged(context, run);

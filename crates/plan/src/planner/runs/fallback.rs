@@ -8,7 +8,7 @@ use windlass_api::names::master_snapshot;
 use windlass_api::placement::ApplyStrategy;
 use windlass_api::run::ClusterStatus;
 use windlass_api::scoped::UpdateRun;
-use windlass_rollout::run::Exceptions;
+use windlass_rollout::run::{Exceptions, is_over};
 use windlass_status::assignment::Assignment;
 use windlass_status::runs::{self, clusters, index_used};
 
@@ -66,7 +66,10 @@ pub fn note<'a>(context: &'a Context<'a>, run: &UpdateRun, exceptions: &mut Exce
             .status
             .iter()
             .any(|it| runs::is(&it.conditions, RunCondition::Succeeded));
-        other.metadata.uid != run.metadata.uid && !has_succeeded && is_new_version(other)
+        other.metadata.uid != run.metadata.uid
+            && is_over(other)
+            && !has_succeeded
+            && is_new_version(other)
     });
     let failed = Vec::from_iter(failed.filter_map(|it| Attempt::of(it)));
     let hash = |name: &str| {

@@ -274,6 +274,26 @@ impl<'a> GatedRun<'a> {
             .collect()
     }
 
+    /// The clusters whose checks have not passed yet.
+    pub fn unverified<'s>(&self, status: &'s UpdateRunStatus) -> Vec<&'s str> {
+        if self.checks().next().is_none() {
+            return Vec::new();
+        }
+        let (stages, mut names) = (Stages::of(self.context, self.run, status), Vec::new());
+        for (at, &(stage, _)) in stages.all.iter().enumerate() {
+            let all =
+                Coverage::Complete(available_since(stage).unwrap_or(self.context.picture.now));
+            let mut checks = self.checks_of(&stages, at).filter(|it| !it.is_dry_run());
+            if !runs::is(&stage.conditions, RunCondition::Succeeded)
+                && checks.any(|check| self.wait_for(&stage.stage_name, check, all).is_some())
+            {
+                let changed = stage.clusters.iter().filter(|it| runs::is_changed(it));
+                names.extend(changed.map(|it| &*it.cluster_name));
+            }
+        }
+        names
+    }
+
     /// A note about a run whose checks measure, so that it may still fail.
     pub fn measuring(&self, status: &UpdateRunStatus) -> Option<Note> {
         // The checks of a class that can't be used are unknown, and hold the run, too.

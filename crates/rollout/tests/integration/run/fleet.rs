@@ -61,6 +61,8 @@ pub struct Fleet {
     pub snapshot: Result<u64, Vec<u64>>,
     pub overrides: BTreeMap<String, Vec<String>>,
     pub gates: Gates<'static>,
+    /// What the plan adds to the view, except for the gates.
+    pub exceptions: Exceptions<'static>,
 }
 
 /// One write of a plan.
@@ -138,6 +140,7 @@ impl Fleet {
             snapshot: Ok(1),
             overrides: BTreeMap::new(),
             gates: Gates::default(),
+            exceptions: Exceptions::default(),
         }
     }
 
@@ -341,7 +344,7 @@ impl Fleet {
             unfit: self.unfit.as_deref(),
             superseded_by: self.superseded_by.as_deref(),
         };
-        let mut exceptions = Exceptions::default();
+        let mut exceptions = self.exceptions.clone();
         exceptions.gates = self.gates.clone();
         advance_with(&view, &exceptions, self.now)
     }

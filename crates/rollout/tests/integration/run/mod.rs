@@ -12,6 +12,7 @@ mod init;
 mod laws;
 mod membership;
 mod model;
+mod relapse;
 mod rollback;
 mod stages;
 mod stop;

@@ -159,7 +159,10 @@ fn rollback_skips_a_cluster_without_a_previous_version() {
     fleet.pass();
     assert_eq!(fleet.says(RolledBack), "False NothingToGoBackTo");
     let message = fleet.message(RolledBack);
-    assert!(message.ends_with("1 cluster keeps this version, because it had no other: a2"), "{message}");
+    assert!(
+        message.ends_with("1 cluster keeps this version, because it had no other: a2"),
+        "{message}"
+    );
     assert_eq!(fleet.asking(NEW), ["a2"]);
 }
 
@@ -343,7 +346,10 @@ fn exceeding_the_run_threshold_rolls_back_all_stages() {
     let message = fleet.message(RolledBack);
     let end = "; 1 of 2 clusters of the run failed, but at most 0 may fail: b1; 2 clusters run their previous \
                version again";
-    assert!(message.starts_with("cluster b1 failed: ") && message.ends_with(end), "{message}");
+    assert!(
+        message.starts_with("cluster b1 failed: ") && message.ends_with(end),
+        "{message}"
+    );
 }
 
 #[test]

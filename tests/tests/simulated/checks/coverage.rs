@@ -1,0 +1,57 @@
+//! Which clusters a check measures, when, and with which query.
+
+use windlass_tests::checks::CheckedApp;
+
+use super::{BAD, Bed, MEMBERS, STAGES};
+
+/// Starts the first run of an app whose metric is bad.
+fn start_bad<'a>(bed: &'a Bed, name: &'a str, more: &str, stages: &str) -> CheckedApp<'a> {
+    bed.prometheus.script(name, &[BAD]);
+    let app = CheckedApp::new(&bed.fleet, name);
+    app.set_checks(&[bed.check("errors", name, more)]);
+    app.place(stages);
+    app.start_run("");
+    app
+}
+
+pub fn the_first_cluster_of_a_stage_is_measured_before_the_next_starts(bed: &Bed) {
+    let app = start_bad(
+        bed,
+        "early",
+        "",
+        "[{name: canary, labelSelector: {}, maxConcurrency: 1}]",
+    );
+    app.wait_for("Succeeded", "False");
+    assert_eq!(app.versions(&MEMBERS), "1 - -");
+}
+
+pub fn the_first_stage_that_changes_stands_in_for_an_empty_one(bed: &Bed) {
+    let stages = "[{name: canary, labelSelector: {matchLabels: {stage: none}}}, {name: prod, labelSelector: {}}]";
+    let app = start_bad(bed, "standin", "", stages);
+    app.wait_for("Succeeded", "False");
+    let why = app.condition("Succeeded", "message");
+    assert!(
+        why.starts_with("check errors of stage prod failed"),
+        "{why}"
+    );
+    assert_eq!(app.versions(&MEMBERS), "1 - -");
+}
+
+pub fn a_dry_run_measures_without_effect(bed: &Bed) {
+    let app = start_bad(bed, "dry", "dryRun: true", STAGES);
+    bed.wait_for(&app.check("errors"), "phase", "Failed");
+    app.wait_for("Succeeded", "True");
+    assert_eq!(app.versions(&MEMBERS), "1 1 1");
+}
+
+pub fn a_query_uses_the_labels_of_the_placement(bed: &Bed) {
+    let app = CheckedApp::new(&bed.fleet, "labelled");
+    app.set_checks(&[bed.check("errors", r#"rate{team="${PLACEMENT-LABEL-KEY-team}"}"#, "")]);
+    app.place(STAGES);
+    app.start_run("");
+    let check = app.check("errors");
+    bed.wait_for(&check, "message", "the placement has no label team");
+    bed.fleet.kubectl("hub", "label crp labelled team=pay");
+    app.wait_for("Succeeded", "True");
+    assert_eq!(bed.status(&check, "query"), r#"rate{team="pay"}"#);
+}
