@@ -57,33 +57,12 @@ where
     K: Resource<DynamicType = Scope>,
 {
     let meta = object.meta();
-    let mut patch = vec![json!({ "op": "test", "path": "/metadata/uid", "value": meta.uid })];
-    let each = values.iter().map(|(key, value)| {
-        json!({ "op": "add", "path": format!("/metadata/annotations/{}", key.replace('/', "~1")), "value": value })
-    });
-    patch.extend(each);
-    let kind = ApiResource::erase::<K>(&Scope::of_namespace(meta.namespace.as_deref()));
-    let name = object.name_any();
-    let send = async |patch: Vec<Value>| match serde_json::from_value(Value::Array(patch)) {
-        Ok(patch) => {
-            hub.json_patch_dyn(&kind, meta.namespace.as_deref(), &name, &patch)
-                .await
-        }
-        Err(error) => Err(ApiError::Rejected(error.to_string())),
-    };
-    let mut sent = send(patch.clone()).await;
-    if matches!(sent, Err(ApiError::Conflict(_))) {
-        // The object has no annotations. The test keeps this from removing those that it has just got.
-        let none = json!({ "op": "test", "path": "/metadata/annotations", "value": null });
-        let empty = json!({ "op": "add", "path": "/metadata/annotations", "value": {} });
-        patch.splice(1..1, [none, empty]);
-        sent = send(patch).await;
-    }
-    match sent {
-        Ok(_) => Ok(()),
-        Err(ApiError::Conflict(_)) => Err(format!("{name} has just changed; try again").into()),
-        Err(error) => Err(api_failure(doing, &error)),
-    }
+    let values: Value = values.iter().copied().collect();
+    let patch = json!({ "metadata": { "uid": meta.uid, "annotations": values } });
+    let (namespace, name) = (meta.namespace.as_deref(), object.name_any());
+    let kind = ApiResource::erase::<K>(&Scope::of_namespace(namespace));
+    let sent = hub.merge_patch_dyn(&kind, namespace, &name, &patch).await;
+    sent.map_err(|error| api_failure(doing, &error))
 }
 
 /// Waits briefly until `read` returns a value. None if the hub doesn't react in time.

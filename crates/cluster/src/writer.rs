@@ -447,6 +447,26 @@ impl Writer {
         self.patch(&format!("{url}/status"), "", patch).await
     }
 
+    /// Sends a merge patch. With `metadata.uid`, it applies only to that object.
+    #[doc(hidden)]
+    pub async fn merge_patch_dyn(
+        &self,
+        kind: &ApiResource,
+        namespace: Option<&str>,
+        name: &str,
+        patch: &serde_json::Value,
+    ) -> Result<(), ApiError> {
+        let url = url::object::<DynamicObject>(kind, namespace, name)?;
+        let path = format!("{url}?fieldManager={}", self.field_manager);
+        let sent = self.send(
+            Method::PATCH,
+            &path,
+            "application/merge-patch+json",
+            patch.to_string(),
+        );
+        sent.await.map(drop).map_err(ExchangeFailure::into_error)
+    }
+
     async fn patch(
         &self,
         url: &str,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use windlass_api::ObjectKey;
-use windlass_plan::planner::lag::Lag;
+use windlass_plan::planner::gates::lag::Lag;
 
 #[derive(Default)]
 struct Subscriptions {

@@ -400,17 +400,27 @@ fn an_approval_names_the_changed_images_and_a_newer_version(fleet: &Fleet) {
     let receivers = "notifications: [{secretRef: {name: images}, events: [ApprovalNeeded]}]";
     class(fleet, "images", "at-once", receivers);
     place(fleet, "images", "External");
-    fleet.kubectl("hub", "create deployment web -n images --image web:1");
+    let push = |image: &str| {
+        let pod = format!(
+            "{{metadata: {{labels: {{a: b}}}}, spec: {{containers: [{{name: c, image: '{image}'}}]}}}}"
+        );
+        let deployment = format!(
+            "{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: web, namespace: images}},
+              spec: {{selector: {{matchLabels: {{a: b}}}}, template: {pod}}}}}"
+        );
+        fleet.apply("hub", &deployment);
+    };
+    push("web:1");
     let kubeconfig = fleet.kubeconfig("hub").display().to_string();
     let windlass =
         |words: &[&str]| fleet.windlass(&[words, &["--kubeconfig", &kubeconfig]].concat());
     windlass(&["wait", "images"]).unwrap();
     class(fleet, "images", "careful", receivers);
-    fleet.kubectl("hub", "set image -n images deployment/web web=web:2");
+    push("web:2");
     let request = hook.wait_for("ApprovalNeeded");
     assert_eq!(data(&request, "changes"), "Images: web:1 -> web:2");
 
-    fleet.kubectl("hub", "set image -n images deployment/web web=web:3");
+    push("web:3");
     eventually("the run says that a newer version waits", || {
         let shown = windlass(&["run", "show", &data(&request, "run")]).unwrap();
         shown.contains("web:1 -> web:2") && shown.contains("A newer version waits")

@@ -11,8 +11,8 @@ use windlass_gates::dependencies::Placements;
 use windlass_gates::{Class, Problem};
 use windlass_plan::overrides::version::Version;
 use windlass_plan::placement::gates::Source;
+use windlass_plan::planner::gates::lag::Lag;
 use windlass_plan::planner::gates::{GatePlan, Gates};
-use windlass_plan::planner::lag::Lag;
 use windlass_plan::planner::picture::Picture;
 
 use super::actor::Actor;

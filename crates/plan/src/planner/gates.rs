@@ -4,6 +4,8 @@ pub(super) mod auto_run_record;
 pub(super) mod decided;
 pub(super) mod division_report;
 pub(super) mod hold;
+#[doc(hidden)]
+pub mod lag;
 pub(super) mod move_report;
 pub(super) mod report;
 pub(super) mod runs;
@@ -27,11 +29,10 @@ use windlass_status::ready::{Facts, Readiness, classify};
 use self::auto_run_record::{AutoRunRecord, RecordedVersion, key_of};
 use self::decided::Decided;
 use self::hold::{Hold, Upgrade};
+use self::lag::Lag;
 use self::report::Report;
 pub use self::runs::{check_name, dry_check_name, is_rollback};
 pub(crate) use self::source::Source;
-use super::lag::Lag;
-use super::paused;
 use super::picture::Picture;
 use crate::brake::Brake;
 use crate::move_plan::MovePlan;
@@ -349,7 +350,7 @@ fn is_ready(picture: &Picture, binding: &Binding) -> bool {
 /// The resource snapshot that newly selected clusters get, or that a rolling update goes back to. It must not expire.
 pub(super) fn pinned(picture: &Picture) -> Option<String> {
     if !picture.is_external() {
-        return paused::snapshot_of(picture, &Decided::of(picture).rollback_target()?);
+        return decided::snapshot_of(picture, &Decided::of(picture).rollback_target()?);
     }
     class_of(&*picture.placement)?;
     AutoRunRecord::of(&picture.placement)

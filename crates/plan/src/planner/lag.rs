@@ -1,42 +1,17 @@
 //! The step that tells the placements that depend on this one which clusters lack its latest version.
 
-use std::collections::BTreeSet;
-
 use windlass_api::class::GateReason;
 use windlass_api::conditions::RunCondition;
 use windlass_status::ready::Readiness;
 use windlass_status::runs::{index_used, is};
 
+use super::cluster::ClusterPlan;
 use super::context::Context;
 use super::draft::Draft;
+use super::gates::lag::Lag;
 use super::runs;
 use super::stored::StoredBinding;
 use crate::selection::error::SelectError;
-
-/// Where a placement has an earlier version than the one on the hub, or has not passed its checks. By default, nowhere.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Lag {
-    /// The latest version is not known yet, so every cluster may lack it.
-    is_unknown: bool,
-    clusters: BTreeSet<String>,
-    /// The latest version has failed, or a user has rolled it back.
-    pub(super) has_failed: bool,
-}
-
-impl Lag {
-    /// The value until the placement has had a plan.
-    #[must_use]
-    pub fn unknown() -> Self {
-        Self {
-            is_unknown: true,
-            ..Self::default()
-        }
-    }
-
-    pub(super) fn includes(&self, cluster: &str) -> bool {
-        self.is_unknown || self.clusters.contains(cluster)
-    }
-}
 
 pub(super) fn note<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
     let picture = context.picture;
@@ -51,13 +26,24 @@ pub(super) fn note<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
             ..Lag::unknown()
         },
         true => {
-            // This counts what a cluster was given before this plan, because the plan's writes may fail.
-            let behind = context.selected().filter(|it| !context.has_latest(it));
+            // The plan's writes may or may not happen, so a cluster needs the version before and after them.
+            let lacks_it = |cluster: &&ClusterPlan<'_>| {
+                let latest = context.versions.latest(&cluster.spec());
+                let both = [cluster.had(), cluster.given()];
+                !both
+                    .iter()
+                    .all(|it| it.is_some_and(|it| it.has_content_of(&latest)))
+            };
+            let behind = draft
+                .clusters
+                .iter()
+                .filter(|it| it.role.is_selected())
+                .filter(lacks_it);
             let unverified = runs::unverified(context, &draft.runs);
             Lag {
                 is_unknown: false,
                 clusters: behind
-                    .map(|it| it.cluster)
+                    .map(|it| &*it.name)
                     .chain(unverified)
                     .map(str::to_owned)
                     .collect(),

@@ -19,7 +19,7 @@ mod health_rules;
 pub mod history;
 pub(crate) mod holds;
 mod homecoming;
-pub mod lag;
+mod lag;
 pub mod moves;
 pub mod open;
 pub mod other_clusters;

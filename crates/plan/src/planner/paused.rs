@@ -11,13 +11,13 @@ use std::collections::{BTreeSet, HashSet};
 
 use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
-use windlass_api::decisions::RollbackTarget;
 use windlass_render::Cluster;
 use windlass_status::assignment::{Assignment, OverrideSnapshots};
 
 use super::cluster::ClusterPlan;
 use super::context::Context;
 use super::gates::auto_run_record::key_of;
+use super::gates::decided::snapshot_of;
 use super::gates::hold::Change;
 use super::picture::Picture;
 use super::stand_in::version_for;
@@ -44,16 +44,6 @@ struct Target {
     restored: Vec<OverrideVersion>,
     /// The overrides that are restored or dropped.
     changed: HashSet<ObjectKey>,
-}
-
-/// The name of the snapshot that a rollback names, if that exists.
-pub(super) fn snapshot_of(picture: &Picture, target: &RollbackTarget) -> Option<String> {
-    let groups = picture
-        .groups
-        .iter()
-        .filter(|(_, it)| it.is_complete() && it.hash() == Some(&target.hash));
-    let (_, group) = groups.min_by_key(|(index, _)| **index != target.index)?;
-    group.name()
 }
 
 fn index_of(picture: &Picture, snapshot: &str) -> Option<u64> {

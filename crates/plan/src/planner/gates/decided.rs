@@ -86,3 +86,13 @@ impl Decided {
         self.get(gate.skip()) == Some(digest)
     }
 }
+
+/// The name of the snapshot that a rollback names, if that exists.
+pub fn snapshot_of(picture: &Picture, target: &RollbackTarget) -> Option<String> {
+    let groups = picture
+        .groups
+        .iter()
+        .filter(|(_, it)| it.is_complete() && it.hash() == Some(&target.hash));
+    let (_, group) = groups.min_by_key(|(index, _)| **index != target.index)?;
+    group.name()
+}

@@ -8,8 +8,8 @@ use windlass_api::scoped::{Binding, MetricCheck, UpdateRun, UpdateStrategy};
 use windlass_gates::dependencies::Placements;
 use windlass_gates::{Class, Problem};
 
+use super::lag::Lag;
 use crate::overrides::version::Version;
-use crate::planner::lag::Lag;
 use crate::workloads::Workloads;
 
 /// The objects that gates depend on.

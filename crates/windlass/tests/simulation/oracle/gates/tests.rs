@@ -181,7 +181,14 @@ fn a_stage_needs_fresh_consecutive_passes_of_its_version() {
             "10 Bad 1, 20 Good 1, 30 Error 1, 40 Good 1, 41 bind 2 1 a",
             "",
         ),
-        ("10 Good 1, 20 Good 1, 21 bind 2 1 a, 400 bind 3 1 a", ""),
+        (
+            "10 Good 1, 20 Good 1, 21 bind 2 1 a, 22 ready 2 1, 400 bind 3 1 a",
+            "",
+        ),
+        (
+            "10 Good 1, 20 Good 1, 21 bind 2 1 a, 400 bind 3 1 a",
+            "never been ready",
+        ),
         ("10 Good 1, 20 Good 1, 30 Bad 1, 31 bind 2 1 a", ""),
         (
             "10 Good 1, 20 Bad 1, 20 hub dies, 40 Good 1, 41 bind 2 1 a",
@@ -239,7 +246,7 @@ fn only_bad_values_fail_a_run_and_each_version_runs_once() {
             "10 run a 1 Deleted, 15 image 2, 16 image 1, 20 run b 1 Created, 21 run b 1 Active",
             "",
         ),
-        ("10 image 2, 20 run b 2 Created", "not stuck"),
+        ("10 image 2, 20 run b 2 Created", "active and wanted"),
         (
             "10 image 2, 15 run a 1 Stuck, 20 run b 2 Created, 21 run a 1 Abandoned",
             "",
