@@ -10,22 +10,17 @@ use kube::{Api, Resource, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::addon::Addon;
 use windlass_api::decisions::{
-    ABORT_BY, Gate, NOW, PAUSE, PAUSE_BY, PAUSE_REASON, RETRY_OF, ROLLBACK_TO, RollbackTarget,
-    SKIP_LATEST, now_request,
+    ABORT_BY, Gate, NOW, PAUSE, PAUSE_BY, PAUSE_REASON, ROLLBACK_TO, RollbackTarget, SKIP_LATEST,
+    now_request,
 };
-use windlass_api::run::{RunState, UpdateRunSpec};
 use windlass_api::scoped::{ApprovalRequest, Placement, Scope, UpdateRun};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP};
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_hub::caches::addons::name_of;
 use windlass_hub::caches::scoped::api_in;
-use windlass_plan::planner::history::OVERRIDES_BEFORE;
-use windlass_status::runs::index_used;
-use windlass_views::placement::is_external;
-use windlass_views::run::state::{AutoRun, Phase};
-use windlass_views::run::{has_ended, view};
+use windlass_views::run::has_ended;
 
-use crate::{Failure, api_failure, checks, objects, rollback, runs};
+use crate::{Failure, api_failure, checks, objects, runs};
 
 /// How long a command waits for the hub to take note of a decision.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -215,87 +210,4 @@ pub async fn hurry(hub: &Writer, key: &ObjectKey) -> Result<(), Failure> {
         )
         .into()),
     }
-}
-
-/// The run that tries a version again: that of an ended run, or else the one on the hub.
-pub async fn retry(
-    hub: &Writer,
-    placement: &Placement,
-    first: Option<&UpdateRun>,
-) -> Result<UpdateRun, Failure> {
-    let key = ObjectKey::of(placement);
-    if !is_external(placement) {
-        return Err(format!(
-            "placement {key} uses RollingUpdate, which has no runs and never gives up"
-        )
-        .into());
-    }
-    let all = rollback::runs(hub, &key).await?;
-    let is_active =
-        |run: &&UpdateRun| !has_ended(run) && run.spec.state != Some(RunState::Initialize);
-    if let Some(active) = all
-        .iter()
-        .rfind(is_active)
-        .or(first.filter(|it| !has_ended(it)))
-    {
-        let name = ObjectKey::of(active);
-        return Err(format!(
-            "update run {name} has not ended; wait for it, or end it: windlass run abort {name}"
-        )
-        .into());
-    }
-    if let Some(first) = first {
-        refuse_retry(first, &key)?;
-    }
-    let of_class = rollback::strategy_of_class(hub.client(), placement)
-        .await
-        .filter(|_| first.is_none());
-    let forward = || {
-        all.iter()
-            .rfind(|it| !it.annotations().contains_key(OVERRIDES_BEFORE))
-    };
-    let model = first.or_else(forward);
-    let strategy = of_class.or_else(|| Some(model?.spec.staged_rollout_strategy_name.clone()));
-    let index = first.and_then(|it| {
-        index_used(it)
-            .map(|it| it.to_string())
-            .or_else(|| it.spec.resource_snapshot_index.clone())
-    });
-    let spec = UpdateRunSpec {
-        placement_name: key.name.clone(),
-        resource_snapshot_index: index,
-        staged_rollout_strategy_name: strategy
-            .ok_or_else(|| format!("placement {key} has had no run to try again"))?,
-        state: Some(RunState::Run),
-        // The class's threshold applies anyway, and may have changed since.
-        failure_threshold: model
-            .filter(|it| AutoRun::of(it).is_none())
-            .and_then(|it| it.spec.failure_threshold.clone()),
-        membership_changes: model.and_then(|it| it.spec.membership_changes),
-    };
-    let mut run =
-        UpdateRun::new(&rollback::run_name(placement, "retry", &all), spec).within(&key.namespace);
-    run.annotations_mut().insert(
-        RETRY_OF.to_owned(),
-        first.map(ResourceExt::name_any).unwrap_or_default(),
-    );
-    Ok(run)
-}
-
-fn refuse_retry(run: &UpdateRun, placement: &ObjectKey) -> Result<(), Failure> {
-    let name = run.name_any();
-    let why = if run.annotations().contains_key(OVERRIDES_BEFORE) {
-        format!("{name} is a rollback; to try it again: windlass rollback {placement}")
-    } else if AutoRun::of(run) == Some(AutoRun::CatchUp) {
-        format!(
-            "{name} is a catch-up run; to roll out the version on the hub: windlass run retry {placement}"
-        )
-    } else if view::of(run).state == Phase::Succeeded {
-        format!(
-            "{name} has succeeded; to roll out the version on the hub: windlass run retry {placement}"
-        )
-    } else {
-        return Ok(());
-    };
-    Err(why.into())
 }

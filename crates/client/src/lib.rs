@@ -13,6 +13,8 @@ pub mod member_credentials;
 pub mod objects;
 pub mod plan;
 pub mod rebalance;
+#[doc(hidden)]
+pub mod retry;
 pub mod rollback;
 pub mod runs;
 pub mod suggest;

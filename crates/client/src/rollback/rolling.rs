@@ -224,8 +224,8 @@ pub async fn plan(
     }
     if index > newest {
         return Err(format!(
-            "index {index} is later than what the clusters of placement {key} run, so it is no rollback; to roll out the \
-             version on the hub, use windlass resume or windlass run skip"
+            "index {index} is later than what the clusters of placement {key} run, so it is no rollback; to see the versions: \
+             windlass history {key}"
         )
         .into());
     }

@@ -57,16 +57,16 @@ pub fn rollback_of_a_rolling_update_never_passes_a_freeze_forward(fleet: &Fleet)
 }
 
 pub fn paused_rolling_update_gives_a_new_cluster_the_version_that_runs(fleet: &Fleet) {
-    let app = App::new(fleet, "grow").place_on(&[1, 2], "", ROLLING);
+    let app = App::new(fleet, "still").place_on(&[1, 2], "", ROLLING);
     app.wait_until_ready("1 1 -");
-    app.windlass(&["pause", "grow"]);
+    app.windlass(&["pause", "still"]);
     app.push("2");
     app.wait_for("Stalled", "Paused");
     app.place_on(&[1, 2, 3], "", ROLLING);
     app.wait_for_versions("1 1 1");
-    fleet.kubectl("member-1", "delete -n grow configmap app");
+    fleet.kubectl("member-1", "delete -n still configmap app");
     app.wait_for_versions("1 1 1");
-    app.windlass(&["resume", "grow"]);
+    app.windlass(&["resume", "still"]);
     app.wait_until_ready("2 2 2");
 }
 

@@ -94,6 +94,8 @@ fn threshold_decides_what_a_lasting_relapse_does() {
     ] {
         let mut fleet = soaking(&threshold);
         fleet.relapses("a1");
+        fleet.later(60);
+        assert!(fleet.pass().is_empty());
         fleet.later(3600);
         assert_eq!(fleet.pass(), moves, "{threshold}");
         assert!(!is_over(&fleet.run), "{threshold}");

@@ -184,7 +184,7 @@ fn run_threshold_counts_all_stages_and_stage_threshold_only_one() {
     // The stage's own threshold determines what happens then.
     assert_eq!(
         fleet.message(Succeeded),
-        "1 of 2 clusters of stage b failed, but at most 0 may fail: b1"
+        "cluster b1 failed: x; 1 of 2 clusters of stage b failed, but at most 0 may fail: b1"
     );
     assert!(is_over(&fleet.run));
 }

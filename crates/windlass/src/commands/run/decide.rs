@@ -6,7 +6,7 @@ use windlass_api::class::{class_of, dependencies_of};
 use windlass_api::decisions::{ABORT_BY, GATES_SKIPPED, Gate, SKIP_ENDED, SKIP_LATEST};
 use windlass_api::run::RunState;
 use windlass_api::scoped::{Placement, UpdateRun};
-use windlass_client::{Failure, decisions, objects, rollback};
+use windlass_client::{Failure, decisions, objects, retry, rollback};
 use windlass_cluster::Writer;
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::owner::placement_of_run;
@@ -121,7 +121,7 @@ pub async fn retry(mut of: Either) -> Result<(), Failure> {
         ),
         Subject::Placement(placement) => (*placement, None),
     };
-    let run = decisions::retry(&hub, &placement, first.as_deref()).await?;
+    let run = retry::plan(&hub, &placement, first.as_deref()).await?;
     rollback::create(&hub, &run).await?;
     let (key, flags) = (ObjectKey::of(&run), of.at.flags());
     let version = first.map_or("the version on the hub".to_owned(), |it| {

@@ -1,0 +1,98 @@
+//! Plans the update run for `windlass run retry`.
+
+use kube::ResourceExt;
+use windlass_api::ObjectKey;
+use windlass_api::decisions::RETRY_OF;
+use windlass_api::run::{RunState, UpdateRunSpec};
+use windlass_api::scoped::{Placement, UpdateRun};
+use windlass_cluster::Writer;
+use windlass_plan::planner::history::OVERRIDES_BEFORE;
+use windlass_status::runs::index_used;
+use windlass_views::placement::is_external;
+use windlass_views::run::state::{AutoRun, Phase};
+use windlass_views::run::{has_ended, view};
+
+use crate::{Failure, rollback};
+
+/// The run that tries a version again: that of an ended run, or else the one on the hub.
+pub async fn plan(
+    hub: &Writer,
+    placement: &Placement,
+    first: Option<&UpdateRun>,
+) -> Result<UpdateRun, Failure> {
+    let key = ObjectKey::of(placement);
+    if !is_external(placement) {
+        return Err(format!(
+            "placement {key} uses RollingUpdate, which has no runs and never gives up"
+        )
+        .into());
+    }
+    let all = rollback::runs(hub, &key).await?;
+    let is_active =
+        |run: &&UpdateRun| !has_ended(run) && run.spec.state != Some(RunState::Initialize);
+    if let Some(active) = all
+        .iter()
+        .rfind(is_active)
+        .or(first.filter(|it| !has_ended(it)))
+    {
+        let name = ObjectKey::of(active);
+        return Err(format!(
+            "update run {name} has not ended; wait for it, or end it: windlass run abort {name}"
+        )
+        .into());
+    }
+    if let Some(first) = first {
+        refuse_retry(first, &key)?;
+    }
+    let of_class = rollback::strategy_of_class(hub.client(), placement)
+        .await
+        .filter(|_| first.is_none());
+    let forward = || {
+        all.iter()
+            .rfind(|it| !it.annotations().contains_key(OVERRIDES_BEFORE))
+    };
+    let model = first.or_else(forward);
+    let strategy = of_class.or_else(|| Some(model?.spec.staged_rollout_strategy_name.clone()));
+    let index = first.and_then(|it| {
+        index_used(it)
+            .map(|it| it.to_string())
+            .or_else(|| it.spec.resource_snapshot_index.clone())
+    });
+    let spec = UpdateRunSpec {
+        placement_name: key.name.clone(),
+        resource_snapshot_index: index,
+        staged_rollout_strategy_name: strategy
+            .ok_or_else(|| format!("placement {key} has had no run to try again"))?,
+        state: Some(RunState::Run),
+        // The class's threshold applies anyway, and may have changed since.
+        failure_threshold: model
+            .filter(|it| AutoRun::of(it).is_none())
+            .and_then(|it| it.spec.failure_threshold.clone()),
+        membership_changes: model.and_then(|it| it.spec.membership_changes),
+    };
+    let mut run =
+        UpdateRun::new(&rollback::run_name(placement, "retry", &all), spec).within(&key.namespace);
+    run.annotations_mut().insert(
+        RETRY_OF.to_owned(),
+        first.map(ResourceExt::name_any).unwrap_or_default(),
+    );
+    Ok(run)
+}
+
+fn refuse_retry(run: &UpdateRun, placement: &ObjectKey) -> Result<(), Failure> {
+    let name = run.name_any();
+    let why = if run.annotations().contains_key(OVERRIDES_BEFORE) {
+        format!("{name} is a rollback; to try it again: windlass rollback {placement}")
+    } else if AutoRun::of(run) == Some(AutoRun::CatchUp) {
+        format!(
+            "{name} is a catch-up run; to roll out the version on the hub: windlass run retry {placement}"
+        )
+    } else if view::of(run).state == Phase::Succeeded {
+        format!(
+            "{name} has succeeded; to roll out the version on the hub: windlass run retry {placement}"
+        )
+    } else {
+        return Ok(());
+    };
+    Err(why.into())
+}
