@@ -15,13 +15,16 @@
     reason = "a program for people who measure"
 )]
 
-use std::time::{Duration, Instant};
+mod hundred;
+
+use std::time::Instant;
 
 use windlass_tests::agents::Agents;
 use windlass_tests::checks::{CheckedApp, FakePrometheus, Sample};
 use windlass_tests::{Fleet, eventually};
 
-const CLUSTERS: usize = 100;
+use self::hundred::{CLUSTERS, join, time_until};
+
 const MEASUREMENTS: usize = 10;
 const ROLLBACKS: usize = 9;
 /// The last cluster that a measurement asks for.
@@ -80,26 +83,6 @@ fn main() {
     }
 }
 
-fn join(fleet: &Fleet) {
-    let cluster = |at| {
-        format!(
-            "{{apiVersion: cluster.kubernetes-fleet.io/v1beta1, kind: MemberCluster, metadata: {{name: c-{at:03}}}, \
-             spec: {{identity: {{kind: User, name: agent}}, heartbeatPeriodSeconds: 600}}}}"
-        )
-    };
-    fleet.apply(
-        "hub",
-        &(0..CLUSTERS)
-            .map(cluster)
-            .collect::<Vec<_>>()
-            .join("\n---\n"),
-    );
-    eventually("the clusters have joined", || {
-        let path = "{.items[*].status.conditions[?(@.type==\"Joined\")].status}";
-        fleet.get("hub", "cluster", path).matches("True").count() == CLUSTERS
-    });
-}
-
 /// Lets this many measurements end, and holds the last query of the next one.
 fn hold_after(prometheus: &FakePrometheus, measurements: usize) {
     let before = prometheus.asked(LAST).len();
@@ -131,13 +114,4 @@ fn cost(fleet: &Fleet, prometheus: &FakePrometheus) {
         writes / MEASUREMENTS as f64
     );
     prometheus.script(LAST, &[Sample::Value("0")]);
-}
-
-/// Polls much faster than [`eventually`].
-fn time_until(begun: Instant, holds: impl Fn() -> bool) -> Duration {
-    while !holds() {
-        assert!(begun.elapsed() < Duration::from_mins(1), "no rollback");
-        std::thread::sleep(Duration::from_millis(2));
-    }
-    begun.elapsed()
 }

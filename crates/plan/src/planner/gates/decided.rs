@@ -68,7 +68,8 @@ impl Decided {
     pub fn pause(&self) -> String {
         let reason = self
             .get(PAUSE_REASON)
-            .map(|it| format!(" ({})", text::cut_chars(it, LONGEST_REASON)));
+            .map(|it| it.replace(char::is_control, " "))
+            .map(|it| format!(" ({})", text::cut_chars(&it, LONGEST_REASON)));
         format!(
             "paused{}{}",
             by(self.get(PAUSE_BY)),

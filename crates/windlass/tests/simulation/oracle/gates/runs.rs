@@ -325,10 +325,12 @@ impl Case<'_> {
             self.wish.is_missing(it.version.image)
                 && run.version.is_some_and(|own| own.image == it.version.image)
         });
-        // The override or the envelope of a later image may have reached the hub first.
+        // The override or the envelope of a later image may have reached the hub first. After an outage, the hub may also
+        // see an image before the deletion of the preceding one's override.
         let is_invalid = self.wish.images.iter().any(|it| {
+            let last = it.tag + u64::from(it.quality == Quality::BadOverride);
             matches!(it.quality, Quality::BadOverride | Quality::BadEnvelope)
-                && run.version.is_some_and(|own| own.image <= it.tag)
+                && run.version.is_some_and(|own| own.image <= last)
         });
         let has_failure = |cluster| {
             self.past
