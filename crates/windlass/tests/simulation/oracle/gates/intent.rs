@@ -28,11 +28,13 @@ impl Case<'_> {
     }
 
     /// Whether an image makes an automatic run pointless: it is a revert, the run has changed no cluster yet, or the
-    /// class says so. The hub has no version with an invalid envelope.
+    /// class says so. The hub has no version with an invalid envelope. Image 0 is a rebuilt hub that lacks the workload.
     fn withdraws(&self, image: u64, run: &Run) -> bool {
         let is_revert = self.last_successes().iter().any(|it| it.image == image);
         run.origin == Origin::NewVersion
-            && run.version.is_some_and(|it| it.image != image)
+            && run
+                .version
+                .is_some_and(|it| it.image != image && it.image != 0)
             && self.wish.image().quality != Quality::BadEnvelope
             && (is_revert
                 || self.wish.has(Feature::Replace)
