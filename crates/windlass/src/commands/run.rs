@@ -82,10 +82,9 @@ enum Command {
     },
     /// Let one version pass a gate: a metric check in one stage, the windows or the dependencies. Your user name is
     /// recorded. For windows and dependencies, a placement means its latest version, also in a rolling update.
-    #[command(
-        override_usage = "windlass run skip [OPTIONS] <RUN> <CHECK> [STAGE]\n       \
-                                windlass run skip [OPTIONS] <RUN> <--windows|--dependencies>"
-    )]
+    #[command(override_usage = "windlass run skip <RUN> <CHECK> [STAGE]\n       \
+                          windlass run skip <RUN> --windows\n       \
+                          windlass run skip <RUN> --dependencies")]
     Skip {
         #[command(flatten)]
         of: Either,
