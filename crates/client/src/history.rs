@@ -3,6 +3,7 @@
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Snapshot;
 use windlass_cluster::Writer;
+use windlass_plan::planner::history::is_run_of;
 use windlass_views::history::History;
 use windlass_views::placement::is_external;
 
@@ -16,9 +17,10 @@ pub async fn read(hub: &Writer, key: &ObjectKey) -> Result<History, Failure> {
     let snapshots =
         snapshots.map_err(|error| api_failure("reading the resource snapshots", &error))?;
     let bindings = rollback::bindings(hub, key).await?;
-    let runs = match is_external(&placement) {
+    let mut runs = match is_external(&placement) {
         true => rollback::runs(hub, key).await?,
         false => Vec::new(),
     };
+    runs.retain(|run| is_run_of(&placement, run));
     Ok(History::of(&placement, snapshots, &bindings, &runs))
 }

@@ -315,11 +315,13 @@ fn ran(placement: &str, runs: &[UpdateRun], running: &BTreeSet<u64>) -> BTreeSet
     ran
 }
 
-/// A spec with the failure threshold and membership policy of the newest run.
+/// A spec with the failure threshold and membership policy of the newest run. The threshold of a class is for new
+/// versions.
 fn inherited_spec(runs: &[UpdateRun]) -> UpdateRunSpec {
+    let is_automatic = runs.last().and_then(AutoRun::of).is_some();
     let last = runs.last().map(|run| run.spec.clone()).unwrap_or_default();
     UpdateRunSpec {
-        failure_threshold: last.failure_threshold,
+        failure_threshold: last.failure_threshold.filter(|_| !is_automatic),
         membership_changes: last.membership_changes,
         ..UpdateRunSpec::default()
     }

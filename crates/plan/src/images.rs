@@ -21,17 +21,14 @@ pub fn of_objects<'a>(objects: impl IntoIterator<Item = &'a Value>) -> Images {
     found
 }
 
-/// The images that the patches of an override set.
-pub(crate) fn of_override(spec: &Value) -> Images {
-    let each = |list: &'_ Value| list.as_array().cloned().unwrap_or_default();
+/// The images that the patches of an override's rule set.
+pub(crate) fn of_rule(rule: &Value) -> Images {
     let mut found = Images::new();
-    for rule in each(&spec["policy"]["overrideRules"]) {
-        for patch in each(&rule["jsonPatchOverrides"]) {
-            match patch["path"].as_str().filter(|it| it.starts_with("/spec")) {
-                Some(path) if path.ends_with("/image") => found.extend(name_in(&patch["value"])),
-                Some(_) => collect(&patch["value"], &mut found),
-                None => {}
-            }
+    for patch in rule["jsonPatchOverrides"].as_array().into_iter().flatten() {
+        match patch["path"].as_str().filter(|it| it.starts_with("/spec")) {
+            Some(path) if path.ends_with("/image") => found.extend(name_in(&patch["value"])),
+            Some(_) => collect(&patch["value"], &mut found),
+            None => {}
         }
     }
     found
@@ -111,8 +108,8 @@ mod tests {
             {"path": "/spec/template/spec/containers/-", "value": {"image": "proxy:1"}},
             {"path": "/data/image", "value": "c2VjcmV0"},
         ]);
-        let spec = json!({"policy": {"overrideRules": [{"jsonPatchOverrides": patches}]}});
-        assert_eq!(Vec::from_iter(of_override(&spec)), ["proxy:1", "web:2"]);
+        let rule = json!({"jsonPatchOverrides": patches});
+        assert_eq!(Vec::from_iter(of_rule(&rule)), ["proxy:1", "web:2"]);
     }
 
     #[test]

@@ -173,6 +173,15 @@ impl<'a> Override<'a> {
             .any(|rule| rule_matches(rule, cluster).unwrap_or(true))
     }
 
+    /// The positions of the rules that match a cluster.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn matching_rules(&self, cluster: Cluster<'_>) -> Vec<usize> {
+        let all = self.rules.iter().enumerate();
+        let matching = all.filter(|(_, rule)| rule_matches(rule, cluster).unwrap_or(true));
+        matching.map(|(at, _)| at).collect()
+    }
+
     /// Whether a rule of type Delete keeps this object off the cluster.
     #[must_use]
     pub fn deletes(&self, id: &ObjectId<'_>, cluster: Cluster<'_>) -> bool {

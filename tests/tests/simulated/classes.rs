@@ -56,6 +56,7 @@ pub(crate) fn tests() -> Vec<Group> {
             decisions::rollback_of_a_rolling_update_restores_its_overrides,
             decisions::rollback_of_a_rolling_update_never_passes_a_freeze_forward,
             decisions::paused_rolling_update_gives_a_new_cluster_the_version_that_runs,
+            decisions::pause_lets_a_deselected_cluster_go,
             decisions::rollback_of_the_canary_needs_no_approval_for_production,
             decisions::aborting_a_prepared_run_leaves_the_active_one_alone,
             auto_runs::class_reports_a_mistake_and_keeps_its_last_valid_spec,

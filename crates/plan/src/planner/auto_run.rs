@@ -357,7 +357,12 @@ impl Auto<'_> {
             resource_snapshot_index: Some(index.to_string()),
             staged_rollout_strategy_name: self.settings.strategy_name.clone(),
             state: Some(RunState::Run),
-            failure_threshold: self.settings.failure_threshold.clone(),
+            // One cluster's problem must not leave the others on the version that was reverted.
+            failure_threshold: self
+                .settings
+                .failure_threshold
+                .clone()
+                .filter(|_| !intent.is_return),
             membership_changes: None,
         };
         let mut run = UpdateRun::new(&name, spec).within(&key.namespace);

@@ -111,10 +111,8 @@ impl<'a> History<'a> {
         mut runs: Vec<&'a UpdateRun>,
         bindings: &[&'a Binding],
     ) -> Self {
-        let (key, created) = (ObjectKey::of(placement), placement.creation_timestamp());
-        runs.retain(|run| {
-            placement_of_run(run) == key && grace(run) >= created.as_ref().map(|time| time.0)
-        });
+        let key = ObjectKey::of(placement);
+        runs.retain(|run| is_run_of(placement, run));
         runs.stable_sort_by_key(|run| order(run));
         let selected = bindings.iter().filter(|binding| is_selected(binding));
         let bindings: BTreeMap<&str, &Binding> = selected
@@ -353,6 +351,14 @@ fn overrides_of_retry(
         overrides.restore(&entry.cluster_name, lists, None, find);
     }
     overrides
+}
+
+/// Whether a run belongs to a placement, and not to an earlier one of the same name.
+#[doc(hidden)]
+#[must_use]
+pub fn is_run_of(placement: &Placement, run: &UpdateRun) -> bool {
+    placement_of_run(run) == ObjectKey::of(placement)
+        && grace(run) >= placement.creation_timestamp().map(|time| time.0)
 }
 
 /// Sort key for runs. Times have whole seconds, so within one second the run that was written last sorts last.

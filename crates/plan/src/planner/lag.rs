@@ -2,12 +2,15 @@
 
 use windlass_api::class::GateReason;
 use windlass_api::conditions::RunCondition;
+use windlass_api::run::RunState;
+use windlass_api::scoped::UpdateRun;
 use windlass_status::ready::Readiness;
 use windlass_status::runs::{index_used, is};
 
 use super::cluster::ClusterPlan;
 use super::context::Context;
 use super::draft::Draft;
+use super::gates::auto_run_record::is_catch_up;
 use super::gates::lag::Lag;
 use super::runs;
 use super::stored::StoredBinding;
@@ -34,11 +37,12 @@ pub(super) fn note<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
                     .iter()
                     .all(|it| it.is_some_and(|it| it.has_content_of(&latest)))
             };
+            let is_unproven = is_unproven(context, draft);
             let behind = draft
                 .clusters
                 .iter()
                 .filter(|it| it.role.is_selected())
-                .filter(lacks_it);
+                .filter(|it| is_unproven || lacks_it(it));
             let unverified = runs::unverified(context, &draft.runs);
             Lag {
                 is_unknown: false,
@@ -52,6 +56,20 @@ pub(super) fn note<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
         }
     };
     draft.gates.lag = Some(lag);
+}
+
+/// Whether the latest version has had its run, and has not succeeded. Clusters may keep it all the same.
+fn is_unproven(context: &Context<'_>, draft: &Draft<'_>) -> bool {
+    let (picture, record) = (context.picture, &context.auto_runs);
+    if context.gates.auto_run().is_none() {
+        return picture.is_external() && has_failed(context, draft);
+    }
+    let is_attempt = |run: &UpdateRun| {
+        !is_catch_up(run) && run.spec.state.unwrap_or_default() != RunState::Initialize
+    };
+    record.started.as_ref() == Some(&context.latest_version().digest)
+        && !record.succeeded().is_some_and(|it| context.is_latest(it))
+        && !picture.runs.iter().any(|open| is_attempt(&open.run))
 }
 
 fn has_failed(context: &Context<'_>, draft: &Draft<'_>) -> bool {

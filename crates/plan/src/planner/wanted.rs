@@ -4,6 +4,7 @@
 //! | situation | the run |
 //! |---|---|
 //! | it is rolling back, or a user has stopped it | stays as it is |
+//! | it is a catch-up run, and the placement is paused | finishes |
 //! | the hub has the last version that succeeded again | is withdrawn |
 //! | it has changed no cluster | is replaced |
 //! | the hub has the version that succeeded before the last one | is replaced |
@@ -58,6 +59,9 @@ pub(super) fn fate(context: &Context<'_>, run: &UpdateRun) -> Fate {
     else {
         return Fate::Finishes;
     };
+    if is_catch_up(run) && context.gates.decided.is_paused() {
+        return Fate::Finishes;
+    }
     let is_replaceable =
         || !clusters(run).any(is_changed) || settings.on_new_version == Some(OnNewVersion::Replace);
     // A change that waits for its snapshot is a new version in a moment. A window must not open for the old one.

@@ -53,7 +53,7 @@ impl Stamp {
     }
 
     /// Sets a condition of a run to True whose type is not a [`RunCondition`]. `kubectl get` shows the last condition,
-    /// so this one follows Initialized.
+    /// so this one comes before it.
     pub fn note(self, status: &mut UpdateRunStatus, type_: &str, reason: &str, message: &str) {
         let list = status.conditions.get_or_insert_default();
         let new = NewCondition {
@@ -66,7 +66,7 @@ impl Stamp {
         let known = list.len();
         conditions::set(list, new, self.now);
         if list.len() > known && known > 0 {
-            list[1..].rotate_right(1);
+            list.swap(known - 1, known);
         }
     }
 

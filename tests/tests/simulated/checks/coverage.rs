@@ -1,6 +1,7 @@
 //! Which clusters a check measures, when, and with which query.
 
-use windlass_tests::checks::CheckedApp;
+use windlass_tests::checks::{CheckedApp, Sample};
+use windlass_tests::eventually;
 
 use super::{BAD, Bed, MEMBERS, STAGES};
 
@@ -54,4 +55,36 @@ pub fn a_query_uses_the_labels_of_the_placement(bed: &Bed) {
     bed.fleet.kubectl("hub", "label crp labelled team=pay");
     app.wait_for("Succeeded", "True");
     assert_eq!(bed.status(&check, "query"), r#"rate{team="pay"}"#);
+}
+
+pub fn a_dependent_waits_while_a_check_measures_and_after_it_has_failed(bed: &Bed) {
+    let (db, shop) = (
+        bed.start("base", &[super::GOOD], "", ""),
+        CheckedApp::new(&bed.fleet, "front"),
+    );
+    db.wait_for("Succeeded", "True");
+    shop.set_version("1");
+    bed.fleet.apply(
+        "hub",
+        "{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ClusterResourcePlacement,
+          metadata: {name: front, annotations: {windlass.dev/depends-on: base}},
+          spec: {resourceSelectors: [{group: '', version: v1, kind: Namespace, name: front}]}}",
+    );
+    eventually("the app is placed", || shop.versions(&MEMBERS) == "1 1 1");
+    let waits = |reason: &str| {
+        let path = r#"{.status.conditions[?(@.type=="DependenciesReady")].reason}"#;
+        eventually(reason, || bed.fleet.get("hub", "crp front", path) == reason);
+        bed.let_intervals_pass(3);
+        assert_eq!(shop.versions(&MEMBERS), "1 1 1");
+    };
+    bed.prometheus.script("base", &[Sample::Empty]);
+    db.set_version("2");
+    db.start_run("");
+    shop.set_version("2");
+    eventually("the canaries have the database", || {
+        db.versions(&MEMBERS) == "2 2 1"
+    });
+    waits("DependencyNotReady");
+    bed.prometheus.script("base", &[BAD]);
+    waits("DependencyFailed");
 }

@@ -137,3 +137,14 @@ pub fn pause_survives_a_replace_and_a_restart(fleet: &mut Fleet) {
     assert!(app.wait_for("Stalled", "Paused").contains("(incident)"));
     assert_eq!(app.versions(), "1 1 1");
 }
+
+pub fn pause_lets_a_deselected_cluster_go(fleet: &Fleet) {
+    let app = App::new(fleet, "shrunk");
+    let select = |on| app.place_on(on, "windlass.dev/class: auto", EXTERNAL);
+    select(&[1, 2, 3]).settle("1 1 1");
+    app.windlass(&["pause", "shrunk"]);
+    app.push("2");
+    app.wait_for("AutoRun", "Paused");
+    select(&[1, 2]).wait_for_versions("1 1 -");
+    app.wait_for("AutoRun", "Paused");
+}

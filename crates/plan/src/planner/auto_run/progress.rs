@@ -126,7 +126,11 @@ impl<'a> Progress<'a> {
         let withdrawn = own
             .find(|it| is_withdrawn(it))
             .and_then(|it| Intent::of(it));
-        if withdrawn.is_some_and(|it| Some(it.version.digest) == record.started) {
+        let digest = withdrawn.map(|it| it.version.digest);
+        if digest.is_some()
+            && digest == record.started
+            && digest.as_ref() != record.succeeded().map(|it| &it.digest)
+        {
             record.started = None;
         }
         if record.started.as_ref() != Some(&self.latest.digest) {

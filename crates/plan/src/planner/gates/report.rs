@@ -267,7 +267,7 @@ fn unused(class: &Class, picture: &Picture) -> Option<&'static str> {
             .windows()
             .stages()
             .next()
-            .map(|_| "the stages of its windows"),
+            .map(|_| "the stages of its windows (all must be open at once)"),
     }
 }
 

@@ -1,14 +1,15 @@
 //! What a run tells the people who approve it or get its notifications: which images change, and whether a newer version
 //! waits. No decision depends on these conditions.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 
 use windlass_api::class::class_of;
 use windlass_api::decisions::{CHANGES, NEWER_VERSION};
 use windlass_api::labels;
 use windlass_api::names::master_snapshot;
-use windlass_api::run::{TaskType, UpdateRunStatus};
+use windlass_api::run::{ClusterStatus, TaskType, UpdateRunStatus};
 use windlass_api::scoped::UpdateRun;
+use windlass_render::Cluster;
 use windlass_rollout::run::Stamp;
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::conditions;
@@ -16,7 +17,6 @@ use windlass_status::runs::{clusters_in, index_used, note, stages, tasks};
 
 use crate::images::{self, Images};
 use crate::overrides::resolved::Resolved;
-use crate::owner::named_by;
 use crate::planner::context::Context;
 use crate::planner::gates::is_rollback;
 use crate::planner::wanted;
@@ -39,37 +39,68 @@ pub(super) fn changes(
         .filter(|_| is_read);
     let snapshot =
         index.and_then(|it| Some(master_snapshot(&run.spec.placement_name, it.parse().ok()?)));
-    let Some(mut new) = snapshot.and_then(|it| of_snapshot(context, &it)) else {
+    let Some(new) = snapshot.and_then(|it| of_snapshot(context, &it)) else {
         return;
     };
-    let keys =
-        BTreeSet::from_iter(clusters_in(status).flat_map(|it| OverrideSnapshots::from(it).keys()));
-    let found = keys.into_iter().filter_map(|key| {
-        overrides
-            .version(key.clone())
-            .ok()
-            .or_else(|| context.versions.override_snapshot(&key))
-    });
-    new.extend(found.flat_map(|it| images::of_override(&it.content())));
-    let had = context.selected().filter(|it| it.version.is_some());
-    let snapshots = BTreeSet::from_iter(
-        had.clone()
-            .map(|it| &it.binding.spec.resource_snapshot_name),
-    );
-    let keys = BTreeSet::from_iter(had.flat_map(|it| named_by(&it.binding.spec)));
-    let found = keys
-        .iter()
-        .filter_map(|key| context.versions.override_snapshot(key));
-    let of_overrides = Images::from_iter(found.flat_map(|it| images::of_override(&it.content())));
-    // Clusters can have different versions, and a change on any of them counts.
-    let mut all = BTreeSet::new();
-    for snapshot in &snapshots {
-        let old = of_snapshot(context, snapshot).unwrap_or_default();
-        all.extend(images::changes(&(&old | &of_overrides), &new));
+    let (mut all, mut is_known) = (BTreeSet::new(), true);
+    for (snapshot, before, after) in ways(context, overrides, status) {
+        let old = snapshot.map_or_else(|| Some(Images::new()), |it| of_snapshot(context, it));
+        is_known &= old.is_some();
+        all.extend(images::changes(
+            &(&old.unwrap_or_default() | &before),
+            &(&new | &after),
+        ));
     }
-    all.extend(new.into_iter().filter(|_| snapshots.is_empty()));
-    let message = images::sentence(&Vec::from_iter(all));
+    let mut message = images::sentence(&Vec::from_iter(all));
+    if !is_known && !new.is_empty() {
+        message += "; the hub has no record of the earlier images";
+    }
     Stamp::of(run, context.picture.now).note(status, CHANGES, "Images", &message);
+}
+
+/// The different ways of the run's clusters: the snapshot that one has, and the images that overrides set on it before and
+/// after the run.
+fn ways<'a>(
+    context: &'a Context<'_>,
+    overrides: &Resolved,
+    status: &UpdateRunStatus,
+) -> BTreeSet<(Option<&'a str>, Images, Images)> {
+    let had = context.selected().filter(|it| it.version.is_some());
+    let had: HashMap<&str, _> = had.map(|it| (it.cluster, &it.binding.spec)).collect();
+    let mut known = HashMap::new();
+    let mut set_by = |name: &str, lists: OverrideSnapshots<'_>| {
+        let (labels, mut found) = (context.labels(name), Images::new());
+        for key in lists.keys() {
+            let version = overrides.version(key.clone()).ok();
+            let Some(version) = version.or_else(|| context.versions.override_snapshot(&key)) else {
+                continue;
+            };
+            for at in version
+                .as_override()
+                .matching_rules(Cluster { name, labels })
+            {
+                let read = || images::of_rule(&version.content()["policy"]["overrideRules"][at]);
+                found.extend(
+                    known
+                        .entry((key.clone(), at))
+                        .or_insert_with(read)
+                        .iter()
+                        .cloned(),
+                );
+            }
+        }
+        found
+    };
+    let way = |entry: &ClusterStatus| {
+        let (name, spec) = (&entry.cluster_name, had.get(&*entry.cluster_name).copied());
+        let before = spec.map(|it| set_by(name, it.into())).unwrap_or_default();
+        (
+            spec.map(|it| &*it.resource_snapshot_name),
+            before,
+            set_by(name, entry.into()),
+        )
+    };
+    clusters_in(status).map(way).collect()
 }
 
 /// None if the snapshot doesn't record its images.
