@@ -67,7 +67,8 @@ pub fn a_run_is_started_stopped_approved_and_rolled_back(bed: &mut Bed) {
     bed.inspect("confirm");
     browser.click_on("#confirm");
     browser.shows("h1", "web-rollback-0-");
-    confirm(bed, "Approve prod", "Approve stage prod");
+    // Only the canary has the version.
+    browser.shows(".stages > li:last-child", "Approval skipped");
     browser.shows("h1", "Succeeded");
     assert_eq!(
         bed.fleet
