@@ -52,6 +52,12 @@ pub const CHANGES_ANNOTATION: &str = "windlass.dev/changes";
 /// Condition of an update run. It is present, and True, while a newer version waits for its own run.
 pub const NEWER_VERSION: &str = "NewerVersion";
 
+/// Whether a value of [`PAUSE`] pauses. One that can't be read does, because nothing is lost by waiting.
+#[must_use]
+pub const fn pauses(value: &str) -> bool {
+    !value.is_empty() && !value.eq_ignore_ascii_case("false")
+}
+
 /// Name of the approval request that lets a rollback skip its waiting times and approvals.
 #[must_use]
 pub fn now_request(run: &str) -> String {

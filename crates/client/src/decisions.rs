@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use windlass_api::addon::Addon;
 use windlass_api::decisions::{
     ABORT_BY, Gate, NOW, PAUSE, PAUSE_BY, PAUSE_REASON, ROLLBACK_TO, RollbackTarget, SKIP_LATEST,
-    now_request,
+    now_request, pauses,
 };
 use windlass_api::scoped::{ApprovalRequest, Placement, Scope, UpdateRun};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP};
@@ -91,7 +91,7 @@ pub async fn placement_when(
 /// Whether a placement's annotation pauses it.
 pub fn is_paused(placement: &Placement) -> bool {
     let value = placement.annotations().get(PAUSE);
-    value.is_some_and(|it| !it.is_empty() && !it.eq_ignore_ascii_case("false"))
+    value.is_some_and(|it| pauses(it))
 }
 
 /// Pauses a placement. With a target, a rolling update goes back to it.

@@ -14,6 +14,12 @@ use windlass_views::run::{has_ended, view};
 
 use crate::{Failure, rollback};
 
+/// Whether a run has not ended, and is more than prepared.
+#[must_use]
+pub fn is_active(run: &UpdateRun) -> bool {
+    !has_ended(run) && run.spec.state != Some(RunState::Initialize)
+}
+
 /// The run that tries a version again: that of an ended run, or else the one on the hub.
 pub async fn plan(
     hub: &Writer,
@@ -28,11 +34,9 @@ pub async fn plan(
         .into());
     }
     let all = rollback::runs(hub, &key).await?;
-    let is_active =
-        |run: &&UpdateRun| !has_ended(run) && run.spec.state != Some(RunState::Initialize);
     if let Some(active) = all
         .iter()
-        .rfind(is_active)
+        .rfind(|run| is_active(run))
         .or(first.filter(|it| !has_ended(it)))
     {
         let name = ObjectKey::of(active);

@@ -8,6 +8,8 @@ pub mod assignment;
 pub mod clock;
 mod compat;
 pub mod conditions;
+#[doc(hidden)]
+pub mod decisions;
 pub mod defaults;
 pub mod digest;
 pub mod duration;

@@ -67,3 +67,18 @@ pub fn is_changed(cluster: &ClusterStatus) -> bool {
     let started = find(&cluster.conditions, RunCondition::Started);
     cluster.previous.is_some() && started.is_none_or(|it| it.reason != SAME_CONTENT)
 }
+
+/// Whether a run has succeeded.
+#[doc(hidden)]
+#[must_use]
+pub fn has_succeeded(run: &UpdateRun) -> bool {
+    let status = run.status.as_ref();
+    status.is_some_and(|status| is(&status.conditions, RunCondition::Succeeded))
+}
+
+/// Whether a run has begun to take its clusters back.
+#[doc(hidden)]
+#[must_use]
+pub fn is_going_back(run: &UpdateRun) -> bool {
+    run.status.iter().any(|it| it.rollback_status.is_some())
+}

@@ -8,12 +8,11 @@ use kube_core::ResourceExt;
 use serde::Serialize;
 use serde_json::Value;
 use windlass_api::collections::StableSort;
-use windlass_api::decisions::PAUSED;
 use windlass_api::scoped::{Binding, Placement, Snapshot, UpdateRun};
 use windlass_api::{Time, labels, text};
 use windlass_plan::images::{self, Images};
 use windlass_render::manifest::Manifest;
-use windlass_status::conditions::find;
+use windlass_status::decisions::reported_pause;
 
 use crate::run::state::Phase;
 use crate::run::view;
@@ -123,13 +122,8 @@ impl History {
             versions.push(version);
             before = now;
         }
-        let conditions = placement
-            .status
-            .as_ref()
-            .and_then(|it| it.conditions.as_deref());
-        let paused = find(conditions.unwrap_or_default(), PAUSED).filter(|it| it.status == "True");
         Self {
-            paused: paused.map(|it| it.message.clone()),
+            paused: reported_pause(placement).map(|it| it.message.clone()),
             versions,
         }
     }

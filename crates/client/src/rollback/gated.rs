@@ -36,14 +36,7 @@ pub fn unproven(placement: &Placement, all: &[UpdateRun]) -> BTreeSet<u64> {
 /// the newest run last.
 pub fn rejected(all: &[UpdateRun]) -> BTreeSet<u64> {
     let mut rejected = BTreeSet::new();
-    for run in all {
-        if !run
-            .status
-            .iter()
-            .any(|it| runs::is(&it.conditions, RunCondition::Succeeded))
-        {
-            continue;
-        }
+    for run in all.iter().filter(|run| runs::has_succeeded(run)) {
         if is_rollback(run, &[]) {
             let had = clusters(run)
                 .filter_map(|it| it.previous.as_ref()?.resource_snapshot_name.as_deref());

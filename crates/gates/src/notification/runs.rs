@@ -246,8 +246,7 @@ fn split_summary(message: &str) -> (&str, Option<&str>) {
     }
 }
 
-/// What has made a run fail, on all clusters. Use the summary from the message
-/// before it, or else the problem of the first failed cluster.
+/// What has made a run fail: the summary in its previous message, or else the problem of the first failed cluster.
 fn cause(run: &UpdateRun, new: &UpdateRunStatus) -> Option<String> {
     let old = run.status.as_ref();
     let before = old.and_then(|old| find(&old.conditions, RunCondition::Progressing));

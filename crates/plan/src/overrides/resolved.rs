@@ -324,15 +324,7 @@ impl Resolved {
     }
 
     pub(crate) fn effect_with(&self, spec: &BindingSpec, labels: &Labels) -> Option<Effect> {
-        self.effect_on(&spec.target_cluster, spec.into(), labels)
-    }
-
-    pub(crate) fn effect_on(
-        &self,
-        cluster: &str,
-        overrides: OverrideSnapshots<'_>,
-        labels: &Labels,
-    ) -> Option<Effect> {
+        let (cluster, overrides) = (&spec.target_cluster, OverrideSnapshots::from(spec));
         let found = Vec::from_iter(overrides.keys().map(|key| self.version(key)));
         let placement = self.placement.as_ref().filter(|_| !found.is_empty())?;
         Some(Effect::of(&effects_of(placement, &found, cluster, labels)))

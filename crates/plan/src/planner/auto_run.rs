@@ -27,7 +27,7 @@ use windlass_gates::{Class, SETTLE_TIME};
 use windlass_rollout::run::{Init, is_initialized};
 use windlass_status::duration;
 use windlass_status::ready::Readiness;
-use windlass_status::runs::{clusters, clusters_in, find, index_used};
+use windlass_status::runs::{clusters, clusters_in, find, index_used, is_going_back};
 
 use self::progress::Progress;
 use super::cluster::{Clusters, Origin};
@@ -195,10 +195,6 @@ fn start_new_clusters(
             cluster.give(succeeded.on(&cluster.spec()), Origin::Inherited);
         }
     }
-}
-
-fn is_going_back(run: &UpdateRun) -> bool {
-    run.status.iter().any(|it| it.rollback_status.is_some())
 }
 
 fn not_started(why: &str) -> Note {

@@ -4,9 +4,9 @@ use std::collections::HashSet;
 
 use jiff::SignedDuration;
 use windlass_api::binding::BindingState;
-use windlass_api::decisions::{Gate, PAUSED};
+use windlass_api::decisions::Gate;
 use windlass_gates::SETTLE_TIME;
-use windlass_status::conditions::is_true;
+use windlass_status::decisions::reported_pause;
 
 use super::cluster::Clusters;
 use super::context::Context;
@@ -50,12 +50,7 @@ const LAG_RETRY: SignedDuration = SignedDuration::from_millis(200);
 /// Whether a user has just resumed a rolling update, and the hub may not have stored the fix that came before that.
 fn is_resuming(context: &Context<'_>, draft: &mut Draft<'_>) -> bool {
     let (picture, decided) = (context.picture, &context.gates.decided);
-    let mut reported = picture
-        .placement
-        .status
-        .iter()
-        .flat_map(|it| &it.conditions);
-    let has_ended = !decided.is_paused() && reported.any(|it| is_true(it, PAUSED));
+    let has_ended = !decided.is_paused() && reported_pause(&picture.placement).is_some();
     if !has_ended
         || picture.is_external()
         || picture.unselected.is_some()

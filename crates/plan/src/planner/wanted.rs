@@ -16,7 +16,7 @@ use windlass_api::class::OnNewVersion;
 use windlass_api::decisions::RETRY_OF;
 use windlass_api::run::RunState;
 use windlass_api::scoped::UpdateRun;
-use windlass_status::runs::{clusters, is_changed};
+use windlass_status::runs::{clusters, is_changed, is_going_back};
 
 use super::context::Context;
 use super::gates::auto_run_record::{RecordedVersion, is_automatic, is_catch_up};
@@ -52,10 +52,9 @@ fn is_latest(context: &Context<'_>, version: Option<&RecordedVersion>) -> bool {
 
 pub(super) fn fate(context: &Context<'_>, run: &UpdateRun) -> Fate {
     let (picture, settings) = (context.picture, context.gates.auto_run());
-    let is_going_back = run.status.iter().any(|it| it.rollback_status.is_some());
     let is_ours = is_automatic(run) || run.annotations().contains_key(RETRY_OF);
-    let Some(settings) =
-        settings.filter(|_| is_ours && !is_going_back && run.spec.state == Some(RunState::Run))
+    let Some(settings) = settings
+        .filter(|_| is_ours && !is_going_back(run) && run.spec.state == Some(RunState::Run))
     else {
         return Fate::Finishes;
     };

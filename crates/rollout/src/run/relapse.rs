@@ -1,4 +1,4 @@
-//! Judges the clusters again that a run has finished, because a version can fail after it was available.
+//! Judges the finished clusters of a run again, because a version can fail after it was available.
 //!
 //! | the cluster | the run |
 //! |---|---|

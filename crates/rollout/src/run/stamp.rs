@@ -52,8 +52,8 @@ impl Stamp {
         conditions::set(list.get_or_insert_default(), new, self.now);
     }
 
-    /// Sets a condition of a run to True whose type is not a [`RunCondition`]. `kubectl get` shows the last condition,
-    /// so this one comes before it.
+    /// Sets one of our own conditions of a run to True. A new one goes before the last condition, because `kubectl get`
+    /// shows that.
     pub fn note(self, status: &mut UpdateRunStatus, type_: &str, reason: &str, message: &str) {
         let list = status.conditions.get_or_insert_default();
         let new = NewCondition {

@@ -2,10 +2,8 @@
 
 use windlass_api::ObjectKey;
 use windlass_api::class::GateReason;
-use windlass_api::decisions::PAUSED;
-use windlass_api::scoped::Placement;
 use windlass_client::{Failure, decisions};
-use windlass_status::conditions::is_true;
+use windlass_status::decisions::reported_pause;
 use windlass_views::placement::gates::auto_run;
 use windlass_views::table::line;
 
@@ -18,21 +16,16 @@ pub struct Args {
     of: Which,
 }
 
-fn reports_pause(placement: &Placement) -> bool {
-    let mut lists = placement.status.iter().flat_map(|it| &it.conditions);
-    lists.any(|it| is_true(it, PAUSED))
-}
-
 pub async fn run(mut args: Args) -> Result<(), Failure> {
     let (hub, placement) = args.of.read("windlass-resume").await?;
     let key = ObjectKey::of(&placement);
     // If a tool has just replaced the placement, only its status shows the pause.
-    if !decisions::is_paused(&placement) && !reports_pause(&placement) {
+    if !decisions::is_paused(&placement) && reported_pause(&placement).is_none() {
         print_line(&format!("placement {key} is not paused"));
         return Ok(());
     }
     decisions::resume(&hub, &placement).await?;
-    let confirmed = decisions::placement_when(&hub, &key, |it| !reports_pause(it)).await;
+    let confirmed = decisions::placement_when(&hub, &key, |it| reported_pause(it).is_none()).await;
     print_line(&format!("placement {key} is resumed"));
     print_line(&match confirmed
         .as_ref()

@@ -2,13 +2,13 @@
 
 use kube::ResourceExt;
 use windlass_api::class::AUTO_RUN_RECORD;
-use windlass_api::decisions::{NOW, PAUSED};
+use windlass_api::decisions::NOW;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, text};
 use windlass_client::rollback::{Request, Rollback, UnderWay, create, plan, rolling};
 use windlass_client::{Failure, decisions, runs};
 use windlass_cluster::Writer;
-use windlass_status::conditions::is_true;
+use windlass_status::decisions::reported_pause;
 use windlass_views::placement::is_external;
 use windlass_views::run::state::Phase;
 use windlass_views::run::view;
@@ -160,12 +160,7 @@ async fn without_run(
         true => format!("to the overrides that index {to} had before"),
         false => format!("from index {} to {to}", text::list(&rolling.from)),
     };
-    let is_reported = |it: &Placement| {
-        it.status
-            .iter()
-            .flat_map(|it| &it.conditions)
-            .any(|it| is_true(it, PAUSED))
-    };
+    let is_reported = |it: &Placement| reported_pause(it).is_some();
     let confirmed = decisions::placement_when(hub, key, is_reported).await;
     print_line(&format!(
         "placement {key} rolls back {way}\n{}\n{follow}",

@@ -16,7 +16,7 @@ use windlass_rollout::run::{holder, is_initialized, is_over};
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::conditions::time;
 use windlass_status::defaults::EffectiveApply;
-use windlass_status::runs::{self, clusters, index_used};
+use windlass_status::runs::{self, clusters, has_succeeded, index_used};
 
 use crate::overrides::OVERRIDES_BEFORE;
 use crate::planner::context::Context;
@@ -357,11 +357,6 @@ impl<'a> Progress<'a> {
         let others = ended.filter(|run| Some(&run.metadata.uid) != success);
         others.take(surplus).cloned().collect()
     }
-}
-
-fn has_succeeded(run: &UpdateRun) -> bool {
-    let status = run.status.as_ref();
-    status.is_some_and(|status| runs::is(&status.conditions, RunCondition::Succeeded))
 }
 
 fn is_withdrawn(run: &UpdateRun) -> bool {

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use kube_core::ResourceExt;
 use windlass_api::decisions::{
-    Gate, OF_PLACEMENT, PAUSE, PAUSE_BY, PAUSE_REASON, ROLLBACK_TO, RollbackTarget, by,
+    Gate, OF_PLACEMENT, PAUSE, PAUSE_BY, PAUSE_REASON, ROLLBACK_TO, RollbackTarget, by, pauses,
 };
 use windlass_api::{labels, text};
 
@@ -58,10 +58,8 @@ impl Decided {
             .filter(|it| !it.is_empty())
     }
 
-    /// A value that can't be read pauses, because nothing is lost by waiting.
     pub fn is_paused(&self) -> bool {
-        self.get(PAUSE)
-            .is_some_and(|it| !it.eq_ignore_ascii_case("false"))
+        self.get(PAUSE).is_some_and(pauses)
     }
 
     /// Completes a sentence that ends with "is": `paused by alice (reason)`.

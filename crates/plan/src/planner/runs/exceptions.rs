@@ -119,7 +119,7 @@ pub(super) fn unchanged<'a>(context: &Context<'a>, run: &UpdateRun) -> BTreeSet<
         .collect()
 }
 
-/// Whether a run looks at the clusters again that it has finished. A plain run doesn't, as in KubeFleet.
+/// Whether a run keeps judging its finished clusters. A plain run doesn't, as in KubeFleet.
 fn judges_again(context: &Context<'_>, run: &UpdateRun) -> bool {
     let strategy = run.status.iter().flat_map(|it| &it.strategy_snapshot);
     let mut stages = strategy.flat_map(|it| &it.stages);

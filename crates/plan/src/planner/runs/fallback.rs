@@ -3,14 +3,13 @@
 
 use std::collections::HashMap;
 
-use windlass_api::conditions::RunCondition;
 use windlass_api::names::master_snapshot;
 use windlass_api::placement::ApplyStrategy;
 use windlass_api::run::ClusterStatus;
 use windlass_api::scoped::UpdateRun;
 use windlass_rollout::run::{Exceptions, is_over};
 use windlass_status::assignment::Assignment;
-use windlass_status::runs::{self, clusters, index_used};
+use windlass_status::runs::{clusters, has_succeeded, index_used};
 
 use crate::planner::context::Context;
 use crate::planner::gates::auto_run_record::is_catch_up;
@@ -62,13 +61,9 @@ pub fn note<'a>(context: &'a Context<'a>, run: &UpdateRun, exceptions: &mut Exce
         return;
     };
     let failed = context.gates.runs.iter().filter(|other| {
-        let has_succeeded = other
-            .status
-            .iter()
-            .any(|it| runs::is(&it.conditions, RunCondition::Succeeded));
         other.metadata.uid != run.metadata.uid
             && is_over(other)
-            && !has_succeeded
+            && !has_succeeded(other)
             && is_new_version(other)
     });
     let failed = Vec::from_iter(failed.filter_map(|it| Attempt::of(it)));

@@ -43,7 +43,7 @@ pub(super) fn changes(
         return;
     };
     let (mut all, mut is_known) = (BTreeSet::new(), true);
-    for (snapshot, before, after) in ways(context, overrides, status) {
+    for (snapshot, before, after) in starting_points(context, overrides, status) {
         let old = snapshot.map_or_else(|| Some(Images::new()), |it| of_snapshot(context, it));
         is_known &= old.is_some();
         all.extend(images::changes(
@@ -58,9 +58,9 @@ pub(super) fn changes(
     Stamp::of(run, context.picture.now).note(status, CHANGES, "Images", &message);
 }
 
-/// The different ways of the run's clusters: the snapshot that one has, and the images that overrides set on it before and
-/// after the run.
-fn ways<'a>(
+/// The distinct starting points of the run's clusters. Each has a cluster's snapshot, and the images that overrides set
+/// on it before and after the run.
+fn starting_points<'a>(
     context: &'a Context<'_>,
     overrides: &Resolved,
     status: &UpdateRunStatus,
@@ -91,7 +91,7 @@ fn ways<'a>(
         }
         found
     };
-    let way = |entry: &ClusterStatus| {
+    let point = |entry: &ClusterStatus| {
         let (name, spec) = (&entry.cluster_name, had.get(&*entry.cluster_name).copied());
         let before = spec.map(|it| set_by(name, it.into())).unwrap_or_default();
         (
@@ -100,7 +100,7 @@ fn ways<'a>(
             set_by(name, entry.into()),
         )
     };
-    clusters_in(status).map(way).collect()
+    clusters_in(status).map(point).collect()
 }
 
 /// None if the snapshot doesn't record its images.

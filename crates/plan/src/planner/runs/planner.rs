@@ -157,7 +157,7 @@ impl<'a> RunPlanner<'a> {
         result
     }
 
-    /// A run as it counts for its size: with the threshold of the class if that may roll it back.
+    /// The run with its class's threshold, unless it has its own. The check of its size must leave room for a rollback.
     fn with_threshold<'r>(&self, run: &'r UpdateRun) -> Cow<'r, UpdateRun> {
         let mut run = Cow::Borrowed(run);
         let threshold = self

@@ -4,7 +4,6 @@ use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::class::{class_of, dependencies_of};
 use windlass_api::decisions::{ABORT_BY, GATES_SKIPPED, Gate, SKIP_ENDED, SKIP_LATEST};
-use windlass_api::run::RunState;
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_client::{Failure, decisions, objects, retry, rollback};
 use windlass_cluster::Writer;
@@ -15,7 +14,7 @@ use windlass_views::naming::run_text;
 use windlass_views::reference::{PLACEMENTS, RUNS};
 use windlass_views::run::state::AutoRun;
 use windlass_views::run::step::over;
-use windlass_views::run::{has_ended, view};
+use windlass_views::run::view;
 use windlass_views::table::line;
 
 use super::FIELD_MANAGER;
@@ -71,8 +70,7 @@ impl Subject {
             Self::Placement(placement) => ObjectKey::of(&*placement),
         };
         let mut runs = rollback::runs(hub, &key).await?.into_iter();
-        let active =
-            runs.rfind(|run| !has_ended(run) && run.spec.state != Some(RunState::Initialize));
+        let active = runs.rfind(retry::is_active);
         active.ok_or_else(|| {
             format!(
                 "placement {key} has no update run in progress; to go back: windlass rollback {key}"

@@ -1,0 +1,15 @@
+//! Reads what a placement's status says about the decisions of users.
+
+use windlass_api::Condition;
+use windlass_api::conditions::Status;
+use windlass_api::decisions::PAUSED;
+use windlass_api::scoped::Placement;
+
+use crate::conditions::{find, status};
+
+/// The condition Paused, while it is True.
+#[must_use]
+pub fn reported_pause(placement: &Placement) -> Option<&Condition> {
+    let conditions = placement.status.as_ref()?.conditions.as_deref()?;
+    find(conditions, PAUSED).filter(|it| status(it) == Status::True)
+}
