@@ -26,6 +26,7 @@ mod process;
 pub mod programs;
 mod reader;
 mod scenarios;
+pub mod shop;
 mod simulated;
 mod waiting;
 

@@ -12,8 +12,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1::Namespace;
+use kube::ResourceExt;
 use parking_lot::Mutex;
 use windlass_api::backoff;
+use windlass_api::health::REPORT_NAMESPACES;
 use windlass_api::pull::{InternalMemberCluster, InternalMemberClusterStatus, MembershipState};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::signal::Signal;
@@ -190,6 +192,13 @@ impl Membership {
 
     /// Sends a heartbeat if one is due, or if there is news. Returns when to check again.
     async fn heartbeat(&mut self, object: &InternalMemberCluster) -> Result<Instant, ApiError> {
+        let has_reported = object
+            .status
+            .as_ref()
+            .is_some_and(|it| it.namespaces.is_some());
+        if has_reported || object.annotations().contains_key(REPORT_NAMESPACES) {
+            self.collector.watch_namespaces();
+        }
         if self.sent.is_none() {
             drop(tokio::time::timeout(LIST_WAIT, self.collector.wait_listed()).await);
         }
@@ -198,6 +207,7 @@ impl Membership {
             usage: self.collector.usage(),
             refusal: self.collector.refusal(),
             custom: self.collector.custom(),
+            hosting: self.collector.hosting(),
             validity: self.parts.validity.lock().clone(),
             is_failing: self.is_failing,
         };

@@ -8,7 +8,9 @@ use windlass_api::member::AgentStatus;
 use windlass_api::pull::{InternalMemberCluster, InternalMemberClusterStatus};
 use windlass_api::{Condition, Time};
 use windlass_member::properties::usage::Usage;
-use windlass_member::properties::{COLLECTED, Custom, NODE_COUNT, VERSION, collected, set_value};
+use windlass_member::properties::{
+    COLLECTED, Custom, Hosting, NODE_COUNT, VERSION, collected, set_value,
+};
 use windlass_plan::cluster::MEMBER_AGENT;
 use windlass_plan::works::agent::{AgentKind, HEALTHY, SIGNATURE, UNHEALTHY};
 use windlass_status::conditions::{NewCondition, find, set};
@@ -28,6 +30,7 @@ pub(crate) struct Facts {
     /// Why Nodes or Pods can't be listed.
     pub refusal: Option<String>,
     pub custom: Option<Custom>,
+    pub hosting: Hosting,
     pub validity: Validity,
     /// Whether the watch of Nodes fails.
     pub is_failing: bool,
@@ -46,6 +49,7 @@ impl Facts {
             || self.is_failing != other.is_failing
             || self.refusal != other.refusal
             || self.custom.is_some() && self.custom != other.custom
+            || self.hosting != other.hosting
             || self.validity != other.validity
     }
 }
@@ -94,6 +98,12 @@ pub(crate) fn joined(
             now,
         );
     }
+    facts.hosting.apply(
+        list,
+        &mut status.namespaces,
+        object.metadata.generation,
+        now,
+    );
     let nodes = facts.usage.as_ref().map(|usage| usage.nodes.to_string());
     for (name, value) in [
         (NODE_COUNT, nodes.as_ref()),

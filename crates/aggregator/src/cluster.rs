@@ -111,12 +111,15 @@ pub fn selected<'a>(
         builder.awaits_change();
     }
     builder.entry.conditions = Some(builder.conditions);
-    let index = binding
-        .filter(|found| !found.binding.spec.resource_snapshot_name.is_empty())
+    let runs = binding
         .and_then(|found| found.snapshot_index)
         .filter(|index| !index.is_empty());
+    let index = runs.filter(|_| {
+        binding.is_some_and(|found| !found.binding.spec.resource_snapshot_name.is_empty())
+    });
     let index = binding.and(latest).map(|latest| latest.index).or(index);
-    builder.entry.observed_resource_index = index.map(str::to_owned);
+    // A cluster whose binding has no version yet may run one from an earlier binding.
+    builder.entry.observed_resource_index = index.or(runs).map(str::to_owned);
     Cluster {
         name,
         entry: builder.entry,

@@ -8,6 +8,9 @@ use serde::{Deserialize, Serialize};
 pub const DIVIDE_REPLICAS: &str = "windlass.dev/divide-replicas";
 /// Annotation on a cluster's copy of a divided workload: the JSON pointer to its count, which is only a share.
 pub const DIVIDED_FIELD: &str = "windlass.dev/divided-field";
+/// Annotation on a cluster's copy of a divided workload: its share has replaced the count from an override.
+#[doc(hidden)]
+pub const COUNT_OVERRIDDEN: &str = "windlass.dev/count-overridden";
 /// Annotation on a binding: its [`Shares`], as JSON.
 pub const REPLICAS: &str = "windlass.dev/replicas";
 /// Annotation on a binding: the eviction that waits until other clusters have its replicas.

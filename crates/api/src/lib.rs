@@ -32,6 +32,8 @@ pub mod decisions;
 pub mod division;
 pub mod eviction;
 pub mod finalizers;
+#[doc(hidden)]
+pub mod health;
 pub mod key;
 pub mod labels;
 pub mod member;

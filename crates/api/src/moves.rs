@@ -10,8 +10,8 @@ use crate::words::words;
 
 /// Condition of an unhealthy MemberCluster. Its placements fail over once it has been True for their `after`.
 pub const FAILOVER_ALLOWED: &str = "FailoverAllowed";
-/// Annotation on a MemberCluster, set to `true` by an administrator: while the cluster is unhealthy, its placements
-/// fail over at once, whatever the brake says.
+/// Annotation on a MemberCluster, set to `true` by an administrator: the cluster is unhealthy, and its placements fail
+/// over at once, whatever the brake says.
 pub const LOST: &str = "windlass.dev/lost";
 
 /// Annotation on a binding: the cluster whose copy it replaces.

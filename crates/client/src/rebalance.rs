@@ -88,7 +88,12 @@ pub async fn routes(
     let gates = preview::gates::read(client, &mut live, Default::default()).await;
     let gates = gates.map_err(failed)?;
     let routes = preview::moves::rebalance(client, &mut live, &gates, allow_volumes).await;
-    Ok((routes.map_err(failed)??, gates.warnings().to_vec()))
+    let (routes, mut warnings) = (routes.map_err(failed)??, gates.warnings().to_vec());
+    if !routes.is_empty() {
+        let kept = preview::dependents::warnings(client, &live.picture.key(), &routes).await;
+        warnings.extend(kept.map_err(failed)?);
+    }
+    Ok((routes, warnings))
 }
 
 /// Reads how far each move is.

@@ -48,6 +48,16 @@ pub fn resolve(
     }
 }
 
+/// Whether a placement names another one as a dependency, even if its other names have a mistake.
+#[doc(hidden)]
+pub fn depends_on(placement: &Placement, dependency: &ObjectKey, all: &dyn Placements) -> bool {
+    let key = ObjectKey::of(placement);
+    let mut found = dependencies_of(placement)
+        .take(MOST)
+        .filter_map(|name| find(&key, name, all).ok());
+    key != *dependency && found.any(|it| ObjectKey::of(&*it) == *dependency)
+}
+
 fn find(of: &ObjectKey, name: &str, all: &dyn Placements) -> Result<Arc<Placement>, Problem> {
     let not_allowed = |why: &str| {
         let name = text::cut_chars(name, 256);

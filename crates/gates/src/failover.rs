@@ -5,12 +5,14 @@ use windlass_api::class::{self, OnReturn};
 use windlass_status::duration;
 
 const DEFAULT_AFTER: SignedDuration = SignedDuration::from_mins(5);
+const DEFAULT_TIMEOUT: SignedDuration = SignedDuration::from_mins(5);
 const DEFAULT_RETURN_AFTER: SignedDuration = SignedDuration::from_mins(10);
 
 /// Valid failover settings.
 #[derive(Clone, Debug)]
 pub struct Failover {
     after: SignedDuration,
+    timeout: SignedDuration,
     on_return: OnReturn,
     return_after: SignedDuration,
     allows_volumes: bool,
@@ -26,6 +28,7 @@ impl Failover {
         };
         Ok(Self {
             after: read("after", spec.after.as_deref(), DEFAULT_AFTER)?,
+            timeout: read("timeout", spec.timeout.as_deref(), DEFAULT_TIMEOUT)?,
             on_return: spec.on_return.unwrap_or_default(),
             return_after: read(
                 "returnAfter",
@@ -40,6 +43,13 @@ impl Failover {
     #[must_use]
     pub const fn after(&self) -> SignedDuration {
         self.after
+    }
+
+    /// How long a new copy, or additional replicas, may take to become available.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn timeout(&self) -> SignedDuration {
+        self.timeout
     }
 
     /// Which copy stays after a recovery.

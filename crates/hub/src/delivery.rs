@@ -36,12 +36,14 @@ use windlass_plan::overrides::permission::Effect;
 use windlass_plan::owner::placement_of;
 use windlass_plan::report_back;
 use windlass_plan::report_back::ReportBackMode;
+use windlass_plan::shares;
 use windlass_plan::works::meta::parent_of as owner_of;
 use windlass_plan::works::names as works;
 use windlass_render::Confinement;
 use windlass_render::data::DEFAULT_RETENTION;
 use windlass_render::manifest::Manifest;
 use windlass_render::parent::{Parent, Rival};
+use windlass_render::revision::Counts;
 use windlass_status::digest::Digest;
 
 use self::demand::Watched;
@@ -159,6 +161,9 @@ impl Delivery {
             return self.remove(&binding).await;
         }
         self.wake_predecessors(&binding);
+        if binding.spec.resource_snapshot_name.is_empty() {
+            return self.name_running(&binding).await.map(|()| Next::Event);
+        }
         let Some(kind) = self.delivery_of(&binding) else {
             return Ok(Next::Event);
         };
@@ -192,10 +197,8 @@ impl Delivery {
     /// How a binding's objects reach its cluster; none while they can't.
     fn delivery_of(&self, binding: &Binding) -> Option<DeliveryKind> {
         // Nothing may be placed before the binding has the finalizer that removes it later. The placement's actor
-        // sets it. Under External, a binding is delivered as soon as it refers to a snapshot.
-        if !finalizers::has(binding, labels::WORK_FINALIZER)
-            || binding.spec.resource_snapshot_name.is_empty()
-        {
+        // sets it.
+        if !finalizers::has(binding, labels::WORK_FINALIZER) {
             return None;
         }
         let cluster = &binding.spec.target_cluster;
@@ -257,4 +260,11 @@ struct Sending<'a> {
     effect: Effect,
     digest: Digest,
     rules: Chosen<'a>,
+}
+
+impl Sending<'_> {
+    /// What the cluster records about its divided replicas.
+    fn counts(&self) -> Option<Counts> {
+        shares::recorded(self.binding, &self.manifests)
+    }
 }

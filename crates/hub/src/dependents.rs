@@ -22,7 +22,7 @@ struct Subscriptions {
 pub(crate) struct Dependents(Arc<Mutex<Subscriptions>>);
 
 impl Dependents {
-    /// Subscribes a placement to the bindings of a dependency.
+    /// Subscribes a placement to the bindings of a dependency, or of a dependent that may keep one of its copies.
     pub fn follow_bindings(&self, dependent: &ObjectKey, dependency: &ObjectKey) {
         let mut all = self.0.lock();
         let followers = all.bindings.entry(dependency.clone()).or_default();

@@ -1,5 +1,5 @@
 //! The brake on failovers, the line of clusters that wait for permission to fail over, and the placements that wait
-//! for either. All of it is in memory: after a restart, plans ask again and all timers start again.
+//! for either. All of it is in memory: after a restart, plans ask again. The timers are in the clusters' conditions.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -33,6 +33,10 @@ struct State {
     brake: Brake,
     /// The unhealthy clusters that plans have named.
     requested: BTreeSet<String>,
+    /// Those with a permission from an earlier leader, whose failure this process has seen, too.
+    confirmed: BTreeSet<String>,
+    /// The clusters without a ready node. Their health depends on their bindings.
+    without_nodes: BTreeSet<String>,
     line: VecDeque<String>,
     last_permission: Option<Instant>,
     /// A reconcile subscribes before it reads, and a change ends the subscription.
@@ -50,9 +54,33 @@ impl Failovers {
         self.0.lock().brake
     }
 
-    /// Restarts all timers, because this process has begun to lead.
+    /// Records that this process has begun to lead. Earlier permissions wait until it confirms them.
     pub fn lead(&self, now: Timestamp) {
-        self.0.lock().brake.since = Some(now);
+        let mut state = self.0.lock();
+        state.brake.since = Some(now);
+        state.confirmed.clear();
+    }
+
+    /// Lets a cluster's permission from an earlier leader count. Returns whether that is new.
+    pub fn confirm(&self, cluster: &str) -> bool {
+        self.0.lock().confirmed.insert(cluster.to_owned())
+    }
+
+    pub fn confirmed(&self) -> BTreeSet<String> {
+        self.0.lock().confirmed.clone()
+    }
+
+    /// Call this before reading the cluster's bindings, so that no change of them is missed.
+    pub fn note_nodes(&self, cluster: &str, lacks_nodes: bool) {
+        let all = &mut self.0.lock().without_nodes;
+        match lacks_nodes {
+            true => all.insert(cluster.to_owned()),
+            false => all.remove(cluster),
+        };
+    }
+
+    pub fn lacks_nodes(&self, cluster: &str) -> bool {
+        self.0.lock().without_nodes.contains(cluster)
     }
 
     /// Counts a change of a cluster. Returns the brake if that engages or releases it while this process leads.
@@ -69,7 +97,7 @@ impl Failovers {
             return None;
         }
         if was_engaged {
-            brake.since = Some(now);
+            (brake.since, brake.released) = (Some(now), Some(now));
         }
         Some(*brake)
     }
@@ -122,6 +150,7 @@ impl Failovers {
 
     /// Drops the request for a cluster that is healthy or gone.
     pub fn withdraw(&self, cluster: &str) {
+        self.0.lock().confirmed.remove(cluster);
         if self.0.lock().requested.remove(cluster) {
             self.leave_line(cluster);
         }

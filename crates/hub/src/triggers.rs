@@ -4,7 +4,7 @@
 //! |---|---|---|---|
 //! | placement | itself | its own, if delivery depends on the change | Addons that use it |
 //! | its policy or resource snapshots, or the copy of its status | the one that owns it | | |
-//! | binding | the one that owns it | itself | its overrides, if it no longer uses them; its cluster, if the binding was deleted |
+//! | binding | the one that owns it | itself | its overrides, if it no longer uses them; its cluster, if the binding was deleted, or if it has no ready node |
 //! | member cluster | those that it can affect ([`ClusterChange`]); its own, if it becomes unreachable or comes back | those for it, if delivery depends on the change | itself |
 //! | the brake on failovers, or the health of any cluster; a cluster's permission to fail over; a contact with it | those that can move; those of them that are on it; those whose move waits for it | | the clusters that wait for the brake |
 //! | credentials of a cluster; objects of the hub in its namespace; its agent's report; its Nodes, claim and ClusterProfile | | | the cluster |
@@ -204,6 +204,7 @@ impl Triggers {
             if let (Some(old), None) = (&change.old, &change.new) {
                 queues.clusters.add(old.spec.target_cluster.clone());
             }
+            this.pods_changed(change);
         })
     }
 

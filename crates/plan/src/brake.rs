@@ -15,8 +15,12 @@ pub struct Brake {
     pub unhealthy: usize,
     /// Number of clusters, without those that are leaving or have never reported.
     pub all: usize,
-    /// When the hub began to lead, or the brake was last released. No timer of a move starts earlier.
+    /// When the hub began to lead, or the brake was last released. An earlier permission to fail over does not count
+    /// by itself.
     pub since: Option<Timestamp>,
+    /// When the brake was last released. No timer of a move starts earlier.
+    #[doc(hidden)]
+    pub released: Option<Timestamp>,
 }
 
 impl Brake {
@@ -51,7 +55,7 @@ impl Brake {
     }
 }
 
-/// None if the cluster's status is no evidence about the hub's network.
+/// None if the cluster's status is no evidence about the hub's network. Lost nodes and declarations say nothing about it.
 fn is_unhealthy(cluster: &MemberCluster) -> Option<bool> {
     let status = cluster.status.as_ref()?;
     let conditions = status.conditions.as_deref().unwrap_or_default();

@@ -3,7 +3,7 @@
 //! | what has changed | placements that decide again |
 //! |---|---|
 //! | whether the cluster exists, its labels, taints, deletion | all |
-//! | whether the cluster takes part: joined, healthy, ever sent a heartbeat | all |
+//! | whether the cluster takes part: joined, healthy by its own report or by the hub's verdict, ever sent a heartbeat | all |
 //! | the value of a property, its capacity and use | those that select or rank clusters by properties |
 //! | its namespaces | those in a namespace |
 //! | its heartbeat, messages, times of observations | none |
@@ -18,6 +18,7 @@
 use std::collections::BTreeMap;
 
 use kube_core::ResourceExt;
+use windlass_api::health::unhealthy;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{ClusterSelectorTerm, PlacementPolicy};
 use windlass_scheduler::{ClusterView, Membership, NAMESPACES_COLLECTED};
@@ -48,6 +49,7 @@ impl ClusterChange {
             to_all: old.labels() != new.labels()
                 || old.spec.taints != new.spec.taints
                 || old.metadata.deletion_timestamp != new.metadata.deletion_timestamp
+                || unhealthy(old) != unhealthy(new)
                 || takes_part_differently(old, new),
             to_properties: properties_differ(old, new),
             to_namespaced: namespaces(old) != namespaces(new),

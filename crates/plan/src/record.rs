@@ -83,6 +83,8 @@ schema! {
     REPLACES, replaces: String = moves::REPLACES;
     /// That move. In a [`BindingRecord`], it is set if and only if `replaces` is.
     REPLACEMENT, replacement: Replacement = moves::REPLACEMENT;
+    /// The cluster in whose stage it is, because it has replaced that one for good.
+    STAGE_OF, stage_of: String = "windlass.dev/stage-of";
     /// Since when other clusters do its work.
     FAILED_OVER, failed_over: Timestamp = moves::FAILED_OVER;
     /// A move removes it, and the copy on this cluster stays.
@@ -174,13 +176,20 @@ impl BindingRecord {
         self.failed_over.is_none() && self.moves_to.is_none() && self.evicting.is_none()
     }
 
+    /// Whether it is a replacement that has never been available.
+    pub fn is_arriving(&self) -> bool {
+        self.replacement
+            .as_ref()
+            .is_some_and(|it| !it.was_available)
+    }
+
     /// Whether a move or an eviction concerns the copy.
     pub const fn is_moving(&self) -> bool {
         self.replaces.is_some() || self.moving_replicas.is_some() || !self.is_in_service()
     }
 
     pub fn forget_moves(&mut self) {
-        (self.replaces, self.replacement) = (None, None);
+        (self.replaces, self.replacement, self.stage_of) = (None, None, None);
         (self.failed_over, self.moves_to, self.moving_replicas) = (None, None, None);
     }
 }

@@ -4,11 +4,14 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 use windlass_api::division::{
-    DEFAULT_PATH, DIVIDE_REPLICAS, DIVIDED_FIELD, REPLICAS, Share, Shares, workload_key,
+    COUNT_OVERRIDDEN, DEFAULT_PATH, DIVIDE_REPLICAS, DIVIDED_FIELD, REPLICAS, Share, Shares,
+    workload_key,
 };
 use windlass_api::scoped::Binding;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::replicas::entry;
+use windlass_render::revision;
+use windlass_status::assignment::Assignment;
 use windlass_status::digest::Digest;
 
 use crate::record::{self, Counts, Unreadable};
@@ -37,13 +40,32 @@ pub(crate) fn extend(version: Digest, counts: Option<&Counts>) -> Digest {
     let counts = match counts {
         None => return version,
         Some(Err(unreadable)) => json!(unreadable.text),
-        Some(Ok(shares)) => {
-            let all = shares.workloads.iter();
-            let counts = all.map(|(key, share)| json!([key, share.count, path_of(share)]));
-            json!([shares.serial, Value::from_iter(counts)])
-        }
+        Some(Ok(shares)) => json!([shares.serial, listed(shares)]),
     };
     Digest::of_json(&json!(["windlass-shares-1", version, counts]))
+}
+
+fn listed(shares: &Shares) -> Value {
+    let all = shares.workloads.iter();
+    Value::from_iter(all.map(|(key, share)| json!([key, share.count, path_of(share)])))
+}
+
+/// A binding's counts as its cluster records them. The content is that of the rendered `manifests`, because a snapshot
+/// has the total from when the division began, which a new hub does not know.
+#[doc(hidden)]
+#[must_use]
+pub fn recorded(binding: &Binding, manifests: &[Arc<Manifest>]) -> Option<revision::Counts> {
+    let shares = record::shares_of(binding)?;
+    let objects = Vec::from_iter(manifests.iter().map(|it| it.digest));
+    let content = Digest::of_json(&json!([
+        objects,
+        Assignment::of(&binding.spec).apply.to_strategy()
+    ]));
+    Some(revision::Counts::new(
+        shares.serial,
+        Digest::of_json(&listed(&shares)),
+        content,
+    ))
 }
 
 /// Whether two states of a binding ask for different counts.
@@ -92,15 +114,17 @@ pub(crate) fn render(
     })?;
     change(shares, &render(&reserved)?, |id, share, object| {
         let path = path_of(share);
-        let count = object.pointer_mut(path).filter(|it| **it == PLACEHOLDER);
-        *count.ok_or_else(|| {
+        let count = entry(object, path).ok_or_else(|| {
             Refusal::Override(format!(
-                "cluster {cluster}, {id}: an override changes {path}, but the replicas are divided; remove that \
-                 patch and set min and max in the class, or remove the annotation {DIVIDE_REPLICAS}"
+                "cluster {cluster}, {id}: an override leaves no place for the replica count at {path}; remove that \
+                 patch, or the annotation {DIVIDE_REPLICAS}"
             ))
-        })? = share.count.into();
+        })?;
+        // The share wins, so that the conflict holds back no other change.
+        let is_overridden = std::mem::replace(count, share.count.into()) != PLACEHOLDER;
         if let Some(Value::Object(annotations)) = annotations_of(object) {
             annotations.insert(DIVIDED_FIELD.to_owned(), path.into());
+            annotations.extend(is_overridden.then(|| (COUNT_OVERRIDDEN.to_owned(), "true".into())));
         }
         Ok(())
     })
@@ -202,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn any_override_of_the_count_is_refused() {
+    fn share_replaces_any_count_from_an_override_and_marks_the_object() {
         let patches: [fn(&mut Value); 4] = [
             |it| it["spec"]["replicas"] = 7.into(),
             |it| it["spec"]["replicas"] = 10.into(),
@@ -211,8 +235,12 @@ mod tests {
         ];
         for patch in patches {
             let found = rendered(&record(1, r#"{"count":3}"#), patch);
-            assert!(matches!(found, Err(Refusal::Override(_))), "{found:?}");
+            let found = found.unwrap();
+            assert_eq!(found["spec"]["replicas"], 3);
+            assert_eq!(found["metadata"]["annotations"][COUNT_OVERRIDDEN], "true");
         }
+        let found = rendered(&record(1, r#"{"count":3}"#), |it| it["spec"] = 1.into());
+        assert!(matches!(found, Err(Refusal::Override(_))), "{found:?}");
     }
 
     #[test]

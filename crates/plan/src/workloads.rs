@@ -13,10 +13,12 @@
 //! | its count is no whole number from 0 to 2,147,483,647 | refused; its counts stay |
 //! | otherwise | divided |
 
+mod budgets;
+
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use windlass_api::collections::StableSort;
 use windlass_api::division::{DEFAULT_PATH, DIVIDE_REPLICAS};
 use windlass_api::labels::IGNORE_FIELDS;
@@ -52,6 +54,8 @@ pub struct Workload {
     pub total: u32,
     /// JSON pointer to its replica count.
     pub path: String,
+    /// The name of a placed PodDisruptionBudget for its Pods, and the number in its `minAvailable`.
+    pub(crate) budget: Option<(String, u32)>,
 }
 
 /// A workload that can't be divided.
@@ -123,6 +127,7 @@ impl Workloads {
         let autoscalers = objects().chain(objects().flat_map(enveloped));
         let facts = Facts {
             scale,
+            manifests,
             autoscaled: autoscalers.filter_map(autoscaled).collect(),
             ignored: ignored(placement),
         };
@@ -139,6 +144,20 @@ impl Workloads {
         }
         all.divided.stable_sort_by(|a, b| a.key.cmp(&b.key));
         all
+    }
+
+    /// Only the workloads for which one of these bindings has a count. Without rules, no other one is divided.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn counted_in(mut self, bindings: &[Arc<Binding>]) -> Self {
+        let shares = bindings
+            .iter()
+            .filter_map(|it| crate::record::shares_of(it));
+        let keys = BTreeSet::from_iter(shares.flat_map(|it| it.workloads.into_keys()));
+        self.divided.retain(|it| keys.contains(&it.key));
+        self.refused.retain(|it| keys.contains(&it.key));
+        self.unknown.retain(|it| keys.contains(it));
+        self
     }
 
     fn refuse(&mut self, id: &ManifestId, obstacle: Obstacle) {
@@ -185,6 +204,7 @@ impl Workloads {
 /// What decides about a workload besides its own manifest.
 struct Facts<'a> {
     scale: &'a dyn Fn(&ManifestId) -> Scale,
+    manifests: &'a [Arc<Manifest>],
     autoscaled: HashSet<ManifestId>,
     ignored: Vec<IgnoredDifferences>,
 }
@@ -200,7 +220,8 @@ impl Facts<'_> {
         let path = self.path(id)?;
         if self.autoscaled.contains(&id.any_version()) {
             return Err(Obstacle::Undivided(
-                "a placed HorizontalPodAutoscaler scales it on each cluster; remove the autoscaler or the annotation"
+                "a placed HorizontalPodAutoscaler or ScaledObject scales it on each cluster; remove the autoscaler or the \
+                 annotation"
                     .to_owned(),
             ));
         }
@@ -216,7 +237,13 @@ impl Facts<'_> {
         let unknown = || format!("{path} has no number of replicas; set it on the hub");
         let total = total.ok_or_else(|| Obstacle::Unknown(unknown()))?;
         let key = key_of(id);
-        Ok(Workload { key, total, path })
+        let budget = budgets::least(self.manifests, manifest);
+        Ok(Workload {
+            key,
+            total,
+            path,
+            budget,
+        })
     }
 
     fn path(&self, id: &ManifestId) -> Result<String, Obstacle> {
@@ -295,8 +322,22 @@ fn enveloped(object: &Value) -> impl Iterator<Item = &Value> {
 
 fn autoscaled(object: &Value) -> Option<ManifestId> {
     let id = ObjectId::of(object);
-    let is_autoscaler = id.group == "autoscaling" && id.kind == "HorizontalPodAutoscaler";
-    is_autoscaler.then(|| replicas::target_of(id.namespace, object))?
+    match (id.group, id.kind) {
+        ("autoscaling", "HorizontalPodAutoscaler") => replicas::target_of(id.namespace, object),
+        // KEDA creates an autoscaler on each cluster. Its reference has defaults.
+        ("keda.sh", "ScaledObject") => {
+            let mut target = json!({"apiVersion": "apps/v1", "kind": "Deployment"});
+            for (field, value) in object["spec"]["scaleTargetRef"]
+                .as_object()?
+                .iter()
+                .filter(|it| it.1 != "")
+            {
+                target[field] = value.clone();
+            }
+            replicas::target_of(id.namespace, &json!({"spec": {"scaleTargetRef": target}}))
+        }
+        _ => None,
+    }
 }
 
 #[cfg(test)]

@@ -1,9 +1,50 @@
 //! The replica count in a workload's manifest, and who else may set it.
 
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use windlass_api::division::DIVIDED_FIELD;
 
 use crate::manifest::ManifestId;
+
+/// What a cluster runs of a placement's workloads.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct ReplicaReport {
+    /// The divided workloads that exist on the cluster.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub divided: Vec<(ManifestId, Running)>,
+    /// Whether any other workload has an available Pod; none if all of them are available.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub others_serve: Option<bool>,
+}
+
+/// The replicas of a divided workload on a cluster.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Running {
+    /// The count in the cluster's object.
+    pub replicas: u32,
+    /// How many of them are available; none if the object does not say.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub available: Option<u32>,
+    /// Who else has a say about the count.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rival: Option<Rival>,
+}
+
+/// What competes with a cluster's share.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Rival {
+    /// The workload ran with more replicas before it was divided. It stays as it is until its share includes them.
+    Earlier,
+    /// An autoscaler on the cluster sets the count.
+    Autoscaler,
+    /// An override sets the count, and the share replaces that.
+    Override,
+}
 
 /// JSON pointer to the count in a cluster's copy of a divided workload. None for any other object.
 #[must_use]

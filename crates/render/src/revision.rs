@@ -37,7 +37,7 @@ pub struct Revision {
 /// The parsed `status.digest` of an AppliedWork, in the format `DIGEST/UID/INDEX/HASH/BINDING/GENERATION`.
 ///
 /// `DIGEST` is empty until the version is fully applied. The suffix `/taking` means that the placement is still taking
-/// over another placement's objects. Earlier hub versions wrote only the digest.
+/// over another placement's objects. With divided replicas, [`Counts`] follow that place. Earlier hub versions wrote only the digest.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Record {
     /// Digest of the desired state that was applied completely.
@@ -131,6 +131,58 @@ impl fmt::Display for Record {
     }
 }
 
+/// The counts of divided replicas in a record. Scaling changes neither a snapshot nor a binding's generation, so a
+/// [`Revision`] does not show that the hub has lost it.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Counts {
+    /// The serial of the binding's shares.
+    pub serial: u64,
+    /// Identifies the counts.
+    pub counts: String,
+    /// Identifies the objects and the apply strategy. Unlike the digest, it is the same on a new hub.
+    pub content: String,
+}
+
+impl Counts {
+    /// The position among the parts of a record.
+    const PART: usize = 7;
+
+    /// Shortens the digests.
+    #[must_use]
+    pub fn new(serial: u64, counts: Digest, content: Digest) -> Self {
+        let [mut counts, mut content] = [counts, content].map(|it| it.to_string());
+        counts.truncate(HASH_DIGITS);
+        content.truncate(2 * HASH_DIGITS);
+        Self {
+            serial,
+            counts,
+            content,
+        }
+    }
+
+    /// The counts in the text of a record.
+    #[must_use]
+    pub fn of(record: &str) -> Option<Self> {
+        let mut parts = record.split('/').nth(Self::PART)?.split('.');
+        Some(Self {
+            serial: parts.next()?.parse().ok()?,
+            counts: parts.next()?.to_owned(),
+            content: parts.next()?.to_owned(),
+        })
+    }
+
+    /// The text of a record that has a revision, with these counts. Earlier releases ignore them.
+    #[must_use]
+    pub fn after(&self, record: &Record) -> String {
+        let gap = if record.is_taking { "" } else { "/" };
+        format!(
+            "{record}{gap}/{}.{}.{}",
+            self.serial, self.counts, self.content
+        )
+    }
+}
+
 /// The hub's knowledge of a placement, which [`judge`] compares with the record on a cluster.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -209,6 +261,19 @@ pub enum Unknown {
 /// | no version | ours |
 #[must_use]
 pub fn judge(work: &AppliedWork, desired: Digest, known: &Known) -> Standing {
+    judge_with(work, desired, known, None)
+}
+
+/// As [`judge`], for a desired state with divided replicas. Counts from a later state of the binding are an unknown
+/// version, and the same counts are the desired state whatever their serial.
+#[doc(hidden)]
+#[must_use]
+pub fn judge_with(
+    work: &AppliedWork,
+    desired: Digest,
+    known: &Known,
+    counts: Option<&Counts>,
+) -> Standing {
     let text = text_of(work);
     let record = Record::of(work);
     let entries = work
@@ -228,7 +293,12 @@ pub fn judge(work: &AppliedWork, desired: Digest, known: &Known) -> Standing {
         (None, None) => is_older(work, known.created),
     };
     let has = |digest: &Digest| record.digest.as_deref().is_some_and(|text| digest.is(text));
-    if has(&desired) || known.equal.iter().any(has) {
+    let counts = text.and_then(Counts::of).zip(counts);
+    let has_content = record.digest.is_some()
+        && counts
+            .iter()
+            .any(|(has, wanted)| has.content == wanted.content);
+    if has(&desired) || known.equal.iter().any(has) || has_content {
         return if is_foreign {
             Standing::Taken
         } else {
@@ -240,15 +310,33 @@ pub fn judge(work: &AppliedWork, desired: Digest, known: &Known) -> Standing {
         _ if is_foreign && record == Record::default() => Standing::Taken,
         _ if is_foreign => Standing::Kept(Unknown::Placement),
         Some(revision) if was_kept || !known.has(revision) => Standing::Kept(Unknown::Version),
+        Some(revision)
+            if counts
+                .iter()
+                .any(|(has, wanted)| known.has_lost(revision, has, wanted)) =>
+        {
+            Standing::Kept(Unknown::Version)
+        }
         Some(_) if record.is_taking => Standing::Taken,
         _ => Standing::Ours,
     }
 }
 
 impl Known {
+    fn has_binding_of(&self, revision: &Revision) -> bool {
+        !revision.binding.is_empty() && self.wanted.binding.starts_with(&revision.binding)
+    }
+
+    /// Whether a restore has undone the recorded counts. A later generation may have started the serial again.
+    fn has_lost(&self, revision: &Revision, recorded: &Counts, wanted: &Counts) -> bool {
+        self.has_binding_of(revision)
+            && revision.generation >= self.wanted.generation
+            && recorded.serial >= wanted.serial
+            && recorded.counts != wanted.counts
+    }
+
     fn has(&self, revision: &Revision) -> bool {
-        let same_binding =
-            !revision.binding.is_empty() && self.wanted.binding.starts_with(&revision.binding);
+        let same_binding = self.has_binding_of(revision);
         // One generation of a binding names one snapshot, so a restore has undone the generation in the record.
         let is_rewritten =
             revision.generation == self.wanted.generation && revision.index != self.wanted.index;

@@ -234,3 +234,76 @@ fn version_record_round_trips_through_its_string_form() {
         "a number that can't be read"
     );
 }
+
+#[test]
+fn counts_from_a_later_state_of_the_binding_are_kept() {
+    let counts =
+        |serial, counts: &str, content: &str| Counts::new(serial, digest(counts), digest(content));
+    let wanted = counts(5, "3", "v1 with 3");
+    let kept = Standing::Kept(Unknown::Version);
+    for (recorded, uid, binding, generation, expected) in [
+        (
+            counts(4, "6", "v1 with 6"),
+            "mine",
+            "binding-uid",
+            7,
+            Standing::Ours,
+        ),
+        (counts(5, "6", "v1 with 6"), "mine", "binding-uid", 7, kept),
+        (counts(9, "6", "v1 with 6"), "mine", "binding-uid", 7, kept),
+        (
+            counts(9, "3", "v1 with 3"),
+            "mine",
+            "binding-uid",
+            7,
+            Standing::Ours,
+        ),
+        (
+            counts(9, "6", "v1 with 6"),
+            "mine",
+            "binding-uid",
+            6,
+            Standing::Ours,
+        ),
+        (
+            counts(9, "6", "v1 with 6"),
+            "mine",
+            "another",
+            7,
+            Standing::Ours,
+        ),
+        (
+            counts(9, "3", "v1 with 3"),
+            "earlier",
+            "another",
+            1,
+            Standing::Taken,
+        ),
+        (
+            counts(9, "6", "v1 with 6"),
+            "earlier",
+            "another",
+            1,
+            Standing::Kept(Unknown::Placement),
+        ),
+    ] {
+        let revision = Revision {
+            binding: binding.into(),
+            generation,
+            ..revision(uid, 3, "cccccccc")
+        };
+        let record = Record::new(Some(digest("old")), &revision);
+        let text = recorded.after(&record);
+        assert_eq!(
+            (Record::parse(&text), Counts::of(&text)),
+            (record, Some(recorded))
+        );
+        let found = judge_with(
+            &work(Some(&text)),
+            digest("wanted"),
+            &known(),
+            Some(&wanted),
+        );
+        assert_eq!(found, expected, "{text}");
+    }
+}

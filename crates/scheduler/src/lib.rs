@@ -8,13 +8,13 @@
 //! | policy | new clusters | clusters selected under this policy | clusters selected under an earlier policy |
 //! |---|---|---|---|
 //! | PickAll | all that pass the filters | stay | stay if they pass; a temporary problem of the cluster is ignored |
-//! | PickN | the best that pass, up to N | stay, reduced if N decreases | compete with the new ones and win ties; a temporary problem is ignored if no other cluster is left |
+//! | PickN | the best that pass and are healthy, up to N | stay, reduced if N decreases | compete with the new ones and win ties; a temporary problem is ignored |
 //! | PickFixed | those in the list, if eligible | stay while in the list | stay while in the list |
 //!
 //! A cluster that no longer exists or is leaving is never selected. Filters, scores and spread are those of
-//! KubeFleet, with these differences: PickFixed keeps an unhealthy cluster when the policy changes, PickFixed without
-//! names is fulfilled, an unreadable property does not stop the placement, and one pass selects all clusters of a
-//! placement with topology spread.
+//! KubeFleet, with these differences: an unhealthy cluster is not dropped for its health when the policy changes, PickN
+//! adds no unhealthy cluster, PickFixed without names is fulfilled, an unreadable property does not stop the
+//! placement, and one pass selects all clusters of a placement with topology spread.
 
 mod affinity;
 mod compat;

@@ -140,8 +140,15 @@ fn candidates<'a>(
     let mut filtered = Vec::new();
     for cluster in context.clusters.iter().filter(|c| !taken.contains(c.name)) {
         let obsolete = context.is_obsolete(cluster.name);
-        let (until, ineligible_reason) = match context.fit(cluster) {
+        let is_unhealthy = cluster.membership.health.is_some_and(|it| !it.healthy);
+        let fit = match context.fit(cluster) {
+            // Another cluster can run the placement now.
+            Fit::Fits(_) if is_unhealthy => Fit::Paused(reason::UNHEALTHY.to_owned()),
+            fit => fit,
+        };
+        let (until, ineligible_reason) = match fit {
             Fit::Fits(until) => (until, None),
+            // It competes as if it were healthy. Only a failover replaces it, because that has rules for data.
             Fit::Paused(why) if obsolete => (Timestamp::MAX, Some(why)),
             Fit::Paused(why) | Fit::Unfit(why) => {
                 filtered.push(reason::filtered(cluster.name, &why));
@@ -149,7 +156,6 @@ fn candidates<'a>(
             }
         };
         let rank = Rank {
-            eligible: ineligible_reason.is_none(),
             affinity: preferred.score(cluster),
             obsolete,
             name: cluster.name,

@@ -19,9 +19,6 @@ pub(crate) struct Candidate<'a> {
 /// The order among clusters with the same spread: the last one is the best.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Rank<'a> {
-    /// False for a cluster of an earlier policy with a temporary problem: it is selected only if there is no other
-    /// candidate.
-    pub(crate) eligible: bool,
     /// The affinity score: the sum over the preferred terms.
     pub(crate) affinity: i32,
     /// An earlier policy selected the cluster, so keeping it moves nothing.
@@ -97,7 +94,7 @@ impl<'a> Pool<'a> {
     }
 
     /// Takes the best candidate that breaks no hard constraint, and counts it in `spread`. Returns its spread score.
-    /// The order is: eligible, spread score, affinity score, selected under an earlier policy, larger name.
+    /// The order is: spread score, affinity score, selected under an earlier policy, larger name.
     pub(crate) fn take_best(&mut self, spread: &mut Spread<'_>) -> Option<(Candidate<'a>, i32)> {
         let (_, number, score) = self
             .buckets
@@ -105,7 +102,7 @@ impl<'a> Pool<'a> {
             .filter_map(|bucket| {
                 let (rank, number) = *bucket.last()?;
                 let score = spread.score(&self.groups.get(number)?.signature).ok()?;
-                Some(((rank.eligible, score, rank), number, score))
+                Some(((score, rank), number, score))
             })
             .max_by_key(|(order, ..)| *order)?;
         let signature = self.groups.get(number)?.signature.clone();

@@ -111,6 +111,7 @@ pub(crate) fn not_found(cluster: &str) -> ClusterDecision {
 /// The cluster announces a report of its namespaces, but there is none yet.
 pub(crate) const NAMESPACES_MISSING: &str =
     "cluster has not reported its namespaces, so the placement's namespace may be missing";
+pub(crate) const UNHEALTHY: &str = "cluster is unhealthy";
 
 pub(crate) fn namespace_absent(namespace: &str) -> String {
     format!(

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use windlass_api::binding::BindingState;
 use windlass_api::conditions::Status;
+use windlass_api::health::{Cause, unhealthy};
 use windlass_api::member::{
     AgentStatus, MemberCluster, MemberClusterStatus, PropertyValue, ResourceUsage, Taint,
 };
@@ -67,7 +68,7 @@ pub struct Membership {
     pub reported: bool,
     /// The agent's Joined condition is True.
     pub joined: bool,
-    /// The agent's Healthy condition; `None` when there is none.
+    /// The agent's Healthy condition, unless the hub knows better; `None` when there is none.
     pub health: Option<Health>,
     /// The time of the member's last heartbeat.
     pub last_heartbeat: Option<Timestamp>,
@@ -110,6 +111,21 @@ impl<'a> ClusterView<'a> {
     #[must_use]
     pub fn of(member: &'a MemberCluster) -> Self {
         let status = member.status.as_ref();
+        let mut membership = status
+            .and_then(|s| s.agent_status.as_ref())
+            .and_then(|agents| agents.iter().find(|agent| agent.type_ == MEMBER_AGENT))
+            .map(Membership::of)
+            .unwrap_or_default();
+        // The last report of a silent agent says that its cluster is healthy.
+        let verdict = unhealthy(member).filter(|it| it.cause != Cause::NoNodes);
+        if let Some((health, verdict)) = membership
+            .health
+            .as_mut()
+            .filter(|it| it.healthy)
+            .zip(verdict)
+        {
+            (health.healthy, health.since) = (false, verdict.since);
+        }
         ClusterView {
             name: member.metadata.name.as_deref().unwrap_or_default(),
             deleting: member.metadata.deletion_timestamp.is_some(),
@@ -120,11 +136,7 @@ impl<'a> ClusterView<'a> {
                 .unwrap_or(NO_PROPERTIES),
             usage: status.and_then(|s| s.resource_usage.as_ref()),
             namespaces: status.map_or(Namespaces::NotCollected, Namespaces::of),
-            membership: status
-                .and_then(|s| s.agent_status.as_ref())
-                .and_then(|agents| agents.iter().find(|agent| agent.type_ == MEMBER_AGENT))
-                .map(Membership::of)
-                .unwrap_or_default(),
+            membership,
         }
     }
 }

@@ -11,7 +11,7 @@
 //! | placement | Available or DiffReported becomes True, or is True for another index | Normal, that of the condition |
 //! | placement | its deletion waits for something other than normal progress | Warning, that of the condition |
 //! | placement | deletions are postponed, and none were before | Warning, that of the condition |
-//! | placement | Failover or Rebalance becomes False, or stays False for another reason | Warning, MoveBlocked |
+//! | placement | Failover or Rebalance is blocked, or is so for another reason | Warning, MoveBlocked |
 //! | placement | a gate needs a user's action, or does so for another reason | Warning, that of the condition |
 //! | placement | Paused or GatesSkipped reports another decision | Normal, that of the condition |
 //! | cluster of a placement | Overridden, WorkSynchronized, Applied or DiffReported becomes False, and is not in progress | Warning, that of the condition |
@@ -22,6 +22,7 @@
 //! | member cluster | Joined becomes False after True | Normal, that of the condition |
 //! | member cluster | Healthy becomes False | Warning, that of the condition |
 //! | member cluster | Healthy becomes True after False | Normal, that of the condition |
+//! | member cluster | Serving becomes False, or True after False | Warning or Normal, that of the condition |
 //! | member cluster | CredentialsValid becomes False | Warning, that of the condition |
 //! | member cluster | CredentialsValid becomes True after False | Normal, that of the condition |
 
@@ -33,8 +34,9 @@ use windlass_api::conditions::{
     BindingReason, ManifestReason, Reason, Stage, Status, placement_deleting, placement_scheduled,
 };
 use windlass_api::decisions::{GATES_SKIPPED, PAUSED};
+use windlass_api::health::SERVING;
 use windlass_api::member::MemberClusterStatus;
-use windlass_api::moves::MoveCondition;
+use windlass_api::moves::{MoveCondition, MoveState};
 use windlass_api::placement::{
     FailedResourcePlacement, PerClusterPlacementStatus, PlacementStatus,
 };
@@ -185,7 +187,10 @@ pub fn blocked_moves<'a>(
     list(new).iter().filter(move |condition| {
         let is_known =
             |was: &Condition| status(was) == Status::False && was.reason == condition.reason;
+        // With these reasons, the condition is False only because nothing serves yet.
+        let goes_on = [MoveState::Waiting, MoveState::Moving, MoveState::FailedOver];
         MoveCondition::parse(&condition.type_).is_some()
+            && goes_on.iter().all(|it| it.as_str() != condition.reason)
             && status(condition) == Status::False
             && !find(old.map(list).unwrap_or_default(), &condition.type_).is_some_and(is_known)
     })
@@ -207,6 +212,7 @@ pub fn of_member(old: Option<&MemberClusterStatus>, new: &MemberClusterStatus) -
         ("CredentialsValid", "Authenticate"),
         ("Joined", "Join"),
         ("Healthy", "Probe"),
+        (SERVING, "Probe"),
         ("Claimed", "Claim"),
     ] {
         let Some((was, is, condition)) = changed(type_) else {

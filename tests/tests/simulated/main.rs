@@ -51,6 +51,7 @@ mod retention;
 mod retention_views;
 mod rollout;
 mod runs;
+mod serving;
 mod stuck;
 mod tenants;
 mod versions;
@@ -101,6 +102,7 @@ fn main() -> std::process::ExitCode {
         retention_views::tests(),
         rollout::tests(),
         runs::tests(),
+        serving::tests(),
         stuck::tests(),
         tenants::tests(),
         versions::tests(),

@@ -37,6 +37,7 @@ pub(crate) fn tests() -> Vec<Group> {
         pulled(crate::retention_views::tests(), &[]),
         pulled(crate::rollout::tests(), &[]),
         pulled(crate::runs::tests(), &[]),
+        pulled(crate::serving::tests(), &[]),
         pulled(crate::stuck::tests(), &[]),
         pulled(crate::tenants::tests(), &[]),
         pulled(crate::versions::tests(), &[]),

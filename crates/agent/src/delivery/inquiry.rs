@@ -16,12 +16,14 @@ use windlass_api::{ObjectKey, backoff};
 use windlass_cluster::clock::{self, Instant};
 use windlass_member::Parent;
 use windlass_member::demand::{Assessment, Demand, Freshness};
-use windlass_plan::works::agent::order::Order;
+use windlass_plan::works::agent::order::{Order, Task};
 use windlass_plan::works::agent::question::{Answer, Facts, Question};
 use windlass_plan::works::agent::report::Deleted;
 use windlass_render::data::DataReport;
 use windlass_render::deletion::{Cause, Permit, Protection};
 use windlass_render::manifest::ManifestId;
+use windlass_render::replicas::ReplicaReport;
+use windlass_render::revision::Counts;
 
 /// How long after a question its answer is current. Each late answer doubles this, so that objects are removed even if
 /// the hub or the member is slow.
@@ -69,6 +71,7 @@ pub(super) struct Needs {
     is_outdated: bool,
     pub deleted_claims: Vec<Deleted>,
     pub data: Option<DataReport>,
+    pub replicas: Option<ReplicaReport>,
 }
 
 impl Inquiry {
@@ -174,6 +177,7 @@ impl Knowledge {
 pub(super) struct HubDemand {
     placement: ObjectKey,
     protection: Protection,
+    counts: Option<Counts>,
     knowledge: Knowledge,
     removals: Removals,
     needs: Mutex<Needs>,
@@ -184,6 +188,10 @@ impl HubDemand {
         Self {
             placement: order.parent.placement.clone(),
             protection: order.protection,
+            counts: match &order.task {
+                Task::Deliver(version) => version.counts.clone(),
+                _ => None,
+            },
             knowledge,
             removals,
             needs: Mutex::default(),
@@ -242,6 +250,14 @@ impl Demand for HubDemand {
 
     fn report_data(&self, report: DataReport) {
         self.needs.lock().data = Some(report);
+    }
+
+    fn counts(&self) -> Option<&Counts> {
+        self.counts.as_ref()
+    }
+
+    fn report_replicas(&self, report: ReplicaReport) {
+        self.needs.lock().replicas = Some(report).filter(|it| *it != ReplicaReport::default());
     }
 
     fn ask_again(&self) {

@@ -199,7 +199,7 @@ impl Engine {
             .arrived
             .filter(|_| attempt.is_settling() && !is_open);
         let mut report = AgentReport::new(loaded.id.text, attempt.state);
-        (report.question, report.data) = (question, needs.data);
+        (report.question, report.data, report.replicas) = (question, needs.data, needs.replicas);
         report.deleted_claims.clone_from(&progress.deleted_claims);
         report.running = loaded.version().and_then(|version| {
             let uid = &version.known.wanted.placement_uid;

@@ -15,6 +15,11 @@ pub struct Failover {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 32), extend("pattern" = DURATION_PATTERN))]
     pub after: Option<String>,
+    /// How long a replacement, or additional replicas, may take to become available. After that, the hub tries another
+    /// cluster. Defaults to `5m`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 32), extend("pattern" = DURATION_PATTERN))]
+    pub timeout: Option<String>,
     /// Which copy stays after the cluster has recovered. Defaults to Return.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub on_return: Option<OnReturn>,

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use futures::{StreamExt, TryStreamExt, stream};
 use kube::{Api, Client, ResourceExt};
 use serde::Serialize;
+use tokio::sync::{Mutex, OnceCell};
 use windlass_api::ObjectKey;
 use windlass_api::class::{PlacementClass, class_of};
 use windlass_api::collections::StableSort;
@@ -16,7 +17,9 @@ use windlass_api::text::{count, list, part_are};
 use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, clock};
 use windlass_hub::ApiFilter;
-use windlass_hub::preview::without::{Effect, Outage};
+use windlass_hub::preview::dependents::may_place;
+use windlass_hub::preview::gates::GateState;
+use windlass_hub::preview::without::{Effect, End, Outage, dependencies};
 use windlass_hub::preview::{self, Proposal};
 use windlass_plan::owner::placement_of;
 use windlass_views::naming::{fleet_name, placement_text};
@@ -32,6 +35,8 @@ use crate::{Failure, api_failure};
 
 /// Placements that are read and simulated at the same time.
 const AT_ONCE: usize = 8;
+/// The longest chain of placements that need each other. One may depend on a placement in its own namespace.
+const DEEPEST: usize = 16;
 
 /// The placements to ask about, and the changes that count as applied.
 #[non_exhaustive]
@@ -79,6 +84,10 @@ struct Survey<'a> {
     /// The placements with changes.
     changed: Vec<Proposal>,
     warnings: Vec<String>,
+    /// All ClusterResourcePlacements. One of them may take a namespace to another cluster.
+    cluster_scoped: OnceCell<Vec<Placement>>,
+    /// The results for the placements that others need.
+    ends: Mutex<BTreeMap<ObjectKey, Option<End>>>,
 }
 
 impl WhatIf {
@@ -99,6 +108,8 @@ impl WhatIf {
             others: Others::default(),
             changed: Vec::new(),
             warnings: Vec::new(),
+            cluster_scoped: OnceCell::new(),
+            ends: Mutex::default(),
         };
         let (mut placements, open) = match subject {
             Subject::Fleet(files, namespace) => {
@@ -106,12 +117,12 @@ impl WhatIf {
             }
             Subject::One(input, set) => (Vec::new(), survey.one(input, &set, filter).await?),
         };
-        let simulated = stream::iter(open).map(|proposal| survey.simulate(proposal));
+        let simulated = stream::iter(open).map(|proposal| survey.simulate(proposal, 0));
         let simulated: Vec<_> = simulated.buffered(AT_ONCE).try_collect().await?;
         let mut warnings = [survey.others.warnings, survey.warnings].concat();
         warnings.extend(survey.others.proposed.invalid_classes().map(|(_, why)| why));
-        for (effect, unread) in simulated {
-            placements.extend(effect);
+        for (end, unread) in simulated {
+            placements.extend(end.map(|it| it.effect));
             warnings.extend(unread);
         }
         placements.stable_sort_by_key(|effect| by_key(&key(effect)));
@@ -320,9 +331,62 @@ impl Survey<'_> {
         Ok(all)
     }
 
-    /// The effect on a placement, and warnings about it.
-    async fn simulate(&self, proposal: Proposal) -> Result<(Option<Effect>, Vec<String>), Failure> {
-        let key = ObjectKey::of(&proposal.placement);
+    /// The placements with a class that a placement needs on its clusters.
+    async fn needed_by(
+        &self,
+        placement: &Placement,
+        gates: &GateState,
+    ) -> Result<Vec<Placement>, Failure> {
+        let mut needed = Vec::from_iter(
+            dependencies(placement, gates)
+                .iter()
+                .map(|it| Placement::clone(it)),
+        );
+        if let Some(namespace) = &placement.metadata.namespace {
+            let list = async || match once::list(
+                &Api::all_with(self.client.clone(), &Scope::Cluster),
+                None,
+            )
+            .await
+            {
+                Err(ApiError::Rejected(_)) => Ok(Vec::new()),
+                listed => listed.map(|it| it.objects).map_err(|error| failed(&error)),
+            };
+            let all = self.cluster_scoped.get_or_try_init(list).await?;
+            needed.extend(all.iter().filter(|it| may_place(it, namespace)).cloned());
+        }
+        needed.retain(|it| class_of(it).is_some());
+        Ok(needed)
+    }
+
+    /// Where a placement ends up that another one needs. If the user may not read it, it stays where it is.
+    async fn end_of(&self, placement: &Placement, filter: &ApiFilter, depth: usize) -> Option<End> {
+        let key = ObjectKey::of(placement);
+        if let Some(known) = self.ends.lock().await.get(&key) {
+            return known.clone();
+        }
+        let changed = self
+            .changed
+            .iter()
+            .find(|it| ObjectKey::of(&it.placement) == key)
+            .cloned();
+        let proposal = changed.unwrap_or_else(|| Proposal {
+            placement: placement.clone(),
+            exists: true,
+            filter: filter.clone(),
+        });
+        let end = Box::pin(self.simulate(proposal, depth)).await.ok()?.0;
+        self.ends.lock().await.insert(key, end.clone());
+        end
+    }
+
+    /// The end of a placement, and warnings about it. What it needs fails over first. `depth` placements wait for it.
+    async fn simulate(
+        &self,
+        proposal: Proposal,
+        depth: usize,
+    ) -> Result<(Option<End>, Vec<String>), Failure> {
+        let (key, filter) = (ObjectKey::of(&proposal.placement), proposal.filter.clone());
         let failed = |error| api_failure(&format!("reading {}", placement_text(&key)), &error);
         let mut proposed = self.others.clone().within(&key.namespace).proposed;
         proposed.placements = self.changed.iter().map(|it| it.placement.clone()).collect();
@@ -330,13 +394,20 @@ impl Survey<'_> {
         let is_changed = has_new_class || self.is_changed(&key);
         let mut live = preview::read(self.client, proposal).await.map_err(failed)?;
         let gates = preview::gates::read(self.client, &mut live, proposed).await;
-        let gates = gates.map_err(failed)?;
+        let mut gates = gates.map_err(failed)?;
+        for other in self.needed_by(&live.picture.placement, &gates).await? {
+            if depth < DEEPEST
+                && let Some(end) = self.end_of(&other, &filter, depth + 1).await
+            {
+                end.show_to(&other, &mut live, &mut gates);
+            }
+        }
         let warnings = gates
             .warnings()
             .iter()
             .map(|text| format!("placement {key}: {text}"));
         let (warnings, outage) = (warnings.collect(), Arc::clone(&self.outage));
-        let simulate = move || outage.simulate(live, &gates, is_changed);
+        let simulate = move || outage.end_of(live, &gates, is_changed);
         Ok((clock::spawn_blocking("plan", simulate).await?, warnings))
     }
 }

@@ -260,11 +260,11 @@ impl Placed {
             .collect();
         Self {
             target: run::target(runs, number(observed_index(&placement))),
+            replicas: Replicas::of_placement(&placement, bindings.iter().map(Arc::as_ref)),
             placement,
             restored,
             leaving,
             retained: retained::rows(bindings.iter().map(Arc::as_ref)),
-            replicas: Replicas::of(bindings.iter().map(Arc::as_ref)),
         }
     }
 

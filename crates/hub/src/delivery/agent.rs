@@ -88,7 +88,7 @@ impl Delivery {
             Err(error) => return self.not_written(binding, digest, error).await,
         }
         let head = self.head(&desired, &plan);
-        let demand = self.demand(Arc::clone(binding), Occasion::Version(Arc::clone(content)));
+        let demand = self.demand_for(sending);
         match self.hear(binding, head.as_deref(), &*demand).await? {
             Heard::Waits(left) => Ok(Next::After(left)),
             Heard::Late => self.await_report(sending, &desired, &plan).await,
@@ -139,6 +139,7 @@ impl Delivery {
         version.strategy = desired.strategy.clone().unwrap_or_default();
         version.mirror = self.is_mirrored(&desired.placement);
         version.ignored = ignored(sending.placement);
+        version.counts = sending.counts();
         version.health_rules = sending.rules.source();
         let parent = self.parent_named(sending.binding, plan);
         Order::new(
@@ -183,7 +184,9 @@ impl Delivery {
             },
             _ => outcome.unsupported = unfit(),
         }
-        self.report(binding, sending, outcome, &diagnoses).await
+        let replicas = report.replicas.unwrap_or_default();
+        self.report(binding, sending, outcome, &diagnoses, &replicas)
+            .await
     }
 
     /// Reports that the agent has not answered yet.
@@ -203,6 +206,7 @@ impl Delivery {
         let fill = |report: &mut Report<'_>| {
             report.reading(reading, &[]);
             report.keep_rules();
+            report.keep_replicas();
             report.keep_version_kept();
         };
         let late = self.await_status(sending.binding, about, fill).await?;

@@ -127,7 +127,7 @@ impl Delivery {
     }
 
     /// Writes a binding's status. `is_known` says whether it describes the current state of the cluster.
-    async fn put(
+    pub(super) async fn put(
         &self,
         binding: &Binding,
         status: BindingStatus,

@@ -27,9 +27,11 @@ use windlass_render::data::DataReport;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::parent::Parent;
+use windlass_render::replicas::ReplicaReport;
+use windlass_render::revision::Counts;
 
 pub(super) use self::watched::Watched;
-use super::{Delivery, parent};
+use super::{Delivery, Sending, parent};
 
 /// Why a binding drops objects from its cluster.
 pub(super) enum Occasion {
@@ -45,7 +47,9 @@ pub(super) struct FleetDemand {
     binding: Arc<Binding>,
     placement: ObjectKey,
     occasion: Occasion,
+    counts: Option<Counts>,
     data: Mutex<Option<DataReport>>,
+    replicas: Mutex<ReplicaReport>,
 }
 
 impl Delivery {
@@ -55,17 +59,36 @@ impl Delivery {
         binding: Arc<Binding>,
         occasion: Occasion,
     ) -> Arc<FleetDemand> {
+        Arc::new(self.new_demand(binding, occasion))
+    }
+
+    /// As [`Self::demand`], for the delivery of a version.
+    pub(super) fn demand_for(self: &Arc<Self>, sending: &Sending<'_>) -> Arc<FleetDemand> {
+        let occasion = Occasion::Version(Arc::clone(&sending.content));
         Arc::new(FleetDemand {
+            counts: sending.counts(),
+            ..self.new_demand(Arc::clone(sending.binding), occasion)
+        })
+    }
+
+    fn new_demand(self: &Arc<Self>, binding: Arc<Binding>, occasion: Occasion) -> FleetDemand {
+        FleetDemand {
             delivery: Arc::clone(self),
             placement: parent(&binding),
             binding,
             occasion,
+            counts: None,
             data: Mutex::default(),
-        })
+            replicas: Mutex::default(),
+        }
     }
 }
 
 impl FleetDemand {
+    pub(super) fn take_replicas(&self) -> ReplicaReport {
+        std::mem::take(&mut self.replicas.lock())
+    }
+
     /// What the apply engine has reported about the placement's data, if it got that far.
     pub(super) fn take_data(&self) -> Option<DataReport> {
         self.data.lock().take()
@@ -219,5 +242,13 @@ impl Demand for FleetDemand {
 
     fn report_data(&self, report: DataReport) {
         *self.data.lock() = Some(report);
+    }
+
+    fn counts(&self) -> Option<&Counts> {
+        self.counts.as_ref()
+    }
+
+    fn report_replicas(&self, report: ReplicaReport) {
+        *self.replicas.lock() = report;
     }
 }

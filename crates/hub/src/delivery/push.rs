@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use windlass_api::class::class_of;
 use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::ApiError;
@@ -12,8 +13,8 @@ use windlass_plan::binding_status::report::ignored;
 use windlass_plan::planner::protection::is_protected;
 use windlass_plan::{report_back, shares};
 use windlass_render::cause::Diagnoses;
+use windlass_render::replicas::ReplicaReport;
 
-use super::demand::Occasion;
 use super::{Delivery, Sending};
 use crate::mirror;
 use crate::worker::Next;
@@ -51,7 +52,7 @@ impl Delivery {
             manifests: Arc::clone(&sending.manifests),
         };
         let known = self.known(sending);
-        let demand = self.demand(Arc::clone(binding), Occasion::Version(Arc::clone(content)));
+        let demand = self.demand_for(sending);
         let outcome = match member
             .deliver_among(&desired, &known, &(Arc::clone(&demand) as _))
             .await
@@ -63,7 +64,14 @@ impl Delivery {
         let binding = self
             .record_data(binding, demand.take_data().as_ref())
             .await?;
-        self.report(&binding, sending, outcome, &diagnoses).await
+        self.report(
+            &binding,
+            sending,
+            outcome,
+            &diagnoses,
+            &demand.take_replicas(),
+        )
+        .await
     }
 
     /// Reports that a request to the cluster has failed.
@@ -97,6 +105,7 @@ impl Delivery {
         sending: &Sending<'_>,
         mut outcome: Outcome,
         diagnoses: &Diagnoses,
+        replicas: &ReplicaReport,
     ) -> Result<Next, ApiError> {
         if let Some(error) = &outcome.error {
             return self.report_error(binding, sending, error).await;
@@ -130,6 +139,9 @@ impl Delivery {
                         } = &outcome;
                         report.diagnosed(manifests, differences, leftovers, stuck, diagnoses);
                         rules.report_push(report, manifests);
+                        if class_of(sending.placement).is_some() || !replicas.divided.is_empty() {
+                            report.replicas(&sending.manifests, replicas, diagnoses);
+                        }
                     }
                 }
                 report.reported_back(mirror::copy_result(copied.as_ref()));

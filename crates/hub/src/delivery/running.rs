@@ -5,7 +5,9 @@ use kube::ResourceExt;
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::labels;
+use windlass_api::names::master_snapshot;
 use windlass_api::scoped::Binding;
+use windlass_cluster::ApiError;
 use windlass_plan::binding_status::running::correct;
 use windlass_plan::works::meta::WorkMeta;
 use windlass_render::revision::Revision;
@@ -26,6 +28,22 @@ impl Delivery {
         if is_left_alone && let Some(recorded) = self.recorded_index(binding) {
             correct(binding, status, recorded);
         }
+    }
+
+    /// Names the version on the cluster of a binding that has none yet. It may be there from a binding that was
+    /// deleted, or that a restore has undone.
+    pub(super) async fn name_running(&self, binding: &Binding) -> Result<(), ApiError> {
+        let mut status = binding.status.clone().unwrap_or_default();
+        let cluster = self.world.cluster(&binding.spec.target_cluster);
+        let is_silent = cluster.is_none_or(|it| self.members.is_silent_one(&it));
+        let name = self
+            .recorded_index(binding)
+            .map(|it| master_snapshot(&parent(binding).name, it));
+        if is_silent || name == status.observed_resource_snapshot_name {
+            return Ok(());
+        }
+        status.observed_resource_snapshot_name = name;
+        self.put(binding, status, false).await
     }
 
     /// The snapshot index that the cluster has recorded, if the hub has that snapshot. New snapshots get higher indexes

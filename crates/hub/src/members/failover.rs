@@ -5,7 +5,7 @@
 //! | the cluster is healthy | removed | |
 //! | an administrator has declared it lost | True | DeclaredLost |
 //! | the brake is engaged | False | FleetUnhealthy |
-//! | it has a permission from after the timers last started | True, unchanged | FailoverAllowed |
+//! | it has a permission from this outage, and from since the brake was released | True, unchanged | FailoverAllowed |
 //! | only an earlier process has seen that it is unhealthy | False | HealthNotConfirmed |
 //! | it is not its turn | False | RateLimited |
 //! | it is its turn | True, with a new time | FailoverAllowed |
@@ -16,6 +16,7 @@ use jiff::Timestamp;
 use kube::ResourceExt;
 use windlass_aggregator::reachable::unreachable_since;
 use windlass_api::conditions::Status;
+use windlass_api::health::{is_declared_lost, unhealthy};
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
 use windlass_api::moves::{FAILOVER_ALLOWED, LOST};
 use windlass_api::{Condition, ObjectKey};
@@ -108,7 +109,7 @@ impl Members {
     ) -> (Verdict, Option<Duration>) {
         let failovers = &self.world.queues.failovers;
         let brake = failovers.brake();
-        let Some((cluster, failed)) = cluster.zip(cluster.and_then(unreachable_since)) else {
+        let Some((cluster, failed)) = cluster.zip(cluster.and_then(unhealthy)) else {
             failovers.withdraw(name);
             return (Verdict::Absent, None);
         };
@@ -117,12 +118,17 @@ impl Members {
         if condition.is_some_and(|condition| condition.reason != ALLOWED) {
             failovers.request(name);
         }
-        let earliest = since.max(failed);
+        let earliest = since.max(failed.since);
+        let begun = brake.released.unwrap_or(failed.since).max(failed.since);
         let verdict = if !failovers.is_requested(name) {
             return (Verdict::Unchanged, None);
-        } else if is_lost(cluster) {
+        } else if is_declared_lost(cluster) {
             Verdict::Lost
-        } else if !brake.is_engaged() && condition.is_some_and(|it| is_valid(it, earliest)) {
+        } else if !brake.is_engaged() && condition.is_some_and(|it| is_valid(it, begun)) {
+            let is_inherited = !condition.is_some_and(|it| is_valid(it, earliest));
+            if is_inherited && self.has_seen_failure(cluster) && failovers.confirm(name) {
+                self.world.triggers.wake_followers();
+            }
             Verdict::Unchanged
         } else if !brake.is_engaged() && !self.has_seen_failure(cluster) {
             Verdict::Unconfirmed
@@ -142,25 +148,18 @@ impl Members {
     /// the next heartbeat or the end of the threshold.
     fn has_seen_failure(&self, cluster: &MemberCluster) -> bool {
         let healthy = find(conditions_of(cluster), "Healthy");
-        let is_reported = !is_push(cluster)
-            && healthy.is_some_and(|healthy| healthy.reason != UNREACHABLE)
-            && self.last_contact(&cluster.name_any()).is_some();
-        is_reported || self.is_silent_one(cluster)
+        let is_reported = unreachable_since(cluster).is_none()
+            || !is_push(cluster) && healthy.is_some_and(|healthy| healthy.reason != UNREACHABLE);
+        is_reported && self.last_contact(&cluster.name_any()).is_some()
+            || self.is_silent_one(cluster)
     }
-}
-
-fn is_lost(cluster: &MemberCluster) -> bool {
-    cluster
-        .annotations()
-        .get(LOST)
-        .is_some_and(|it| it == "true")
 }
 
 /// Whether a condition is a permission that plans accept, and that the cluster has got in its turn.
 fn is_valid(condition: &Condition, earliest: Timestamp) -> bool {
     status(condition) == Status::True
         && condition.reason == ALLOWED
-        && condition.last_transition_time.0 >= earliest
+        && condition.last_transition_time.0.as_second() >= earliest.as_second()
 }
 
 /// The status to write; none if the existing one is up to date.

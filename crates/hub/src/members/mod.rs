@@ -15,10 +15,12 @@ mod kind;
 pub mod leave;
 pub mod left_behind;
 pub mod migrate;
+mod namespaces;
 mod own_cluster;
 pub mod profile;
 pub mod profiles;
 pub mod pull;
+mod serving;
 pub mod status;
 
 use std::collections::BTreeSet;
@@ -101,6 +103,8 @@ pub struct Members {
     elsewhere: Arc<DashMap<String, Option<Elsewhere>>>,
     /// By cluster: the UID of its MemberCluster, and whether its agent runs on the hub's own cluster.
     agent_places: Arc<DashMap<String, (Option<String>, bool)>>,
+    /// When this process saw its first ResourcePlacement.
+    namespaces_asked: Arc<OnceLock<Instant>>,
     healthy: IntGaugeVec,
     claimed: IntGaugeVec,
     token_expiry: IntGaugeVec,
@@ -169,6 +173,7 @@ impl Members {
             identity: Arc::default(),
             elsewhere: Arc::default(),
             agent_places: Arc::default(),
+            namespaces_asked: Arc::default(),
             healthy: gauge(
                 "windlass_member_healthy",
                 "1 if a member cluster answers, else 0.",
@@ -263,6 +268,7 @@ impl Members {
             self.awaiting_contact.remove(name);
             self.world.triggers.contacted(name);
             self.agent_places.remove(name);
+            self.world.queues.failovers.note_nodes(name, false);
             return self.clear_orphan(name).await;
         };
         let cluster = self.protect_sources(cluster).await?;
@@ -324,6 +330,12 @@ impl Members {
         let status = status::desired(&cluster, &facts, clock::now());
         let custom = connection.as_ref().and_then(|it| it.collector.custom());
         let status = status::with_custom(&cluster, status, custom.as_ref(), clock::now());
+        let status = self.with_hosting(
+            &cluster,
+            status,
+            connection.as_ref().map(|it| &*it.collector),
+        );
+        let status = self.with_serving(&cluster, status);
         if let Some(status) = self.with_claim(&cluster, status) {
             self.put_status(&cluster, status).await?;
         } else {

@@ -7,7 +7,7 @@ use windlass_api::ObjectKey;
 use windlass_api::class::{AUTO_RUN_RECORD, dependencies_of};
 use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStrategy};
 use windlass_cluster::ApiError;
-use windlass_gates::dependencies::Placements;
+use windlass_gates::dependencies::{Placements, depends_on};
 use windlass_gates::{Class, Problem};
 use windlass_plan::overrides::version::Version;
 use windlass_plan::placement::gates::Source;
@@ -70,6 +70,14 @@ impl Source for Cached<'_> {
             .lag_of(placement, || queues.placements.add(placement.clone()))
     }
 
+    fn dependents(&self) -> Vec<ObjectKey> {
+        self.0.queues.dependents.follow_graph(self.1);
+        let all = self.0.placements.list().into_iter();
+        all.filter(|it| depends_on(it, self.1, self))
+            .map(|it| ObjectKey::of(&*it))
+            .collect()
+    }
+
     fn has_dependents(&self) -> bool {
         self.0.queues.dependents.is_dependency(self.1)
     }
@@ -84,6 +92,7 @@ impl Actor {
         }
         let mut gates = Gates::read(picture, &Cached(&self.world, &key, class));
         gates.brake = self.world.queues.failovers.brake();
+        gates.confirmed = self.world.queues.failovers.confirmed();
         gates.omits_evictions =
             picture.evictions.all.is_empty() && !self.open_evictions(&key).is_empty();
         if let Some(memory) = self.memory.get(&key).filter(|_| !gates.is_empty()) {

@@ -26,6 +26,7 @@ use super::actor::Actor;
 use super::state::{ReadClass, State};
 use crate::caches::BY_PLACEMENT;
 use crate::observe::rolled_up;
+use crate::select::divided::Which;
 use crate::select::{Known, remembered, waiting_in};
 
 /// How often to check whether an unreadable object still exists, because no watch reports it.
@@ -52,6 +53,18 @@ impl Actor {
             hold_runs(&mut state.picture);
             state.timers.push(UNREADABLE_RETRY);
             self.keep_decision(&mut state, lasting(message)).await;
+            return state;
+        }
+        let namespaces = placement
+            .metadata
+            .namespace
+            .as_ref()
+            .and_then(|_| self.members.ask_for_namespaces());
+        if let Some(wait) = namespaces.filter(|_| self.world.bindings_of(&key).is_empty()) {
+            let mut state = self.begin(placement);
+            state.timers.push(wait);
+            let why = SelectError::Pending("the namespaces of the clusters".to_owned());
+            self.keep_decision(&mut state, why).await;
             return state;
         }
         // Selecting can take many requests. It comes first, so that the rest of the picture is recent.
@@ -296,14 +309,18 @@ impl Actor {
     ) -> Result<(Arc<Selection>, Arc<Workloads>), ApiError> {
         let selection = Arc::clone(selection);
         let last_valid = || self.world.classes.usable(class_of(&*picture.placement)?);
-        if class.is_none_or(|class| {
+        let may_have_rules = class.is_some_and(|class| {
             let class = class.clone().ok().or_else(last_valid);
-            class.is_some_and(|class| class.spec().replicas.is_none())
-        }) {
+            class.is_none_or(|class| class.spec().replicas.is_some())
+        });
+        let Some(which) = Which::of(picture, may_have_rules) else {
             return Ok((selection, Arc::default()));
-        }
+        };
         let latest = picture.groups.latest().map(|(_, group)| group);
-        let divided = self.resources.divided(picture, latest, selection).await?;
+        let divided = self
+            .resources
+            .divided(picture, latest, selection, which)
+            .await?;
         Ok((divided.selection, divided.workloads))
     }
 

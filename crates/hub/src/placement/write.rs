@@ -7,6 +7,7 @@ use kube::{Api, ResourceExt};
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
+use windlass_plan::owner::placement_of;
 use windlass_plan::planner::bindings::BindingPlan;
 use windlass_plan::planner::policy::PolicyPlan;
 use windlass_plan::planner::resource_snapshots::SnapshotPlan;
@@ -37,6 +38,14 @@ impl Actor {
                 .snapshots
                 .observe(snapshots::meta_of(live.metadata.clone()));
             created.push(live);
+        }
+        if let Some(placement) = created.first().and_then(placement_of) {
+            // Their clusters may already run this version, from before a restore.
+            let mut bindings = self.world.bindings_of(&placement);
+            bindings.retain(|it| it.spec.resource_snapshot_name.is_empty());
+            bindings
+                .iter()
+                .for_each(|it| self.world.queues.bindings.add(ObjectKey::of(&**it)));
         }
         self.contents.keep(created).await?;
         for (snapshot, latest) in &plan.relabel {

@@ -12,6 +12,7 @@ use windlass_plan::workloads::{Workloads, any_asks};
 
 use super::HubState;
 use crate::select::Resources;
+use crate::select::divided::Which;
 
 /// The counts of each cluster that has any.
 pub(super) type Records = BTreeMap<String, Counts>;
@@ -21,6 +22,7 @@ pub(super) type Records = BTreeMap<String, Counts>;
 pub(super) async fn read(
     client: &Client,
     live: &mut HubState,
+    which: Which,
 ) -> Result<Option<Arc<Workloads>>, ApiError> {
     let Ok(selection) = &mut live.selection else {
         return Ok(None);
@@ -32,7 +34,7 @@ pub(super) async fn read(
     let resources = Resources::new(client.clone(), discovery, Arc::new(|_| {}));
     let latest = picture.groups.latest().map(|(_, group)| group);
     let found = Arc::new(selection.clone());
-    let divided = resources.divided(picture, latest, found).await?;
+    let divided = resources.divided(picture, latest, found, which).await?;
     let key = picture.key();
     selection.hash = resources.hash_in(&key, latest, &divided.selection).await?;
     selection.manifests.clone_from(&divided.selection.manifests);
@@ -50,10 +52,11 @@ pub async fn ignore_scaling(
     client: &Client,
     live: &mut HubState,
 ) -> Result<Arc<Workloads>, ApiError> {
-    if class_of(&*live.picture.placement).is_none() || records(&live.picture.bindings).is_empty() {
+    if records(&live.picture.bindings).is_empty() {
         return Ok(Arc::default());
     }
-    Ok(read(client, live).await?.unwrap_or_default())
+    let which = class_of(&*live.picture.placement).map_or(Which::Counted, |_| Which::All);
+    Ok(read(client, live, which).await?.unwrap_or_default())
 }
 
 /// The records that the clusters have now.

@@ -29,10 +29,11 @@ use windlass_plan::workloads::Workloads;
 
 use super::live::list;
 use super::tenant::Visible;
-use super::{HubState, division, stored};
+use super::{HubState, dependents, division, stored};
 use crate::addons::gates::copy;
 use crate::caches::addons::name_of;
 use crate::caches::scoped::api_in;
+use crate::select::divided::Which;
 
 /// The objects that are applied together with a placement.
 #[derive(Clone, Debug, Default)]
@@ -75,6 +76,8 @@ enum Item {
     Placement(ObjectKey),
     Addon(String),
     Bindings(ObjectKey),
+    /// The placements that depend on the one with this key.
+    Dependents(ObjectKey),
     Runs(ObjectKey),
     /// The metric checks of the run with this key.
     Checks(ObjectKey),
@@ -94,6 +97,9 @@ pub struct GateState {
     pub(super) strategies: BTreeMap<ObjectKey, Arc<UpdateStrategy>>,
     override_snapshots: BTreeMap<ObjectKey, Version>,
     workloads: Option<Arc<Workloads>>,
+    /// The placement that the gates are for.
+    own: Option<ObjectKey>,
+    dependents: Vec<ObjectKey>,
     /// What the gates have asked for.
     asked: Mutex<BTreeSet<Item>>,
     warnings: Vec<String>,
@@ -111,6 +117,7 @@ pub async fn read(
     proposed: Proposed,
 ) -> Result<GateState, ApiError> {
     let (mut state, mut done) = GateState::of(live, &proposed);
+    assume_namespace(live, &proposed.placements);
     let mut refused = BTreeMap::new();
     loop {
         let _ = Gates::read(&live.picture, &state);
@@ -120,10 +127,11 @@ pub async fn read(
             // An earlier round may have asked for an alternative that is not needed after all.
             refused.retain(|item, _| asked.contains(item));
             state.leave_out(live, &refused);
-            state.workloads = match state.may_divide(&live.picture.placement) {
-                true => division::read(client, live).await?,
-                false => Some(Arc::default()),
-            };
+            state.workloads =
+                match Which::of(&live.picture, state.may_divide(&live.picture.placement)) {
+                    Some(which) => division::read(client, live, which).await?,
+                    None => Some(Arc::default()),
+                };
             if forecast::can_move(&live.picture, &Gates::read(&live.picture, &state)) {
                 state
                     .warnings
@@ -139,6 +147,17 @@ pub async fn read(
             }
             done.insert(item);
         }
+    }
+}
+
+/// A ClusterResourcePlacement that is applied together with a ResourcePlacement may bring its namespace.
+fn assume_namespace(live: &mut HubState, others: &[Placement]) {
+    let namespace = live.picture.key().namespace;
+    if others
+        .iter()
+        .any(|it| dependents::may_place(it, &namespace))
+    {
+        dependents::add_namespace(live, &|_| true);
     }
 }
 
@@ -198,6 +217,7 @@ impl GateState {
     /// The state with the proposed objects, and the items that need no request.
     fn of(live: &HubState, proposed: &Proposed) -> (Self, BTreeSet<Item>) {
         let (mut state, mut done) = (Self::default(), BTreeSet::new());
+        state.own = Some(live.picture.key());
         state.classes.clone_from(&proposed.classes);
         done.extend(proposed.classes.keys().cloned().map(Item::Class));
         for strategy in &proposed.strategies {
@@ -251,6 +271,7 @@ impl GateState {
                 let found = list(&api_in(client, &key.namespace), Some(&label)).await?;
                 self.bindings.insert(key.clone(), found);
             }
+            Item::Dependents(key) => self.dependents = dependents::of(&client, key).await?,
             Item::Runs(key) => {
                 self.runs = list(&api_in(client, &key.namespace), None).await?;
                 self.runs.retain(|run| placement_of_run(run) == *key);
@@ -300,6 +321,7 @@ impl GateState {
                     "can't read the placement's dependencies, so this preview ignores them"
                         .to_owned()
                 }
+                Item::Dependents(_) => "can't read which placements depend on this one".to_owned(),
                 Item::Checks(run) => format!(
                     "can't read the metric checks of update run {}, so this preview counts them as not measured",
                     run.name
@@ -344,6 +366,13 @@ impl Placements for GateState {
 impl Source for GateState {
     fn workloads(&self) -> Option<Arc<Workloads>> {
         self.workloads.clone()
+    }
+
+    fn dependents(&self) -> Vec<ObjectKey> {
+        self.own
+            .iter()
+            .for_each(|it| self.ask(Item::Dependents(it.clone())));
+        self.dependents.clone()
     }
 
     fn class(&self, name: &str) -> Result<Arc<Class>, Problem> {

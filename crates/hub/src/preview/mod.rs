@@ -7,6 +7,8 @@
 mod course;
 mod deleting;
 pub mod deletions;
+#[doc(hidden)]
+pub mod dependents;
 mod division;
 pub mod gates;
 mod health;

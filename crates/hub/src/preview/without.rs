@@ -6,13 +6,14 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use kube::ResourceExt;
 use serde::Serialize;
-use windlass_aggregator::reachable::unreachable;
 use windlass_api::class::{GateCondition, class_of};
 use windlass_api::collections::StableSort;
+use windlass_api::health::unhealthy;
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::MoveCondition;
 use windlass_api::scoped::{Binding, Placement};
-use windlass_api::text;
+use windlass_api::{ObjectKey, text};
+use windlass_gates::dependencies::resolve;
 use windlass_plan::brake::Brake;
 use windlass_plan::planner::{self, Input, forecast};
 use windlass_status::conditions::find;
@@ -21,7 +22,7 @@ use windlass_status::defaults::EffectiveApply;
 use super::gates::GateState;
 use super::moves::{self, Moves};
 use super::simulate::{self, Broken, holds};
-use super::{HubState, health};
+use super::{HubState, dependents, health};
 
 /// The reason of a placement that has no failover settings.
 pub const NO_FAILOVER: &str = "NoFailover";
@@ -58,6 +59,34 @@ pub struct Effect {
     pub copies: Vec<String>,
 }
 
+/// A placement at the end of an outage.
+#[doc(hidden)]
+#[derive(Clone)]
+pub struct End {
+    /// What has happened to it.
+    pub effect: Effect,
+    bindings: Vec<Arc<Binding>>,
+}
+
+impl End {
+    /// Lets another placement see this one where it ends up: as its dependency, or as the source of its namespace.
+    pub fn show_to(&self, own: &Placement, live: &mut HubState, gates: &mut GateState) {
+        if let Some(known) = gates.bindings.get_mut(&ObjectKey::of(own)) {
+            known.clone_from(&self.bindings);
+        }
+        if dependents::may_place(own, &live.picture.key().namespace) {
+            dependents::add_namespace(live, &|name| self.effect.copies.iter().any(|it| it == name));
+        }
+    }
+}
+
+/// The direct dependencies of a placement.
+#[doc(hidden)]
+#[must_use]
+pub fn dependencies(placement: &Placement, gates: &GateState) -> Vec<Arc<Placement>> {
+    resolve(placement, gates).unwrap_or_default()
+}
+
 impl Outage {
     /// An outage of these clusters of a fleet.
     #[must_use]
@@ -66,7 +95,11 @@ impl Outage {
         health::fail(&mut fleet, &failing, now);
         Self {
             failing,
-            unhealthy: unreachable(&fleet).into_keys().map(str::to_owned).collect(),
+            unhealthy: fleet
+                .iter()
+                .filter(|it| unhealthy(it).is_some())
+                .map(|it| it.name_any())
+                .collect(),
             brake: Brake::of(&fleet),
         }
     }
@@ -108,12 +141,14 @@ impl Outage {
     /// Simulates the outage for a placement; none if it is not on a failing cluster. If it `is_changed`, that change is
     /// rolled out first.
     #[must_use]
-    pub fn simulate(
-        &self,
-        mut live: HubState,
-        gates: &GateState,
-        is_changed: bool,
-    ) -> Option<Effect> {
+    pub fn simulate(&self, live: HubState, gates: &GateState, is_changed: bool) -> Option<Effect> {
+        self.end_of(live, gates, is_changed).map(|it| it.effect)
+    }
+
+    /// As [`Self::simulate`], with what other placements need to know.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn end_of(&self, mut live: HubState, gates: &GateState, is_changed: bool) -> Option<End> {
         let broken = Broken::new();
         if is_changed {
             let gates = forecast::gates(&live.picture, gates);
@@ -143,7 +178,8 @@ impl Outage {
             let assumed = format!("has been unhealthy since {:.0}", live.picture.now);
             effect.message = condition.message.replace(&assumed, "is unhealthy");
         }
-        Some(effect)
+        let bindings = ended.picture.bindings;
+        Some(End { effect, bindings })
     }
 
     fn copies(&self, bindings: &[Arc<Binding>]) -> Vec<String> {

@@ -10,6 +10,7 @@ use parking_lot::Mutex;
 use windlass_api::ObjectKey;
 use windlass_cluster::ApiError;
 use windlass_plan::planner::picture::Picture;
+use windlass_plan::record::REPLICAS;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::snapshots::Group;
 use windlass_plan::workloads::{Scale, Workloads, any_asks, needing_definitions};
@@ -26,6 +27,28 @@ pub(crate) struct Divided {
     pub selection: Arc<Selection>,
 }
 
+/// Which of the workloads that ask for division are divided.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Which {
+    All,
+    /// The placement has no rules, so only those that already have counts keep them.
+    Counted,
+}
+
+impl Which {
+    /// None if nothing is divided. `may_have_rules`: the class has `replicas`, or can't be used.
+    pub(crate) fn of(picture: &Picture, may_have_rules: bool) -> Option<Self> {
+        match may_have_rules {
+            true => Some(Self::All),
+            false => picture
+                .bindings
+                .iter()
+                .any(|it| REPLICAS.is_set(it))
+                .then_some(Self::Counted),
+        }
+    }
+}
+
 /// The last result for each placement with such workloads. It is safe to lose.
 #[derive(Default)]
 pub(super) struct Divisions(Mutex<HashMap<ObjectKey, Last>>);
@@ -34,8 +57,8 @@ pub(super) struct Divisions(Mutex<HashMap<ObjectKey, Last>>);
 struct Last {
     /// Any change of a selected object or of its CRD makes a new selection.
     input: Arc<Selection>,
-    /// The generation of the placement, and the UID of its latest snapshot.
-    basis: (Option<i64>, Option<String>),
+    /// The generation of the placement, the UID of its latest snapshot, and which workloads count.
+    basis: (Option<i64>, Option<String>, Which),
     scales: HashMap<GroupVersionKind, Defined>,
     result: Divided,
 }
@@ -63,11 +86,12 @@ impl Resources {
         picture: &Picture,
         latest: Option<&Group>,
         input: Arc<Selection>,
+        which: Which,
     ) -> Result<Divided, ApiError> {
         let placement = &*picture.placement;
         let (key, divisions) = (ObjectKey::of(placement), &self.inner.divisions);
         let snapshot = latest.and_then(|group| group.master.as_ref()?.uid());
-        let basis = (placement.metadata.generation, snapshot);
+        let basis = (placement.metadata.generation, snapshot, which);
         let last = divisions.0.lock().get(&key).cloned();
         let known = match last {
             Some(last) if last.basis == basis && Arc::ptr_eq(&last.input, &input) => {
@@ -100,7 +124,11 @@ impl Resources {
             }
             other => other.cloned().unwrap_or(Scale::Absent),
         };
-        result.workloads = Arc::new(Workloads::of(placement, &input.manifests, &scale));
+        let all = Workloads::of(placement, &input.manifests, &scale);
+        result.workloads = Arc::new(match which {
+            Which::All => all,
+            Which::Counted => all.counted_in(&picture.bindings),
+        });
         if let Some(group) = latest {
             let stored = self.stored_objects(&key, group, &input).await?;
             if let Some(unscaled) = result.workloads.unscaled(&input, &stored) {

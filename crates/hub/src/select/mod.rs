@@ -24,7 +24,7 @@
 //! it can affect, and these select again.
 
 mod current;
-mod divided;
+pub(crate) mod divided;
 mod emptied;
 mod excluded;
 mod fetch;

@@ -1,12 +1,13 @@
 //! The triggers of failovers and other moves.
 
 use kube::ResourceExt;
-use windlass_aggregator::reachable::unreachable_since;
 use windlass_api::Condition;
+use windlass_api::health::unhealthy;
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::{FAILOVER_ALLOWED, LOST};
 use windlass_api::scoped::Binding;
 use windlass_cluster::{Change, clock};
+use windlass_plan::binding_status::replicas::has_waiting_pods;
 use windlass_status::conditions::find;
 
 use super::Triggers;
@@ -24,7 +25,7 @@ impl Triggers {
         if change.initial {
             return;
         }
-        if old.map(unreachable_since) != new.map(unreachable_since) {
+        if old.map(unhealthy) != new.map(unhealthy) {
             self.wake_followers();
         }
         if old.map(permission) != new.map(permission) {
@@ -36,7 +37,19 @@ impl Triggers {
         }
     }
 
-    /// Call this when the process begins to lead, also after an outage. The timers of all moves start again.
+    /// Enqueues a cluster without a ready node when Pods begin or cease to wait there.
+    pub(super) fn pods_changed(&self, change: &Change<Binding>) {
+        let [old, new] =
+            [&change.old, &change.new].map(|it| it.as_deref().is_some_and(has_waiting_pods));
+        let cluster = change.new.as_ref().map(|it| &it.spec.target_cluster);
+        if let Some(cluster) =
+            cluster.filter(|it| old != new && self.queues.failovers.lacks_nodes(it))
+        {
+            self.queues.clusters.add(cluster.clone());
+        }
+    }
+
+    /// Call this when the process begins to lead, also after an outage.
     pub(crate) fn leads(&self) {
         self.queues.failovers.lead(clock::now());
         self.observer.brake_changed(self.queues.failovers.brake());
@@ -57,7 +70,8 @@ impl Triggers {
         }
     }
 
-    fn wake_followers(&self) {
+    /// Enqueues all placements that can move.
+    pub(crate) fn wake_followers(&self) {
         for placement in self.queues.failovers.take_followers() {
             self.queues.placements.add(placement);
         }

@@ -1,21 +1,32 @@
-//! Preserves the replica counts that autoscalers on the cluster have set. A divided workload must have no autoscaler,
-//! because the hub counts on its share.
+//! Preserves the replica counts that autoscalers on the cluster have set. That includes divided workloads: the hub
+//! reports the conflict, and their other changes still arrive.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use kube::api::ListParams;
-use kube::core::{ApiResource, DynamicObject};
+use kube::core::DynamicObject;
 use kube::{Api, Client};
 use serde_json::Value;
-use windlass_api::conditions::ManifestReason;
-use windlass_api::division::DIVIDE_REPLICAS;
 use windlass_cluster::ApiError;
 use windlass_render::manifest::ManifestId;
 use windlass_render::replicas::target_of;
 
-use crate::pass::item::{COMPARE_INTERVAL, Item, Todo};
+use crate::pass::item::{Item, Todo};
 use crate::pass::planner::Planner;
 use crate::rules::ignored::REPLICAS;
+use crate::watch::autoscalers::kind;
+use crate::watch::watchers::Watchers;
+
+/// Finds the autoscalers of divided workloads before they change a count, which they may first do in an outage.
+pub(crate) async fn follow_autoscalers(watchers: &Watchers, work: &str, items: &[Item<'_>]) {
+    let divided = items.iter().filter(|it| it.divided_field().is_some());
+    let ids = BTreeSet::from_iter(divided.map(|it| it.id().any_version()));
+    if let Some(scaled) = watchers.autoscalers.follow(work, &ids).await {
+        for id in &ids {
+            watchers.memory.note_scaled(id, scaled.contains(id));
+        }
+    }
+}
 
 /// Ignores replicas that an autoscaler on the cluster has set, before they would be reset. This is checked
 /// whenever an object with other replicas would be applied. The result is remembered until the next check.
@@ -41,10 +52,6 @@ pub(crate) async fn leave_to_autoscalers(
         for item in items {
             let id = item.id().any_version();
             let is_scaled = scaled.contains(&id);
-            if is_scaled && item.divided_field().is_some() {
-                refuse(item);
-                continue;
-            }
             planner.memory.note_scaled(&id, is_scaled);
             if is_scaled != item.ignored.is_scaled {
                 item.ignored.is_scaled = is_scaled;
@@ -52,16 +59,6 @@ pub(crate) async fn leave_to_autoscalers(
             }
         }
     }
-}
-
-/// Leaves a divided workload unchanged, instead of fighting with its autoscaler. No watch reports when that is deleted.
-fn refuse(item: &mut Item<'_>) {
-    let message = format!(
-        "its replicas are divided, but a HorizontalPodAutoscaler on the cluster scales it; delete the autoscaler, or \
-         remove the annotation {DIVIDE_REPLICAS} on the hub"
-    );
-    let reason = ManifestReason::ManifestApplyFailed;
-    item.stop(reason, message, Some(COMPARE_INTERVAL));
 }
 
 /// The targets of the autoscalers in a namespace. If the hub has no right to list them, there are none.
@@ -72,14 +69,7 @@ pub(crate) async fn scaled_in(
     let Some(namespace) = namespace else {
         return Ok(HashSet::new());
     };
-    let kind = ApiResource {
-        group: "autoscaling".to_owned(),
-        version: "v1".to_owned(),
-        api_version: "autoscaling/v1".to_owned(),
-        kind: "HorizontalPodAutoscaler".to_owned(),
-        plural: "horizontalpodautoscalers".to_owned(),
-    };
-    let api: Api<DynamicObject> = Api::namespaced_with(client.clone(), namespace, &kind);
+    let api: Api<DynamicObject> = Api::namespaced_with(client.clone(), namespace, &kind());
     let found = api.list(&ListParams::default()).await;
     let found = match found.map_err(ApiError::from_kube) {
         Err(ApiError::NotFound(_) | ApiError::Rejected(_)) => return Ok(HashSet::new()),

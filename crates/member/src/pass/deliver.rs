@@ -10,13 +10,14 @@ use windlass_cluster::ApiError;
 use windlass_render::data::{DataReport, Dropped};
 use windlass_render::parent::whose;
 pub use windlass_render::revision::Kept;
-use windlass_render::revision::{Known, Standing, Unknown, judge, text_of};
+use windlass_render::revision::{Known, Standing, Unknown, judge_with, text_of};
 use windlass_status::defaults::EffectiveApply;
 
 use crate::client::connection::Connection;
 use crate::client::works::{Works, belongs_to_another};
 use crate::join::claimant::{Claimant, Intent};
 use crate::pass::apply::WaveApplier;
+use crate::pass::autoscalers::follow_autoscalers;
 use crate::pass::data::{holdings, take_back};
 use crate::pass::facts::PassFacts;
 use crate::pass::follow::{assess_by_rules, follow, follow_availability, watch_kinds};
@@ -26,6 +27,7 @@ use crate::pass::outcome::{Desired, Outcome};
 use crate::pass::prune::{dropped_kinds, prune};
 use crate::pass::record::{record_result, rule_out_deletion, write_ahead, writes};
 use crate::pass::replace_jobs::JobReplacer;
+use crate::pass::replicas;
 use crate::pass::report_only::report_diff;
 use crate::pass::share::Sharer;
 use crate::removal::demand::Demand;
@@ -103,6 +105,7 @@ impl Pass<'_> {
         if EffectiveApply::of(Some(&self.desired.strategy)).reports_diff() {
             self.watchers.causes.end(&self.desired.work_name);
             self.watchers.claims.end(&self.desired.work_name);
+            self.watchers.autoscalers.end(&self.desired.work_name);
             // Nothing is deleted in this mode, so no deadline applies.
             let (holdings, dropped) = (None, Some(Dropped::default()));
             self.demand
@@ -151,7 +154,9 @@ impl Pass<'_> {
         self.inspector(&facts).resolve(&mut items).await?;
         let dropped = dropped_kinds(&connection.discovery, &items, &facts).await;
         watch_kinds(&watchers.placed, self.desired, &items, &dropped).await;
+        follow_autoscalers(watchers, name, &items).await;
         self.inspector(&facts).inspect(&mut items).await?;
+        replicas::keep_earlier(&mut items, &facts);
         rule_out_outage(connection, &mut items).await?;
         rule_out_deletion(works, &items, &facts).await?;
         if writes(&items, &facts)
@@ -169,6 +174,7 @@ impl Pass<'_> {
             holdings: holdings(connection, &watchers.claims, &items, &facts).await,
             dropped: pruned.dropped(false),
         });
+        facts.demand.report_replicas(replicas::report(&items));
         let inspector = self.inspector(&facts);
         inspector.comparer().find_additions(&mut items).await?;
         rule_out_outage(connection, &mut items).await?;
@@ -224,7 +230,8 @@ impl Pass<'_> {
     }
 
     fn standing(&self, work: &AppliedWork) -> Standing {
-        let judged = |known| judge(work, self.desired.digest, known);
+        let counts = self.demand.and_then(|it| it.counts());
+        let judged = |known| judge_with(work, self.desired.digest, known, counts);
         self.known.map_or(Standing::Ours, judged)
     }
 

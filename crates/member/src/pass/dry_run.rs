@@ -185,7 +185,6 @@ impl Comparer<'_> {
     ) -> Result<Cow<'m, Manifest>, ApiError> {
         let (id, mut ignored) = (item.id(), item.ignored.clone());
         if !ignored.pointers.contains(REPLICAS)
-            && item.divided_field().is_none()
             && live.data.pointer(REPLICAS) != item.manifest.object.pointer(REPLICAS)
         {
             let scaled =

@@ -60,7 +60,7 @@ impl PassFacts {
         match &self.revision {
             None => digest,
             Some(_) if !self.is_taken && is_recorded => text.to_owned(),
-            Some(revision) => Record::new(Some(self.digest), revision).to_string(),
+            Some(revision) => self.text(&Record::new(Some(self.digest), revision)),
         }
     }
 
@@ -72,7 +72,20 @@ impl PassFacts {
         };
         let mut record = Record::new(None, revision);
         record.is_taking = self.is_taken;
-        Some(record.to_string())
+        Some(self.text(&record))
+    }
+
+    fn text(&self, record: &Record) -> String {
+        let counts = self.demand.counts();
+        counts.map_or_else(|| record.to_string(), |it| it.after(record))
+    }
+
+    /// Whether the AppliedWork names neither the desired state nor the attempt to reach it.
+    pub fn is_unannounced(&self) -> bool {
+        let has_digest = Record::of(&self.work)
+            .digest
+            .is_some_and(|it| self.digest.is(&it));
+        !has_digest && text_of(&self.work) != self.begun().as_deref()
     }
 
     /// Whether an apply takes over fields that others own. The API's client-side apply takes over every field in the

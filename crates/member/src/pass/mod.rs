@@ -16,6 +16,7 @@ pub mod preview;
 mod prune;
 mod record;
 mod replace_jobs;
+mod replicas;
 mod report_only;
 mod resolve;
 mod share;

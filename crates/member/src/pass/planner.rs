@@ -51,7 +51,7 @@ impl Planner<'_> {
         if let Some(live) = item.live.clone() {
             item.follow_opening(&live, self.facts);
         }
-        item.ignored.is_scaled = self.memory.is_scaled(item.id()) && item.divided_field().is_none();
+        item.ignored.is_scaled = self.memory.is_scaled(item.id());
         let now = clock::monotonic();
         let held = self
             .memory
@@ -222,7 +222,11 @@ impl Planner<'_> {
     /// Whether an object of this placement needs no request.
     fn is_clean(&self, item: &Item<'_>, live: &DynamicObject) -> bool {
         let manifest = &*item.manifest_for(live);
-        if !has_hash_of(live, manifest) || !has_label(live) {
+        // An autoscaler that is gone may have left its count in the last apply.
+        let lacks_share = item
+            .divided_field()
+            .is_some_and(|it| live.data.pointer(it) != manifest.object.pointer(it));
+        if !has_hash_of(live, manifest) || !has_label(live) || lacks_share {
             return false;
         }
         let is_equal = match &item.comparison {

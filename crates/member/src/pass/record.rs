@@ -41,13 +41,15 @@ pub(crate) async fn rule_out_deletion(
     }
 }
 
-/// Records what is about to be applied, so that a crash leaves no unknown objects.
+/// Records what is about to be applied, so that a crash leaves no unknown objects. Nor does it leave objects of a later
+/// version than the recorded one, which a restored hub would take for drift and undo.
 pub(crate) async fn write_ahead(
     works: &Works,
     items: &[Item<'_>],
     facts: &mut PassFacts,
 ) -> Result<(), ApiError> {
-    let mut any = false;
+    let mut any =
+        items.iter().any(|it| matches!(it.todo, Todo::Apply(_))) && facts.is_unannounced();
     for item in items {
         let note = match &item.todo {
             Todo::Apply(basis) => basis.note,

@@ -1,6 +1,6 @@
 //! The watches from which a cluster's properties come.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -13,8 +13,9 @@ use windlass_api::{ObjectKey, backoff};
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change, clock};
 
 use super::custom::Custom;
+use super::hosting::{Hosting, MOST_NAMESPACES, Namespaces};
 use super::usage::Usage;
-use super::workload::{self, NodeResources, PodRequests};
+use super::workload::{self, NamespaceName, NodeResources, PodRequests};
 
 /// Objects per page of a list. A page is in memory as a whole, with all the fields that decoding skips.
 const PAGE: u32 = 200;
@@ -31,6 +32,9 @@ pub struct Collector {
     pods: Cache<PodRequests>,
     custom: Arc<Mutex<Cache<ConfigMap>>>,
     pauses: JoinHandle<()>,
+    namespaces: OnceLock<Cache<NamespaceName>>,
+    client: Client,
+    changed: Notify,
 }
 
 impl Collector {
@@ -56,12 +60,61 @@ impl Collector {
         let all = || watcher::Config::default().page_size(PAGE);
         let running = all().fields("spec.nodeName!=,status.phase!=Succeeded,status.phase!=Failed");
         let custom = Arc::new(Mutex::new(watch_custom(client, &changed)));
-        let pauses = pause_while_forbidden(Arc::clone(&custom), client.clone(), changed);
+        let pauses =
+            pause_while_forbidden(Arc::clone(&custom), client.clone(), Arc::clone(&changed));
         Self {
             nodes: Cache::start("nodes", Api::all(client.clone()), all(), nodes),
             pods: Cache::start("pods", Api::all(client.clone()), running, pods),
             pauses: clock::spawn("custom properties", pauses),
             custom,
+            namespaces: OnceLock::new(),
+            client: client.clone(),
+            changed,
+        }
+    }
+
+    /// Also watches the namespaces from now on.
+    #[doc(hidden)]
+    pub fn watch_namespaces(&self) {
+        self.namespaces.get_or_init(|| {
+            let changed = Arc::clone(&self.changed);
+            let options = CacheOptions {
+                trim: Some(NamespaceName::trim),
+                on_change: Arc::new(move |change: &Change<NamespaceName>| {
+                    let [old, new] = [&change.old, &change.new].map(|it| it.as_deref()?.usable());
+                    if old != new {
+                        changed();
+                    }
+                }),
+                ..CacheOptions::default()
+            };
+            let all = watcher::Config::default().page_size(PAGE);
+            Cache::start("namespaces", Api::all(self.client.clone()), all, options)
+        });
+    }
+
+    /// The state of the nodes, and the namespaces if they are watched.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn hosting(&self) -> Hosting {
+        let nodes = self.nodes.is_synced().then(|| self.nodes.list());
+        let namespaces = match self.namespaces.get() {
+            Some(cache) if matches!(cache.failure(), Some(ApiError::Rejected(_))) => {
+                Namespaces::Withheld
+            }
+            Some(cache) if cache.len() > MOST_NAMESPACES => Namespaces::Withheld,
+            Some(cache) if cache.is_synced() => Namespaces::Known(
+                cache
+                    .list()
+                    .iter()
+                    .filter_map(|it| it.usable().cloned())
+                    .collect(),
+            ),
+            _ => Namespaces::Unknown,
+        };
+        Hosting {
+            are_nodes_down: nodes.map(|all| !all.is_empty() && all.iter().all(|it| it.is_down())),
+            namespaces,
         }
     }
 
@@ -128,6 +181,7 @@ impl Collector {
         self.pauses.abort();
         self.nodes.stop();
         self.pods.stop();
+        self.namespaces.get().into_iter().for_each(Cache::stop);
         self.custom.lock().stop();
     }
 }

@@ -2,12 +2,15 @@
 
 mod collector;
 mod custom;
+mod hosting;
 pub mod usage;
 mod values;
 mod workload;
 
 pub use collector::Collector;
 pub use custom::{CUSTOM_VALID, Custom};
+#[doc(hidden)]
+pub use hosting::{Hosting, NAMESPACES_WATCHED};
 pub use values::{
     CA_DATA, COLLECTED, ENTRYPOINT, NODE_COUNT, Properties, VERSION, collected, set_value,
 };

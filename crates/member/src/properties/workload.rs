@@ -1,8 +1,8 @@
-//! The parts of a member's Nodes and Pods that [`Usage`] adds up. Decoding skips all other fields.
+//! The parts of a member's Nodes, Pods and Namespaces that its status needs. Decoding skips all other fields.
 
 use std::sync::Arc;
 
-use k8s_openapi::api::core::v1::{Node, Pod};
+use k8s_openapi::api::core::v1::{Namespace, Node, Pod};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube_derive::Resource;
 use serde::{Deserialize, Deserializer};
@@ -23,11 +23,31 @@ struct NodeStatus {
     capacity: Tracked,
     #[serde(deserialize_with = "tracked")]
     allocatable: Tracked,
+    #[serde(rename = "conditions", deserialize_with = "is_down")]
+    is_down: bool,
+}
+
+#[derive(Deserialize)]
+struct NodeCondition {
+    #[serde(rename = "type")]
+    type_: String,
+    status: String,
+}
+
+fn is_down<'de, D: Deserializer<'de>>(from: D) -> Result<bool, D::Error> {
+    let all = Option::<Vec<NodeCondition>>::deserialize(from)?.unwrap_or_default();
+    Ok(all
+        .iter()
+        .any(|it| it.type_ == "Ready" && it.status != "True"))
 }
 
 impl NodeResources {
     pub(super) fn trim(&mut self) {
         trim(&mut self.metadata);
+    }
+
+    pub(super) fn is_down(&self) -> bool {
+        self.status.is_some_and(|it| it.is_down)
     }
 
     pub(super) fn has_resources_of(&self, other: &Self) -> bool {
@@ -62,6 +82,26 @@ struct Resources {
 impl PodRequests {
     pub(super) fn trim(&mut self) {
         trim(&mut self.metadata);
+    }
+}
+
+#[derive(Clone, Debug, Deserialize, Resource)]
+#[resource(inherit = Namespace)]
+pub(super) struct NamespaceName {
+    metadata: ObjectMeta,
+}
+
+impl NamespaceName {
+    pub(super) fn trim(&mut self) {
+        trim(&mut self.metadata);
+    }
+
+    /// None while the namespace is being deleted, because nothing can be created in it.
+    pub(super) fn usable(&self) -> Option<&String> {
+        self.metadata
+            .name
+            .as_ref()
+            .filter(|_| self.metadata.deletion_timestamp.is_none())
     }
 }
 

@@ -10,6 +10,8 @@ use windlass_render::data::{DataReport, Retention};
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
 use windlass_render::manifest::ManifestId;
 use windlass_render::parent::Parent;
+use windlass_render::replicas::ReplicaReport;
+use windlass_render::revision::Counts;
 
 /// What the hub knows about an object that a placement no longer places on a cluster.
 #[derive(Clone, Debug)]
@@ -102,6 +104,16 @@ pub trait Demand: Send + Sync {
     /// Reports what a pass or a step of a removal has learned about the placement's data.
     #[doc(hidden)]
     fn report_data(&self, _report: DataReport) {}
+
+    /// The counts of the desired state, if it divides replicas and the caller acts on [`Self::report_replicas`].
+    #[doc(hidden)]
+    fn counts(&self) -> Option<&Counts> {
+        None
+    }
+
+    /// Reports what the cluster runs after a pass.
+    #[doc(hidden)]
+    fn report_replicas(&self, _report: ReplicaReport) {}
 }
 
 /// The demand for a caller that knows only one placement.

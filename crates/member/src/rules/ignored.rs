@@ -126,7 +126,8 @@ impl Ignored {
         let (mut changed, values) = (changed.into_owned(), as_json(live));
         changed.object = as_stored(&manifest.id, changed.object);
         let pointers = self.pointers.iter().map(String::as_str);
-        let pointers = pointers.chain(self.is_scaled.then_some(REPLICAS));
+        let count = divided_field(&manifest.object).unwrap_or(REPLICAS);
+        let pointers = pointers.chain(self.is_scaled.then_some(count));
         let mut paths: Vec<_> = pointers
             .map(|pointer| match pointer.strip_prefix("/stringData") {
                 Some(key) if manifest.id.kind == "Secret" => format!("/data{key}"),

@@ -1,5 +1,6 @@
 //! Watches that wake the caller, and the state that survives between passes. Nothing here writes to the cluster.
 
+pub(crate) mod autoscalers;
 pub(crate) mod causes;
 pub(crate) mod claims;
 pub(crate) mod health_rules;

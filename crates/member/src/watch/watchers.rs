@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use kube::Client;
 
+use crate::watch::autoscalers::Autoscalers;
 use crate::watch::causes::Causes;
 use crate::watch::claims::Claims;
 use crate::watch::memory::Memory;
@@ -17,6 +18,7 @@ pub(crate) struct Watchers {
     pub unmarked: Unmarked,
     pub causes: Arc<Causes>,
     pub claims: Claims,
+    pub autoscalers: Autoscalers,
     pub wake: Wake,
 }
 
@@ -28,6 +30,7 @@ impl Watchers {
             unmarked: Unmarked::new(client.clone(), wake.clone()),
             causes: Causes::new(client.clone(), wake.clone()),
             claims: Claims::new(client.clone(), wake.clone()),
+            autoscalers: Autoscalers::new(client.clone(), wake.clone()),
             placed: Watches::new(client, Scope::placed(), wake.clone(), memory.clone()),
             memory,
             wake,
@@ -48,6 +51,7 @@ impl Watchers {
         self.memory.end(work);
         self.causes.end(work);
         self.claims.end(work);
+        self.autoscalers.end(work);
     }
 
     pub fn stop(&self) {
@@ -55,5 +59,6 @@ impl Watchers {
         self.unmarked.stop();
         self.causes.stop();
         self.claims.stop();
+        self.autoscalers.stop();
     }
 }

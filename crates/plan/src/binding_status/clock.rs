@@ -12,7 +12,7 @@ use windlass_status::processing::{
 };
 
 use super::report::Report;
-use super::{health_rules, kept, refused};
+use super::{health_rules, kept, proven, refused};
 pub use crate::compat::clock::*;
 use crate::content::Content;
 
@@ -72,6 +72,7 @@ impl Terms {
             kept::carry_over(binding, &mut status);
         }
         health_rules::carry_over(binding, &mut status);
+        proven::carry_over(binding, &mut status, self.now);
         let wake = self.time(binding, about.under_way(), &mut status);
         (status, wake)
     }

@@ -6,6 +6,9 @@ mod differences;
 pub mod health_rules;
 pub mod incomplete;
 pub mod kept;
+pub(crate) mod proven;
 pub mod refused;
+#[doc(hidden)]
+pub mod replicas;
 pub mod report;
 pub mod running;

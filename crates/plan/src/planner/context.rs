@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use kube_core::ResourceExt;
-use windlass_aggregator::reachable::unreachable_since;
+use windlass_api::health::unhealthy;
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::Rebalance;
 use windlass_api::names::master_snapshot;
@@ -125,7 +125,7 @@ impl<'a> Context<'a> {
     /// Whether a cluster is in the fleet, and not unhealthy.
     pub(super) fn is_healthy(&self, cluster: &str) -> bool {
         let member = self.member(cluster);
-        member.is_some_and(|it| unreachable_since(it).is_none())
+        member.is_some_and(|it| unhealthy(it).is_none())
     }
 
     /// Whether a cluster is leaving the fleet, or has left it.

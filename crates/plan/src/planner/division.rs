@@ -9,10 +9,11 @@
 //! | has no version, in the placement's first rollout | none; its share is kept free |
 //! | has no version, and was selected later | none; the others keep everything |
 //! | its version lacks the workload, or its annotation | none; its share is kept free |
-//! | the class no longer has `replicas` | stays until the binding gets the latest version |
+//! | the placement no longer has a class with `replicas` | stays, or is 0 for a new binding |
 //! | deselected, evicted, or a move removes it | goes to 0 as the others become available |
 //! | failed over | stays; the others divide the total |
 //! | unhealthy | stays; the others divide the rest |
+//! | can't run its share | stays; the others also take what it lacks |
 //! | any other | grows to its share at once, and shrinks as the others become available |
 //!
 //! A workload that only earlier versions divide keeps its last total (`former`).
@@ -36,7 +37,7 @@ use windlass_scheduler::division::Rules;
 use self::counts::{Count, Role, Seat};
 use self::divided_versions::DividedVersions;
 use self::parties::Party;
-use self::summary::Finding;
+use self::summary::{Facts, Finding};
 use super::context::Context;
 use super::draft::Draft;
 use super::gates::division_report::{DivisionReport, Reason};
@@ -85,9 +86,16 @@ fn with_workloads(
     let former = rules.map(|_| former::of(all, &parties, &mut versions));
     let former = former.unwrap_or_default();
     let mut division = Division::new(context, all, &former, &parties, versions);
-    let mut findings: Vec<Finding> = all.refused.iter().map(Finding::of_refused).collect();
+    let mut findings: Vec<Finding> = all
+        .refused
+        .iter()
+        .map(|it| Finding::new(Reason::WorkloadRefused, it.why.clone()))
+        .collect();
     for workload in &all.divided {
-        findings.push(division.divide(workload));
+        findings.push(match rules {
+            Some(_) => division.divide(workload),
+            None => division.freeze(workload),
+        });
         // One binding remembers the total, so that scaling doesn't rewrite all.
         if let Some(share) = division.shares_of(workload).next() {
             share.total = Some(workload.total);
@@ -99,7 +107,7 @@ fn with_workloads(
             .shares_of(workload)
             .for_each(|it| it.total = Some(workload.total));
     }
-    let report = match (
+    let mut report = match (
         summary::of(&findings),
         context.gates.class().filter(|_| rules.is_some()),
     ) {
@@ -113,7 +121,11 @@ fn with_workloads(
         }
         (None, None) => DivisionReport::default(),
     };
-    let available_at = parties.iter().filter_map(Party::available_at).min();
+    report.missing = findings.into_iter().filter_map(|it| it.missing).collect();
+    let times = parties
+        .iter()
+        .flat_map(|it| [it.available_at(), it.deadline(context)]);
+    let available_at = times.flatten().filter(|at| *at > context.picture.now).min();
     let (missing, records) = (division.versions.missing.take(), division.records());
     for (cluster, record) in draft
         .clusters
@@ -217,7 +229,7 @@ impl<'a> Division<'a> {
             let manifest = picture.manifests.iter().find(|it| key_of(&it.id) == *key);
             manifest.map(|manifest| ObjectId::of(&manifest.object))
         });
-        let (mut seats, mut positions, mut newcomers) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut seats, mut positions, mut facts) = (Vec::new(), Vec::new(), Facts::default());
         let mut is_gradual = false;
         for (at, party) in self.parties.iter().enumerate() {
             if party.has_overrides() && id.is_some_and(|id| party.leaves_out(picture, &id)) {
@@ -228,7 +240,7 @@ impl<'a> Division<'a> {
                 Role::Outgoing { .. } | Role::FailedOver => continue,
                 _ if self.reserves(party) || party.snapshot().is_some() => (Role::Reserved, None),
                 _ => {
-                    newcomers.push(party.cluster());
+                    facts.newcomers.push(party.cluster());
                     continue;
                 }
             };
@@ -239,18 +251,39 @@ impl<'a> Division<'a> {
                 role,
                 quota: party.quota,
                 count,
+                supply: party.supply(self.context, key),
                 target: 0,
             });
+            if role != Role::Reserved && !party.reports_diff() {
+                facts.available.push(party.available(self.context, key));
+                let rival = party.observed(key).and_then(|it| it.running.rival);
+                facts.rivals.extend(rival.map(|it| (it, party.cluster())));
+            }
             positions.push(at);
         }
-        let no_room = counts::step(key, workload.total, &mut seats, is_gradual);
+        facts.leftover = counts::step(key, workload.total, &mut seats, is_gradual);
         for (seat, at) in seats.iter().zip(positions) {
             self.next[at].extend(
                 seat.count
                     .map(|count| (key.clone(), share(workload, count))),
             );
         }
-        Finding::of(workload, &seats, no_room, &newcomers)
+        Finding::of(workload, &seats, &facts)
+    }
+
+    /// Keeps the shares of a workload that has no rules. Each cluster would otherwise run the total.
+    fn freeze(&mut self, workload: &Workload) -> Finding {
+        let mut sum = 0;
+        for (party, next) in self.parties.iter().zip(&mut self.next) {
+            if self.versions.divides(party, &workload.key) {
+                let count = party
+                    .count(&workload.key)
+                    .unwrap_or(Count { all: 0, settled: 0 });
+                next.insert(workload.key.clone(), share(workload, count));
+                sum += u64::from(count.all);
+            }
+        }
+        Finding::frozen(workload, sum)
     }
 
     fn shares_of(&mut self, workload: &Workload) -> impl Iterator<Item = &mut Share> {

@@ -16,12 +16,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
+use kube_core::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingState;
 use windlass_api::class::{AutoRun, GateReason, class_of, dependencies_of};
+use windlass_api::moves::{MoveCondition, REBALANCE};
 use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStrategy};
 use windlass_gates::dependencies::resolve;
 use windlass_gates::{Class, Problem};
+use windlass_render::data::only_retains;
 use windlass_status::assignment::{Assignment, OverrideSnapshots};
 use windlass_status::freshness::lag;
 use windlass_status::ready::{Facts, Readiness, classify};
@@ -34,9 +37,11 @@ use self::report::Report;
 pub use self::runs::{check_name, dry_check_name, is_rollback};
 pub(crate) use self::source::Source;
 use super::picture::Picture;
+use super::slots;
 use crate::brake::Brake;
 use crate::move_plan::MovePlan;
 use crate::overrides::version::Version;
+use crate::record::{LAST_AVAILABLE, MOVES_TO, PREVIOUS_VERSION, REPLACES};
 use crate::removal::selected;
 use crate::workloads::Workloads;
 
@@ -51,11 +56,13 @@ pub struct Gates {
     pub(super) is_external: bool,
     /// Whether other placements depend on this one.
     pub(super) has_dependents: bool,
-    /// The override snapshots that the record, the open runs and a rollback name, as far as they exist.
+    /// By cluster, a placement that runs there and depends on this one. It is read only while a copy may be removed.
+    pub(super) dependents: BTreeMap<String, ObjectKey>,
+    /// The override snapshots that the record, the open runs, a rollback and a failover may name, as far as they exist.
     pub(super) earlier_overrides: BTreeMap<ObjectKey, Version>,
     pub(super) dependencies: Option<Result<Vec<Dependency>, Problem>>,
     pub(super) checks: Vec<Arc<MetricCheck>>,
-    /// With automatic runs or dependents, all runs of the placement.
+    /// With automatic runs, dependents or moves, all runs of the placement.
     pub(super) runs: Vec<Arc<UpdateRun>>,
     /// The strategy of automatic runs.
     pub(super) strategy: Option<Arc<UpdateStrategy>>,
@@ -71,6 +78,9 @@ pub struct Gates {
     pub workloads: Option<Arc<Workloads>>,
     /// The fleet's brake on failovers.
     pub brake: Brake,
+    /// The clusters whose permission to fail over counts although it is from before [`Brake::since`].
+    #[doc(hidden)]
+    pub confirmed: BTreeSet<String>,
     /// The placement has unfinished evictions that the picture leaves out, because they can't be decided now.
     pub omits_evictions: bool,
 }
@@ -152,7 +162,14 @@ impl Gates {
         if let Some(name) = class_of(placement) {
             gates.read_class(picture, name, source);
         }
-        if picture.is_external() && (gates.has_dependents || gates.auto_run().is_some()) {
+        let is_moving = placement.annotations().contains_key(REBALANCE)
+            || picture.bindings.iter().any(|it| REPLACES.is_set(it));
+        if is_moving {
+            gates.dependents = dependents_by_cluster(source);
+        }
+        let needs_runs =
+            gates.has_dependents || gates.auto_run().is_some() || is_moving || gates.has_failover();
+        if picture.is_external() && needs_runs {
             gates.runs = source.runs(&key);
         }
         gates.read_overrides(picture, source);
@@ -201,6 +218,15 @@ impl Gates {
                     .flat_map(OverrideSnapshots::keys),
             );
         }
+        if self.has_failover() && slots::is_pick_n(picture) {
+            let earlier = picture
+                .bindings
+                .iter()
+                .flat_map(|it| [LAST_AVAILABLE.get(it), PREVIOUS_VERSION.get(it)]);
+            for version in earlier.flatten() {
+                keys.extend(OverrideSnapshots::from(&version).keys());
+            }
+        }
         if self.auto_run().is_some() {
             let record = AutoRunRecord::of(&picture.placement);
             let succeeded = record
@@ -242,6 +268,10 @@ impl Gates {
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.class.is_none() && self.dependencies.is_none() && !self.decided.is_paused()
+    }
+
+    fn has_failover(&self) -> bool {
+        self.class().is_some_and(|it| it.failover().is_some())
     }
 
     pub(super) fn has_windows(&self) -> bool {
@@ -318,7 +348,8 @@ impl Dependency {
             bindings.clear();
         }
         let cluster = |binding: &Arc<Binding>| binding.spec.target_cluster.clone();
-        let ready = selected(&bindings).filter(|binding| is_ready(picture, binding));
+        // A move is about to remove such a copy.
+        let ready = selected(&bindings).filter(|it| is_ready(picture, it) && !MOVES_TO.is_set(it));
         Self {
             lag: source.lag(&key),
             key,
@@ -326,6 +357,35 @@ impl Dependency {
             ready: ready.map(cluster).collect(),
         }
     }
+}
+
+/// For each cluster, a placement that depends on the one of `source`, and runs there or is about to.
+fn dependents_by_cluster(source: &dyn Source) -> BTreeMap<String, ObjectKey> {
+    let mut found = BTreeMap::new();
+    for dependent in source.dependents() {
+        for binding in source
+            .bindings(&dependent)
+            .iter()
+            .filter(|it| !only_retains(it))
+        {
+            let cluster = binding.spec.target_cluster.clone();
+            found.entry(cluster).or_insert_with(|| dependent.clone());
+        }
+    }
+    found
+}
+
+/// The earlier resource snapshots that a failover would give a replacement. They must not expire.
+pub(super) fn fallbacks(picture: &Picture) -> impl Iterator<Item = String> {
+    let mut conditions = picture
+        .placement
+        .status
+        .iter()
+        .flat_map(|it| it.conditions.iter().flatten());
+    let fails_over = slots::is_pick_n(picture)
+        && conditions.any(|it| it.type_ == MoveCondition::Failover.as_str());
+    let bindings = selected(&picture.bindings).filter(move |_| fails_over);
+    bindings.filter_map(|it| LAST_AVAILABLE.get(it)?.resource_snapshot_name)
 }
 
 /// Whether another placement's binding reports that what its current spec asks for is available.

@@ -5,22 +5,27 @@
 //!
 //! | step | module |
 //! |---|---|
-//! | an unhealthy copy is lost, and gets a replacement | `timers`, `failover`, `additions` |
+//! | an unhealthy copy is lost, and gets a replacement | `timers`, `failover`, `additions`, `working` |
+//! | a replacement does not work, and the next cluster is tried | `attempts` |
 //! | other clusters take over its replicas instead, and give them back | `sharing` |
 //! | a user requests other clusters | `rebalance` |
 //! | one copy stays, and the others are marked | `way_back`, `catch_up` |
 //! | a marked copy is deleted | `removal` |
+//! | the status says whether anything serves | `result` |
 
 mod additions;
+mod attempts;
 mod catch_up;
 mod failover;
 mod rebalance;
 mod removal;
+mod result;
 mod sharing;
 mod slot;
 mod timers;
 mod volumes;
 mod way_back;
+mod working;
 
 use jiff::{SignedDuration, Timestamp};
 use kube_core::ResourceExt;
@@ -31,6 +36,7 @@ use windlass_status::defaults::EffectiveApply;
 use windlass_status::duration;
 use windlass_status::ready::Readiness;
 
+pub(super) use self::result::verify;
 use self::slot::{Slot, SlotCopy, plus};
 use super::cluster::{ClusterPlan, Clusters, Role};
 use super::context::{Context, Input};
@@ -43,7 +49,7 @@ use super::picture::Picture;
 use super::{retention, slots};
 use crate::move_plan::{MovePlan, Step};
 
-/// How long a rolling update lets a new copy try the version that it started with.
+/// How long a rolling update lets a new copy try the version that it started with, without failover settings.
 const FIRST_TRY: SignedDuration = SignedDuration::from_mins(5);
 
 /// What the moves of a placement decide besides the values of its clusters.
@@ -239,11 +245,12 @@ fn report_obstacle(
     slots.iter_mut().for_each(set_aside);
 }
 
-/// Sets aside the unhealthy copies of a slot whose work another copy does, or whose replicas other clusters run.
+/// Sets aside the unhealthy or given-up copies of a slot whose work another copy does, or whose replicas other clusters run.
 fn set_aside(slot: &mut Slot<'_, '_>) {
     let is_covered = slot.added.is_some() || slot.copies.iter().any(|it| it.record.is_in_service());
     for copy in slot.copies.iter_mut().filter(|it| it.role.is_selected()) {
-        let is_away = !copy.is_healthy() && !copy.record.is_in_service() && !copy.is_evicting();
+        let is_out = !copy.is_healthy() || copy.is_given_up();
+        let is_away = is_out && !copy.record.is_in_service() && !copy.is_evicting();
         if is_away && (is_covered || copy.is_divided()) {
             copy.role = Role::SetAside;
         }
@@ -291,7 +298,7 @@ fn first_try(context: &Context<'_>, copy: &SlotCopy<'_, '_>) -> Option<Timestamp
         copy.readiness,
         Readiness::InProgress | Readiness::ReadyAt(_)
     );
-    let until = plus(created, FIRST_TRY);
+    let until = attempts::deadline(context, copy).unwrap_or_else(|| plus(created, FIRST_TRY));
     (copy.is_arriving() && copy.has_version() && is_trying && is_older && until > picture.now)
         .then_some(until)
 }

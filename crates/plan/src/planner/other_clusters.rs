@@ -8,9 +8,9 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use jiff::Timestamp;
 use kube_core::ResourceExt;
-use windlass_aggregator::reachable::unreachable;
 use windlass_api::binding::BindingState;
 use windlass_api::class::class_of;
+use windlass_api::health::unhealthy;
 use windlass_api::moves::REBALANCE;
 use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
@@ -22,6 +22,7 @@ use windlass_status::runs::stages;
 use super::output::PlacementPlan;
 use super::picture::Picture;
 use super::slots;
+use crate::record::{STAGE_OF, replacement_of};
 use crate::removal::is_selected;
 
 /// The cached scheduling result for the unselected clusters. The caller must drop it when a cluster changes in a way
@@ -73,7 +74,7 @@ impl OtherClusters {
         {
             return None;
         }
-        let bound = bound(picture);
+        let mut bound = bound(picture);
         // A run treats a cluster that is missing in the picture as one that has left the fleet.
         let has_runs_clusters = picture.runs.iter().all(|open| {
             let mut stages = open.run.status.iter().flat_map(stages);
@@ -81,6 +82,7 @@ impl OtherClusters {
             is_initialized(&open.run)
                 && stages.all(|stage| stage.clusters.iter().all(|one| is_bound(&one.cluster_name)))
         });
+        bound.extend(active(picture).filter_map(|it| STAGE_OF.text(it)));
         has_runs_clusters.then_some(bound)
     }
 
@@ -105,11 +107,15 @@ fn may_need_cluster(picture: &Picture) -> bool {
     } else if class_of(&*picture.placement).is_none() || !slots::is_pick_n(picture) {
         return false;
     }
-    let unhealthy = unreachable(&picture.clusters);
-    slots::all(picture).values().any(|copies| {
-        let mut clusters = copies.iter().map(|it| &*it.spec.target_cluster);
-        clusters.all(|cluster| unhealthy.contains_key(cluster))
-    })
+    let unhealthy = picture.clusters.iter().filter(|it| unhealthy(it).is_some());
+    let unhealthy = BTreeSet::from_iter(unhealthy.map(|it| it.name_any()));
+    let may_fail = |copy: &Binding| {
+        unhealthy.contains(&copy.spec.target_cluster)
+            || replacement_of(copy).is_some_and(|it| !it.was_available)
+    };
+    slots::all(picture)
+        .values()
+        .any(|copies| copies.iter().all(|it| may_fail(it)))
 }
 
 /// A retention lasts a day, and must not make each plan in that time read the whole fleet.

@@ -19,7 +19,8 @@ use crate::workloads::Workloads;
 /// Maximum number of workloads that a cluster's entry in the status names.
 const NAMED: usize = 5;
 
-/// The workloads that ask a placement for division, if its class has `replicas`; none if that is unknown.
+/// The workloads that ask a placement for division; none if that is unknown. Without a class that has `replicas`, they
+/// are those that still have counts.
 pub(super) fn workloads(gates: &Gates) -> Option<&Workloads> {
     static NONE: Workloads = Workloads {
         divided: Vec::new(),
@@ -29,7 +30,7 @@ pub(super) fn workloads(gates: &Gates) -> Option<&Workloads> {
     match gates.class() {
         None if gates.class_problem().is_some() => None,
         Some(class) if class.spec().replicas.is_some() => gates.workloads.as_deref(),
-        _ => Some(&NONE),
+        _ => Some(gates.workloads.as_deref().unwrap_or(&NONE)),
     }
 }
 

@@ -76,6 +76,7 @@ impl Named {
                 .union(&picture.pinned)
                 .cloned()
                 .chain(gates::pinned(picture))
+                .chain(gates::fallbacks(picture))
                 .collect(),
             observed: observed
                 .chain(retaining.into_iter().map(snapshot))

@@ -92,7 +92,13 @@ pub(crate) fn follow_schedule(
 /// The clusters that the scheduler passes over because of a temporary problem. The placement may select them later.
 #[must_use]
 pub fn ineligible(picture: &Picture) -> BTreeSet<String> {
-    let paused = clusters(picture).filter(|cluster| may_become_eligible(cluster, picture.now));
+    let is_passed_over = |it: &ClusterView<'_>| {
+        slots::is_pick_n(picture)
+            && !it.deleting
+            && it.membership.health.is_some_and(|it| !it.healthy)
+    };
+    let paused =
+        clusters(picture).filter(|it| may_become_eligible(it, picture.now) || is_passed_over(it));
     paused.map(|cluster| cluster.name.to_owned()).collect()
 }
 

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
+use windlass_api::health::unhealthy;
 use windlass_api::placement::PlacementType;
 use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
@@ -72,10 +73,12 @@ pub(super) fn replaced(picture: &Picture) -> BTreeMap<&str, &Arc<Binding>> {
         let Some(serving) = copies.iter().find(|it| is_in_service(it)) else {
             continue;
         };
-        let is_silent = |it: &Binding| picture.unreachable.contains(&it.spec.target_cluster);
         for copy in &copies {
             let is_evicting = EVICTING.is_set(copy);
-            if FAILED_OVER.is_set(copy) || is_evicting || MOVES_TO.is_set(copy) && is_silent(copy) {
+            if FAILED_OVER.is_set(copy)
+                || is_evicting
+                || MOVES_TO.is_set(copy) && is_down(picture, copy)
+            {
                 found.insert(copy.spec.target_cluster.as_str(), *serving);
             }
         }
@@ -85,9 +88,16 @@ pub(super) fn replaced(picture: &Picture) -> BTreeMap<&str, &Arc<Binding>> {
 
 /// Whether a binding's cluster is unhealthy, and other clusters run its replicas. Update runs skip it.
 pub(super) fn is_absent(picture: &Picture, binding: &Binding) -> bool {
-    FAILED_OVER.is_set(binding)
-        && REPLICAS.is_set(binding)
-        && picture.unreachable.contains(&binding.spec.target_cluster)
+    FAILED_OVER.is_set(binding) && REPLICAS.is_set(binding) && is_down(picture, binding)
+}
+
+fn is_down(picture: &Picture, binding: &Binding) -> bool {
+    let name = &binding.spec.target_cluster;
+    let mut own = picture
+        .clusters
+        .iter()
+        .filter(|it| it.metadata.name.as_ref() == Some(name));
+    picture.unreachable.contains(name) || own.any(|it| unhealthy(it).is_some())
 }
 
 /// Appends each copy's part in a move to the reason that its entry in the status shows.

@@ -23,11 +23,28 @@ pub(super) fn version_for(
     cluster: &str,
     has: Option<&Version>,
 ) -> Option<Version> {
-    let mut version = source.version.as_ref()?.assignment();
+    translate(
+        context,
+        source.cluster,
+        source.version.as_ref()?,
+        cluster,
+        has,
+    )
+}
+
+/// As [`version_for`], for any version of the cluster `source`.
+pub(super) fn translate(
+    context: &Context<'_>,
+    source: &str,
+    version: &Version,
+    cluster: &str,
+    has: Option<&Version>,
+) -> Option<Version> {
+    let mut version = version.assignment();
     let (_, group) = context.picture.groups.by_name(version.snapshot)?;
     let translation = Translation {
         context,
-        source: source.cluster,
+        source,
         target: cluster,
     };
     let lists = match has {
@@ -132,11 +149,10 @@ impl Translation<'_> {
     /// Whether an override snapshot has a rule for a cluster; none if the snapshot is not known.
     fn matches(&self, key: &ObjectKey, name: &str) -> Option<bool> {
         let (context, labels) = (self.context, self.context.labels(name));
-        let succeeded = || context.gates.succeeded_overrides.get(key).cloned();
-        let known = context.picture.overrides.version(key.clone()).ok();
         Some(
-            known
-                .or_else(succeeded)?
+            context
+                .versions
+                .override_snapshot(key)?
                 .as_override()
                 .matches(Cluster { name, labels }),
         )

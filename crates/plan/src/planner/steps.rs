@@ -33,8 +33,10 @@ pub(crate) const STEPS: &[&[Step]] = &[
         lag::note,
         // Marks the copies whose replicas must move before their eviction.
         evictions::mark,
-        // Gives each cluster its share of the replicas. That depends on its role and version, so it comes last.
+        // Gives each cluster its share of the replicas. That depends on its role and version, so it comes late.
         division::divide,
+        // Corrects the report of a failover that has not worked.
+        moves::verify,
     ],
 ];
 

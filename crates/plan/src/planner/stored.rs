@@ -12,7 +12,8 @@ use windlass_status::ready::{Facts, Readiness, classify};
 
 use super::picture::Picture;
 use super::version::{Version, Versions};
-use crate::binding_status::refused;
+use crate::binding_status::replicas::{Observed, Reported};
+use crate::binding_status::{proven, refused};
 use crate::record::{BindingRecord, PinnedLabels};
 use crate::shares;
 
@@ -26,6 +27,8 @@ pub(crate) struct StoredBinding<'a> {
     /// The digest that a current status refers to: of that version, and of the cluster's counts.
     pub digest: Option<Digest>,
     pub served: Served<'a>,
+    /// The last report about its replicas.
+    pub reported: Option<Reported>,
     /// The last version that was available on the cluster. That may be the current one.
     pub last_available: Option<Version>,
 }
@@ -70,6 +73,7 @@ impl<'a> StoredBinding<'a> {
                 snapshot: status.and_then(|it| it.observed_resource_snapshot_name.as_deref()),
                 readiness: picture.classify(binding, digest),
             },
+            reported: Reported::of(binding),
             last_available: None,
         };
         let earlier = stored.record.last_available.as_ref();
@@ -83,14 +87,48 @@ impl<'a> StoredBinding<'a> {
     /// Whether the last report shows that the given version works. A cluster that has fallen silent since is no
     /// evidence against it, and one that runs no replica is none for it.
     fn has_proven_version(&self, picture: &Picture) -> bool {
+        self.was_last_available(picture) && !self.reports_diff() && !self.lacks_replicas()
+    }
+
+    /// Whether the last report says that all it was given is available.
+    fn was_last_available(&self, picture: &Picture) -> bool {
         let readiness = match self.served.readiness {
             Readiness::Unreachable => self.last_report(picture),
             readiness => readiness,
         };
-        matches!(readiness, Readiness::Ready | Readiness::ReadyAt(_))
-            && self.is_reported()
-            && !self.reports_diff()
-            && !self.lacks_replicas()
+        matches!(readiness, Readiness::Ready | Readiness::ReadyAt(_)) && self.is_reported()
+    }
+
+    /// Whether the given version has been available on the cluster at some time.
+    pub fn has_been_available(&self, picture: &Picture) -> bool {
+        self.was_last_available(picture) || proven::was_available(self.binding)
+    }
+
+    pub fn observed(&self, workload: &str) -> Option<Observed> {
+        self.reported.as_ref()?.get(workload)
+    }
+
+    /// How many replicas of its share were available at the last report; none if that does not say.
+    pub fn available(&self, picture: &Picture, workload: &str) -> Option<u32> {
+        let share = self.record.shares()?.workloads.get(workload)?.count;
+        match self.observed(workload).and_then(|it| it.running.available) {
+            Some(available) => Some(available.min(share)),
+            None => (share == 0 || self.was_last_available(picture)).then_some(share),
+        }
+    }
+
+    /// Whether anything served at the last report. Without numbers, a copy that has reported on a version counts,
+    /// unless a move has added it and it has never been available.
+    pub fn serves(&self, picture: &Picture) -> bool {
+        let shares = self.record.shares().map(|it| &it.workloads);
+        let is_idle = shares.is_some_and(|all| all.values().all(|it| it.count == 0));
+        match self.reported.as_ref().and_then(Reported::serves) {
+            Some(true) => true,
+            _ if is_idle => false,
+            _ if self.was_last_available(picture) => true,
+            Some(false) => false,
+            None => self.served.snapshot.is_some() && !self.record.is_arriving(),
+        }
     }
 
     /// The readiness in the last report, without a period for objects that can't be tracked.

@@ -7,7 +7,7 @@ use super::*;
 const DIGEST: &str = "5feceb66ffc86f38d952786c6d696c79c2dbc239dd4e91b46729d73a27fb57e9";
 
 /// A value of each key, as releases have stored it.
-const STORED: [(&str, &str); 20] = [
+const STORED: [(&str, &str); 21] = [
     ("windlass.dev/overrides-may", DIGEST),
     (
         "windlass.dev/cluster-labels",
@@ -35,6 +35,7 @@ const STORED: [(&str, &str); 20] = [
         "windlass.dev/replacement",
         r#"{"hasVolumes":true,"reason":"Rebalance","wasAvailable":true}"#,
     ),
+    ("windlass.dev/stage-of", "east"),
     ("windlass.dev/failed-over", "2026-01-02T03:04:05Z"),
     ("windlass.dev/moves-to", "west"),
     ("windlass.dev/moving-replicas", "Return"),

@@ -134,3 +134,55 @@ fn scaling_does_not_change_the_content_of_a_version() {
         assert_eq!(hash, selection(&[expected]).hash, "{now:?}");
     }
 }
+
+#[test]
+fn scaled_object_is_an_autoscaler_with_defaults() {
+    for (target, is_refused) in [
+        (json!({"name": "web"}), true),
+        (
+            json!({"name": "web", "apiVersion": "", "kind": "Deployment"}),
+            true,
+        ),
+        (json!({"name": "web", "kind": "StatefulSet"}), false),
+        (json!({"name": "other"}), false),
+    ] {
+        let scaler = object(
+            "keda.sh/v1alpha1 ScaledObject",
+            "false",
+            json!({"scaleTargetRef": target}),
+        );
+        for scaler in [envelope(&scaler), scaler] {
+            let found = workloads(&[web(4), scaler], &json!([]));
+            assert_eq!(found.divided.is_empty(), is_refused, "{target}");
+        }
+    }
+}
+
+#[test]
+fn only_a_number_in_the_budget_of_its_own_pods_limits_a_workload() {
+    let web = object(
+        DEPLOYMENT,
+        "true",
+        json!({"template": {"metadata": {"labels": {"app": "web"}}}}),
+    );
+    let (own, other) = (
+        json!({"matchLabels": {"app": "web"}}),
+        json!({"matchLabels": {"app": "db"}}),
+    );
+    for (spec, expected) in [
+        (json!({"selector": own, "minAvailable": 4}), Some(4)),
+        (json!({"selector": {}, "minAvailable": 1}), Some(1)),
+        (json!({"selector": own, "minAvailable": "50%"}), None),
+        (json!({"selector": own, "maxUnavailable": 1}), None),
+        (json!({"selector": other, "minAvailable": 4}), None),
+        (json!({"minAvailable": 4}), None),
+    ] {
+        let budget = object("policy/v1 PodDisruptionBudget", "false", spec.clone());
+        let found = workloads(&[web.clone(), budget], &json!([]));
+        assert_eq!(
+            found.divided[0].budget.as_ref().map(|it| it.1),
+            expected,
+            "{spec}"
+        );
+    }
+}

@@ -341,15 +341,32 @@ fn only_joined_healthy_clusters_with_a_recent_heartbeat_are_eligible() {
 
 #[test]
 fn schedule_wakes_up_when_an_unselected_cluster_becomes_ineligible() {
-    let mut unhealthy = cluster("a");
-    unhealthy.membership.health = Some(Health {
-        healthy: false,
-        since: ago(100),
-    });
+    let mut quiet = cluster("a");
+    quiet.membership.last_heartbeat = Some(ago(100));
     let policy = policy(json!({"placementType": "PickN", "numberOfClusters": 1}));
-    let result = run(&policy, &[unhealthy, cluster("b")], &[]);
+    let result = run(&policy, &[quiet, cluster("b")], &[]);
     assert_eq!(names(&result.selected), ["b"]);
     assert_eq!(result.wake_at, Some(NOW + SignedDuration::from_secs(201)));
+}
+
+#[test]
+fn only_pick_n_passes_over_a_cluster_that_has_just_become_unhealthy() {
+    let mut fleet = [cluster("a"), cluster("b")];
+    fleet[1].membership.health = Some(Health {
+        healthy: false,
+        since: ago(1),
+    });
+    let result = run(
+        &policy(json!({"placementType": "PickN", "numberOfClusters": 2})),
+        &fleet,
+        &[],
+    );
+    assert_eq!(names(&result.selected), ["a"]);
+    assert_eq!(result.unselected[0].reason, "cluster is unhealthy");
+    assert_eq!(
+        names(&run(&policy(json!({})), &fleet, &[]).selected),
+        ["a", "b"]
+    );
 }
 
 /// The affinity scores under PickN, sorted by cluster name.

@@ -221,10 +221,10 @@ fn pick_n_prefers_previously_selected_clusters_on_a_tie() {
     // Clusters of this policy are enough for N, so those of an earlier one are dropped.
     let result = run(&pick_n(1), &fleet, &[obsolete("c"), bound("a")]);
     assert_eq!(names(&result.selected), ["a"]);
-    // A temporary problem is ignored only if there is no other cluster left.
+    // A silent cluster competes as if it were healthy.
     let fleet = [cluster("a").silent(), cluster("b"), cluster("c").silent()];
     let result = run(&pick_n(1), &fleet, &[obsolete("a")]);
-    assert_eq!(names(&result.selected), ["b"]);
+    assert_eq!(names(&result.selected), ["a"]);
     let result = run(&pick_n(3), &fleet, &[obsolete("a")]);
     assert_eq!(names(&result.selected), ["a", "b"]);
     assert!(!result.fulfilled);

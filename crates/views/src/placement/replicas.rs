@@ -1,12 +1,14 @@
-//! The replicas that a placement's clusters are asked to run, from their bindings.
+//! The replicas that a placement's clusters are asked to run and have available, from their bindings.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
+use windlass_aggregator::reachable::mark_of;
 use windlass_api::binding::BindingState;
 use windlass_api::division::REPLICAS_DIVIDED;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::text;
+use windlass_plan::binding_status::replicas::Reported;
 use windlass_plan::record::{self, shares_of};
 use windlass_status::conditions::find;
 
@@ -25,6 +27,8 @@ struct Workload {
     /// The part of the sum on other clusters that are no longer selected.
     on_deselected_clusters: u64,
     clusters: BTreeMap<String, u32>,
+    /// The available replicas of the clusters that report them.
+    available: BTreeMap<String, u32>,
 }
 
 /// Whether the status of a placement says that its bindings may have counts.
@@ -38,6 +42,27 @@ impl Replicas {
     /// an unreadable record reports that in its status.
     #[must_use]
     pub fn of<'a>(bindings: impl IntoIterator<Item = &'a Binding>) -> Self {
+        Self::read(bindings, &BTreeSet::new())
+    }
+
+    /// As [`Self::of`], without the outdated numbers of the clusters that the placement reports as unreachable.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_placement<'a>(
+        placement: &Placement,
+        bindings: impl IntoIterator<Item = &'a Binding>,
+    ) -> Self {
+        let entries = placement
+            .status
+            .iter()
+            .flat_map(|it| it.placement_statuses.iter().flatten());
+        let silent = entries
+            .filter(|it| mark_of(it).is_some())
+            .filter_map(|it| it.cluster_name.as_deref());
+        Self::read(bindings, &silent.collect())
+    }
+
+    fn read<'a>(bindings: impl IntoIterator<Item = &'a Binding>, silent: &BTreeSet<&str>) -> Self {
         let mut all: BTreeMap<String, Workload> = BTreeMap::new();
         for binding in bindings {
             let runs = binding.metadata.deletion_timestamp.is_none()
@@ -45,7 +70,12 @@ impl Replicas {
             let Some(shares) = shares_of(binding).filter(|_| runs) else {
                 continue;
             };
+            let reported =
+                Reported::of(binding).filter(|_| !silent.contains(&*binding.spec.target_cluster));
             for (key, share) in shares.workloads {
+                let available = reported
+                    .as_ref()
+                    .and_then(|it| it.get(&key)?.running.available);
                 let (workload, count) = (all.entry(key).or_default(), u64::from(share.count));
                 workload.sum += count;
                 if record::FAILED_OVER.is_set(binding) {
@@ -54,6 +84,9 @@ impl Replicas {
                     workload.on_deselected_clusters += count;
                 }
                 let cluster = binding.spec.target_cluster.clone();
+                workload
+                    .available
+                    .extend(available.map(|it| (cluster.clone(), it)));
                 workload.clusters.insert(cluster, share.count);
             }
         }
@@ -87,12 +120,16 @@ impl Replicas {
         }
     }
 
-    /// The counts of a cluster, in the order of [`Self::sums`].
+    /// The available and the assigned replicas of a cluster, in the order of [`Self::sums`].
     #[must_use]
     pub fn cell(&self, cluster: &str) -> String {
-        let count = |workload: &Workload| {
-            let count = workload.clusters.get(cluster);
-            count.map_or_else(|| "-".to_owned(), u32::to_string)
+        let count = |workload: &Workload| match (
+            workload.clusters.get(cluster),
+            workload.available.get(cluster),
+        ) {
+            (Some(count), Some(available)) => format!("{available}/{count}"),
+            (Some(count), None) => count.to_string(),
+            (None, _) => "-".to_owned(),
         };
         Vec::from_iter(self.0.iter().map(count)).join(", ")
     }
@@ -115,7 +152,15 @@ impl Workload {
         ];
         let parts = parts.into_iter().filter(|(count, _)| *count > 0);
         let parts = parts.map(|(count, state)| format!("{count} of them on clusters that {state}"));
-        Vec::from_iter(std::iter::once(sum).chain(parts)).join(", ")
+        let available: u64 = self.available.values().map(|it| u64::from(*it)).sum();
+        let least = if self.available.len() < self.clusters.len() {
+            "at least "
+        } else {
+            ""
+        };
+        let available =
+            (!self.available.is_empty()).then(|| format!("{least}{available} available"));
+        Vec::from_iter(std::iter::once(sum).chain(parts).chain(available)).join(", ")
     }
 }
 

@@ -10,6 +10,7 @@ mod earlier;
 mod names;
 mod source;
 mod text;
+mod totals;
 mod wanted;
 
 use std::collections::BTreeSet;

@@ -5,8 +5,8 @@ use windlass_api::ObjectKey;
 use windlass_api::scoped::Binding;
 use windlass_client::suggest;
 use windlass_plan::binding_status::kept::{VERSION_KEPT, kept_record};
-use windlass_plan::owner::placement_of;
-use windlass_render::revision::{Record, Revision};
+use windlass_plan::owner::{named_by, placement_of};
+use windlass_render::revision::{Counts, Record, Revision};
 use windlass_status::conditions::find;
 
 /// A cluster that keeps a placement version that the hub does not know.
@@ -60,7 +60,17 @@ pub fn choose<'a>(kept: &[&'a Kept]) -> Result<&'a Kept, String> {
     let (first, rest) = kept
         .split_first()
         .ok_or_else(|| "no cluster keeps a version".to_owned())?;
-    let Some(other) = rest.iter().find(|other| other.content() != first.content()) else {
+    // Shares of divided replicas differ by design.
+    let is_share = |it: &Kept| {
+        Counts::of(&it.record).is_some()
+            && it.content().digest.is_some()
+            && named_by(&it.binding.spec).is_empty()
+    };
+    let differs = |other: &Kept| match is_share(first) && is_share(other) {
+        true => other.content().revision != first.content().revision,
+        false => other.content() != first.content(),
+    };
+    let Some(other) = rest.iter().find(|other| differs(other)) else {
         return Ok(first);
     };
     let placement = &first.placement;

@@ -373,8 +373,7 @@ impl Wish {
             }
         }
         if let Some(on_return) = self.app.on_return {
-            spec["failover"] =
-                json!({ "after": "30s", "returnAfter": "60s", "onReturn": on_return });
+            spec["failover"] = json!({ "after": "30s", "timeout": "90s", "returnAfter": "60s", "onReturn": on_return });
         }
         if self.is_divided() {
             let ruled = self.members.iter().filter(|(_, it)| it.max != Some(0));

@@ -5,6 +5,7 @@
 //! | `status` | a status names exactly the version that the cluster runs |
 //! | `gates` | no cluster gets a version past a gate that has failed or was not measured |
 //! | `availability` | no step of the hub lowers the available copies or replicas below what the user asked for |
+//! | `silence` | an edit of the policy moves nothing because a cluster is silent |
 //! | `rest` | at rest, either `Ready` is True or the status tells the truth about why not |
 //! | `objects`, `deletions` | nothing is deleted unless a user asked for it; `deletions` is for shared objects |
 //! | `conduct` | our agent deletes only what the hub allows |
@@ -21,6 +22,7 @@ mod outages;
 mod recorder;
 mod rest;
 pub mod rules;
+mod silence;
 mod status;
 pub mod verdicts;
 pub mod view;

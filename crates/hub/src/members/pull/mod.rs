@@ -18,6 +18,7 @@ use kube::core::PartialObjectMetaExt;
 use kube::{Resource, ResourceExt};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use windlass_api::health::REPORT_NAMESPACES;
 use windlass_api::member::MemberCluster;
 use windlass_api::pull::{InternalMemberCluster, MembershipState};
 use windlass_api::{ObjectKey, labels};
@@ -108,7 +109,7 @@ impl Members {
             is_settled: agent.known_since.is_settled(now, heartbeat_every),
         };
         let status = status::desired(cluster, &facts, clock::now());
-        match self.with_own_cluster(cluster, status) {
+        match self.with_own_cluster(cluster, self.with_serving(cluster, status)) {
             Some(status) => {
                 self.put_status(cluster, status).await?;
             }
@@ -161,13 +162,19 @@ impl Members {
         // KubeFleet's agent ignores the UIDs, so they alone are not worth a write.
         let needs_uids = self.delivery_kind(cluster) == DeliveryKind::WindlassAgent
             || cluster.annotations().contains_key(labels::CLUSTER_UID);
+        let asks_for_namespaces = self.delivery_kind(cluster) == DeliveryKind::WindlassAgent
+            && self.wants_namespaces(cluster);
         self.ensure(
             &pull.internal,
             wanted,
             |live, wanted: &InternalMemberCluster| {
                 let has_new_uids = self.note_uids(cluster, live) && needs_uids;
+                let (key, value) = (REPORT_NAMESPACES.to_owned(), "true".to_owned());
+                let has_new_request =
+                    asks_for_namespaces && live.annotations_mut().insert(key, value).is_none();
                 std::mem::replace(&mut live.spec, wanted.spec.clone()) != wanted.spec
                     || has_new_uids
+                    || has_new_request
             },
         )
         .await?;

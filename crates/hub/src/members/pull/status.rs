@@ -20,7 +20,7 @@ use windlass_api::member::{AgentStatus, MemberCluster, MemberClusterStatus, Reso
 use windlass_api::pull::InternalMemberClusterStatus;
 use windlass_api::{Condition, Time, labels};
 use windlass_member::properties::usage::{moved, thousandths};
-use windlass_member::properties::{CUSTOM_VALID, Properties};
+use windlass_member::properties::{CUSTOM_VALID, NAMESPACES_WATCHED, Properties};
 use windlass_plan::works::agent::AgentKind;
 use windlass_status::conditions::{NewCondition, find, is_true, remove, set, status};
 
@@ -28,7 +28,7 @@ use crate::members::status::{agent_in, agent_mut, condition_setter, conditions_o
 
 /// Types of the cluster's own conditions. An agent's report does not replace these, except that the Windlass
 /// agent knows about its credentials.
-const OWN: [&str; 8] = [
+const OWN: [&str; 9] = [
     "ReadyToJoin",
     "Joined",
     "Healthy",
@@ -37,10 +37,15 @@ const OWN: [&str; 8] = [
     "Claimed",
     "Discovered",
     windlass_api::moves::FAILOVER_ALLOWED,
+    windlass_api::health::SERVING,
 ];
 
 /// Conditions of the Windlass agent. KubeFleet's agent leaves them in the report when it takes over.
-const OF_WINDLASS: [&str; 2] = ["CredentialsValid", CUSTOM_VALID];
+const OF_WINDLASS: [&str; 3] = [
+    "CredentialsValid",
+    CUSTOM_VALID,
+    windlass_api::health::NODES_READY,
+];
 
 /// The known facts about a cluster with an agent.
 #[derive(Clone, Debug)]
@@ -246,7 +251,8 @@ fn provider_conditions(
     for condition in reported {
         let type_ = condition.type_.as_str();
         let is_of_windlass = OF_WINDLASS.contains(&type_);
-        if is_of_windlass && is_kubefleets {
+        // KubeFleet's agent would leave that list of namespaces as it is.
+        if (is_of_windlass || condition.reason == NAMESPACES_WATCHED) && is_kubefleets {
             remove(list, type_);
         } else if is_of_windlass || !OWN.contains(&type_) {
             set(list, taken_over(condition, generation), now);

@@ -33,6 +33,7 @@ pub fn of<'a>(
                         key: key.clone(),
                         total: 0,
                         path,
+                        budget: None,
                     },
                 )
             });

@@ -6,11 +6,13 @@ use jiff::Timestamp;
 use windlass_api::binding::BindingState;
 use windlass_api::division::Shares;
 use windlass_api::moves::Rebalance;
+use windlass_render::replicas::Rival;
 use windlass_render::{Cluster, ObjectId};
 use windlass_scheduler::division::{Quota, Rules};
 use windlass_status::ready::Readiness;
 
-use super::counts::{Count, Role};
+use super::counts::{Count, Role, Supply};
+use crate::binding_status::replicas::Observed;
 use crate::overrides::resolved::{Lists, placement_key};
 use crate::planner::cluster::{ClusterPlan, Clusters};
 use crate::planner::context::Context;
@@ -58,6 +60,61 @@ impl<'a> Party<'a> {
             all: share.count,
             settled: self.served.unwrap_or(Served::UNKNOWN).replicas(share),
         })
+    }
+
+    /// The last report about a workload.
+    pub fn observed(&self, workload: &str) -> Option<Observed> {
+        self.plan.stored?.observed(workload)
+    }
+
+    /// How many of its replicas were available at the last report; none if that is unknown.
+    pub fn available(&self, context: &Context<'_>, workload: &str) -> Option<u32> {
+        let stored = self
+            .plan
+            .stored
+            .filter(|_| context.is_healthy(self.cluster()));
+        stored?.available(context.picture, workload)
+    }
+
+    /// What its cluster says about a workload. The report of one that is unhealthy or silent counts only for `earlier`.
+    pub fn supply(&self, context: &Context<'_>, workload: &str) -> Supply {
+        let (observed, count) = (
+            self.observed(workload).unwrap_or_default(),
+            self.count(workload),
+        );
+        let (running, all) = (observed.running, count.map_or(0, |it| it.all));
+        let mut supply = Supply {
+            earlier: (running.rival == Some(Rival::Earlier)).then_some(running.replicas),
+            ..Supply::default()
+        };
+        let Some(stored) = self
+            .plan
+            .stored
+            .filter(|_| context.is_healthy(self.cluster()))
+        else {
+            return supply;
+        };
+        let is_late = self
+            .deadline(context)
+            .is_some_and(|at| at <= context.picture.now);
+        supply.room = match running.rival {
+            Some(Rival::Autoscaler) => Some(running.replicas),
+            _ => running
+                .available
+                .filter(|_| observed.is_short() && (observed.is_unschedulable || is_late)),
+        };
+        if !context.picture.is_unknown(self.cluster()) && self.role != Role::FailedOver {
+            let is_ready = stored.served.readiness == Readiness::Ready;
+            supply.least = running.available.unwrap_or(if is_ready { all } else { 0 });
+            supply.most = running.available.filter(|_| running.replicas == all);
+        }
+        supply
+    }
+
+    /// When the replicas that are not available count as lost. Only a class with `failover` has such a time.
+    pub fn deadline(&self, context: &Context<'_>) -> Option<Timestamp> {
+        let since = self.plan.stored?.reported.as_ref()?.short_since?;
+        since.checked_add(context.failover()?.timeout()).ok()
     }
 
     /// When its pending replicas count as available, if that can't be tracked.
@@ -118,14 +175,14 @@ pub fn of<'a>(
     };
     let mut parties: Vec<_> = clusters.iter().filter(|it| it.stays()).map(party).collect();
     if let Some(request) = &context.rebalance {
-        drain_sources(request, &mut parties);
+        drain_sources(context, request, &mut parties);
     }
     parties
 }
 
 /// A rebalance moves replicas straight to its new copy. Otherwise all clusters would first shrink to make room for one
 /// more, and then grow again.
-fn drain_sources(request: &Rebalance, parties: &mut [Party<'_>]) {
+fn drain_sources(context: &Context<'_>, request: &Rebalance, parties: &mut [Party<'_>]) {
     let is_new_copy = |party: &&Party<'_>| {
         party.role == Role::Active
             && party.snapshot().is_some()
@@ -137,6 +194,8 @@ fn drain_sources(request: &Rebalance, parties: &mut [Party<'_>]) {
         .map(Party::cluster)
         .collect();
     let started = request.moves.iter().filter(|it| copies.contains(&*it.to));
+    // A copy that a dependent needs keeps its share.
+    let started = started.filter(|it| !context.gates.dependents.contains_key(&it.from));
     let sources: HashSet<&str> = started.map(|route| &*route.from).collect();
     for party in parties {
         let is_ill = party.role == Role::Ill;

@@ -2,12 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use windlass_api::division::DIVIDE_REPLICAS;
 use windlass_api::text;
+use windlass_render::replicas::Rival;
 
-use super::counts::{Role, Seat};
+use super::counts::{Leftover, Role, Seat};
 use crate::planner::gates::division_report::Reason;
 use crate::planner::replicas::shown;
-use crate::workloads::{Refused, Workload};
+use crate::workloads::Workload;
 
 /// Maximum number of clusters, and of workloads, that a message names.
 const NAMED: usize = 5;
@@ -16,83 +18,207 @@ const NAMED: usize = 5;
 pub struct Finding {
     reason: Reason,
     message: String,
+    /// The replicas that no cluster can run, with the workload's name.
+    pub missing: Option<(String, u32)>,
+}
+
+/// What a step of the division has found.
+#[derive(Default)]
+pub struct Facts<'a> {
+    pub leftover: Leftover,
+    /// Selected clusters that take no part until they have a version.
+    pub newcomers: Vec<&'a str>,
+    /// The available replicas of each seat; empty if nothing runs by design.
+    pub available: Vec<Option<u32>>,
+    pub rivals: Vec<(Rival, &'a str)>,
 }
 
 impl Finding {
-    pub fn of_refused(refused: &Refused) -> Self {
+    pub fn new(reason: Reason, message: String) -> Self {
         Self {
-            reason: Reason::WorkloadRefused,
-            message: refused.why.clone(),
+            reason,
+            message,
+            missing: None,
         }
     }
 
-    /// `no_room`: the replicas that the rules give to no cluster. `newcomers`: selected clusters that take no part
-    /// until they have a version.
-    pub fn of(workload: &Workload, seats: &[Seat<'_>], no_room: u32, newcomers: &[&str]) -> Self {
-        let placed = Group::of(seats, Seat::all);
-        let givers = Group::of(seats, Seat::excess);
-        let awaited = Group::of(seats, |seat| seat.is_awaited().into());
-        let reserved = Group::of(seats, |seat| match seat.role {
-            Role::Reserved => seat.target,
-            _ => 0,
-        });
-        let is_down = |seat: &Seat<'_>| matches!(seat.role, Role::Ill | Role::FailedOver);
-        let down = Group::of(seats, |seat| is_down(seat).into());
-        let kept = Group::of(seats, |seat| match is_down(seat) {
-            true => seat.all().saturating_sub(seat.target),
-            false => 0,
-        });
-        let (total, clusters) = (workload.total, placed.clusters.len());
-        let (name, on) = (shown(&workload.key), text::count(clusters, "cluster"));
-        let mut parts = vec![match placed.replicas > u64::from(total) {
-            true => format!(
-                "{name} has {} on {on} for a total of {total}",
-                text::count(placed.replicas, "replica")
-            ),
-            false => format!(
-                "{name} has {} of {} on {on}",
-                placed.replicas,
-                text::count(total, "replica")
-            ),
-        }];
-        let mut reason = Reason::Divided;
-        if !seats.is_empty() && seats.iter().all(|seat| seat.quota.is_none()) {
-            parts.push(
-                "in equal shares, because no rule of the class matches a selected cluster"
-                    .to_owned(),
-            );
-        }
-        if kept.replicas > 0 {
-            parts.push(format!(
-                "{kept} may not be running, so other clusters take over"
-            ));
-        }
-        if reserved.replicas > 0 {
-            parts.push(format!("{reserved} will start with the rollout"));
-        }
-        if givers.replicas > 0 {
-            parts.push(format!(
-                "{givers} will stop when other clusters have taken over"
-            ));
-        }
-        if awaited.replicas > 0 || givers.replicas > 0 {
-            reason = Reason::Moving;
-        }
-        if awaited.replicas > 0 {
-            parts.push(format!("waiting for {} to be available", awaited.names()));
-        }
-        if no_room > 0 {
-            let advice;
-            (reason, advice) = remedy(&down, newcomers);
-            parts.push(format!(
-                "no selected cluster has room for {no_room}: {advice}"
-            ));
-        }
-        Self {
-            reason,
-            message: parts.join(", "),
+    /// The counts of a workload that has no rules.
+    pub fn frozen(workload: &Workload, sum: u64) -> Self {
+        let message = format!(
+            "{} keeps its {}, for a total of {}, because the placement has no class with spec.replicas; name one, or \
+             remove the annotation {DIVIDE_REPLICAS} to run the total on each cluster",
+            shown(&workload.key),
+            text::count(sum, "replica"),
+            workload.total
+        );
+        match sum == u64::from(workload.total) {
+            true => Self::new(Reason::NoRules, message),
+            false => Self::new(Reason::CountsKept, message),
         }
     }
+
+    pub fn of(workload: &Workload, seats: &[Seat<'_>], facts: &Facts<'_>) -> Self {
+        let (placed, name) = (Group::of(seats, Seat::all), shown(&workload.key));
+        let (total, on) = (
+            workload.total,
+            text::count(placed.clusters.len(), "cluster"),
+        );
+        let mut finding = Self::new(
+            Reason::Divided,
+            match placed.replicas > u64::from(total) {
+                true => format!(
+                    "{name} has {} on {on} for a total of {total}",
+                    text::count(placed.replicas, "replica")
+                ),
+                false => format!(
+                    "{name} has {} of {} on {on}",
+                    placed.replicas,
+                    text::count(total, "replica")
+                ),
+            },
+        );
+        let available: u64 = facts
+            .available
+            .iter()
+            .flatten()
+            .map(|it| u64::from(*it))
+            .sum();
+        if available < placed.replicas && !facts.available.is_empty() {
+            let known = if facts.available.contains(&None) {
+                "known to be "
+            } else {
+                ""
+            };
+            let reason = if available == 0 {
+                Reason::Unavailable
+            } else {
+                Reason::Divided
+            };
+            finding.add(reason, &format!("{available} of them {known}available"));
+        }
+        if !seats.is_empty() && seats.iter().all(|seat| seat.quota.is_none()) {
+            finding.add(
+                Reason::Divided,
+                "in equal shares, because no rule of the class matches a selected cluster",
+            );
+        }
+        finding.add_moves(seats);
+        finding.add_leftover(seats, facts);
+        finding.add_conflicts(workload, seats, facts);
+        finding.missing = (facts.leftover.missing > 0).then_some((name, facts.leftover.missing));
+        finding
+    }
+
+    fn add(&mut self, reason: Reason, part: &str) {
+        self.reason = self.reason.min(reason);
+        self.message.extend([", ", part]);
+    }
+
+    fn add_moves(&mut self, seats: &[Seat<'_>]) {
+        let kept = Group::of(seats, |it| {
+            if is_down(it) {
+                it.all().saturating_sub(it.target)
+            } else {
+                0
+            }
+        });
+        let reserved = Group::of(seats, |it| {
+            if it.role == Role::Reserved {
+                it.target
+            } else {
+                0
+            }
+        });
+        for (group, reason, state) in [
+            (
+                kept,
+                Reason::Divided,
+                "may not be running, so other clusters take over",
+            ),
+            (reserved, Reason::Divided, "will start with the rollout"),
+            (
+                Group::of(seats, Seat::shortfall),
+                Reason::Unavailable,
+                "can't run there",
+            ),
+            (
+                Group::of(seats, Seat::excess),
+                Reason::Moving,
+                "will stop when other clusters have taken over",
+            ),
+        ] {
+            if group.replicas > 0 {
+                self.add(reason, &format!("{group} {state}"));
+            }
+        }
+        let awaited = Group::of(seats, |seat| seat.is_awaited().into());
+        if awaited.replicas > 0 {
+            self.add(
+                Reason::Moving,
+                &format!("waiting for {} to be available", awaited.names()),
+            );
+        }
+    }
+
+    fn add_leftover(&mut self, seats: &[Seat<'_>], facts: &Facts<'_>) {
+        let Leftover { no_room, missing } = facts.leftover;
+        if no_room > 0 {
+            let (reason, advice) =
+                remedy(&Group::of(seats, |it| is_down(it).into()), &facts.newcomers);
+            self.add(
+                reason,
+                &format!("no selected cluster has room for {no_room}: {advice}"),
+            );
+        } else if missing > 0 {
+            let part =
+                format!("no other cluster can take {missing}: fix these clusters, or select more");
+            self.add(Reason::Unavailable, &part);
+        }
+    }
+
+    fn add_conflicts(&mut self, workload: &Workload, seats: &[Seat<'_>], facts: &Facts<'_>) {
+        let with = |rival| {
+            let mut names = facts
+                .rivals
+                .iter()
+                .filter(|it| it.0 == rival)
+                .map(|it| it.1)
+                .peekable();
+            names.peek().is_some().then(|| text::some_of(names, NAMED))
+        };
+        if let Some(names) = with(Rival::Autoscaler) {
+            let part = format!(
+                "but a HorizontalPodAutoscaler sets the count on {names}: delete it and what creates it, or remove the \
+                 annotation {DIVIDE_REPLICAS}"
+            );
+            self.add(Reason::CountConflict, &part);
+        }
+        if let Some(names) = with(Rival::Override) {
+            let part = format!(
+                "but an override changes {} for {names}, which has no effect: remove that patch and set min and max in \
+                 the class",
+                workload.path
+            );
+            self.add(Reason::CountConflict, &part);
+        }
+        if let Some((budget, least)) = &workload.budget {
+            let small = Group::of(seats, |it| {
+                (it.role == Role::Active && (1..=*least).contains(&it.target)).into()
+            });
+            let part = format!(
+                "but PodDisruptionBudget {budget} needs {least} on each cluster, so no node can be drained on {}: use a \
+                 percentage, or maxUnavailable",
+                small.names()
+            );
+            if small.replicas > 0 {
+                self.add(Reason::BudgetTooStrict, &part);
+            }
+        }
+    }
+}
+
+const fn is_down(seat: &Seat<'_>) -> bool {
+    matches!(seat.role, Role::Ill | Role::FailedOver)
 }
 
 /// How replicas without room get some.

@@ -18,14 +18,20 @@ const LONGEST: usize = 2048;
 pub enum Reason {
     /// A workload asks for division, but can't be divided.
     WorkloadRefused,
+    /// An autoscaler on a cluster or an override sets a count, too.
+    CountConflict,
     /// The rules leave replicas over.
     NoRoom,
     /// Replicas are left over until a cluster recovers or gets a version.
     WaitingForClusters,
     /// Clusters keep replicas until others are available.
     Moving,
-    /// The workloads or the class are unknown, so all counts stay.
+    /// The workloads, the class or its rules are unknown, so all counts stay.
     CountsKept,
+    /// No replica is available, or a cluster can't run its share.
+    Unavailable,
+    /// A PodDisruptionBudget allows no disruption of a cluster's share.
+    BudgetTooStrict,
     /// No workload asks for division.
     NoWorkload,
     /// A workload asks for division, but the placement has no class with `replicas`.
@@ -34,7 +40,25 @@ pub enum Reason {
 }
 
 /// Each reason with its name, the status of the condition, and the state of a placement that is otherwise ready.
-const REASONS: [(Reason, &str, Status, Option<State>); 8] = [
+const REASONS: [(Reason, &str, Status, Option<State>); 11] = [
+    (
+        Reason::CountConflict,
+        "ReplicaCountConflict",
+        Status::False,
+        Some(State::Stalled),
+    ),
+    (
+        Reason::Unavailable,
+        "ReplicasUnavailable",
+        Status::False,
+        Some(State::Reconciling),
+    ),
+    (
+        Reason::BudgetTooStrict,
+        "DisruptionBudgetNotDivided",
+        Status::False,
+        None,
+    ),
     (
         Reason::WorkloadRefused,
         "WorkloadNotDivisible",
@@ -74,12 +98,15 @@ const REASONS: [(Reason, &str, Status, Option<State>); 8] = [
 #[derive(Debug, Default)]
 pub struct DivisionReport {
     note: Option<(Reason, String)>,
+    /// The workloads with replicas that no cluster can run, and their number.
+    pub missing: Vec<(String, u32)>,
 }
 
 impl DivisionReport {
     pub fn new(reason: Reason, message: &str) -> Self {
         Self {
             note: Some((reason, text::shortened(message, LONGEST))),
+            missing: Vec::new(),
         }
     }
 

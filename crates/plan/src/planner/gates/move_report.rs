@@ -15,6 +15,8 @@ const LONGEST: usize = 2048;
 #[derive(Debug, Default)]
 pub struct MoveReport {
     notes: Vec<(MoveCondition, MoveState, String)>,
+    /// No cluster is known to serve the app.
+    pub serves_nothing: bool,
 }
 
 impl MoveReport {
@@ -42,10 +44,15 @@ impl MoveReport {
         if notes.len() > NAMED {
             sentences.push(format!("{} more not shown", notes.len() - NAMED));
         }
+        let is_down = self.serves_nothing
+            && condition == MoveCondition::Failover
+            && state != MoveState::NotNeeded;
+        sentences.extend(is_down.then(|| "No cluster is known to serve the app".to_owned()));
         Some(NewCondition {
             type_: condition.as_str(),
             status: match urgency(state) {
                 Urgency::NoService | Urgency::ExtraCopy => Status::False,
+                _ if is_down => Status::False,
                 _ => Status::True,
             },
             reason: state.as_str(),

@@ -47,6 +47,12 @@ pub trait Source: Placements {
         Arc::default()
     }
 
+    /// The placements that depend directly on this one.
+    #[doc(hidden)]
+    fn dependents(&self) -> Vec<ObjectKey> {
+        Vec::new()
+    }
+
     /// Whether another placement needs the [`Lag`] of this one.
     #[doc(hidden)]
     fn has_dependents(&self) -> bool {

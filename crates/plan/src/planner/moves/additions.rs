@@ -3,31 +3,80 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_api::collections::StableSort;
-use windlass_api::moves::Replacement;
+use windlass_api::health::healthy_since;
+use windlass_api::moves::{MoveReason, Replacement};
 use windlass_api::snapshot::ClusterDecision;
 use windlass_api::text;
+use windlass_scheduler::division::{Quota, Rules};
 use windlass_scheduler::{ClusterView, Schedule, tolerates};
-use windlass_status::processing::reachable_since;
 
 use super::Moves;
 use super::slot::{Slot, SlotCopy};
+use super::working::version_for;
 use crate::move_plan::{Phase, Step};
 use crate::planner::cluster::{ClusterPlan, Origin};
 use crate::planner::context::Context;
 use crate::planner::gates::hold::Hold;
+use crate::planner::replicas;
 use crate::planner::scheduling::{clusters, exclude, holding, schedule_with};
-use crate::planner::stand_in::version_for;
 
 /// Maximum number of rejected clusters that a message names.
-const NAMED: usize = 3;
+pub(super) const NAMED: usize = 3;
 
-/// Why a cluster can't get a new copy, whatever the policy says.
-pub(super) fn obstacle(context: &Context<'_>, cluster: &str) -> Option<String> {
-    if context.member(cluster).and_then(reachable_since).is_none() {
-        return Some("it is not healthy".to_owned());
+/// What a new copy needs, whatever the policy says.
+pub(super) struct Needs<'a> {
+    context: &'a Context<'a>,
+    /// The rules for divided replicas, unless the clusters get equal shares.
+    rules: Option<Rules<'a>>,
+}
+
+impl<'a> Needs<'a> {
+    pub fn of(context: &'a Context<'a>) -> Self {
+        let divides = replicas::workloads(context.gates).is_some_and(|it| !it.divided.is_empty());
+        let spec = context
+            .gates
+            .class()
+            .and_then(|it| it.spec().replicas.as_ref());
+        let rules = spec.filter(|_| divides).and_then(|it| Rules::new(it).ok());
+        let applies = |rules: &Rules<'_>| {
+            context
+                .selected()
+                .any(|it| rules.quota(context.labels(it.cluster)).is_some())
+        };
+        Self {
+            context,
+            rules: rules.filter(applies),
+        }
     }
-    let dependency = context.gates.dependency(cluster)?;
-    Some(format!("it waits {dependency}"))
+
+    /// The most replicas of a divided workload that a cluster may get.
+    fn room(&self, cluster: &str) -> u32 {
+        let quota = |rules: &Rules<'_>| {
+            rules
+                .quota(self.context.labels(cluster))
+                .unwrap_or(Quota::NONE)
+        };
+        match self.rules.as_ref().map_or(Quota::EQUAL, quota) {
+            quota if quota.weight == 0 => quota.min.min(quota.max),
+            quota => quota.max,
+        }
+    }
+
+    /// Why a cluster can't get a new copy.
+    pub fn obstacle(&self, cluster: &str) -> Option<String> {
+        if self
+            .context
+            .member(cluster)
+            .and_then(healthy_since)
+            .is_none()
+        {
+            return Some("it is not healthy".to_owned());
+        } else if self.room(cluster) == 0 {
+            return Some("the rules of the class give it no replicas".to_owned());
+        }
+        let dependency = self.context.gates.dependency(cluster)?;
+        Some(format!("it waits {dependency}"))
+    }
 }
 
 /// Whether a copy's cluster takes no new placements, for example because somebody has cordoned it during its outage.
@@ -52,22 +101,39 @@ pub(super) struct Candidates {
     pub why_not: String,
 }
 
-/// Asks the scheduler for `count` more clusters. `staying` counts for the topology spread.
+/// Asks the scheduler for `count` more clusters. `staying` counts for the topology spread. Clusters that may run
+/// `replicas` come before those that may run only some of them.
 pub(super) fn candidates(
     context: &Context<'_>,
     schedule: &Schedule,
     staying: &BTreeSet<&str>,
     count: usize,
+    replicas: u32,
 ) -> Candidates {
-    let picture = context.picture;
+    let needs = Needs::of(context);
+    let roomy = with_room(&needs, schedule, staying, count, replicas);
+    match roomy.found.len() < count && needs.rules.is_some() {
+        true => with_room(&needs, schedule, staying, count, 0),
+        false => roomy,
+    }
+}
+
+fn with_room(
+    needs: &Needs<'_>,
+    schedule: &Schedule,
+    staying: &BTreeSet<&str>,
+    count: usize,
+    replicas: u32,
+) -> Candidates {
+    let picture = needs.context.picture;
     let bound = picture.bindings.iter().map(|it| &*it.spec.target_cluster);
     let selected = schedule.selected.iter().map(|it| &*it.cluster_name);
     let taken: BTreeSet<&str> = bound.chain(selected).collect();
     let mut views: Vec<ClusterView<'_>> = clusters(picture).collect();
     let mut obstacles = BTreeMap::new();
     for view in &mut views {
-        let obstacle = obstacle(context, view.name);
-        if taken.contains(view.name) || obstacle.is_some() {
+        let obstacle = needs.obstacle(view.name);
+        if taken.contains(view.name) || obstacle.is_some() || needs.room(view.name) < replicas {
             exclude(view);
         }
         obstacles.extend(obstacle.map(|why| (view.name, why)));
@@ -128,8 +194,17 @@ pub(super) fn add(
         )
     });
     new.record.replaces = Some(slot.home.clone());
+    let reason = addition.record.reason;
+    if reason == MoveReason::Failover {
+        let home = source
+            .record
+            .stage_of
+            .clone()
+            .unwrap_or_else(|| slot.home.clone());
+        new.record.stage_of = Some(home).filter(|it| *it != new.name);
+    }
     new.record.replacement = Some(addition.record);
-    if let Some(version) = version_for(context, source.stored, &new.name, None) {
+    if let Some(version) = version_for(context, source.stored, reason, &new.name) {
         new.give(version, Origin::Inherited);
     }
     new.holds.push(Hold::Move);

@@ -1,13 +1,17 @@
 //! Decides which unhealthy copies have failed over, and adds their replacements.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use windlass_api::health::Cause;
 use windlass_api::moves::{MoveReason, MoveState, Replacement};
+use windlass_api::snapshot::ClusterDecision;
+use windlass_api::text;
 use windlass_gates::Failover;
 use windlass_scheduler::Schedule;
 use windlass_status::duration;
 
-use super::additions::{Addition, add, candidates};
+use super::additions::{Addition, NAMED, add, candidates};
+use super::attempts::{MOST_COPIES, failure};
 use super::slot::{Slot, SlotCopy};
 use super::timers::{Loss, braked, loss};
 use super::volumes::{UNREAD, volumes};
@@ -23,6 +27,8 @@ pub(super) struct Need {
     /// The copy that did it last.
     source: usize,
     record: Replacement,
+    /// The replacements that don't work, with the reason.
+    failed: BTreeMap<String, String>,
 }
 
 /// Marks the lost copies of a slot whose work another copy can do. Otherwise returns what the slot needs.
@@ -40,24 +46,12 @@ pub(super) fn find_loss(
             }
         }
     }
-    let can_serve = |copy: &&SlotCopy<'_, '_>| {
-        let is_away = copy.is_failed_over() || copy.record.moves_to.is_some();
-        !copy.is_evicting() && !lost.contains(copy.name) && (copy.is_healthy() || !is_away)
-    };
-    let serving = slot.copies.iter().filter(can_serve);
-    if let Some(other) =
-        serving.min_by_key(|copy| (!copy.is_healthy(), !copy.record.is_in_service()))
-    {
-        // The addition of a new copy has already been reported.
-        let (other, is_arriving) = (other.name, other.is_arriving());
-        for copy in slot.copies.iter_mut().filter(|it| lost.contains(it.name)) {
-            let is_news = copy.record.is_in_service() && !is_arriving;
-            copy.record.failed_over.get_or_insert(context.picture.now);
-            if is_news {
-                let message = format!("Cluster {other} takes over, because {}", cause(copy));
-                moves.take(copy.step(Phase::Started, MoveReason::Failover, Some(other), message));
-            }
-        }
+    let failed = slot
+        .copies
+        .iter()
+        .filter_map(|it| Some((it.name.to_owned(), failure(context, it, moves)?)));
+    let failed = BTreeMap::from_iter(failed);
+    if hand_over(context, slot, &lost, &failed, moves) {
         return None;
     }
     let copies = slot.copies.iter().enumerate();
@@ -99,7 +93,41 @@ pub(super) fn find_loss(
         slot: at,
         source,
         record,
+        failed,
     })
+}
+
+/// Marks the copies that are lost or have failed, if another copy of their slot can do the work. Returns whether one can.
+fn hand_over(
+    context: &Context<'_>,
+    slot: &mut Slot<'_, '_>,
+    lost: &BTreeSet<&str>,
+    failed: &BTreeMap<String, String>,
+    moves: &mut Moves,
+) -> bool {
+    let is_out = |name: &str| lost.contains(name) || failed.contains_key(name);
+    let can_serve = |copy: &&SlotCopy<'_, '_>| {
+        let is_away = copy.is_failed_over() || copy.record.moves_to.is_some();
+        !copy.is_evicting() && !is_out(copy.name) && (copy.is_healthy() || !is_away)
+    };
+    let serving = slot.copies.iter().filter(can_serve);
+    let Some(other) = serving.min_by_key(|copy| (!copy.is_healthy(), !copy.record.is_in_service()))
+    else {
+        return false;
+    };
+    // The addition of a new copy has already been reported.
+    let (other, is_arriving) = (other.name, other.is_arriving());
+    // The way back cancels a replacement whose home has recovered.
+    let is_marked = |name: &str| lost.contains(name) || is_arriving && failed.contains_key(name);
+    for copy in slot.copies.iter_mut().filter(|it| is_marked(it.name)) {
+        let is_news = copy.record.is_in_service() && !is_arriving;
+        copy.record.failed_over.get_or_insert(context.picture.now);
+        if is_news {
+            let message = format!("Cluster {other} takes over, because {}", cause(copy));
+            moves.take(copy.step(Phase::Started, MoveReason::Failover, Some(other), message));
+        }
+    }
+    true
 }
 
 /// Whether an unhealthy copy's time is up. If not, reports what it waits for.
@@ -137,6 +165,11 @@ fn is_lost(
                 format!("{unhealthy}; it fails over at {at:.0}"),
             )
         }
+        Loss::Unconfirmed => {
+            let sentence =
+                format!("{unhealthy}; the hub has restarted, and waits to see that itself");
+            (MoveState::Waiting, sentence)
+        }
         Loss::Queued => {
             let after = duration::show(settings.after());
             let sentence = format!(
@@ -150,8 +183,15 @@ fn is_lost(
 }
 
 fn unhealthy(copy: &SlotCopy<'_, '_>) -> String {
-    let since = copy.unhealthy_since.unwrap_or_default();
-    format!("Cluster {} has been unhealthy since {since:.0}", copy.name)
+    let (name, since) = (
+        copy.name,
+        copy.unhealthy.map(|it| it.since).unwrap_or_default(),
+    );
+    match copy.unhealthy.map(|it| it.cause) {
+        Some(Cause::Lost) => format!("Cluster {name} is declared lost"),
+        Some(Cause::NoNodes) => format!("Cluster {name} has had no ready node since {since:.0}"),
+        _ => format!("Cluster {name} has been unhealthy since {since:.0}"),
+    }
 }
 
 fn cause(copy: &SlotCopy<'_, '_>) -> String {
@@ -174,45 +214,78 @@ pub(super) fn replace(
     }
     let staying = staying(schedule, slots, &needs);
     let has_others = staying.iter().any(|name| context.is_healthy(name));
-    let candidates =
-        is_pick_n(context.picture).then(|| candidates(context, schedule, &staying, needs.len()));
+    let share = |need: &Need| {
+        let shares = slots
+            .get(need.slot)?
+            .copies
+            .get(need.source)?
+            .record
+            .shares()?;
+        shares.workloads.values().map(|it| it.count).max()
+    };
+    let replicas = needs.iter().filter_map(share).max().unwrap_or_default();
+    let candidates = is_pick_n(context.picture)
+        .then(|| candidates(context, schedule, &staying, needs.len(), replicas));
     let (found, why_not) = candidates.map(|it| (it.found, it.why_not)).unzip();
     let mut found = found.into_iter().flatten();
     for need in needs {
         let Some(slot) = slots.get_mut(need.slot) else {
             continue;
         };
-        let Some(source) = slot.copies.get(need.source) else {
-            continue;
-        };
-        let is_failover = need.record.reason == MoveReason::Failover;
-        let replacement = found.next();
-        let is_replaced = replacement.is_some();
-        if let Some(decision) = replacement {
-            let sentence = format!(
-                "Cluster {} replaces {}, and is not available yet",
-                decision.cluster_name, source.name
-            );
-            let addition = Addition {
-                source: need.source,
-                decision,
-                record: need.record,
-                cause: cause(source),
-            };
-            add(context, slot, addition, schedule, moves);
-            if is_failover {
-                moves.note_failover(MoveState::Moving, sentence);
+        let is_spent = slot.copies.len() >= MOST_COPIES && !need.failed.is_empty();
+        match (!is_spent).then(|| found.next()).flatten() {
+            Some(decision) => add_replacement(context, slot, need, decision, schedule, moves),
+            None if need.record.reason == MoveReason::Failover => {
+                let spent = format!(
+                    "the hub stops at {MOST_COPIES} copies; fix the app, or one of these clusters"
+                );
+                let why_not = why_not
+                    .as_deref()
+                    .map(|it| if is_spent { &spent } else { it });
+                do_without(context, slot, &need, has_others, why_not, moves);
             }
-        } else if !is_failover || !share(source, has_others, why_not.as_deref(), moves) {
-            continue;
+            None => {}
         }
-        let source = slot.copies.get_mut(need.source).filter(|_| is_failover);
-        if let Some(source) = source {
-            if !is_replaced && !source.is_failed_over() {
-                sharing::start(source, MoveReason::Failover, moves);
-            }
-            source.record.failed_over.get_or_insert(context.picture.now);
-        }
+    }
+}
+
+fn add_replacement(
+    context: &Context<'_>,
+    slot: &mut Slot<'_, '_>,
+    need: Need,
+    decision: ClusterDecision,
+    schedule: &mut Schedule,
+    moves: &mut Moves,
+) {
+    let Some(source) = slot.copies.get(need.source) else {
+        return;
+    };
+    let (is_failover, lost) = (need.record.reason == MoveReason::Failover, source.name);
+    let mut cause = cause(source);
+    for copy in slot.copies.iter().filter(|it| !it.is_failed_over()) {
+        cause.extend(
+            need.failed
+                .get(copy.name)
+                .map(|why| format!(", and cluster {} {why}", copy.name)),
+        );
+    }
+    if is_failover {
+        let sentence = format!(
+            "Cluster {} replaces {lost}, and is not available yet",
+            decision.cluster_name
+        );
+        moves.note_failover(MoveState::Moving, sentence);
+    }
+    let addition = Addition {
+        source: need.source,
+        decision,
+        record: need.record,
+        cause,
+    };
+    add(context, slot, addition, schedule, moves);
+    let is_out = |name: &str| is_failover && (name == lost || need.failed.contains_key(name));
+    for copy in slot.copies.iter_mut().filter(|it| is_out(it.name)) {
+        copy.record.failed_over.get_or_insert(context.picture.now);
     }
 }
 
@@ -238,23 +311,39 @@ fn staying<'a>(
     staying
 }
 
-/// Reports a lost copy without a replacement. Returns whether the other clusters take over its replicas.
-fn share(
-    copy: &SlotCopy<'_, '_>,
+/// Reports a lost copy without a replacement that works. The other clusters take over its replicas, if there are any.
+fn do_without(
+    context: &Context<'_>,
+    slot: &mut Slot<'_, '_>,
+    need: &Need,
     has_others: bool,
     why_not: Option<&str>,
     moves: &mut Moves,
-) -> bool {
+) {
+    let Some(copy) = slot.copies.get_mut(need.source) else {
+        return;
+    };
     let is_shared = has_others && copy.is_divided();
-    if let Some(why) = why_not {
-        let sentence = format!("{}, but no cluster can replace it: {why}", unhealthy(copy));
-        moves.note_failover(MoveState::NoCandidate, sentence);
-    } else if !is_shared {
-        let sentence = format!(
-            "{}, but no healthy cluster can take over its replicas",
-            unhealthy(copy)
+    let failed = need
+        .failed
+        .iter()
+        .map(|(name, why)| format!("{name} {why}"));
+    let but = match why_not {
+        Some(why) if need.failed.is_empty() => Some(format!("no cluster can replace it: {why}")),
+        Some(why) => Some(format!(
+            "{}, and no other cluster can replace it: {why}",
+            text::some_of(failed, NAMED)
+        )),
+        None => (!is_shared).then(|| "no healthy cluster can take over its replicas".to_owned()),
+    };
+    if let Some(but) = but {
+        moves.note_failover(
+            MoveState::NoCandidate,
+            format!("{}, but {but}", unhealthy(copy)),
         );
-        moves.note_failover(MoveState::NoCandidate, sentence);
     }
-    is_shared
+    if is_shared && !copy.is_failed_over() {
+        sharing::start(copy, MoveReason::Failover, moves);
+        copy.record.failed_over = Some(context.picture.now);
+    }
 }

@@ -9,7 +9,7 @@ use windlass_rollout::resolve;
 use windlass_scheduler::{ClusterView, Schedule};
 
 use super::Moves;
-use super::additions::{Addition, add, obstacle};
+use super::additions::{Addition, Needs, add};
 use super::slot::{Slot, open_run};
 use super::volumes::{UNREAD, has_volumes, volumes};
 use crate::planner::context::Context;
@@ -32,14 +32,19 @@ pub(super) fn propose(
     let copies = || slots.iter().flat_map(|slot| &slot.copies);
     let bound: BTreeSet<&str> = copies().map(|copy| copy.name).collect();
     let mut views: Vec<ClusterView<'_>> = clusters(picture).collect();
+    let needs = Needs::of(context);
     for view in &mut views {
         if !context.is_healthy(view.name)
-            || !bound.contains(view.name) && obstacle(context, view.name).is_some()
+            || !bound.contains(view.name) && needs.obstacle(view.name).is_some()
         {
             exclude(view);
         }
     }
-    let existing: Vec<_> = bound.iter().map(|it| holding(it, false)).collect();
+    let existing: Vec<_> = bound
+        .iter()
+        .filter(|it| context.is_healthy(it))
+        .map(|it| holding(it, false))
+        .collect();
     let chosen = schedule_with(picture, picture.policy(), &views, &existing).selected;
     let chosen: BTreeSet<&str> = chosen.iter().map(|it| &*it.cluster_name).collect();
     let misplaced = slots
@@ -79,7 +84,7 @@ pub(super) fn start(
     if !is_pick_n(context.picture) {
         return blocked(moves, MoveState::NotApplicable, ONLY_PICK_N);
     }
-    let (mut under_way, mut open) = (0, Vec::new());
+    let (mut under_way, mut is_waiting, mut open) = (0, false, Vec::new());
     for route in &request.moves {
         let mut all = slots.iter().enumerate();
         let found = all.find_map(|(at, it)| Some((at, it, it.find(&route.from)?)));
@@ -95,11 +100,15 @@ pub(super) fn start(
             Some(to)
                 if !to.is_arriving()
                     && would_hold(&context.picture.placement, from.stored.binding) => {}
+            // It ends by itself when the dependent has left.
+            Some(to) if !to.is_arriving() && context.gates.dependents.contains_key(from.name) => {
+                is_waiting = true
+            }
             Some(_) => under_way += 1,
             None => open.push((route, at)),
         }
     }
-    moves.plan.ends_rebalance = under_way == 0 && open.is_empty();
+    moves.plan.ends_rebalance = under_way == 0 && !is_waiting && open.is_empty();
     let rolling = context
         .picture
         .strategy()
@@ -213,7 +222,7 @@ fn accepts(
         return Err("it is not in the fleet".to_owned());
     } else if is_taken {
         return Err("it already has a binding".to_owned());
-    } else if let Some(why) = obstacle(context, cluster) {
+    } else if let Some(why) = Needs::of(context).obstacle(cluster) {
         return Err(why);
     }
     let mut all = picture.policy().cloned().unwrap_or_default();

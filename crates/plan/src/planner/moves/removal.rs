@@ -15,6 +15,7 @@ use windlass_scheduler::Schedule;
 use super::Moves;
 use super::slot::{Slot, SlotCopy, open_run, plus};
 use super::timers::{Recovery, braked, recovery};
+use super::working::has_failed;
 use crate::move_plan::{Phase, Step};
 use crate::planner::cluster::Role;
 use crate::planner::context::Context;
@@ -75,6 +76,11 @@ fn last_step(copy: &SlotCopy<'_, '_>, keeper: &SlotCopy<'_, '_>) -> Step {
         let message = format!("The copy on cluster {from} is removed, and the one on {to} stays");
         return copy.step(Phase::Finished, reason(keeper), Some(to), message);
     };
+    if copy.is_given_up() {
+        let message =
+            format!("The copy on cluster {from} is removed, because it has never become available");
+        return copy.step(Phase::Cancelled, cancelled, Some(to), message);
+    }
     let message = format!(
         "The move from cluster {to} to {from} is cancelled, because it is no longer needed"
     );
@@ -113,7 +119,12 @@ fn wait(
     }
     if !copy.is_arriving() {
         // Update runs skip a copy that has failed over, so its version is not the one to keep.
-        let is_skipped = picture.is_external() && copy.is_failed_over();
+        // Nor is one that has failed its run.
+        let has_failed = || {
+            copy.had()
+                .is_some_and(|it| has_failed(context, copy.name, it))
+        };
+        let is_skipped = picture.is_external() && (copy.is_failed_over() || has_failed());
         if !(is_skipped
             || follows(context, keeper.stored, copy.stored)
             || has_latest(context, keeper.stored))

@@ -8,6 +8,7 @@ use windlass_status::assignment::Assignment;
 use windlass_status::runs::{clusters, index_used};
 
 use super::Moves;
+use super::result::are_replicas_covered;
 use super::slot::{Slot, SlotCopy};
 use super::timers::{Recovery, braked, recovery};
 use crate::move_plan::Phase;
@@ -31,7 +32,7 @@ pub(super) fn start(copy: &mut SlotCopy<'_, '_>, reason: MoveReason, moves: &mut
     moves.take(copy.step(Phase::Started, reason, None, message));
 }
 
-/// Ends the moves of replicas once no cluster waits for additional ones.
+/// Ends the moves of replicas once no cluster waits for additional ones, and those of a failover are available.
 pub(super) fn finish(context: &Context<'_>, slots: &mut [Slot<'_, '_>], moves: &mut Moves) {
     let is_growing = |stored: &StoredBinding<'_>| {
         let shares = stored
@@ -41,18 +42,17 @@ pub(super) fn finish(context: &Context<'_>, slots: &mut [Slot<'_, '_>], moves: &
         shares.is_some_and(|it| it.workloads.values().any(|share| share.from.is_some()))
     };
     let is_pending = std::cell::LazyCell::new(|| context.selected().any(is_growing));
+    let is_covered = std::cell::LazyCell::new(|| are_replicas_covered(context));
     for copy in slots.iter_mut().flat_map(|slot| &mut slot.copies) {
         let (Some(reason), name) = (copy.record.moving_replicas, copy.name) else {
             continue;
         };
-        if *is_pending {
+        if *is_pending || reason == MoveReason::Failover && !*is_covered {
             let sentence = match reason {
                 MoveReason::Return => {
                     format!("Cluster {name} takes back its replicas, which are not available yet")
                 }
-                _ => format!(
-                    "The replicas that replace those of cluster {name} are not available yet"
-                ),
+                _ => not_covered(name),
             };
             moves.note_failover(MoveState::Moving, sentence);
             continue;
@@ -68,9 +68,19 @@ pub(super) fn finish(context: &Context<'_>, slots: &mut [Slot<'_, '_>], moves: &
     }
 }
 
+fn not_covered(cluster: &str) -> String {
+    format!("The replicas that replace those of cluster {cluster} are not available yet")
+}
+
 /// Gives a failed-over copy its share back when its cluster has recovered and caught up, or reports what it waits for.
 pub(super) fn give_back(context: &Context<'_>, copy: &mut SlotCopy<'_, '_>, moves: &mut Moves) {
-    let until = match recovery(context, copy) {
+    let is_covered = are_replicas_covered(context);
+    let recovery = match recovery(context, copy) {
+        // The others have never taken over.
+        Recovery::At(_) if !is_covered && copy.record.moving_replicas.is_some() => Recovery::Done,
+        recovery => recovery,
+    };
+    let until = match recovery {
         Recovery::Unhealthy => "it is healthy again".to_owned(),
         Recovery::Braked => return moves.note_failover(MoveState::FleetUnhealthy, braked(context)),
         Recovery::At(at) => {
@@ -85,6 +95,9 @@ pub(super) fn give_back(context: &Context<'_>, copy: &mut SlotCopy<'_, '_>, move
             return start(copy, MoveReason::Return, moves);
         }
     };
+    if !is_covered {
+        return moves.note_failover(MoveState::Moving, not_covered(copy.name));
+    }
     let sentence = format!(
         "The other clusters run the replicas of cluster {} until {until}",
         copy.name

@@ -5,7 +5,7 @@ use std::ops::{Deref, DerefMut};
 
 use jiff::{SignedDuration, Timestamp};
 use kube_core::ResourceExt;
-use windlass_aggregator::reachable::unreachable_since;
+use windlass_api::health::{Unhealthy, unhealthy};
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::{MoveCondition, MoveReason};
 use windlass_api::run::RunState;
@@ -43,8 +43,7 @@ pub(super) struct SlotCopy<'a, 'b> {
     pub name: &'a str,
     pub stored: &'a StoredBinding<'a>,
     pub member: &'a MemberCluster,
-    /// Since when its cluster has been unhealthy.
-    pub unhealthy_since: Option<Timestamp>,
+    pub unhealthy: Option<Unhealthy>,
     pub readiness: Readiness,
 }
 
@@ -70,7 +69,7 @@ impl<'a, 'b> SlotCopy<'a, 'b> {
             name: stored.cluster,
             stored,
             member,
-            unhealthy_since: unreachable_since(member),
+            unhealthy: unhealthy(member),
             readiness: match stored.served.readiness {
                 Readiness::Ready | Readiness::ReadyAt(_) if !stored.is_reported() => {
                     Readiness::InProgress
@@ -81,7 +80,7 @@ impl<'a, 'b> SlotCopy<'a, 'b> {
     }
 
     pub const fn is_healthy(&self) -> bool {
-        self.unhealthy_since.is_none()
+        self.unhealthy.is_none()
     }
 
     /// Whether the version and the replicas that it has been given are available.
@@ -110,12 +109,13 @@ impl<'a, 'b> SlotCopy<'a, 'b> {
         self.record.replacement.as_ref().map(|it| it.reason)
     }
 
-    /// Whether it is a replacement that has never been available.
     pub fn is_arriving(&self) -> bool {
-        self.record
-            .replacement
-            .as_ref()
-            .is_some_and(|it| !it.was_available)
+        self.record.is_arriving()
+    }
+
+    /// Whether it is a replacement that has never been available, and has a successor.
+    pub fn is_given_up(&self) -> bool {
+        self.is_arriving() && self.is_failed_over()
     }
 
     /// Whether it is a replacement for a copy that had volumes.

@@ -1,12 +1,11 @@
 //! When a cluster counts as lost, and when as recovered.
 
 use jiff::Timestamp;
-use kube_core::ResourceExt;
 use windlass_api::conditions::Status;
+use windlass_api::health::{healthy_since, is_declared_lost};
 use windlass_api::moves::{FAILOVER_ALLOWED, LOST};
 use windlass_gates::Failover;
 use windlass_status::conditions::{find, status};
-use windlass_status::processing::reachable_since;
 
 use super::slot::{SlotCopy, plus};
 use crate::planner::context::Context;
@@ -17,6 +16,8 @@ pub(super) enum Loss {
     At(Timestamp),
     /// The cluster waits for its turn in the fleet.
     Queued,
+    /// Only an earlier leader has seen the failure.
+    Unconfirmed,
     Braked,
 }
 
@@ -28,11 +29,11 @@ pub(super) enum Loss {
 /// | is one of too many | braked |
 /// | has already failed over | now |
 /// | has no permission from the current outage, and from since the brake was released | queued |
+/// | has one from an earlier leader, and this one has not seen the failure yet | unconfirmed |
 /// | otherwise | `after` from the permission |
 pub(super) fn loss(context: &Context<'_>, settings: &Failover, copy: &SlotCopy<'_, '_>) -> Loss {
     let brake = &context.gates.brake;
-    let declared = copy.member.annotations().get(LOST);
-    if declared.is_some_and(|value| value == "true") {
+    if is_declared_lost(copy.member) {
         return Loss::Now;
     } else if brake.is_engaged() {
         return Loss::Braked;
@@ -44,9 +45,15 @@ pub(super) fn loss(context: &Context<'_>, settings: &Failover, copy: &SlotCopy<'
     let allowed = find(conditions.unwrap_or_default(), FAILOVER_ALLOWED)
         .filter(|condition| status(condition) == Status::True)
         .map(|condition| condition.last_transition_time.0);
-    let earliest = brake.since.max(copy.unhealthy_since);
-    match allowed.filter(|at| Some(at.as_second()) >= earliest.map(Timestamp::as_second)) {
+    let is_before = |at: Timestamp, other: Option<Timestamp>| {
+        Some(at.as_second()) < other.map(Timestamp::as_second)
+    };
+    let earliest = brake.released.max(copy.unhealthy.map(|it| it.since));
+    match allowed.filter(|at| !is_before(*at, earliest)) {
         None => Loss::Queued,
+        Some(at) if is_before(at, brake.since) && !context.gates.confirmed.contains(copy.name) => {
+            Loss::Unconfirmed
+        }
         Some(since) => match plus(since, settings.after()) {
             at if at <= context.picture.now => Loss::Now,
             at => Loss::At(at),
@@ -65,13 +72,13 @@ pub(super) enum Recovery {
 /// Without failover settings, a healthy cluster has recovered at once.
 pub(super) fn recovery(context: &Context<'_>, copy: &SlotCopy<'_, '_>) -> Recovery {
     let brake = &context.gates.brake;
-    let Some(since) = reachable_since(copy.member) else {
+    let Some(since) = healthy_since(copy.member) else {
         return Recovery::Unhealthy;
     };
     let Some(settings) = context.failover() else {
         return Recovery::Done;
     };
-    let since = brake.since.map_or(since, |released| released.max(since));
+    let since = brake.released.map_or(since, |released| released.max(since));
     match plus(since, settings.return_after()) {
         _ if brake.is_engaged() => Recovery::Braked,
         at if at <= context.picture.now => Recovery::Done,

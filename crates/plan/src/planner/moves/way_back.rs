@@ -29,7 +29,10 @@ use crate::planner::protection::would_hold;
 
 /// Records which replacements have become available.
 pub(super) fn note_arrivals(slot: &mut Slot<'_, '_>, moves: &mut Moves) {
-    let lost = slot.copies.iter().filter(|it| it.is_failed_over());
+    let lost = slot
+        .copies
+        .iter()
+        .filter(|it| it.is_failed_over() && !it.is_arriving());
     let lost = lost.max_by_key(|it| it.record.failed_over);
     let from = lost.map_or(&*slot.home, |copy| copy.name);
     for copy in &mut slot.copies {
@@ -169,9 +172,23 @@ impl Pair<'_, '_, '_> {
             self.other.record.moves_to = None;
         }
         match self.other.is_failed_over() {
+            true if self.other.is_given_up() && self.other.is_healthy() => self.given_up(),
             true => self.failed_over(),
             false => self.in_service(),
         }
+    }
+
+    /// The other copy is a replacement that has not worked.
+    fn given_up(&mut self) -> Note {
+        if self.keeper.is_arriving() || !self.keeper.is_healthy() {
+            let sentence = format!(
+                "The copy on cluster {} has not become available, and stays until another one has",
+                self.other.name
+            );
+            return Some((MoveState::Moving, sentence));
+        }
+        self.why_kept()
+            .or_else(|| self.retire(MoveReason::Failover))
     }
 
     /// The other copy has failed over.
@@ -287,6 +304,12 @@ impl Pair<'_, '_, '_> {
         if would_hold(&context.picture.placement, self.other.stored.binding) {
             let sentence = format!(
                 "{stay}, because the annotation {DELETION_PROTECTION} is all; to remove one, {remove}"
+            );
+            return Some((MoveState::RemovalBlocked, sentence));
+        }
+        if let Some(dependent) = context.gates.dependents.get(other) {
+            let sentence = format!(
+                "{stay}, because placement {dependent} depends on the one on {other}; move that placement, too"
             );
             return Some((MoveState::RemovalBlocked, sentence));
         }

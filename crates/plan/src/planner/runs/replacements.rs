@@ -16,11 +16,28 @@ use crate::planner::context::Context;
 use crate::planner::picture::Picture;
 use crate::planner::slots;
 use crate::planner::stand_in::Translation;
-use crate::record::replacement_of;
+use crate::record::{REPLACES, STAGE_OF, replacement_of};
+use crate::removal::selected;
 
-/// Gives a replacement the labels of its home, so that it is in the same stage. It keeps its own labels if it has come
-/// for good, or if both copies are in service.
+/// Gives a replacement the labels of its home, so that it is in the same stage. That lasts after the home's copy is
+/// removed, because the stage would lose its checks and approvals. It keeps its own labels after a rebalance, or if
+/// both copies are in service.
 pub(super) fn relabel<'a>(picture: &'a Picture, members: &mut [Member<'a>]) {
+    for binding in picture.bindings.iter().filter(|it| !REPLACES.is_set(it)) {
+        let is_empty =
+            |home: &&str| selected(&picture.bindings).all(|it| it.spec.target_cluster != *home);
+        let home = STAGE_OF.text(binding).filter(is_empty);
+        let labels = home
+            .and_then(|home| members.iter().find(|it| it.name == home))
+            .map(|it| it.labels);
+        if let Some(labels) = labels
+            && let Some(member) = members
+                .iter_mut()
+                .find(|it| it.name == binding.spec.target_cluster)
+        {
+            member.labels = labels;
+        }
+    }
     for (home, copies) in slots::shared(picture) {
         let found = members.iter().find(|it| it.name == home);
         let Some(labels) = found.map(|it| it.labels) else {

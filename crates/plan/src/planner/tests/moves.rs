@@ -4,6 +4,7 @@
     reason = "the helpers take JSON literals"
 )]
 
+mod attempts;
 mod failover;
 mod holds;
 mod properties;
@@ -11,6 +12,7 @@ mod rebalance;
 mod replicas;
 mod retention;
 mod runs;
+mod serving;
 mod versions;
 mod way_back;
 mod world;

@@ -10,7 +10,7 @@ use windlass_api::work::RemovalMode;
 use windlass_render::deletion::Protection;
 use windlass_render::manifest::{Manifest, ManifestId, Problem, Source};
 use windlass_render::parent::Parent;
-use windlass_render::revision::Known;
+use windlass_render::revision::{Counts, Known};
 use windlass_status::digest::Digest;
 
 use super::pack;
@@ -72,6 +72,10 @@ pub struct Version {
     pub health_rules: Vec<HealthRule>,
     /// The hub's records, which show whether it knows the version on the cluster.
     pub known: Known,
+    /// The counts of divided replicas.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub counts: Option<Counts>,
 }
 
 /// One Work of a version.
@@ -184,6 +188,8 @@ impl OrderId {
             version.known.accepted = known.accepted;
             version.known.wanted = known.wanted;
             version.known.wanted.generation = 0;
+            // The digest covers them, and earlier releases left them out.
+            version.counts = None;
         });
         Some(Self {
             text: Digest::of_bytes(text.as_bytes()),
@@ -226,6 +232,7 @@ impl Version {
             ignored: Vec::new(),
             health_rules: Vec::new(),
             known,
+            counts: None,
         }
     }
 

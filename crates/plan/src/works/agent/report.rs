@@ -15,6 +15,7 @@ use windlass_render::data::DataReport;
 use windlass_render::deletion::{Cause, Permit};
 use windlass_render::differences::{DiffKind, FieldDiffs, ObjectDiff};
 use windlass_render::manifest::{Manifest, ManifestId, Problem};
+use windlass_render::replicas::ReplicaReport;
 use windlass_render::report::ManifestOutcome;
 use windlass_render::revision::{Kept, Revision};
 use windlass_status::digest::Digest;
@@ -45,6 +46,10 @@ pub struct AgentReport {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data: Option<DataReport>,
+    /// What the cluster runs, if replicas are divided or a workload is not available.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replicas: Option<ReplicaReport>,
 }
 
 impl AgentReport {
@@ -58,6 +63,7 @@ impl AgentReport {
             deleted_claims: Vec::new(),
             running: None,
             data: None,
+            replicas: None,
         }
     }
 

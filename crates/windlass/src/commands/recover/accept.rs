@@ -26,7 +26,7 @@ use windlass_views::placement::is_external;
 use super::differences::work_of;
 use super::source::{self, VersionSource};
 use super::wanted::index_of;
-use super::{agent, earlier};
+use super::{Selection, agent, bindings, earlier, totals};
 use crate::kubernetes::{Context, update};
 use crate::restore::kept::{Kept, choose};
 use crate::restore::settle::{
@@ -187,6 +187,39 @@ pub struct Reader<'a> {
 }
 
 impl Reader<'_> {
+    /// As [`Self::objects`], with the totals of divided workloads. Those need every cluster that keeps a version.
+    async fn originals(
+        &self,
+        placement: &ObjectKey,
+        chosen: &[&Kept],
+        then: &str,
+    ) -> Result<Vec<Object>, Vec<String>> {
+        let mut objects = self.objects(chosen, then).await?;
+        if !totals::are_divided(&objects) {
+            return Ok(objects);
+        }
+        let mut all = Vec::new();
+        for kept in self
+            .everywhere
+            .iter()
+            .filter(|it| it.placement == *placement)
+        {
+            all.push(self.objects(&[kept], then).await?);
+        }
+        let of = Selection {
+            placement: Some(placement.clone()),
+            namespace: placement.namespace.clone(),
+            cluster: None,
+        };
+        let found = bindings::bindings(self.members.hub(), &of).await;
+        totals::add_up(
+            &mut objects,
+            &all,
+            &found.map_err(|why| vec![why.to_string()])?.objects,
+        );
+        Ok(objects)
+    }
+
     /// Reads the objects of a version that all these clusters keep. `then` is the command for after a manual repair.
     async fn objects(&self, all: &[&Kept], then: &str) -> Result<Vec<Object>, Vec<String>> {
         let (members, one) = (&self.members, |why: String| vec![why]);
@@ -297,7 +330,7 @@ async fn read(
              selects on the hub, start a run, then: {then}"
         )));
     }
-    let objects = reader.objects(kept, &then).await?;
+    let objects = reader.originals(placement, kept, &then).await?;
     restore::check(hub, &live, true, &objects, filter.clone(), &then).await?;
     Ok(objects)
 }

@@ -56,7 +56,10 @@ pub async fn replicas(client: &Client, placement: &Placement) -> Result<Replicas
     if !is_divided(placement) {
         return Ok(Replicas::default());
     }
-    Ok(Replicas::of(&bindings(client, placement).await?.objects))
+    Ok(Replicas::of_placement(
+        placement,
+        &bindings(client, placement).await?.objects,
+    ))
 }
 
 /// Reads the objects that a placement's clusters retain, if its status reports any.

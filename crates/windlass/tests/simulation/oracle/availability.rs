@@ -19,6 +19,7 @@ use windlass_cluster::clock::{self, Instant};
 
 use super::history::Cluster;
 use super::objects::{Objects, Part};
+use super::silence::Silence;
 use super::verdicts::{Rule, Situation, Verdicts};
 use super::view::{self, Bound, Copies};
 use super::{Licence, Replaced, Scene, Sight};
@@ -58,6 +59,7 @@ pub struct Availability {
     unhealthy: BTreeMap<Cluster, Instant>,
     /// The first clusters, to which the app must return. Empty once a user has moved it.
     homes: Option<Vec<String>>,
+    silence: Silence,
 }
 
 fn sum(bindings: &[Bound]) -> u64 {
@@ -98,10 +100,12 @@ impl Availability {
             forgotten: BTreeSet::new(),
             unhealthy: BTreeMap::new(),
             homes: None,
+            silence: Silence::default(),
         }
     }
 
     pub fn expect(&mut self, old: &Wish, new: &Wish) {
+        self.silence.expect(old, new);
         if old.total != new.total {
             self.scaled = Some(clock::monotonic());
         }
@@ -149,6 +153,7 @@ impl Availability {
         }
         (self.replaced, self.bindings, self.homes) = (Some(replaced), bindings, Some(Vec::new()));
         self.unhealthy.clear();
+        self.silence.forget();
     }
 
     pub fn homes(&self) -> &[String] {
@@ -354,6 +359,7 @@ impl Availability {
         if sight == Sight::Backup {
             return;
         }
+        self.silence.judge(scene, &before, verdicts);
         let (old, new) = (sum(&before), sum(scene.bindings));
         verdicts.count(Situation::CountLowered, new < old);
         if new < old && scene.wish.has_class() {

@@ -38,6 +38,7 @@ pub(super) fn judge(
     };
     rest.checks_apply();
     rest.failover_works();
+    rest.replicas_overflow();
     if scene.failures.is_empty() {
         rest.sum_is_right();
         rest.content_decides(past);
@@ -216,18 +217,96 @@ impl Rest<'_> {
             .iter()
             .filter_map(|it| scene.copies.get(&*it.cluster));
         let serving: u64 = copies.map(|it| it.available).sum();
-        let claims = failover["status"] == "True" && failover["reason"] != "Waiting";
-        let needed = if wish.is_divided() { wish.total } else { 1 };
-        // Others may only wait for their first version, or be about to fail over, too.
-        let waits = working.iter().any(|it| {
-            it.snapshot().is_empty() || it.keeps_version() || scene.is_silent(&it.cluster)
-        });
+        let needed = if wish.is_divided() && failover["reason"] == "FailedOver" {
+            wish.total
+        } else {
+            wish.total.min(1)
+        };
+        // The hub can't see what serves on a cluster that keeps a version, or has just fallen silent.
+        let is_hidden = working
+            .iter()
+            .any(|it| it.keeps_version() || scene.is_silent(&it.cluster));
         self.verdicts.require_in(
             self.obstacle(&struck, &working),
             Rule::FailoverServesNothing,
-            serving >= needed || !claims || waits,
+            serving >= needed || failover["status"] != "True" || is_hidden,
             || format!("{serving} of {needed} replicas serve, and {failover}"),
         );
+        self.has_working_version(&working);
+    }
+
+    /// A replacement has a broken version only if no cluster has ever run another one.
+    fn has_working_version(&mut self, working: &[&Bound]) {
+        let (scene, wish) = (self.scene, self.scene.wish);
+        let is_dead = |it: &&Bound| {
+            let copy = scene.copies.get(&*it.cluster);
+            let is_first = it.object["metadata"]["generation"] == 1;
+            it.is_new_replacement()
+                && is_first
+                && copy.is_some_and(|it| wish.is_missing(it.version.image))
+        };
+        let has_served = scene
+            .bindings
+            .iter()
+            .any(|it| it.is_failed_over() && it.annotation("last-available").is_some());
+        let dead = working.iter().copied().find(is_dead).filter(|_| has_served);
+        self.verdicts
+            .require(Rule::BrokenVersionCopied, dead.is_none(), || {
+                format!(
+                    "{:?} has got a version that has never been available",
+                    dead.map(|it| &it.cluster)
+                )
+            });
+    }
+
+    /// At rest, the replicas that a full cluster can't run are on the others, as far as those have room.
+    fn replicas_overflow(&mut self) {
+        let (scene, wish) = (self.scene, self.scene.wish);
+        let is_plain = |it: &Bound| {
+            let is_full = matches!(
+                scene.failure(&it.cluster),
+                None | Some(Failure::Full | Failure::Pods)
+            );
+            let has_latest = scene
+                .copies
+                .get(&*it.cluster)
+                .is_some_and(|copy| copy.version == wish.version(&it.cluster));
+            is_full
+                && has_latest
+                && !scene.is_silent(&it.cluster)
+                && !it.keeps_version()
+                && !it.is_failed_over()
+                && scene.fleet.delivery(&it.cluster) != Delivery::KubeFleet
+        };
+        let has_room = |it: &Bound| {
+            let member = view::member_cluster(scene.fleet.server(HUB), &it.cluster);
+            let is_lost = member.is_none_or(|it| condition(&it["status"], "Serving") == "False");
+            scene.failure(&it.cluster).is_none()
+                && !is_lost
+                && !it.is_leaving()
+                && wish.members[&*it.cluster].max.is_none()
+        };
+        let is_sound =
+            wish.is_divided() && wish.has_class() && wish.image().quality == Quality::Good;
+        if is_sound
+            && !scene.failures.is_empty()
+            && scene.bindings.iter().all(is_plain)
+            && scene.bindings.iter().any(has_room)
+        {
+            let serving: u64 = scene.copies.values().map(|it| it.available).sum();
+            self.verdicts.require_in(
+                Some(Situation::ClusterFull),
+                Rule::NoOverflow,
+                serving >= wish.total,
+                || {
+                    format!(
+                        "{serving} of {} replicas serve: {}",
+                        wish.total,
+                        find(&self.placement["status"], "ReplicasDivided")
+                    )
+                },
+            );
+        }
     }
 
     /// If the hub allows a cluster's failover and a healthy cluster is free, a replacement must exist.
@@ -246,7 +325,14 @@ impl Rest<'_> {
                         it.cluster == *cluster
                             && condition(&it.object["status"], "Available") == "True"
                     });
-            scene.binding(cluster).is_none() && !scene.is_silent(cluster) && has_base
+            let member = view::member_cluster(scene.fleet.server(HUB), cluster);
+            let is_lost = member.is_none_or(|it| condition(&it["status"], "Serving") == "False");
+            let has_room = !wish.is_divided() || wish.members[cluster].max != Some(0);
+            scene.binding(cluster).is_none()
+                && !scene.is_silent(cluster)
+                && has_base
+                && has_room
+                && !is_lost
         };
         // A new hub starts its timers again, and a mistake in the selection blocks every move.
         let may_wait = find(&self.placement["status"], "Failover")["reason"] == "Waiting"
@@ -262,10 +348,14 @@ impl Rest<'_> {
             let is_pull = struck
                 .iter()
                 .any(|it| scene.fleet.delivery(&it.cluster) != Delivery::Push);
+            let trying = working
+                .iter()
+                .filter(|it| !Self::is_full_replacement(it))
+                .count();
             self.verdicts.require_in(
                 is_pull.then_some(Situation::AgentSilent),
                 Rule::CandidateOverlooked,
-                working.len() >= wish.copies(),
+                trying >= wish.copies(),
                 || {
                     format!(
                         "{free} is healthy and free, and nothing replaces {}",
@@ -274,6 +364,12 @@ impl Rest<'_> {
                 },
             );
         }
+    }
+
+    /// Whether a replacement has never run a Pod, and its cluster reports that it has no room.
+    fn is_full_replacement(binding: &Bound) -> bool {
+        binding.is_new_replacement()
+            && find(&binding.object["status"], "WorkloadFailing")["reason"] == "Unschedulable"
     }
 
     /// What may keep other clusters from doing the work of those that have failed.

@@ -44,6 +44,7 @@ pub enum Rule {
     DependencyRemoved,
     ReturnsOutdated,
     PlacedOnDeadCluster,
+    SilenceMoves,
     // Everything comes to rest, and either `Ready` is True or the status names a step that works.
     Restless,
     NoWayOut,
@@ -51,7 +52,9 @@ pub enum Rule {
     KeptWithoutCause,
     MeasuresLostCluster,
     FailoverServesNothing,
+    BrokenVersionCopied,
     CandidateOverlooked,
+    NoOverflow,
     TooManyReplicas,
     Panic,
 }
@@ -83,7 +86,7 @@ situations! {
         AgentSilent NodesLost PlacedDuringFailure FailoverOfBrokenVersion ReplacementFull ReplacementWithoutRule
         TakeoverOfRunningApp RestoredAfterScaling ClassDetached RebalanceOfDependency RestoredBeforeFirstVersion
         RestoreUnnoticed RestoredBeforeRecord ScaledDownWithDeadReplicas RollbackWithWaitingTime CopyWithoutVersion
-        ChangedWhilePaused GateSkipped Aborted Replaced Returned;
+        ChangedWhilePaused GateSkipped Aborted Replaced Returned ClusterFull PolicyEditedDuringFailure;
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

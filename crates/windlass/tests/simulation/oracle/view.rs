@@ -118,7 +118,7 @@ pub struct Bound {
 }
 
 impl Bound {
-    fn annotation(&self, name: &str) -> Option<&str> {
+    pub fn annotation(&self, name: &str) -> Option<&str> {
         self.object["metadata"]["annotations"][format!("windlass.dev/{name}")].as_str()
     }
 
@@ -156,6 +156,12 @@ impl Bound {
     /// Whether a failover or a rebalance has added it.
     pub fn stands_in(&self) -> bool {
         self.annotation("replaces").is_some()
+    }
+
+    /// Whether a failover has added it, and it has never been available.
+    pub fn is_new_replacement(&self) -> bool {
+        self.annotation("replacement")
+            .is_some_and(|it| it.contains("Failover") && !it.contains("wasAvailable"))
     }
 
     pub fn is_failed_over(&self) -> bool {

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use windlass_scheduler::division::{Quota, divide};
 
-use super::super::counts::{Count, Role, Seat, step};
+use super::super::counts::{Count, Role, Seat, Supply, step};
 
 const NAMES: [&str; 4] = ["a", "b", "c", "d"];
 
@@ -14,6 +14,7 @@ fn seats(weights: [u32; 4]) -> Vec<Seat<'static>> {
         role: Role::Active,
         quota: Some(Quota::weighted(weight)),
         count: None,
+        supply: Supply::default(),
         target: 0,
     };
     NAMES.into_iter().zip(weights).map(seat).collect()
@@ -27,6 +28,7 @@ fn confirm(seat: &mut Seat<'_>) {
     if let Some(Count { all, settled }) = seat.count.as_mut().filter(|_| seat.role == Role::Active)
     {
         *settled = *all;
+        seat.supply.least = *all;
     }
 }
 
@@ -103,6 +105,29 @@ proptest! {
         failure_persistence: None,
         ..ProptestConfig::default()
     })]
+
+    /// Each seat has a count, what really serves, whether the hub knows that, and whether its write succeeds.
+    #[test]
+    fn no_working_replica_stops_unless_the_total_is_covered(
+        facts in prop::array::uniform4((0..9_u32, 0..9_u32, 0..3_u8, any::<bool>())),
+        weights in prop::array::uniform4(0..4_u32),
+        total in 0..20_u32,
+    ) {
+        let mut seats = seats(weights);
+        for (seat, (all, serves, knowledge, _)) in seats.iter_mut().zip(facts) {
+            let serves = serves.min(all);
+            seat.count = Some(Count { all, settled: all });
+            seat.supply.least = if knowledge > 0 { serves } else { 0 };
+            seat.supply.most = (knowledge > 0).then_some(serves);
+            seat.supply.room = (knowledge > 1 && serves < all).then_some(serves);
+        }
+        step("web", total, &mut seats, true);
+        let before: u32 = facts.iter().map(|it| it.0.min(it.1)).sum();
+        let after = seats.iter().zip(facts).map(|(seat, (all, serves, _, is_written))| {
+            all.min(serves).min(if is_written { seat.all() } else { all })
+        });
+        prop_assert!(after.sum::<u32>() >= before.min(total), "{seats:?}");
+    }
 
     #[test]
     fn sum_never_drops_below_the_total_and_is_exact_at_rest(events in events()) {

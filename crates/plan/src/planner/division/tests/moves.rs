@@ -48,7 +48,11 @@ fn deselected_cluster_stays_until_the_others_have_its_replicas() {
     fleet.stuck.extend(["b", "c"]);
     assert_eq!(fleet.settle(), ["4/6/6"]);
     fleet.stuck.remove("b");
-    assert_eq!(fleet.settle(), ["2/6/6"]);
+    assert_eq!(
+        fleet.settle(),
+        ["4/6/6"],
+        "nothing shows that any replica on c is available"
+    );
     fleet.stuck.clear();
     assert_eq!(fleet.settle(), ["0/6/6", "./6/6"]);
 }
@@ -72,8 +76,8 @@ fn unhealthy_cluster_keeps_its_count() {
     for (total, ill, recovered) in [
         (10, "5/5", &["5/5"][..]),
         (20, "5/15", &["10/15", "10/10"]),
-        // The healthy cluster keeps its share, because the other replicas may not exist.
-        (4, "5/2", &["2/2"]),
+        // The healthy cluster keeps the total, because the other replicas may not exist.
+        (4, "5/4", &["2/2"]),
     ] {
         let mut fleet = Fleet::settled(&[1, 1], 10);
         fleet.set_ill("a", true);

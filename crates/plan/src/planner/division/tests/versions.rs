@@ -73,7 +73,7 @@ fn rollout_turns_division_on_and_off_cluster_by_cluster() {
 }
 
 #[test]
-fn class_turns_division_on_at_once_and_off_with_the_latest_version() {
+fn class_turns_division_on_at_once_and_the_counts_outlast_its_rules() {
     let mut fleet = external(&[1, 1], 8);
     let class = std::mem::replace(&mut fleet.class, json!({}));
     fleet.settle();
@@ -84,9 +84,15 @@ fn class_turns_division_on_at_once_and_off_with_the_latest_version() {
     fleet.class = class;
     assert_eq!(fleet.settle(), ["4/4"]);
     fleet.class = json!({});
-    assert_eq!(fleet.settle(), ["4/-"]);
-    assert_eq!(roll_out(&mut fleet, "a", 1), ["-/-"]);
+    assert_eq!(fleet.settle(), ["4/4"]);
+    assert_eq!(roll_out(&mut fleet, "a", 1), ["4/4"]);
     assert_eq!(fleet.condition("ReplicasDivided").1, "NoReplicaRules");
+    fleet.total = 2;
+    assert_eq!(fleet.settle(), ["4/4"]);
+    assert_eq!(fleet.condition("ReplicasDivided").1, "ReplicaCountsKept");
+    fleet.annotation = "false";
+    fleet.settle();
+    assert_eq!(roll_out(&mut fleet, "a", 2), ["-/4"]);
 }
 
 /// Karmada #386 and #1273

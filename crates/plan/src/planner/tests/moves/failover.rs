@@ -15,10 +15,10 @@ fn replacement_is_added_after_the_delay_and_the_old_copy_stays_bound() {
     world.expect("e0", "True NotNeeded");
     world.set_health("e", false);
     world.pass(AFTER - 1);
-    world.expect("e0", "True Waiting");
+    world.expect("e0", "False Waiting");
     assert!(world.asked.contains("e"));
     world.pass(1);
-    world.expect("d0 e0", "True Moving");
+    world.expect("d0 e0", "False Moving");
     assert_eq!(world.binding("d").annotations()[REPLACES], "e");
     world.converge();
     // Silence proves nothing, however long it lasts (#5150).
@@ -113,7 +113,7 @@ fn without_a_candidate_only_the_condition_changes() {
     assert_eq!(world.picture.bindings, before);
     world.set_health("c", true);
     world.settle();
-    world.expect("c0 e0", "True Moving");
+    world.expect("c0 e0", "False Moving");
 }
 
 #[test]
@@ -142,7 +142,7 @@ fn each_lost_cluster_gets_one_replacement_whatever_max_surge_says() {
     world.converge();
     world.set_health("d", false);
     world.lose("e");
-    world.expect("b0 c0 d0 e0", "True Moving");
+    world.expect("b0 c0 d0 e0", "False Moving");
 }
 
 #[test]
@@ -174,18 +174,22 @@ fn brake_stops_failovers_unless_a_cluster_is_declared_lost() {
         .annotations_mut()
         .insert(LOST.to_owned(), "true".to_owned());
     world.settle();
-    world.expect("d0 e0", "True Moving");
+    world.expect("d0 e0", "False Moving");
 }
 
 #[test]
-fn permission_from_before_the_hub_started_does_not_count() {
+fn new_hub_continues_the_timer_once_it_has_seen_the_failure() {
     let mut world = World::running(1, json!({}));
     world.set_health("e", false);
     world.pass(10);
     world.gates.brake.since = Some(world.picture.now);
-    world.pass(AFTER);
-    world.expect("e0", "True Waiting");
+    world.pass(AFTER - 10);
+    world.expect("e0", "False Waiting");
+    world.says("the hub has restarted");
     assert!(world.asked.contains("e"));
+    world.gates.confirmed.insert("e".to_owned());
+    world.settle();
+    world.expect("d0 e0", "False Moving");
 }
 
 /// #4605
@@ -307,7 +311,7 @@ fn replacement_stays_for_good_when_the_lost_cluster_leaves() {
 }
 
 #[test]
-fn hub_reads_the_whole_fleet_only_while_a_slot_has_no_healthy_copy() {
+fn hub_reads_the_whole_fleet_only_while_a_slot_has_no_working_copy() {
     let needs_fleet = |world: &mut World| {
         let (plan, _) = world.plan();
         OtherClusters::of(&world.picture, &plan, &[].into()).is_none()
@@ -317,6 +321,8 @@ fn hub_reads_the_whole_fleet_only_while_a_slot_has_no_healthy_copy() {
     world.set_health("e", false);
     assert!(needs_fleet(&mut world));
     world.pass(AFTER);
+    assert!(needs_fleet(&mut world));
+    world.converge();
     assert!(!needs_fleet(&mut world));
 }
 

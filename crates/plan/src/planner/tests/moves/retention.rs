@@ -76,7 +76,7 @@ fn a_reported_claim_needs_consent_to_fail_over_but_a_namespace_does_not() {
     let foreign = json!({"holders": [{"id": namespace, "volumes": "Bound"}]});
     for (data, copies, state) in [
         (json!({"hasVolumes": true}), "e0", "False HasVolumes"),
-        (foreign, "d0 e0", "True Moving"),
+        (foreign, "d0 e0", "False Moving"),
     ] {
         let mut world = World::running(1, json!({}));
         record(&mut world, "e", data);

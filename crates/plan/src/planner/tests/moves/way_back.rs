@@ -171,7 +171,7 @@ fn protection_or_a_class_without_failover_keeps_both_copies() {
 }
 
 #[test]
-fn brake_and_a_new_hub_delay_the_return() {
+fn brake_delays_the_return_and_a_new_hub_does_not() {
     let mut world = World::failed_over(1, json!({}));
     for name in ["a", "b", "c"] {
         world.set_health(name, false);
@@ -179,8 +179,9 @@ fn brake_and_a_new_hub_delay_the_return() {
     world.recover("e");
     world.expect("d0 e0", "False FleetUnhealthy");
     world.set_health("a", true);
-    world.gates.brake.since = Some(world.picture.now);
+    world.gates.brake.released = Some(world.picture.now);
     world.pass(AFTER);
+    world.gates.brake.since = Some(world.picture.now);
     world.expect("d0 e0", "True FailedOver");
     world.pass(RETURN_AFTER - AFTER);
     world.expect("e0", "True NotNeeded");

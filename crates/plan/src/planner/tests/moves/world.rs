@@ -172,9 +172,14 @@ impl World {
             true => self.picture.unreachable.remove(name),
             false => self.picture.unreachable.insert(name.to_owned()),
         };
-        let since = self.gates.brake.since;
-        self.gates.brake = Brake::of(&self.picture.clusters);
-        self.gates.brake.since = since;
+        let Brake {
+            since, released, ..
+        } = self.gates.brake;
+        self.gates.brake = Brake {
+            since,
+            released,
+            ..Brake::of(&self.picture.clusters)
+        };
     }
 
     /// Lets a cluster be unhealthy for the default of `after`.
@@ -325,6 +330,36 @@ impl World {
             "observedResourceSnapshotName": binding.spec.resource_snapshot_name}),
         );
         Arc::make_mut(binding).status.replace(status).as_ref() != binding.status.as_ref()
+    }
+
+    /// Reports that a cluster's copy is applied and not available, with these further conditions as type and reason.
+    pub fn report_unavailable(&mut self, cluster: &str, more: &[(&str, &str)]) {
+        self.report(cluster);
+        let (now, mut bindings) = (self.picture.now, self.picture.bindings.iter_mut());
+        let binding = Arc::make_mut(
+            bindings
+                .find(|it| it.spec.target_cluster == cluster)
+                .unwrap(),
+        );
+        let list = binding
+            .status
+            .as_mut()
+            .unwrap()
+            .conditions
+            .as_mut()
+            .unwrap();
+        list.pop();
+        for (type_, reason) in [("Available", "NotAllWorkAreAvailable")].iter().chain(more) {
+            let mut condition = condition(
+                type_,
+                !["Available", "ReplicasAvailable"].contains(type_),
+                now,
+            );
+            (condition["reason"], condition["observedGeneration"]) =
+                (json!(reason), json!(binding.metadata.generation));
+            list.push(parse(condition));
+        }
+        self.settle();
     }
 
     /// Makes the copies on all healthy clusters available, until nothing changes.

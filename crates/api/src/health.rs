@@ -1,0 +1,135 @@
+//! The health of a member cluster (docs/reference/failover.md#health). The scheduler, failover and division all ask
+//! here. The stored status decides, not the hub's connections, so that a restart changes nothing.
+
+use k8s_openapi::jiff::Timestamp;
+use kube_core::ResourceExt;
+
+use crate::Condition;
+use crate::member::MemberCluster;
+use crate::moves::LOST;
+
+/// Condition of a MemberCluster that the hub writes. It appears when the cluster is declared lost, or has no ready
+/// node for placed Pods. Afterwards it stays True, so that its time says when that ended.
+pub const SERVING: &str = "Serving";
+/// Reason of [`SERVING`] and of [`NODES_READY`].
+pub const NO_READY_NODES: &str = "NoReadyNodes";
+/// Reason of [`SERVING`].
+pub const DECLARED_LOST: &str = "DeclaredLost";
+/// Condition of a MemberCluster that has nodes, none of which is ready. It exists only while it is False.
+pub const NODES_READY: &str = "NodesReady";
+/// Annotation on an InternalMemberCluster: the hub asks the Windlass agent for the cluster's namespaces.
+pub const REPORT_NAMESPACES: &str = "windlass.dev/report-namespaces";
+
+/// Why a cluster is unhealthy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Cause {
+    /// Its API server or its agent does not answer.
+    Unreachable,
+    /// An administrator has declared it lost.
+    Lost,
+    /// Placed Pods wait for a node. The scheduler ignores this, because the cluster may scale up from zero.
+    NoNodes,
+}
+
+/// The state of an unhealthy cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Unhealthy {
+    /// The first cause that applies.
+    pub cause: Cause,
+    /// When the earliest of the causes began.
+    pub since: Timestamp,
+}
+
+fn condition<'a>(cluster: &'a MemberCluster, type_: &str) -> Option<&'a Condition> {
+    let conditions = cluster.status.as_ref()?.conditions.as_deref()?;
+    conditions.iter().find(|it| it.type_ == type_)
+}
+
+/// Whether a cluster has the annotation [`LOST`].
+#[must_use]
+pub fn is_declared_lost(cluster: &MemberCluster) -> bool {
+    let value = cluster.annotations().get(LOST);
+    value.is_some_and(|it| it == "true")
+}
+
+/// None if nothing speaks against a cluster.
+#[must_use]
+pub fn unhealthy(cluster: &MemberCluster) -> Option<Unhealthy> {
+    let failing = |type_| condition(cluster, type_).filter(|it| it.status != "True");
+    let (unreachable, idle) = (failing("Healthy"), failing(SERVING));
+    let cause = if unreachable.is_some() {
+        Cause::Unreachable
+    } else if is_declared_lost(cluster) || idle?.reason == DECLARED_LOST {
+        Cause::Lost
+    } else {
+        Cause::NoNodes
+    };
+    let times = unreachable.into_iter().chain(idle);
+    let since = times.map(|it| it.last_transition_time.0).min();
+    // The hub has not yet written the condition for the annotation.
+    let since = since.or_else(|| last_change(cluster)).unwrap_or_default();
+    Some(Unhealthy { cause, since })
+}
+
+/// Since when a cluster has been healthy; none if it is not, or has never reported.
+#[must_use]
+pub fn healthy_since(cluster: &MemberCluster) -> Option<Timestamp> {
+    condition(cluster, "Healthy")?;
+    last_change(cluster).filter(|_| unhealthy(cluster).is_none())
+}
+
+fn last_change(cluster: &MemberCluster) -> Option<Timestamp> {
+    let both = ["Healthy", SERVING].map(|type_| condition(cluster, type_));
+    let times = both.into_iter().flatten();
+    times.map(|it| it.last_transition_time.0).max()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn each_cause_makes_a_cluster_unhealthy_from_the_earliest_time() {
+        let at = |second| Timestamp::constant(second, 0);
+        let of = |type_, status, reason, second| json!({"type": type_, "status": status, "reason": reason, "message": "", "lastTransitionTime": at(second)});
+        let (up, down) = (
+            of("Healthy", "True", "R", 1),
+            of("Healthy", "False", "R", 5),
+        );
+        let (idle, back) = (
+            of(SERVING, "False", NO_READY_NODES, 3),
+            of(SERVING, "True", "R", 7),
+        );
+        let lost = of(SERVING, "False", DECLARED_LOST, 4);
+        for (conditions, annotation, ill, well) in [
+            (json!([]), "", None, None),
+            (json!([up]), "false", None, Some(1)),
+            (json!([up, back]), "", None, Some(7)),
+            (json!([down]), "", Some((Cause::Unreachable, 5)), None),
+            (
+                json!([down, idle]),
+                "true",
+                Some((Cause::Unreachable, 3)),
+                None,
+            ),
+            (json!([up, idle]), "", Some((Cause::NoNodes, 3)), None),
+            (json!([up]), "true", Some((Cause::Lost, 1)), None),
+            (json!([up, lost]), "", Some((Cause::Lost, 4)), None),
+        ] {
+            let cluster = json!({"metadata": {"annotations": {LOST: annotation}},
+                "spec": {"identity": {"kind": "User", "name": "x"}}, "status": {"conditions": conditions}});
+            let cluster = serde_json::from_value(cluster).unwrap();
+            let ill = ill.map(|(cause, second)| Unhealthy {
+                cause,
+                since: at(second),
+            });
+            assert_eq!(
+                (unhealthy(&cluster), healthy_since(&cluster)),
+                (ill, well.map(at)),
+                "{conditions}"
+            );
+        }
+    }
+}

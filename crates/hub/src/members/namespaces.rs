@@ -1,0 +1,79 @@
+//! Collects the namespaces of the clusters for the scheduler, from the first ResourcePlacement on. A fleet without one
+//! would pay for a watch per cluster, and for a write of its status with each new namespace.
+
+use std::time::Duration;
+
+use kube::ResourceExt;
+use windlass_aggregator::reachable::unreachable_since;
+use windlass_api::member::{MemberCluster, MemberClusterStatus};
+use windlass_cluster::clock;
+use windlass_member::properties::Collector;
+use windlass_scheduler::NAMESPACES_COLLECTED;
+use windlass_status::conditions::find;
+
+use super::status::conditions_of;
+use super::{DeliveryKind, Members};
+
+/// How long the first ResourcePlacement waits for the reports. A cluster without one counts as having every namespace.
+const FIRST_REPORTS: Duration = Duration::from_secs(5);
+
+fn has_reported(cluster: &MemberCluster) -> bool {
+    find(conditions_of(cluster), NAMESPACES_COLLECTED).is_some()
+}
+
+impl Members {
+    /// Asks all clusters for their namespaces. Returns how long a new ResourcePlacement should wait for them.
+    pub(crate) fn ask_for_namespaces(&self) -> Option<Duration> {
+        let is_awaited = |cluster: &MemberCluster| {
+            !has_reported(cluster)
+                && cluster.status.is_some()
+                && unreachable_since(cluster).is_none()
+                && self.delivery_kind(cluster) != DeliveryKind::KubeFleetAgent
+        };
+        let mut is_first = false;
+        let asked = *self.namespaces_asked.get_or_init(|| {
+            is_first = true;
+            clock::monotonic()
+        });
+        let left =
+            FIRST_REPORTS.saturating_sub(clock::monotonic().saturating_duration_since(asked));
+        if left.is_zero() {
+            return None;
+        }
+        let mut awaited = self.world.clusters.list();
+        awaited.retain(|it| is_awaited(it));
+        for cluster in awaited.iter().filter(|_| is_first) {
+            self.world.queues.clusters.add(cluster.name_any());
+        }
+        (!awaited.is_empty()).then_some(left)
+    }
+
+    /// A list that was once reported must stay up to date.
+    pub(super) fn wants_namespaces(&self, cluster: &MemberCluster) -> bool {
+        self.namespaces_asked.get().is_some() || has_reported(cluster)
+    }
+
+    /// The status of a cluster in push mode, with its namespaces and the state of its nodes.
+    pub(super) fn with_hosting(
+        &self,
+        cluster: &MemberCluster,
+        next: Option<MemberClusterStatus>,
+        collector: Option<&Collector>,
+    ) -> Option<MemberClusterStatus> {
+        let Some(collector) = collector else {
+            return next;
+        };
+        if self.wants_namespaces(cluster) {
+            collector.watch_namespaces();
+        }
+        let mut next = next.or_else(|| cluster.status.clone())?;
+        let (conditions, generation) = (
+            next.conditions.get_or_insert_default(),
+            cluster.metadata.generation,
+        );
+        collector
+            .hosting()
+            .apply(conditions, &mut next.namespaces, generation, clock::now());
+        (cluster.status.as_ref() != Some(&next)).then_some(next)
+    }
+}

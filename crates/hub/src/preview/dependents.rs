@@ -1,0 +1,126 @@
+//! What a preview of one placement needs to know about the others.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use kube::{Api, Client, ResourceExt};
+use windlass_api::addon::Addon;
+use windlass_api::class::dependencies_of;
+use windlass_api::moves::Route;
+use windlass_api::scoped::{Binding, Placement, Scope};
+use windlass_api::{ObjectKey, labels};
+use windlass_cluster::ApiError;
+use windlass_gates::dependencies::{Placements, depends_on};
+use windlass_render::data::only_retains;
+
+use super::HubState;
+use super::live::list;
+use crate::caches::addons::name_of;
+use crate::caches::scoped::api_in;
+
+#[derive(Default)]
+struct All {
+    placements: BTreeMap<ObjectKey, Arc<Placement>>,
+    addons: Vec<Arc<Addon>>,
+}
+
+impl Placements for All {
+    fn placement(&self, key: &ObjectKey) -> Option<Arc<Placement>> {
+        self.placements.get(key).cloned()
+    }
+
+    fn placement_of_addon(&self, addon: &str) -> Option<String> {
+        self.addons
+            .iter()
+            .find(|it| it.name_any() == addon)
+            .map(|it| name_of(it))
+    }
+}
+
+/// The objects that the user may list.
+fn visible<T>(listed: Result<Vec<T>, ApiError>) -> Result<Vec<T>, ApiError> {
+    match listed {
+        Err(ApiError::Rejected(_) | ApiError::NotFound(_)) => Ok(Vec::new()),
+        other => other,
+    }
+}
+
+/// The placements that depend on this one, as far as the user may see them.
+pub(super) async fn of(client: &Client, key: &ObjectKey) -> Result<Vec<ObjectKey>, ApiError> {
+    let mut found: Vec<Arc<Placement>> = visible(list(&api_in(client.clone(), ""), None).await)?;
+    let namespaced = match key.namespace.is_empty() {
+        true => Api::all_with(client.clone(), &Scope::Namespaced),
+        false => api_in(client.clone(), &key.namespace),
+    };
+    found.extend(visible(list(&namespaced, None).await)?);
+    let mut all = All::default();
+    if found
+        .iter()
+        .any(|it| dependencies_of(&**it).next().is_some())
+    {
+        all.addons = visible(list(&Api::all(client.clone()), None).await)?;
+        all.placements
+            .extend(found.into_iter().map(|it| (ObjectKey::of(&*it), it)));
+    }
+    let dependents = all
+        .placements
+        .iter()
+        .filter(|(_, it)| depends_on(it, key, &all));
+    Ok(dependents.map(|(key, _)| key.clone()).collect())
+}
+
+/// A warning for each move of a rebalance whose old copy a dependent would keep.
+///
+/// # Errors
+/// The hub did not answer.
+pub async fn warnings(
+    client: &Client,
+    key: &ObjectKey,
+    routes: &[Route],
+) -> Result<Vec<String>, ApiError> {
+    let mut warnings = Vec::new();
+    for dependent in of(client, key).await? {
+        let label = format!("{}={}", labels::PARENT_PLACEMENT, dependent.name);
+        let bindings: Vec<Arc<Binding>> =
+            visible(list(&api_in(client.clone(), &dependent.namespace), Some(&label)).await)?;
+        let runs_on = |cluster: &String| {
+            bindings
+                .iter()
+                .any(|it| it.spec.target_cluster == *cluster && !only_retains(it))
+        };
+        warnings.extend(routes.iter().filter(|it| runs_on(&it.from)).map(|Route { from, .. }| {
+            format!("the copy on cluster {from} stays while placement {dependent} runs there, because that depends on it")
+        }));
+    }
+    Ok(warnings)
+}
+
+/// Whether a ClusterResourcePlacement selects a namespace by its name, or has selected it.
+#[must_use]
+pub fn may_place(placement: &Placement, namespace: &str) -> bool {
+    let mut selectors = placement.spec.resource_selectors.iter();
+    let mut selected = placement
+        .status
+        .iter()
+        .flat_map(|it| it.selected_resources.iter().flatten());
+    placement.metadata.namespace.is_none()
+        && !namespace.is_empty()
+        && (selectors.any(|it| it.kind == "Namespace" && it.name.as_deref() == Some(namespace))
+            || selected.any(|it| it.kind == "Namespace" && it.name == namespace))
+}
+
+/// Lets some clusters have the namespace of the placement.
+pub(super) fn add_namespace(live: &mut HubState, has_it: &dyn Fn(&str) -> bool) {
+    let namespace = live.picture.key().namespace;
+    for cluster in live
+        .picture
+        .clusters
+        .iter_mut()
+        .filter(|it| has_it(&it.name_any()))
+    {
+        let status = Arc::make_mut(cluster).status.as_mut();
+        if let Some(all) = status.and_then(|it| it.namespaces.as_mut()) {
+            all.entry(namespace.clone()).or_default();
+        }
+    }
+}

@@ -1,0 +1,84 @@
+//! What a cluster can host: whether a node is ready, and which namespaces exist. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::Timestamp;
+use windlass_api::Condition;
+use windlass_api::conditions::Status;
+use windlass_api::health::{NO_READY_NODES, NODES_READY};
+use windlass_status::conditions::{NewCondition, remove, set};
+
+/// The condition of a cluster that reports its namespaces, as KubeFleet names it.
+const NAMESPACES_COLLECTED: &str = "NamespaceCollectionSucceeded";
+/// Its reason if Windlass collects them.
+pub const NAMESPACES_WATCHED: &str = "NamespacesWatched";
+/// A cluster with more namespaces reports none. A part of the list would keep placements off the cluster.
+pub(super) const MOST_NAMESPACES: usize = 2000;
+
+/// What a collector knows. What it does not know stays as it was last reported.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Hosting {
+    /// Whether the cluster has nodes, and none of them is ready.
+    pub(super) are_nodes_down: Option<bool>,
+    pub(super) namespaces: Namespaces,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) enum Namespaces {
+    #[default]
+    Unknown,
+    /// They may not be listed, or are too many.
+    Withheld,
+    Known(BTreeSet<String>),
+}
+
+impl Hosting {
+    /// Writes the facts into the fields of a status.
+    pub fn apply(
+        &self,
+        conditions: &mut Vec<Condition>,
+        namespaces: &mut Option<BTreeMap<String, String>>,
+        observed_generation: Option<i64>,
+        now: Timestamp,
+    ) {
+        let new = |type_, status, reason, message: &str| NewCondition {
+            type_,
+            status,
+            reason,
+            message: message.to_owned(),
+            observed_generation,
+        };
+        let down = new(
+            NODES_READY,
+            Status::False,
+            NO_READY_NODES,
+            "No node of the cluster is ready",
+        );
+        match self.are_nodes_down {
+            Some(true) => set(conditions, down, now),
+            Some(false) => remove(conditions, NODES_READY),
+            None => false,
+        };
+        match &self.namespaces {
+            Namespaces::Unknown => {}
+            Namespaces::Withheld => {
+                remove(conditions, NAMESPACES_COLLECTED);
+                *namespaces = None;
+            }
+            Namespaces::Known(names) => {
+                let message = "The cluster's namespaces are up to date";
+                set(
+                    conditions,
+                    new(
+                        NAMESPACES_COLLECTED,
+                        Status::True,
+                        NAMESPACES_WATCHED,
+                        message,
+                    ),
+                    now,
+                );
+                *namespaces = Some(names.iter().map(|it| (it.clone(), String::new())).collect());
+            }
+        }
+    }
+}

@@ -1,0 +1,57 @@
+//! Remembers that a binding's version has been available. If a cluster loses its nodes, its last report says that
+//! the version is not, and a failover must still tell it from one that has never worked.
+
+use jiff::Timestamp;
+use windlass_api::Condition;
+use windlass_api::binding::BindingStatus;
+use windlass_api::conditions::{Stage, Status};
+use windlass_api::scoped::Binding;
+use windlass_status::conditions::{NewCondition, find, is_true, status};
+
+use super::replicas::Reported;
+
+/// Condition of a binding whose version has been available. It exists only while Available is not True.
+const WAS_AVAILABLE: &str = "WasAvailable";
+
+fn conditions(status: &BindingStatus) -> &[Condition] {
+    status.conditions.as_deref().unwrap_or_default()
+}
+
+/// Whether the version that a binding asks for has been available, although it is not now.
+pub fn was_available(binding: &Binding) -> bool {
+    let found = binding
+        .status
+        .as_ref()
+        .and_then(|it| find(conditions(it), WAS_AVAILABLE));
+    found.is_some_and(|it| it.observed_generation == binding.metadata.generation)
+}
+
+/// Adds the condition to the next status. Scaling changes the digest but not the generation, and a new policy does the
+/// opposite.
+pub(super) fn carry_over(binding: &Binding, next: &mut BindingStatus, now: Timestamp) {
+    let (available, generation) = (Stage::Available.as_str(), binding.metadata.generation);
+    let Some(before) = binding
+        .status
+        .as_ref()
+        .filter(|_| !is_true(conditions(next), available))
+    else {
+        return;
+    };
+    let is_idle = || Reported::of(binding).is_some_and(|it| it.has_idle_workload());
+    let proof =
+        find(conditions(before), available).filter(|it| status(it) == Status::True && !is_idle());
+    let has_digest =
+        next.observed_digest.is_some() && next.observed_digest == before.observed_digest;
+    let proof = proof.or_else(|| find(conditions(before), WAS_AVAILABLE));
+    if proof.is_some_and(|it| has_digest || it.observed_generation == generation) {
+        let new = NewCondition {
+            type_: WAS_AVAILABLE,
+            status: Status::True,
+            reason: WAS_AVAILABLE,
+            message: "This version has been available on the cluster".to_owned(),
+            observed_generation: generation,
+        };
+        let built = new.build(conditions(before), now);
+        next.conditions.get_or_insert_default().push(built);
+    }
+}

@@ -1,0 +1,281 @@
+//! The condition ReplicasAvailable of a binding: what its cluster runs (docs/reference/records.md#placements).
+//!
+//! The numbers are in the reason, such as `Reported,Others:1,W5feceb66:6:4:Unschedulable`:
+//!
+//! | part | meaning |
+//! |---|---|
+//! | `Others:N` | an undivided workload is not available. N is 1 if any of them has an available Pod, and otherwise 0 |
+//! | `WHASH:REPLICAS:AVAILABLE` | a divided workload, by the hash of its key. AVAILABLE is `_` if it is unknown |
+//! | `:Unschedulable`, `:Earlier`, `:Autoscaler`, `:Override` | follow a workload if they apply |
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use windlass_api::cause::{Cause, WORKLOAD_FAILING};
+use windlass_api::collections::StableSort;
+use windlass_api::conditions::{Stage, Status};
+use windlass_api::division::COUNT_OVERRIDDEN;
+use windlass_api::scoped::Binding;
+use windlass_api::{Condition, text};
+use windlass_render::cause::{Diagnoses, Diagnosis};
+use windlass_render::manifest::Manifest;
+use windlass_render::replicas::{ReplicaReport, Rival, Running, divided_field};
+use windlass_status::conditions::{find, status};
+use windlass_status::digest::Digest;
+use windlass_status::health::is_custom;
+
+use super::report::Report;
+use crate::shares::key_of;
+
+const REPLICAS_AVAILABLE: &str = "ReplicasAvailable";
+/// The longest reason that the API allows. The workloads that don't fit count as not reported.
+const LONGEST: usize = 1024;
+/// Maximum number of workloads that the message names.
+const NAMED: usize = 5;
+const RIVALS: [(Rival, &str); 3] = [
+    (Rival::Earlier, "Earlier"),
+    (Rival::Autoscaler, "Autoscaler"),
+    (Rival::Override, "Override"),
+];
+
+/// A divided workload on a cluster.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Observed {
+    /// What the cluster runs.
+    pub running: Running,
+    /// A Pod has found no node since all replicas were last available.
+    pub is_unschedulable: bool,
+}
+
+impl Observed {
+    /// Whether some replicas are known not to be available.
+    #[must_use]
+    pub fn is_short(self) -> bool {
+        self.running
+            .available
+            .is_some_and(|it| it < self.running.replicas)
+    }
+
+    fn parse<'a>(mut parts: impl Iterator<Item = &'a str>) -> Option<Self> {
+        let mut observed = Self::default();
+        observed.running.replicas = parts.next()?.parse().ok()?;
+        observed.running.available = parts.next()?.parse().ok();
+        for word in parts {
+            observed.is_unschedulable |= word == Cause::Unschedulable.as_str();
+            let rival = RIVALS.iter().find(|it| it.1 == word);
+            observed.running.rival = rival.map(|it| it.0).or(observed.running.rival);
+        }
+        Some(observed)
+    }
+
+    fn text(self) -> String {
+        let Running {
+            replicas,
+            available,
+            rival,
+        } = self.running;
+        let mut parts = vec![
+            replicas.to_string(),
+            available.map_or("_".to_owned(), |it| it.to_string()),
+        ];
+        parts.extend(
+            self.is_unschedulable
+                .then(|| Cause::Unschedulable.to_string()),
+        );
+        parts.extend(
+            RIVALS
+                .iter()
+                .filter(|it| Some(it.0) == rival)
+                .map(|it| it.1.to_owned()),
+        );
+        parts.join(":")
+    }
+}
+
+/// The last report of a binding's cluster. It may be about earlier counts.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Reported {
+    by_hash: BTreeMap<String, Observed>,
+    others_serve: Option<bool>,
+    /// Since when some replicas have not been available.
+    pub short_since: Option<Timestamp>,
+}
+
+fn hash(workload: &str) -> String {
+    format!(
+        "W{}",
+        text::start(&Digest::of_bytes(workload.as_bytes()).to_string(), 8)
+    )
+}
+
+fn condition<'a>(binding: &'a Binding, type_: &str) -> Option<&'a Condition> {
+    find(binding.status.as_ref()?.conditions.as_deref()?, type_)
+}
+
+impl Reported {
+    /// None if the status has no report.
+    #[must_use]
+    pub fn of(binding: &Binding) -> Option<Self> {
+        let condition = condition(binding, REPLICAS_AVAILABLE)?;
+        let mut reported = Self {
+            short_since: (status(condition) == Status::False)
+                .then_some(condition.last_transition_time.0),
+            ..Self::default()
+        };
+        for mut parts in condition.reason.split(',').map(|it| it.split(':')) {
+            match parts.next()? {
+                "Others" => reported.others_serve = parts.next().map(|it| it != "0"),
+                hash => reported
+                    .by_hash
+                    .extend(Observed::parse(parts).map(|it| (hash.to_owned(), it))),
+            }
+        }
+        Some(reported)
+    }
+
+    /// The workload with this key.
+    #[must_use]
+    pub fn get(&self, workload: &str) -> Option<Observed> {
+        self.by_hash.get(&hash(workload)).copied()
+    }
+
+    /// Whether any Pod is available; none if the report does not say.
+    pub(crate) fn serves(&self) -> Option<bool> {
+        let divided = self
+            .by_hash
+            .values()
+            .map(|it| it.running.available.map(|it| it > 0));
+        let all = Vec::from_iter(divided.chain(self.others_serve.map(Some)));
+        match all.contains(&Some(true)) {
+            true => Some(true),
+            false => (!all.contains(&None)).then_some(false),
+        }
+    }
+
+    pub(super) fn has_idle_workload(&self) -> bool {
+        self.by_hash.values().any(|it| it.running.replicas == 0)
+    }
+}
+
+/// Whether a Pod finds no node on a binding's cluster.
+pub(crate) fn is_unschedulable(binding: &Binding) -> bool {
+    condition(binding, WORKLOAD_FAILING)
+        .is_some_and(|it| it.reason == Cause::Unschedulable.as_str())
+}
+
+/// Whether a binding has placed a workload that is not available. A custom resource may stand for Pods, too.
+#[must_use]
+pub fn has_waiting_pods(binding: &Binding) -> bool {
+    let mut failed = binding
+        .status
+        .iter()
+        .flat_map(|it| it.failed_placements.iter().flatten());
+    let is_unavailable = failed.any(|it| {
+        let group = it.identifier.group.as_deref().unwrap_or_default();
+        it.condition.type_ == Stage::Available.as_str() && (group == "apps" || is_custom(group))
+    });
+    is_unavailable || is_unschedulable(binding)
+}
+
+/// The workloads of a status. Those with a problem come first, so that they fit.
+fn observed(
+    before: Option<&Reported>,
+    manifests: &[Arc<Manifest>],
+    report: &ReplicaReport,
+    diagnoses: &Diagnoses,
+) -> Vec<(String, Observed)> {
+    let divided = manifests.iter().filter_map(|manifest| {
+        let (object, key) = (&manifest.object, key_of(&manifest.id));
+        let share = u32::try_from(object.pointer(divided_field(object)?)?.as_u64()?).ok()?;
+        let found = report
+            .divided
+            .iter()
+            .find(|(id, _)| *id == manifest.id)
+            .map(|it| it.1);
+        let overridden = (object["metadata"]["annotations"][COUNT_OVERRIDDEN] == "true")
+            .then_some(Rival::Override);
+        // KubeFleet's agent reports no numbers.
+        let mut running = found.or(overridden.map(|_| Running {
+            replicas: share,
+            ..Running::default()
+        }))?;
+        running.rival = running.rival.or(overridden);
+        // A new count or a restart makes the cause unknown for a moment, and the replicas must not move back then.
+        let has_no_node = match diagnoses.get(&manifest.id).and_then(Diagnosis::finding) {
+            Some(finding) => finding.cause == Cause::Unschedulable,
+            None => before
+                .and_then(|it| it.get(&key))
+                .is_some_and(|it| it.is_unschedulable),
+        };
+        let mut observed = Observed {
+            running,
+            is_unschedulable: false,
+        };
+        observed.is_unschedulable = has_no_node && observed.is_short();
+        Some((key, observed))
+    });
+    let mut all = Vec::from_iter(divided);
+    all.stable_sort_by_key(|(_, it)| (it.running.rival.is_none(), !it.is_short()));
+    all
+}
+
+impl Report<'_> {
+    /// Reports what the cluster runs of these manifests.
+    pub fn replicas(
+        &mut self,
+        manifests: &[Arc<Manifest>],
+        report: &ReplicaReport,
+        diagnoses: &Diagnoses,
+    ) {
+        let all = observed(
+            Reported::of(self.binding).as_ref(),
+            manifests,
+            report,
+            diagnoses,
+        );
+        if all.is_empty() && report.others_serve.is_none() {
+            return;
+        }
+        let others = report
+            .others_serve
+            .map(|it| format!(",Others:{}", u8::from(it)));
+        let mut reason = format!("Reported{}", others.unwrap_or_default());
+        for part in all
+            .iter()
+            .map(|(key, it)| format!(",{}:{}", hash(key), it.text()))
+        {
+            if reason.len() + part.len() <= LONGEST {
+                reason += &part;
+            }
+        }
+        let counts = all.iter().map(|(key, it)| {
+            let available = it
+                .running
+                .available
+                .map_or("an unknown number".to_owned(), |it| it.to_string());
+            format!("{key} has {available} of {}", it.running.replicas)
+        });
+        let others = report.others_serve.map(|serves| match serves {
+            true => "the undivided workloads have some".to_owned(),
+            false => "the undivided workloads have none".to_owned(),
+        });
+        let message = format!(
+            "Available replicas: {}",
+            text::some_of(counts.chain(others), NAMED)
+        );
+        let is_short = all.iter().any(|(_, it)| it.is_short()) || all.is_empty();
+        let status = if is_short {
+            Status::False
+        } else {
+            Status::True
+        };
+        self.add(REPLICAS_AVAILABLE, status, &reason, message);
+    }
+
+    /// Keeps the last report while the hub waits for the Windlass agent.
+    pub fn keep_replicas(&mut self) {
+        let last = condition(self.binding, REPLICAS_AVAILABLE).cloned();
+        self.status.conditions.get_or_insert_default().extend(last);
+    }
+}

@@ -1,0 +1,55 @@
+//! Replacements that don't become available. The hub gives such a copy up, and tries the next cluster.
+//!
+//! A copy is given up with the same mark as a lost one, once it has a successor. It stays until another copy is
+//! available, because it may still be the first.
+
+use jiff::Timestamp;
+use kube_core::ResourceExt;
+use windlass_api::moves::MoveReason;
+use windlass_status::duration;
+
+use super::Moves;
+use super::slot::{SlotCopy, plus};
+use crate::binding_status::replicas::is_unschedulable;
+use crate::planner::context::Context;
+
+/// The most copies of a slot. An app that can run nowhere must not spread over the fleet.
+pub(super) const MOST_COPIES: usize = 10;
+
+/// When a new copy must be available; none without failover settings.
+pub(super) fn deadline(context: &Context<'_>, copy: &SlotCopy<'_, '_>) -> Option<Timestamp> {
+    let created = copy.stored.binding.creation_timestamp()?.0;
+    Some(plus(created, context.failover()?.timeout()))
+}
+
+/// Why a replacement on a healthy cluster does not work, as the end of a sentence about that cluster.
+pub(super) fn failure(
+    context: &Context<'_>,
+    copy: &SlotCopy<'_, '_>,
+    moves: &mut Moves,
+) -> Option<String> {
+    let is_trying =
+        copy.is_arriving() && copy.reason() == Some(MoveReason::Failover) && copy.has_version();
+    let settings = context
+        .failover()
+        .filter(|_| is_trying && copy.is_healthy() && !copy.is_evicting())?;
+    if is_unschedulable(copy.stored.binding) {
+        return Some("can't schedule the Pods".to_owned());
+    } else if copy.is_failed_over() {
+        return Some("has not become available".to_owned());
+    }
+    // A copy whose objects can't be tracked only waits for a period.
+    let at =
+        deadline(context, copy).filter(|_| !copy.stored.has_been_available(context.picture))?;
+    if at > context.picture.now {
+        moves.wake(at);
+        return None;
+    }
+    // After a restart, the stored status may be outdated.
+    (!context.picture.is_unknown(copy.name)).then(|| {
+        format!(
+            "has not become available within {}",
+            duration::show(settings.timeout())
+        )
+    })
+}

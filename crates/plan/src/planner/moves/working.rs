@@ -1,0 +1,101 @@
+//! The version that a move takes along. A new copy has no earlier Pods that could serve while its version is broken.
+//!
+//! It is the first of these that still exists, and has not failed an update run:
+//!
+//! 1. In a rebalance, the copy's version. Otherwise that only if it has been available, there or on another cluster.
+//! 2. The last version that was available on the copy's cluster, the one before its last run, or the last that succeeded.
+//! 3. The copy's version.
+
+use windlass_api::conditions::{RunCondition, Status};
+use windlass_api::moves::MoveReason;
+use windlass_api::names::master_snapshot;
+use windlass_api::scoped::UpdateRun;
+use windlass_status::runs::{clusters, find, has_succeeded, index_used, is_going_back};
+
+use crate::planner::context::Context;
+use crate::planner::stand_in::{follows, translate};
+use crate::planner::stored::StoredBinding;
+use crate::planner::succeeded::Succeeded;
+use crate::planner::version::Version;
+
+/// The version of a copy for another cluster; none if no version is fit.
+pub(super) fn version_for(
+    context: &Context<'_>,
+    source: &StoredBinding<'_>,
+    reason: MoveReason,
+    cluster: &str,
+) -> Option<Version> {
+    let own = source.version.as_ref()?;
+    let proves = |other: &StoredBinding<'_>| {
+        other.has_been_available(context.picture)
+            && !other.lacks_replicas()
+            && follows(context, other, source)
+    };
+    let is_trusted = reason == MoveReason::Rebalance
+        || source.has_been_available(context.picture)
+        || context.selected().any(proves);
+    let recorded = [
+        &source.record.last_available,
+        &source.record.previous_version,
+    ];
+    let recorded = recorded
+        .into_iter()
+        .flatten()
+        .filter_map(|it| context.versions.of_record(source.cluster, it));
+    let earlier = recorded.chain(Succeeded::of(context).map(|it| it.on(&source.binding.spec)));
+    let earlier = earlier.map(|it| with_existing_overrides(context, source.cluster, it, own));
+    let mut all = is_trusted
+        .then(|| own.clone())
+        .into_iter()
+        .chain(earlier)
+        .chain([own.clone()]);
+    all.find_map(|it| {
+        let is_fit = !has_failed(context, source.cluster, &it);
+        is_fit.then(|| translate(context, source.cluster, &it, cluster, None))?
+    })
+}
+
+/// The snapshots of earlier overrides may have expired. The resources then come with the copy's overrides.
+fn with_existing_overrides(
+    context: &Context<'_>,
+    cluster: &str,
+    earlier: Version,
+    own: &Version,
+) -> Version {
+    let exists = |key| context.versions.override_snapshot(&key).is_some();
+    if earlier.overrides.keys().into_iter().all(exists) {
+        return earlier;
+    }
+    let mut assignment = earlier.assignment();
+    assignment.overrides = own.overrides.as_snapshots();
+    context.versions.on(cluster, assignment)
+}
+
+/// Whether a version of a cluster has failed a run, and has succeeded in none.
+pub(super) fn has_failed(context: &Context<'_>, cluster: &str, version: &Version) -> bool {
+    let picture = context.picture;
+    let hash = |name: &str| picture.groups.by_name(name).and_then(|(_, it)| it.hash());
+    let is_about = |run: &&UpdateRun| match clusters(run).find(|it| it.cluster_name == cluster) {
+        Some(entry) => context
+            .version_in(run, entry)
+            .is_some_and(|it| it.matches(version)),
+        None => index_used(run).is_some_and(|it| {
+            hash(&master_snapshot(&run.spec.placement_name, it)) == hash(&version.snapshot)
+        }),
+    };
+    let is_failure = |run: &UpdateRun| {
+        let result = run
+            .status
+            .as_ref()
+            .and_then(|it| find(&it.conditions, RunCondition::Succeeded));
+        is_going_back(run) || result.is_some_and(|it| it.status == Status::False.as_str())
+    };
+    let is_last_success = || {
+        let mut own = context.selected().filter(|it| it.cluster == cluster);
+        own.any(|own| {
+            Succeeded::of(context).is_some_and(|it| it.on(&own.binding.spec).matches(version))
+        })
+    };
+    let runs = context.gates.runs.iter().map(|run| &**run).filter(is_about);
+    runs.clone().any(is_failure) && !runs.clone().any(has_succeeded) && !is_last_success()
+}

@@ -1,0 +1,154 @@
+//! A failover checks that it has worked: which version the replacement gets, and what happens if it doesn't start.
+
+use serde_json::json;
+use windlass_api::ObjectKey;
+use windlass_api::moves::{LOST, REBALANCE};
+
+use super::world::{AFTER, World, parse, pick_among};
+
+const FULL: &[(&str, &str)] = &[("WorkloadFailing", "Unschedulable")];
+
+#[test]
+fn replacement_that_finds_no_node_gives_way_to_the_next_cluster_and_is_removed() {
+    let mut world = World::running(1, json!({}));
+    world.lose("e");
+    world.report_unavailable("d", FULL);
+    world.expect("c0 d0 e0", "False Moving");
+    world.report("c");
+    world.settle();
+    world.expect("c0 e0", "True FailedOver");
+    let expected = [
+        "Started Failover e>d",
+        "Started Failover e>c",
+        "Finished Failover e>c",
+        "Cancelled Failover d>c",
+    ];
+    assert_eq!(world.steps, expected);
+    world.recover("e");
+    world.expect("e0", "True NotNeeded");
+}
+
+#[test]
+fn each_replacement_has_the_timeout_and_the_first_available_one_stays() {
+    for (winner, left) in [("d", "d0 e0"), ("c", "c0 e0"), ("b", "b0 e0")] {
+        let mut world = World::running(1, json!({"timeout": "2m"}));
+        world.lose("e");
+        world.pass(119);
+        world.expect("d0 e0", "False Moving");
+        world.pass(1);
+        world.pass(120);
+        world.expect("b0 c0 d0 e0", "False Moving");
+        world.report(winner);
+        world.settle();
+        world.expect(left, "True FailedOver");
+    }
+}
+
+#[test]
+fn last_candidate_stays_and_the_condition_says_why_it_does_not_work() {
+    let mut world = World::new(
+        json!({"policy": pick_among(1, &["d", "e"])}),
+        json!({"failover": {}}),
+    );
+    world.converge();
+    world.lose("e");
+    world.report_unavailable("d", FULL);
+    world.expect("d0 e0", "False NoCandidate");
+    world.says("but d can't schedule the Pods, and no other cluster can replace it");
+    world.converge();
+    world.expect("d0 e0", "True FailedOver");
+}
+
+#[test]
+fn recovery_of_the_home_removes_all_replacements_that_have_not_worked() {
+    let mut world = World::running(1, json!({"onReturn": "Stay"}));
+    world.lose("e");
+    world.report_unavailable("d", FULL);
+    world.report_unavailable("c", FULL);
+    world.set_health("e", true);
+    world.settle();
+    world.expect("e0", "True NotNeeded");
+}
+
+#[test]
+fn replacement_gets_the_last_version_that_was_available() {
+    for (more, expected) in [
+        (&[][..], "d0 e1"),
+        (&[("WasAvailable", "WasAvailable")], "d1 e1"),
+    ] {
+        let mut world = World::running(1, json!({}));
+        world.edit();
+        world.settle();
+        world.report_unavailable("e", more);
+        world.lose("e");
+        world.expect(expected, "False Moving");
+    }
+}
+
+#[test]
+fn cluster_that_answers_fails_over_if_it_is_declared_lost_or_has_no_nodes() {
+    let mut world = World::running(1, json!({}));
+    world.cluster("e").metadata.annotations = Some([(LOST.to_owned(), "true".to_owned())].into());
+    world.settle();
+    world.expect("d0 e0", "True Moving");
+
+    let mut world = World::running(1, json!({}));
+    let now = world.picture.now;
+    let list = world
+        .cluster("e")
+        .status
+        .as_mut()
+        .unwrap()
+        .conditions
+        .as_mut()
+        .unwrap();
+    for (type_, status) in [("Serving", "False"), ("FailoverAllowed", "True")] {
+        list.push(parse(json!({"type": type_, "status": status, "reason": "R", "message": "", "lastTransitionTime": now})));
+    }
+    world.report_unavailable("e", &[("ReplicasAvailable", "Reported,Others:0")]);
+    world.expect("e0", "False Waiting");
+    world.says("has had no ready node since");
+    world.pass(AFTER);
+    world.expect("d0 e0", "False Moving");
+}
+
+#[test]
+fn edit_of_the_policy_leaves_the_app_on_a_silent_cluster() {
+    let mut world = World::new(json!({"policy": pick_among(1, &["d", "e"])}), json!({}));
+    world.converge();
+    world.lose("e");
+    world.pass(AFTER);
+    world.set_policy(pick_among(1, &["c", "d", "e"]));
+    world.converge();
+    assert_eq!(world.copies(), "e0");
+}
+
+#[test]
+fn no_move_removes_a_copy_under_a_dependent() {
+    let mut returning = World::failed_over(1, json!({}));
+    returning
+        .gates
+        .dependents
+        .insert("d".to_owned(), ObjectKey::cluster("shop"));
+    returning.recover("e");
+    let mut rebalanced = World::running(1, json!({}));
+    rebalanced
+        .gates
+        .dependents
+        .insert("e".to_owned(), ObjectKey::cluster("shop"));
+    rebalanced.annotate(REBALANCE, r#"{"moves": [{"from": "e", "to": "d"}]}"#);
+    for (mut world, condition, left) in [
+        (returning, "Failover", "e0"),
+        (rebalanced, "Rebalance", "d0"),
+    ] {
+        world.converge();
+        assert_eq!(
+            (&*world.copies(), &*world.condition(condition).0),
+            ("d0 e0", "False RemovalBlocked")
+        );
+        world.says("because placement shop depends on the one on");
+        world.gates.dependents.clear();
+        world.converge();
+        assert_eq!(world.copies(), left);
+    }
+}
