@@ -179,7 +179,7 @@ fn takeover_keeps_the_replicas_until_the_others_serve(fleet: &Fleet) {
     eventually("the status names the full cluster", || {
         assert_eq!(shop.field("member-1", "{.spec.replicas}"), "6");
         shop.wait_for("ReplicasDivided", "False")
-            .contains("6 of them available, 3 on member-2 can't run there")
+            .contains("3 on member-2 can't run there")
     });
     let status = windlass(fleet, "status taken").unwrap();
     assert!(

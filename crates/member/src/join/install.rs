@@ -41,7 +41,7 @@ pub fn own_rights() -> Value {
         { "apiGroups": [""], "resources": ["events"], "verbs": ["list"] },
         { "apiGroups": [""], "resources": ["persistentvolumeclaims", "persistentvolumes"], "verbs": ["list", "watch"] },
         { "apiGroups": ["apps"], "resources": ["replicasets", "controllerrevisions"], "verbs": ["list"] },
-        { "apiGroups": ["autoscaling"], "resources": ["horizontalpodautoscalers"], "verbs": ["list"] },
+        { "apiGroups": ["autoscaling"], "resources": ["horizontalpodautoscalers"], "verbs": ["list", "watch"] },
         { "apiGroups": ["rbac.authorization.k8s.io"], "resources": ["clusterroles"],
           "resourceNames": [SERVICE_ACCOUNT], "verbs": ["get", "delete"] },
         { "nonResourceURLs": ["/readyz", "/version", "/api", "/api/*", "/apis", "/apis/*"], "verbs": ["get"] },

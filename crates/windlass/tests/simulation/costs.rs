@@ -235,7 +235,10 @@ fn requests_per_change_do_not_grow_with_fleet_size() {
         match server {
             // The hub writes each binding and its status. The remaining writes are for the placement.
             HUB => assert!((2 * EACH..2 * EACH + 12).contains(&count), "{count}"),
-            _ => assert_eq!(count, 2, "{server}: the ConfigMap and the AppliedWork"),
+            _ => assert_eq!(
+                count, 3,
+                "{server}: the ConfigMap, and the AppliedWork before and after it"
+            ),
         }
     }
     let bytes = |requests: &[Sent]| requests.iter().map(|sent| sent.bytes).sum::<usize>();
@@ -250,8 +253,8 @@ fn change_without_deletions_reads_nothing_on_a_member_with_data() {
     assert!(to_hub < 2 * EACH + 12, "{to_hub}");
     assert_eq!(
         to_member.len(),
-        2,
-        "the ConfigMap and the AppliedWork: {to_member:?}"
+        3,
+        "the ConfigMap, and the AppliedWork before and after it: {to_member:?}"
     );
 }
 

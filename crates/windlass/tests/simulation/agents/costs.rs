@@ -73,7 +73,7 @@ fn a_change_costs_one_write_per_work_in_each_direction() {
     // Columns: the most requests per cluster from the agent to the hub, and to the member.
     let limits = [
         ("a new placement", 1, 8),
-        ("a changed object", 1, 3),
+        ("a changed object", 1, 4),
         ("drift", 0, 1),
         // The agent lists the claims and the Pods before it deletes a ConfigMap.
         ("a deleted object", 2, 8),

@@ -23,6 +23,7 @@ use super::silence::Silence;
 use super::verdicts::{Rule, Situation, Verdicts};
 use super::view::{self, Bound, Copies};
 use super::{Licence, Replaced, Scene, Sight};
+use crate::fleet::Delivery;
 use crate::script::{Failure, Feature, OnReturn, Tuning};
 use crate::wish::Wish;
 
@@ -226,6 +227,13 @@ impl Availability {
         verdicts: &mut Verdicts,
     ) {
         self.judge_updates(scene, before, objects, verdicts);
+        // KubeFleet's agent applies a Work without telling the hub what the cluster ran before.
+        let is_blind = |it: &Cluster| scene.fleet.delivery(it) == Delivery::KubeFleet;
+        if self.mismatch == Some(Situation::TakeoverOfRunningApp)
+            && before.keys().take(1).any(is_blind)
+        {
+            (self.promised, self.mismatch) = (0, None);
+        }
         let mut failures = scene.failures.values();
         self.has_lost_pods |= failures.any(|it| matches!(it.how, Failure::Pods | Failure::Nodes));
         let now = scene.copies;

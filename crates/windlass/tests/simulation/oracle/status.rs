@@ -216,6 +216,35 @@ fn names_existing_versions(scene: &Scene<'_>, placement: &Value, verdicts: &mut 
     }
 }
 
+/// Whether a cluster has completely applied a snapshot that the placement has.
+fn records_known_version(scene: &Scene<'_>, placement: &Value, cluster: &str) -> bool {
+    let snapshots = view::of_both_scopes(scene.fleet.server(HUB), "resourcesnapshots");
+    let works = scene
+        .fleet
+        .server(cluster)
+        .objects("appliedworks.placement.kubernetes-fleet.io");
+    works.iter().any(
+        |work| match Vec::from_iter(text(work, "/status/digest").split('/'))[..] {
+            [digest, uid, index, hash, ..]
+                if !digest.is_empty() && uid == text(placement, "/metadata/uid") =>
+            {
+                let name = format!("{}-{index}-snapshot", scene.wish.name);
+                let has_hash = |it: &Value| {
+                    text(
+                        it,
+                        "/metadata/annotations/kubernetes-fleet.io~1resource-hash",
+                    )
+                    .starts_with(hash)
+                };
+                snapshots
+                    .iter()
+                    .any(|it| name_of(it) == name && has_hash(it))
+            }
+            _ => false,
+        },
+    )
+}
+
 /// Each selected cluster that answers and has a placed copy has an index, unless it keeps an unknown version.
 fn names_all_copies(scene: &Scene<'_>, placement: &Value, verdicts: &mut Verdicts) {
     let selected = scene
@@ -236,11 +265,16 @@ fn names_all_copies(scene: &Scene<'_>, placement: &Value, verdicts: &mut Verdict
         let has_index = entry.is_some_and(|it| !text(it, "/observedResourceIndex").is_empty());
         let is_delivered = binding.object["status"]["observedResourceSnapshotName"].is_string();
         let is_forgotten = is_placed && !is_delivered;
+        // An agent reports only on Works, and an index must name a snapshot that the hub has.
+        let can_be_named = scene.fleet.delivery(cluster) == Delivery::Push
+            && records_known_version(scene, placement, cluster);
         let situation = is_forgotten.then_some(Situation::CopyWithoutVersion);
         verdicts.require_in(
             situation,
             Rule::StatusSilent,
-            has_index || !is_placed,
+            has_index
+                || !is_placed
+                || is_forgotten && binding.snapshot().is_empty() && !can_be_named,
             || {
                 format!(
                     "{cluster} runs the app, and the status names no index: {}",

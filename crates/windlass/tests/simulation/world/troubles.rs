@@ -95,6 +95,10 @@ impl Troubles {
                 });
             }
         }
+        if how == Failure::Pods {
+            // The controllers create new Pods, which find no node.
+            server.set_workloads(workloads(name));
+        }
         if matches!(how, Failure::Pods | Failure::Nodes) {
             for app in Name::ALL.map(Name::text) {
                 let status = json!({ "status": { "availableReplicas": null, "readyReplicas": null, "unavailableReplicas": 1 } });
