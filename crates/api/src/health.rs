@@ -52,6 +52,12 @@ pub fn is_declared_lost(cluster: &MemberCluster) -> bool {
     value.is_some_and(|it| it == "true")
 }
 
+/// Whether a cluster has nodes, and none of them is ready. One without nodes may still add some.
+#[must_use]
+pub fn are_nodes_down(cluster: &MemberCluster) -> bool {
+    condition(cluster, NODES_READY).is_some()
+}
+
 /// None if nothing speaks against a cluster.
 #[must_use]
 pub fn unhealthy(cluster: &MemberCluster) -> Option<Unhealthy> {

@@ -19,6 +19,8 @@ use windlass_api::run::ClusterVersion;
 use windlass_api::scoped::Binding;
 use windlass_api::{division, labels, moves};
 
+#[doc(hidden)]
+pub use self::values::StageOf;
 pub use self::values::{
     Abandon, CopiedOverride, Counts, Evicted, Labels, PinnedLabels, Unreadable, Value, WayBack,
 };
@@ -84,7 +86,7 @@ schema! {
     /// That move. In a [`BindingRecord`], it is set if and only if `replaces` is.
     REPLACEMENT, replacement: Replacement = moves::REPLACEMENT;
     /// The cluster in whose stage it is, because it has replaced that one for good.
-    STAGE_OF, stage_of: String = "windlass.dev/stage-of";
+    STAGE_OF, stage_of: StageOf = "windlass.dev/stage-of";
     /// Since when other clusters do its work.
     FAILED_OVER, failed_over: Timestamp = moves::FAILED_OVER;
     /// A move removes it, and the copy on this cluster stays.

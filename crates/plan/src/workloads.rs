@@ -54,8 +54,8 @@ pub struct Workload {
     pub total: u32,
     /// JSON pointer to its replica count.
     pub path: String,
-    /// The name of a placed PodDisruptionBudget for its Pods, and the number in its `minAvailable`.
-    pub(crate) budget: Option<(String, u32)>,
+    /// The placed PodDisruptionBudget of its Pods, if that has `minAvailable`.
+    pub(crate) budget: Option<budgets::Budget>,
 }
 
 /// A workload that can't be divided.
@@ -237,7 +237,7 @@ impl Facts<'_> {
         let unknown = || format!("{path} has no number of replicas; set it on the hub");
         let total = total.ok_or_else(|| Obstacle::Unknown(unknown()))?;
         let key = key_of(id);
-        let budget = budgets::least(self.manifests, manifest);
+        let budget = budgets::of(self.manifests, manifest);
         Ok(Workload {
             key,
             total,

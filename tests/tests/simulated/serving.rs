@@ -181,11 +181,10 @@ fn takeover_keeps_the_replicas_until_the_others_serve(fleet: &Fleet) {
         shop.wait_for("ReplicasDivided", "False")
             .contains("3 on member-2 can't run there")
     });
-    let status = windlass(fleet, "status taken").unwrap();
-    assert!(
-        status.contains(" 6/6 ") && status.contains(" 0/3 "),
-        "{status}"
-    );
+    eventually("the status shows the available replicas", || {
+        let status = windlass(fleet, "status taken").unwrap();
+        status.contains(" 6/6 ") && status.contains(" 0/3 ")
+    });
     shop.make_room(&["member-2"]);
     shop.deploy("hub", 6, "web:2", true);
     shop.wait_for_counts("3 3 -");
@@ -219,6 +218,11 @@ fn autoscaler_and_budget_are_reported_at_once_and_hold_back_no_image(fleet: &Fle
         shop.field("member-1", "{.spec.template.spec.containers[0].image}") == "web:2"
     });
     shop.wait_for_counts("5 3 -");
+    // An autoscaler never starts a workload that has no replicas.
+    fleet.kubectl("member-1", "-n scaled scale deploy web --replicas 0");
+    shop.wait_for_counts("3 3 -");
+    fleet.kubectl("member-1", "-n scaled scale deploy web --replicas 2");
+    shop.wait_for_counts("2 4 -");
     fleet.kubectl("member-1", "-n scaled delete hpa web");
     shop.wait_for_counts("3 3 -");
     shop.wait_for("ReplicasDivided", "True");

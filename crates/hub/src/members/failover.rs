@@ -148,10 +148,17 @@ impl Members {
     /// the next heartbeat or the end of the threshold.
     fn has_seen_failure(&self, cluster: &MemberCluster) -> bool {
         let healthy = find(conditions_of(cluster), "Healthy");
-        let is_reported = unreachable_since(cluster).is_none()
-            || !is_push(cluster) && healthy.is_some_and(|healthy| healthy.reason != UNREACHABLE);
-        is_reported && self.last_contact(&cluster.name_any()).is_some()
-            || self.is_silent_one(cluster)
+        let name = cluster.name_any();
+        let is_reported = match self.connections.get(&name) {
+            // The stored status says what it has until its Nodes are listed.
+            Some(connection) => {
+                unreachable_since(cluster).is_none() && connection.collector.usage().is_some()
+            }
+            None => {
+                !is_push(cluster) && healthy.is_some_and(|healthy| healthy.reason != UNREACHABLE)
+            }
+        };
+        is_reported && self.last_contact(&name).is_some() || self.is_silent_one(cluster)
     }
 }
 

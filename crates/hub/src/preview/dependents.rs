@@ -84,9 +84,11 @@ pub async fn warnings(
         let bindings: Vec<Arc<Binding>> =
             visible(list(&api_in(client.clone(), &dependent.namespace), Some(&label)).await)?;
         let runs_on = |cluster: &String| {
-            bindings
-                .iter()
-                .any(|it| it.spec.target_cluster == *cluster && !only_retains(it))
+            bindings.iter().any(|it| {
+                it.spec.target_cluster == *cluster
+                    && !only_retains(it)
+                    && !it.spec.resource_snapshot_name.is_empty()
+            })
         };
         warnings.extend(routes.iter().filter(|it| runs_on(&it.from)).map(|Route { from, .. }| {
             format!("the copy on cluster {from} stays while placement {dependent} runs there, because that depends on it")

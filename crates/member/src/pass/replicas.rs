@@ -1,27 +1,30 @@
 //! Tells the hub what the cluster runs, so that it divides replicas and fails over by that.
 
+use std::cmp::Ordering;
+
+use kube::ResourceExt;
 use kube::core::DynamicObject;
 use windlass_api::conditions::ManifestReason;
+use windlass_api::division::DIVIDED_FIELD;
 use windlass_render::availability::{Availability, assess};
-use windlass_render::replicas::{ReplicaReport, Rival, Running, divided_field};
+use windlass_render::replicas::{ReplicaReport, Rival, Running};
 
 use crate::pass::facts::PassFacts;
 use crate::pass::item::{Item, Todo};
-use crate::rules::marks::as_json;
 
 fn number(live: &DynamicObject, pointer: &str) -> Option<u32> {
     u32::try_from(live.data.pointer(pointer)?.as_u64()?).ok()
 }
 
-/// The replicas of a workload that is not divided yet, if they are more than the cluster's share.
-fn earlier(item: &Item<'_>) -> Option<u32> {
+/// How the replicas of a workload that is not divided yet compare with the cluster's share.
+fn earlier(item: &Item<'_>) -> Option<(u32, Ordering)> {
     let (field, live) = (item.divided_field()?, item.live.as_deref()?);
     let (runs, share) = (
         number(live, field)?,
         item.manifest.object.pointer(field)?.as_u64()?,
     );
-    let is_more = u64::from(runs) > share && !item.ignored.is_scaled;
-    (is_more && divided_field(&as_json(live)).is_none()).then_some(runs)
+    let is_divided = live.annotations().contains_key(DIVIDED_FIELD);
+    (!is_divided && !item.ignored.is_scaled).then(|| (runs, u64::from(runs).cmp(&share)))
 }
 
 /// Leaves the workloads alone that their first share would shrink. The hub then raises the share, and lowers it when
@@ -34,7 +37,7 @@ pub(crate) fn keep_earlier(items: &mut [Item<'_>], facts: &PassFacts) {
         .iter_mut()
         .filter(|it| matches!(it.todo, Todo::Apply(_)))
     {
-        if let Some(runs) = earlier(item) {
+        if let Some((runs, Ordering::Greater)) = earlier(item) {
             let message =
                 format!("it already runs {runs} replicas; waiting for the hub to count them");
             item.stop(ManifestReason::PreparingToProcess, message, None);
@@ -89,11 +92,8 @@ fn running(item: &Item<'_>) -> Option<Running> {
         _ if item.verdict.is_some() => available(item).filter(|it| *it < replicas),
         _ => available(item).map(|it| it.min(replicas)),
     };
-    let is_kept = item
-        .problem
-        .iter()
-        .any(|it| it.reason == ManifestReason::PreparingToProcess);
-    let rival = match earlier(item).filter(|_| is_kept) {
+    // That lasts until the share is applied. Otherwise the hub would lower and raise it while the apply fails.
+    let rival = match earlier(item).filter(|(_, order)| order.is_ge() && item.problem.is_some()) {
         Some(_) => Some(Rival::Earlier),
         None => item.ignored.is_scaled.then_some(Rival::Autoscaler),
     };

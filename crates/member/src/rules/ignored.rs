@@ -126,8 +126,11 @@ impl Ignored {
         let (mut changed, values) = (changed.into_owned(), as_json(live));
         changed.object = as_stored(&manifest.id, changed.object);
         let pointers = self.pointers.iter().map(String::as_str);
-        let count = divided_field(&manifest.object).unwrap_or(REPLICAS);
-        let pointers = pointers.chain(self.is_scaled.then_some(count));
+        let divided = divided_field(&manifest.object);
+        // An autoscaler does nothing while its target has no replicas, so only the share can start a standby.
+        let is_idle = divided.is_some_and(|it| live.data.pointer(it).is_some_and(|it| *it == 0));
+        let pointers =
+            pointers.chain((self.is_scaled && !is_idle).then(|| divided.unwrap_or(REPLICAS)));
         let mut paths: Vec<_> = pointers
             .map(|pointer| match pointer.strip_prefix("/stringData") {
                 Some(key) if manifest.id.kind == "Secret" => format!("/data{key}"),

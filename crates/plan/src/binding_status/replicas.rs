@@ -18,7 +18,7 @@ use windlass_api::conditions::{Stage, Status};
 use windlass_api::division::COUNT_OVERRIDDEN;
 use windlass_api::scoped::Binding;
 use windlass_api::{Condition, text};
-use windlass_render::cause::{Diagnoses, Diagnosis};
+use windlass_render::cause::{Diagnoses, Diagnosis, Finding};
 use windlass_render::manifest::Manifest;
 use windlass_render::replicas::{ReplicaReport, Rival, Running, divided_field};
 use windlass_status::conditions::{find, status};
@@ -201,13 +201,20 @@ fn observed(
             ..Running::default()
         }))?;
         running.rival = running.rival.or(overridden);
+        let (finding, last) = (
+            diagnoses.get(&manifest.id).and_then(Diagnosis::finding),
+            before.and_then(|it| it.get(&key)),
+        );
+        // Containers that keep restarting are available now and then. No replica may stop because of that.
+        if let Some(last) =
+            last.filter(|it| it.is_short() && finding.is_some_and(Finding::is_intermittent))
+        {
+            running.available = running.available.min(last.running.available);
+        }
         // A new count or a restart makes the cause unknown for a moment, and the replicas must not move back then.
-        let has_no_node = match diagnoses.get(&manifest.id).and_then(Diagnosis::finding) {
-            Some(finding) => finding.cause == Cause::Unschedulable,
-            None => before
-                .and_then(|it| it.get(&key))
-                .is_some_and(|it| it.is_unschedulable),
-        };
+        let has_no_node = finding.map_or(last.is_some_and(|it| it.is_unschedulable), |it| {
+            it.cause == Cause::Unschedulable
+        });
         let mut observed = Observed {
             running,
             is_unschedulable: false,

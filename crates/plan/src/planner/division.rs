@@ -273,17 +273,24 @@ impl<'a> Division<'a> {
 
     /// Keeps the shares of a workload that has no rules. Each cluster would otherwise run the total.
     fn freeze(&mut self, workload: &Workload) -> Finding {
-        let mut sum = 0;
+        let (key, mut sum, mut outgoing) = (&workload.key, 0, Vec::new());
         for (party, next) in self.parties.iter().zip(&mut self.next) {
-            if self.versions.divides(party, &workload.key) {
-                let count = party
-                    .count(&workload.key)
-                    .unwrap_or(Count { all: 0, settled: 0 });
-                next.insert(workload.key.clone(), share(workload, count));
-                sum += u64::from(count.all);
+            if self.versions.divides(party, key) {
+                let earlier = party.supply(self.context, key).earlier;
+                let all = party
+                    .count(key)
+                    .map(|it| it.all)
+                    .max(earlier)
+                    .unwrap_or_default();
+                next.insert(key.clone(), share(workload, Count { all, settled: all }));
+                sum += u64::from(all);
+                outgoing.extend(
+                    (all > 0 && matches!(party.role, Role::Outgoing { .. }))
+                        .then_some(party.cluster()),
+                );
             }
         }
-        Finding::frozen(workload, sum)
+        Finding::frozen(workload, sum, &outgoing)
     }
 
     fn shares_of(&mut self, workload: &Workload) -> impl Iterator<Item = &mut Share> {

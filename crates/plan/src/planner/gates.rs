@@ -164,7 +164,14 @@ impl Gates {
         }
         let is_moving = placement.annotations().contains_key(REBALANCE)
             || picture.bindings.iter().any(|it| REPLACES.is_set(it));
-        if is_moving {
+        // This reads all placements, so it waits for the end of an outage. No move removes an unreachable copy.
+        let answers = |it: &&&Arc<Binding>| !picture.unreachable.contains(&it.spec.target_cluster);
+        let may_remove = || {
+            slots::shared(picture)
+                .values()
+                .any(|it| it.iter().filter(answers).count() > 1)
+        };
+        if placement.annotations().contains_key(REBALANCE) || may_remove() {
             gates.dependents = dependents_by_cluster(source);
         }
         let needs_runs =
@@ -359,14 +366,14 @@ impl Dependency {
     }
 }
 
-/// For each cluster, a placement that depends on the one of `source`, and runs there or is about to.
+/// For each cluster, a placement that depends on the one of `source`, and has a version there.
 fn dependents_by_cluster(source: &dyn Source) -> BTreeMap<String, ObjectKey> {
     let mut found = BTreeMap::new();
     for dependent in source.dependents() {
         for binding in source
             .bindings(&dependent)
             .iter()
-            .filter(|it| !only_retains(it))
+            .filter(|it| !only_retains(it) && !it.spec.resource_snapshot_name.is_empty())
         {
             let cluster = binding.spec.target_cluster.clone();
             found.entry(cluster).or_insert_with(|| dependent.clone());

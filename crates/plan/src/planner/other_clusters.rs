@@ -74,7 +74,7 @@ impl OtherClusters {
         {
             return None;
         }
-        let mut bound = bound(picture);
+        let bound = bound(picture);
         // A run treats a cluster that is missing in the picture as one that has left the fleet.
         let has_runs_clusters = picture.runs.iter().all(|open| {
             let mut stages = open.run.status.iter().flat_map(stages);
@@ -82,8 +82,9 @@ impl OtherClusters {
             is_initialized(&open.run)
                 && stages.all(|stage| stage.clusters.iter().all(|one| is_bound(&one.cluster_name)))
         });
-        bound.extend(active(picture).filter_map(|it| STAGE_OF.text(it)));
-        has_runs_clusters.then_some(bound)
+        // A run needs the labels of a cluster that another one has replaced for good.
+        let needs_home = !picture.runs.is_empty() && active(picture).any(|it| STAGE_OF.is_set(it));
+        (has_runs_clusters && !needs_home).then_some(bound)
     }
 
     /// The clusters that the placement may select later.

@@ -35,7 +35,10 @@ const STORED: [(&str, &str); 21] = [
         "windlass.dev/replacement",
         r#"{"hasVolumes":true,"reason":"Rebalance","wasAvailable":true}"#,
     ),
-    ("windlass.dev/stage-of", "east"),
+    (
+        "windlass.dev/stage-of",
+        r#"{"cluster":"east","labels":{"stage":"canary"}}"#,
+    ),
     ("windlass.dev/failed-over", "2026-01-02T03:04:05Z"),
     ("windlass.dev/moves-to", "west"),
     ("windlass.dev/moving-replicas", "Return"),

@@ -43,6 +43,7 @@ stored_as_json!(
     ClusterVersion,
     PinnedLabels,
     Replacement,
+    StageOf,
     Vec<CopiedOverride>
 );
 
@@ -225,6 +226,15 @@ impl PinnedLabels {
         text.truncate(8);
         text
     }
+}
+
+/// The cluster whose place in update runs a replacement has taken.
+#[doc(hidden)]
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
+pub struct StageOf {
+    pub cluster: String,
+    /// Its labels at the failover. They count after it has left the fleet.
+    pub labels: Labels,
 }
 
 /// A copy of a ResourceOverride snapshot.

@@ -1,35 +1,74 @@
-//! The PodDisruptionBudgets of a divided workload. Each cluster gets the whole number in `minAvailable`.
+//! The PodDisruptionBudgets of a divided workload. On each cluster, `minAvailable` applies to the share alone.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::sync::Arc;
 
 use windlass_api::LabelSelector;
 use windlass_render::manifest::Manifest;
 use windlass_scheduler::selector::Selector;
 
+/// The value of `minAvailable`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Least {
+    Pods(u64),
+    Percent(u64),
+}
+
+impl fmt::Display for Least {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Pods(pods) => write!(f, "{pods}"),
+            Self::Percent(percent) => write!(f, "{percent}%"),
+        }
+    }
+}
+
+/// A placed budget that covers only the Pods of one workload.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Budget {
+    pub name: String,
+    pub least: Least,
+}
+
+impl Budget {
+    /// Whether it allows no disruption of so many replicas. Kubernetes rounds a percentage up.
+    pub fn blocks(&self, replicas: u32) -> bool {
+        let replicas = u64::from(replicas);
+        let needed = match self.least {
+            Least::Pods(pods) => pods,
+            Least::Percent(percent) => percent.saturating_mul(replicas).div_ceil(100),
+        };
+        (1..=needed).contains(&replicas)
+    }
+}
+
 fn covers(selector: &Selector<'_>, workload: &Manifest) -> bool {
     let labels = workload.object["spec"]["template"]["metadata"]["labels"].clone();
     serde_json::from_value::<BTreeMap<String, String>>(labels).is_ok_and(|it| selector.matches(&it))
 }
 
-/// The strictest placed budget that covers only the Pods of this workload: its name, and its number.
-pub(super) fn least(manifests: &[Arc<Manifest>], workload: &Manifest) -> Option<(String, u32)> {
+/// The budget of a workload. A cluster refuses every eviction of a Pod that has several, so the first one stands for all.
+pub(super) fn of(manifests: &[Arc<Manifest>], workload: &Manifest) -> Option<Budget> {
     let near = || {
         manifests
             .iter()
             .filter(|it| it.id.namespace == workload.id.namespace)
     };
-    let budgets =
+    let mut budgets =
         near().filter(|it| it.id.group == "policy" && it.id.kind == "PodDisruptionBudget");
-    let own = budgets.filter_map(|budget| {
+    budgets.find_map(|budget| {
         let spec = &budget.object["spec"];
-        let least = u32::try_from(spec["minAvailable"].as_u64()?).ok()?;
+        let least = match spec["minAvailable"].as_str() {
+            Some(text) => Least::Percent(text.strip_suffix('%')?.parse().ok()?),
+            None => Least::Pods(spec["minAvailable"].as_u64()?),
+        };
         let selector: LabelSelector = serde_json::from_value(spec.get("selector")?.clone()).ok()?;
         let selector = Selector::new(&selector).ok()?;
         let covered = near().filter(|it| covers(&selector, it)).map(|it| &it.id);
-        covered
-            .eq([&workload.id])
-            .then(|| (budget.id.name.clone(), least))
-    });
-    own.max_by_key(|(_, least)| *least)
+        covered.eq([&workload.id]).then(|| Budget {
+            name: budget.id.name.clone(),
+            least,
+        })
+    })
 }

@@ -159,7 +159,7 @@ fn scaled_object_is_an_autoscaler_with_defaults() {
 }
 
 #[test]
-fn only_a_number_in_the_budget_of_its_own_pods_limits_a_workload() {
+fn budget_of_its_own_pods_blocks_shares_up_to_a_size() {
     let web = object(
         DEPLOYMENT,
         "true",
@@ -172,17 +172,14 @@ fn only_a_number_in_the_budget_of_its_own_pods_limits_a_workload() {
     for (spec, expected) in [
         (json!({"selector": own, "minAvailable": 4}), Some(4)),
         (json!({"selector": {}, "minAvailable": 1}), Some(1)),
-        (json!({"selector": own, "minAvailable": "50%"}), None),
+        (json!({"selector": own, "minAvailable": "80%"}), Some(4)),
         (json!({"selector": own, "maxUnavailable": 1}), None),
         (json!({"selector": other, "minAvailable": 4}), None),
         (json!({"minAvailable": 4}), None),
     ] {
         let budget = object("policy/v1 PodDisruptionBudget", "false", spec.clone());
         let found = workloads(&[web.clone(), budget], &json!([]));
-        assert_eq!(
-            found.divided[0].budget.as_ref().map(|it| it.1),
-            expected,
-            "{spec}"
-        );
+        let blocks = |share: &u32| found.divided[0].budget.iter().any(|it| it.blocks(*share));
+        assert_eq!((0..20).rfind(blocks), expected, "{spec}");
     }
 }

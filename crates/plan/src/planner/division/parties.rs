@@ -83,8 +83,9 @@ impl<'a> Party<'a> {
             self.count(workload),
         );
         let (running, all) = (observed.running, count.map_or(0, |it| it.all));
+        let stays = !matches!(self.role, Role::Outgoing { .. });
         let mut supply = Supply {
-            earlier: (running.rival == Some(Rival::Earlier)).then_some(running.replicas),
+            earlier: (running.rival == Some(Rival::Earlier) && stays).then_some(running.replicas),
             ..Supply::default()
         };
         let Some(stored) = self

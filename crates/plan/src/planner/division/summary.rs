@@ -42,8 +42,8 @@ impl Finding {
         }
     }
 
-    /// The counts of a workload that has no rules.
-    pub fn frozen(workload: &Workload, sum: u64) -> Self {
+    /// The counts of a workload that has no rules. The `outgoing` clusters can't give theirs away.
+    pub fn frozen(workload: &Workload, sum: u64, outgoing: &[&str]) -> Self {
         let message = format!(
             "{} keeps its {}, for a total of {}, because the placement has no class with spec.replicas; name one, or \
              remove the annotation {DIVIDE_REPLICAS} to run the total on each cluster",
@@ -51,10 +51,23 @@ impl Finding {
             text::count(sum, "replica"),
             workload.total
         );
-        match sum == u64::from(workload.total) {
-            true => Self::new(Reason::NoRules, message),
-            false => Self::new(Reason::CountsKept, message),
+        let is_settled = sum == u64::from(workload.total);
+        let mut finding = Self::new(
+            if is_settled {
+                Reason::NoRules
+            } else {
+                Reason::CountsKept
+            },
+            message,
+        );
+        if !outgoing.is_empty() {
+            let part = format!(
+                "and until then it can't leave {}",
+                text::some_of(outgoing, NAMED)
+            );
+            finding.add(Reason::CountsKept, &part);
         }
+        finding
     }
 
     pub fn of(workload: &Workload, seats: &[Seat<'_>], facts: &Facts<'_>) -> Self {
@@ -201,13 +214,15 @@ impl Finding {
             );
             self.add(Reason::CountConflict, &part);
         }
-        if let Some((budget, least)) = &workload.budget {
+        if let Some(budget) = &workload.budget {
             let small = Group::of(seats, |it| {
-                (it.role == Role::Active && (1..=*least).contains(&it.target)).into()
+                (it.role == Role::Active && budget.blocks(it.target)).into()
             });
             let part = format!(
-                "but PodDisruptionBudget {budget} needs {least} on each cluster, so no node can be drained on {}: use a \
-                 percentage, or maxUnavailable",
+                "but PodDisruptionBudget {} needs {} on each cluster, so no node can be drained on {}: use \
+                 maxUnavailable instead",
+                budget.name,
+                budget.least,
                 small.names()
             );
             if small.replicas > 0 {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_api::collections::StableSort;
-use windlass_api::health::healthy_since;
+use windlass_api::health::{are_nodes_down, healthy_since};
 use windlass_api::moves::{MoveReason, Replacement};
 use windlass_api::snapshot::ClusterDecision;
 use windlass_api::text;
@@ -19,6 +19,7 @@ use crate::planner::context::Context;
 use crate::planner::gates::hold::Hold;
 use crate::planner::replicas;
 use crate::planner::scheduling::{clusters, exclude, holding, schedule_with};
+use crate::record::StageOf;
 
 /// Maximum number of rejected clusters that a message names.
 pub(super) const NAMED: usize = 3;
@@ -71,6 +72,8 @@ impl<'a> Needs<'a> {
             .is_none()
         {
             return Some("it is not healthy".to_owned());
+        } else if self.context.member(cluster).is_some_and(are_nodes_down) {
+            return Some("none of its nodes is ready".to_owned());
         } else if self.room(cluster) == 0 {
             return Some("the rules of the class give it no replicas".to_owned());
         }
@@ -196,12 +199,14 @@ pub(super) fn add(
     new.record.replaces = Some(slot.home.clone());
     let reason = addition.record.reason;
     if reason == MoveReason::Failover {
+        let (cluster, labels) = (slot.home.clone(), context.labels(&slot.home).clone());
         let home = source
             .record
             .stage_of
             .clone()
-            .unwrap_or_else(|| slot.home.clone());
-        new.record.stage_of = Some(home).filter(|it| *it != new.name);
+            .unwrap_or(StageOf { cluster, labels });
+        new.record.stage_of =
+            Some(home).filter(|it| it.cluster != new.name && context.picture.is_external());
     }
     new.record.replacement = Some(addition.record);
     if let Some(version) = version_for(context, source.stored, reason, &new.name) {

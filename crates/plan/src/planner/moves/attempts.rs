@@ -5,7 +5,7 @@
 
 use jiff::Timestamp;
 use kube_core::ResourceExt;
-use windlass_api::moves::MoveReason;
+use windlass_api::moves::{MoveReason, Replacement};
 use windlass_status::duration;
 
 use super::Moves;
@@ -13,8 +13,11 @@ use super::slot::{SlotCopy, plus};
 use crate::binding_status::replicas::is_unschedulable;
 use crate::planner::context::Context;
 
-/// The most copies of a slot. An app that can run nowhere must not spread over the fleet.
-pub(super) const MOST_COPIES: usize = 10;
+/// The most copies of a slot. An app that can run nowhere must not spread over the fleet, and no move removes a copy
+/// with volumes.
+pub(super) const fn most_copies(record: &Replacement) -> usize {
+    if record.has_volumes { 3 } else { 10 }
+}
 
 /// When a new copy must be available; none without failover settings.
 pub(super) fn deadline(context: &Context<'_>, copy: &SlotCopy<'_, '_>) -> Option<Timestamp> {
@@ -22,7 +25,7 @@ pub(super) fn deadline(context: &Context<'_>, copy: &SlotCopy<'_, '_>) -> Option
     Some(plus(created, context.failover()?.timeout()))
 }
 
-/// Why a replacement on a healthy cluster does not work, as the end of a sentence about that cluster.
+/// Why a replacement on a cluster that answers does not work, as the end of a sentence about that cluster.
 pub(super) fn failure(
     context: &Context<'_>,
     copy: &SlotCopy<'_, '_>,
@@ -32,8 +35,10 @@ pub(super) fn failure(
         copy.is_arriving() && copy.reason() == Some(MoveReason::Failover) && copy.has_version();
     let settings = context
         .failover()
-        .filter(|_| is_trying && copy.is_healthy() && !copy.is_evicting())?;
-    if is_unschedulable(copy.stored.binding) {
+        .filter(|_| is_trying && copy.can_be_tried() && !copy.is_evicting())?;
+    if !copy.is_healthy() {
+        return Some("has no ready node".to_owned());
+    } else if is_unschedulable(copy.stored.binding) {
         return Some("can't schedule the Pods".to_owned());
     } else if copy.is_failed_over() {
         return Some("has not become available".to_owned());

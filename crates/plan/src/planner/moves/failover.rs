@@ -11,7 +11,7 @@ use windlass_scheduler::Schedule;
 use windlass_status::duration;
 
 use super::additions::{Addition, NAMED, add, candidates};
-use super::attempts::{MOST_COPIES, failure};
+use super::attempts::{failure, most_copies};
 use super::slot::{Slot, SlotCopy};
 use super::timers::{Loss, braked, loss};
 use super::volumes::{UNREAD, volumes};
@@ -40,7 +40,7 @@ pub(super) fn find_loss(
 ) -> Option<Need> {
     let mut lost = BTreeSet::new();
     if let Some(settings) = context.failover() {
-        for copy in slot.copies.iter().filter(|copy| !copy.is_healthy()) {
+        for copy in slot.copies.iter().filter(|copy| !copy.can_be_tried()) {
             if is_lost(context, settings, copy, moves) {
                 lost.insert(copy.name);
             }
@@ -232,12 +232,13 @@ pub(super) fn replace(
         let Some(slot) = slots.get_mut(need.slot) else {
             continue;
         };
-        let is_spent = slot.copies.len() >= MOST_COPIES && !need.failed.is_empty();
+        let most = most_copies(&need.record);
+        let is_spent = slot.copies.len() >= most && !need.failed.is_empty();
         match (!is_spent).then(|| found.next()).flatten() {
             Some(decision) => add_replacement(context, slot, need, decision, schedule, moves),
             None if need.record.reason == MoveReason::Failover => {
                 let spent = format!(
-                    "the hub stops at {MOST_COPIES} copies; fix the app, or one of these clusters"
+                    "the hub stops at {most} copies; fix the app, or one of these clusters"
                 );
                 let why_not = why_not
                     .as_deref()

@@ -110,7 +110,7 @@ fn wait(
         return Some("in a moment".to_owned());
     } else if !copy.has_version() {
         return None;
-    } else if !copy.is_healthy() || picture.is_unknown(copy.name) {
+    } else if !copy.can_be_tried() || picture.is_unknown(copy.name) {
         return Some("when that cluster is healthy again".to_owned());
     } else if let Some(run) = open_run(context).filter(|_| !copy.is_arriving()) {
         return Some(format!("when update run {run} ends"));

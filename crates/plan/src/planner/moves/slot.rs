@@ -5,7 +5,7 @@ use std::ops::{Deref, DerefMut};
 
 use jiff::{SignedDuration, Timestamp};
 use kube_core::ResourceExt;
-use windlass_api::health::{Unhealthy, unhealthy};
+use windlass_api::health::{Cause, Unhealthy, unhealthy};
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::{MoveCondition, MoveReason};
 use windlass_api::run::RunState;
@@ -81,6 +81,12 @@ impl<'a, 'b> SlotCopy<'a, 'b> {
 
     pub const fn is_healthy(&self) -> bool {
         self.unhealthy.is_none()
+    }
+
+    /// Whether it is healthy, or only lacks nodes for a copy that has never run. That copy may be the very cause.
+    pub fn can_be_tried(&self) -> bool {
+        self.unhealthy
+            .is_none_or(|it| it.cause == Cause::NoNodes && self.is_arriving())
     }
 
     /// Whether the version and the replicas that it has been given are available.

@@ -172,7 +172,7 @@ impl Pair<'_, '_, '_> {
             self.other.record.moves_to = None;
         }
         match self.other.is_failed_over() {
-            true if self.other.is_given_up() && self.other.is_healthy() => self.given_up(),
+            true if self.other.is_given_up() && self.other.can_be_tried() => self.given_up(),
             true => self.failed_over(),
             false => self.in_service(),
         }
@@ -199,6 +199,12 @@ impl Pair<'_, '_, '_> {
         let has_caught_up = catch_up(self.context, self.keeper, self.other);
         if !self.other.is_healthy() {
             return Some(match is_arriving {
+                true if !self.keeper.has_version() && self.context.picture.is_external() => (
+                    MoveState::Moving,
+                    format!(
+                        "{replaces}, but has no version that it may run; roll one out with an update run"
+                    ),
+                ),
                 true => (
                     MoveState::Moving,
                     format!("{replaces}, and is not available yet"),

@@ -55,7 +55,7 @@ impl<'a> RunPlanner<'a> {
             would_hold(&picture.placement, it.binding) && !facts.selected.contains(it.cluster)
         });
         let mut members = members(&picture.clusters);
-        replacements::relabel(picture, &mut members);
+        replacements::relabel(context, &mut members);
         Self {
             context,
             facts,

@@ -13,29 +13,35 @@ use windlass_status::runs::{clusters, index_used};
 
 use crate::overrides::resolved::Lists;
 use crate::planner::context::Context;
-use crate::planner::picture::Picture;
 use crate::planner::slots;
 use crate::planner::stand_in::Translation;
-use crate::record::{REPLACES, STAGE_OF, replacement_of};
-use crate::removal::selected;
+use crate::record::replacement_of;
 
 /// Gives a replacement the labels of its home, so that it is in the same stage. That lasts after the home's copy is
 /// removed, because the stage would lose its checks and approvals. It keeps its own labels after a rebalance, or if
 /// both copies are in service.
-pub(super) fn relabel<'a>(picture: &'a Picture, members: &mut [Member<'a>]) {
-    for binding in picture.bindings.iter().filter(|it| !REPLACES.is_set(it)) {
-        let is_empty =
-            |home: &&str| selected(&picture.bindings).all(|it| it.spec.target_cluster != *home);
-        let home = STAGE_OF.text(binding).filter(is_empty);
-        let labels = home
-            .and_then(|home| members.iter().find(|it| it.name == home))
-            .map(|it| it.labels);
-        if let Some(labels) = labels
-            && let Some(member) = members
-                .iter_mut()
-                .find(|it| it.name == binding.spec.target_cluster)
+pub(super) fn relabel<'a>(context: &'a Context<'a>, members: &mut [Member<'a>]) {
+    let picture = context.picture;
+    let has_own_copy = |cluster: &str| {
+        context
+            .selected()
+            .any(|it| it.cluster == cluster && it.record.stage_of.is_none())
+    };
+    for stored in context
+        .stored
+        .iter()
+        .filter(|it| it.record.replaces.is_none())
+    {
+        if let Some(home) = stored
+            .record
+            .stage_of
+            .as_ref()
+            .filter(|it| !has_own_copy(&it.cluster))
+            && let Some(member) = members.iter_mut().find(|it| it.name == stored.cluster)
         {
-            member.labels = labels;
+            member.labels = context
+                .member(&home.cluster)
+                .map_or(&home.labels, ResourceExt::labels);
         }
     }
     for (home, copies) in slots::shared(picture) {

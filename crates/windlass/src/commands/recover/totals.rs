@@ -9,6 +9,7 @@ use windlass_plan::shares::key_of;
 use windlass_render::replicas::divided_field;
 
 use crate::restore::Object;
+use crate::terminal::stdio::print_line;
 
 /// Whether these objects of a cluster include a share.
 pub fn are_divided(objects: &[Object]) -> bool {
@@ -36,6 +37,10 @@ pub fn add_up(objects: &mut [Object], kept: &[Vec<Object>], bindings: &[Binding]
         let copies = kept.iter().flatten().filter(|it| it.id == *id);
         let counts = copies.filter_map(|it| it.manifest.pointer(&field)?.as_u64());
         let total: u64 = counts.chain(known.filter_map(share).map(u64::from)).sum();
+        print_line(&format!(
+            "the clusters run {total} replicas of {id}, which becomes its total; if replicas are moving or a cluster \
+             is down, that is too many, so scale it afterwards"
+        ));
         if let Some(count) = manifest.pointer_mut(&field) {
             *count = total.into();
         }

@@ -4,9 +4,28 @@ use serde_json::json;
 use windlass_api::ObjectKey;
 use windlass_api::moves::{LOST, REBALANCE};
 
-use super::world::{AFTER, World, parse, pick_among};
+use super::world::{AFTER, World, claim, parse, pick, pick_among};
 
 const FULL: &[(&str, &str)] = &[("WorkloadFailing", "Unschedulable")];
+
+impl World {
+    /// Lets a cluster's Pods wait for a node. It gets its permission to fail over at once.
+    fn lose_nodes(&mut self, name: &str) {
+        let now = self.picture.now;
+        let list = self
+            .cluster(name)
+            .status
+            .as_mut()
+            .unwrap()
+            .conditions
+            .as_mut()
+            .unwrap();
+        for (type_, status) in [("Serving", "False"), ("FailoverAllowed", "True")] {
+            list.push(parse(json!({"type": type_, "status": status, "reason": "R", "message": "", "lastTransitionTime": now})));
+        }
+        self.report_unavailable(name, &[("ReplicasAvailable", "Reported,Others:0")]);
+    }
+}
 
 #[test]
 fn replacement_that_finds_no_node_gives_way_to_the_next_cluster_and_is_removed() {
@@ -60,6 +79,59 @@ fn last_candidate_stays_and_the_condition_says_why_it_does_not_work() {
 }
 
 #[test]
+fn replacement_on_a_cluster_without_nodes_is_given_up_and_removed() {
+    let mut world = World::running(1, json!({}));
+    world.lose("e");
+    world.lose_nodes("d");
+    world.expect("c0 d0 e0", "False Moving");
+    world.report("c");
+    world.settle();
+    world.expect("c0 e0", "True FailedOver");
+}
+
+#[test]
+fn app_with_volumes_gets_only_one_more_attempt_because_its_copies_stay() {
+    let mut world = World::running(1, json!({"allowVolumes": true}));
+    world.select(claim());
+    world.converge();
+    world.lose("e");
+    (0..4).for_each(|_| world.pass(AFTER));
+    world.expect("c1 d1 e1", "False NoCandidate");
+    world.says("the hub stops at 3 copies");
+}
+
+#[test]
+fn replacement_keeps_the_stage_of_its_home_even_after_that_has_left() {
+    for has_left in [false, true] {
+        let spec = json!({"policy": pick(2), "strategy": {"type": "External"}});
+        let mut world = World::new(spec, json!({"failover": {"onReturn": "Stay"}}));
+        world.start_run(&[&["e"], &["d"]], json!({}));
+        world.converge();
+        world.lose("e");
+        world.converge();
+        match has_left {
+            true => world
+                .picture
+                .clusters
+                .retain(|it| it.metadata.name.as_deref() != Some("e")),
+            false => world.recover("e"),
+        }
+        world.edit();
+        world.start_run(&[&["e"], &["c", "d"]], json!({}));
+        assert_eq!(world.copies(), "c1 d0");
+        let stages = world.picture.runs[0]
+            .run
+            .status
+            .as_ref()
+            .unwrap()
+            .stages_status
+            .as_ref()
+            .unwrap();
+        assert_eq!(stages[0].clusters[0].cluster_name, "c");
+    }
+}
+
+#[test]
 fn recovery_of_the_home_removes_all_replacements_that_have_not_worked() {
     let mut world = World::running(1, json!({"onReturn": "Stay"}));
     world.lose("e");
@@ -93,19 +165,7 @@ fn cluster_that_answers_fails_over_if_it_is_declared_lost_or_has_no_nodes() {
     world.expect("d0 e0", "True Moving");
 
     let mut world = World::running(1, json!({}));
-    let now = world.picture.now;
-    let list = world
-        .cluster("e")
-        .status
-        .as_mut()
-        .unwrap()
-        .conditions
-        .as_mut()
-        .unwrap();
-    for (type_, status) in [("Serving", "False"), ("FailoverAllowed", "True")] {
-        list.push(parse(json!({"type": type_, "status": status, "reason": "R", "message": "", "lastTransitionTime": now})));
-    }
-    world.report_unavailable("e", &[("ReplicasAvailable", "Reported,Others:0")]);
+    world.lose_nodes("e");
     world.expect("e0", "False Waiting");
     world.says("has had no ready node since");
     world.pass(AFTER);
