@@ -267,7 +267,9 @@ impl Triggers {
             {
                 for binding in bindings.by_index(BY_CLUSTER, &change.key.name) {
                     // Overrides depend on the cluster's labels, and processing clocks stop while it is unreachable.
+                    // A removal ignores an agent's report until its cluster is healthy.
                     if all
+                        || contact_differs && binding.metadata.deletion_timestamp.is_some()
                         || relabelled && !named_by(&binding.spec).is_empty()
                         || is_reachable_again && may_have_clock(&binding)
                     {

@@ -20,12 +20,12 @@ struct Bed {
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
-        permissions_are_limited_in_rate_and_renewed_after_a_restart,
+        permissions_are_limited_in_rate_and_outlast_a_restart,
         the_brake_stops_failovers_except_from_a_lost_cluster after [
-            permissions_are_limited_in_rate_and_renewed_after_a_restart,
+            permissions_are_limited_in_rate_and_outlast_a_restart,
         ],
         a_recovery_releases_the_brake_and_the_app_returns after [
-            permissions_are_limited_in_rate_and_renewed_after_a_restart,
+            permissions_are_limited_in_rate_and_outlast_a_restart,
             the_brake_stops_failovers_except_from_a_lost_cluster,
         ],
     };
@@ -57,12 +57,12 @@ fn set_up() -> Bed {
     Bed { fleet, receiver }
 }
 
-/// Waits until member-1 and member-3 have permissions from after `since`, and returns the later one.
-fn permissions_after(fleet: &Fleet, since: Timestamp) -> Timestamp {
+/// Waits until member-1 and member-3 have permissions, and returns the time of the later one.
+fn permissions(fleet: &Fleet) -> Timestamp {
     let time = |cluster: &str| {
         let path = format!("{{.status.conditions[?(@.reason==\"{ALLOWED}\")].lastTransitionTime}}");
         let time = fleet.get("hub", &format!("cluster {cluster}"), &path);
-        time.parse::<Timestamp>().ok().filter(|at| *at > since)
+        time.parse::<Timestamp>().ok()
     };
     let both = || time("member-1").zip(time("member-3"));
     eventually("both clusters have a permission", || both().is_some());
@@ -75,10 +75,10 @@ fn permissions_after(fleet: &Fleet, since: Timestamp) -> Timestamp {
     first.max(second)
 }
 
-fn permissions_are_limited_in_rate_and_renewed_after_a_restart(Bed { fleet, .. }: &mut Bed) {
+fn permissions_are_limited_in_rate_and_outlast_a_restart(Bed { fleet, .. }: &mut Bed) {
     fleet.control("stop", "member-1");
     fleet.kill_agent("member-3");
-    let last = permissions_after(fleet, Timestamp::UNIX_EPOCH);
+    let last = permissions(fleet);
     assert_eq!(field(fleet, "crp batch", "Failover", "reason"), "Waiting");
     let text = cli(fleet, "plan batch");
     println!("{text}");
@@ -91,14 +91,24 @@ fn permissions_are_limited_in_rate_and_renewed_after_a_restart(Bed { fleet, .. }
         ],
     );
 
-    // The new process must not trust the stored health: the agent may be back.
+    // The new process must not trust the stored health: the agent may be back. But the time so far counts.
+    let message = |fleet: &Fleet| field(fleet, "crp batch", "Failover", "message");
+    eventually("both failovers have a time", || {
+        !message(fleet).contains("rate limit")
+    });
+    let before = message(fleet);
     fleet.kill_hub();
     eventually("the permissions are from an earlier second", || {
         windlass_cluster::clock::now() > last
     });
     fleet.start_hub_with(&HUB_FLAGS);
-    wait_for_reason(fleet, "cluster member-3", ALLOWED, "HealthNotConfirmed");
-    permissions_after(fleet, last);
+    eventually("the hub waits for the agent", || {
+        message(fleet).contains("waits to see that itself")
+    });
+    eventually("the failovers have their old times", || {
+        message(fleet) == before
+    });
+    assert_eq!(permissions(fleet), last);
     assert_eq!(field(fleet, "cluster member-2", ALLOWED, "status"), "");
     wait_for_series(fleet, "windlass_failover_brake_engaged 0");
 }

@@ -20,7 +20,7 @@ pub(crate) fn tests() -> Vec<Group> {
         scaling_reaches_both_modes_without_a_version,
         scaling_needs_no_approval_and_survives_a_rollback,
         custom_resource_in_a_namespaced_placement_follows_its_scale_subresource,
-        override_of_the_count_is_an_error,
+        override_of_the_count_is_reported_and_has_no_effect,
         workload_that_cannot_be_divided_is_named,
         autoscaler_on_a_cluster_is_reported,
         mirrored_status_follows_scaling,
@@ -60,7 +60,7 @@ fn scaling_reaches_both_modes_without_a_version(fleet: &Fleet) {
     let dashboard = Dashboard::start(&fleet.kubeconfig("hub"), &["--port=0"], Path::new("true"));
     eventually("the dashboard shows the counts", || {
         let page = dashboard.http.get("/placements/scaled", &[]).1;
-        page.contains(sum) && page.contains("<td>9</td>")
+        page.contains(sum) && page.contains("<td>9/9</td>")
     });
     app.windlass("diff scaled --cluster member-1");
     let plan: serde_json::Value = app
@@ -73,6 +73,13 @@ fn scaling_reaches_both_modes_without_a_version(fleet: &Fleet) {
     fleet.kubectl(
         "hub",
         r#"patch placementclass scaled --type=merge -p {"spec":{"replicas":null}}"#,
+    );
+    app.reports("NoRules");
+    drop(fleet.settled(|_| true));
+    app.runs([9, 3]);
+    fleet.kubectl(
+        "hub",
+        "annotate deploy web -n scaled windlass.dev/divide-replicas-",
     );
     app.runs([12, 12]);
 }
@@ -180,7 +187,7 @@ fn custom_resource_in_a_namespaced_placement_follows_its_scale_subresource(fleet
     has(["6", "2"]);
 }
 
-fn override_of_the_count_is_an_error(fleet: &Fleet) {
+fn override_of_the_count_is_reported_and_has_no_effect(fleet: &Fleet) {
     let app = App::create(fleet, "overridden", 4);
     let set = |path: &str| {
         app.apply(&json!({"apiVersion": API, "kind": "ResourceOverride",
@@ -191,10 +198,12 @@ fn override_of_the_count_is_an_error(fleet: &Fleet) {
     };
     set("/spec/replicas");
     app.place(&MEMBERS, &json!({}));
-    app.reports("Deployment overridden/web: an override changes /spec/replicas");
-    assert_eq!(MEMBERS.map(|it| app.count(it)), ["", ""]);
-    set("/spec/minReadySeconds");
+    app.reports("but an override changes /spec/replicas for member-1");
     app.runs([3, 1]);
+    set("/spec/minReadySeconds");
+    eventually("the conflict has ended", || {
+        app.condition("crp overridden", "ReplicasDivided", "status") == "True"
+    });
 }
 
 fn workload_that_cannot_be_divided_is_named(fleet: &Fleet) {
@@ -236,12 +245,9 @@ fn autoscaler_on_a_cluster_is_reported(fleet: &Fleet) {
         app.scale_on(member, 5);
     }
     eventually("both clusters report their autoscalers", || {
-        let path = "{.status.placementStatuses[*].failedPlacements[*].condition.message}";
-        let messages = fleet.get("hub", "crp contested", path);
-        messages
-            .matches("a HorizontalPodAutoscaler on the cluster")
-            .count()
-            == 2
+        let field = |name| app.condition("crp contested", "ReplicasDivided", name);
+        field("reason") == "ReplicaCountConflict"
+            && MEMBERS.iter().all(|it| field("message").contains(it))
     });
     app.runs([5, 5]);
     for member in MEMBERS {

@@ -229,6 +229,7 @@ fn observed(
 
 impl Report<'_> {
     /// Reports what the cluster runs of these manifests.
+    #[doc(hidden)]
     pub fn replicas(
         &mut self,
         manifests: &[Arc<Manifest>],
@@ -281,6 +282,7 @@ impl Report<'_> {
     }
 
     /// Keeps the last report while the hub waits for the Windlass agent.
+    #[doc(hidden)]
     pub fn keep_replicas(&mut self) {
         let last = condition(self.binding, REPLICAS_AVAILABLE).cloned();
         self.status.conditions.get_or_insert_default().extend(last);

@@ -362,7 +362,10 @@ fn only_pick_n_passes_over_a_cluster_that_has_just_become_unhealthy() {
         &[],
     );
     assert_eq!(names(&result.selected), ["a"]);
-    assert_eq!(result.unselected[0].reason, "cluster is unhealthy");
+    assert_eq!(
+        result.unselected[0].reason,
+        "ClusterUnschedulable, cluster is unhealthy"
+    );
     assert_eq!(
         names(&run(&policy(json!({})), &fleet, &[]).selected),
         ["a", "b"]

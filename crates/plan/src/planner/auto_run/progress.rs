@@ -254,9 +254,13 @@ impl<'a> Progress<'a> {
         let first = &self.bound().next()?.binding.spec;
         let name = &first.resource_snapshot_name;
         let index = master_snapshot_index(&picture.key().name, name)?;
-        let is_shared = self
-            .bound()
-            .all(|it| it.binding.spec.resource_snapshot_name == *name)
+        // A run that was deleted on its way has left clusters without a version.
+        let is_half_done = self.bound().any(|it| it.record.update_run.is_some())
+            && self.context.selected().any(|it| it.version.is_none());
+        let is_shared = !is_half_done
+            && self
+                .bound()
+                .all(|it| it.binding.spec.resource_snapshot_name == *name)
             && self.runs.iter().all(|run| index_used(run) != Some(index));
         let clusters = self
             .bound()

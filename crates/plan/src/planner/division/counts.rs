@@ -287,7 +287,8 @@ fn grow(seats: &mut [Seat<'_>], is_move: bool) {
 /// A user who lowers `max` lowers the sum, as far as no other cluster takes the replicas.
 fn enforce_maximums(seats: &mut [Seat<'_>]) {
     let is_behind = |seat: &Seat<'_>| {
-        seat.supply.earlier.is_some() || seat.role == Role::Active && seat.serving() < seat.target
+        let takes = matches!(seat.role, Role::Active | Role::Reserved);
+        seat.supply.earlier.is_some() || takes && seat.serving() < seat.target
     };
     if seats.iter().any(|it| it.is_awaited() || is_behind(it)) {
         return;

@@ -27,21 +27,17 @@ pub(super) fn relabel<'a>(context: &'a Context<'a>, members: &mut [Member<'a>]) 
             .selected()
             .any(|it| it.cluster == cluster && it.record.stage_of.is_none())
     };
-    for stored in context
-        .stored
-        .iter()
-        .filter(|it| it.record.replaces.is_none())
-    {
-        if let Some(home) = stored
-            .record
-            .stage_of
-            .as_ref()
-            .filter(|it| !has_own_copy(&it.cluster))
-            && let Some(member) = members.iter_mut().find(|it| it.name == stored.cluster)
-        {
-            member.labels = context
-                .member(&home.cluster)
-                .map_or(&home.labels, ResourceExt::labels);
+    for stored in &context.stored {
+        let Some(home) = &stored.record.stage_of else {
+            continue;
+        };
+        let labels = match context.member(&home.cluster) {
+            None => &home.labels,
+            Some(_) if stored.record.replaces.is_some() || has_own_copy(&home.cluster) => continue,
+            Some(cluster) => cluster.labels(),
+        };
+        if let Some(member) = members.iter_mut().find(|it| it.name == stored.cluster) {
+            member.labels = labels;
         }
     }
     for (home, copies) in slots::shared(picture) {

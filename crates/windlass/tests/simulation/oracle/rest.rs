@@ -91,6 +91,8 @@ impl Rest<'_> {
             let copies = scene
                 .bindings
                 .iter()
+                // A cluster that is declared lost keeps its replicas, although it may answer.
+                .filter(|it| !it.is_failed_over())
                 .filter_map(|it| scene.copies.get(&*it.cluster));
             let sum: u64 = copies.map(|it| it.replicas).sum();
             let situation =

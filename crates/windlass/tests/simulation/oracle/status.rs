@@ -268,13 +268,13 @@ fn names_all_copies(scene: &Scene<'_>, placement: &Value, verdicts: &mut Verdict
         // An agent reports only on Works, and an index must name a snapshot that the hub has.
         let can_be_named = scene.fleet.delivery(cluster) == Delivery::Push
             && records_known_version(scene, placement, cluster);
+        let snapshots = view::of_both_scopes(scene.fleet.server(HUB), "resourcesnapshots");
+        let has_version = snapshots.iter().any(|it| name_of(it) == binding.snapshot());
         let situation = is_forgotten.then_some(Situation::CopyWithoutVersion);
         verdicts.require_in(
             situation,
             Rule::StatusSilent,
-            has_index
-                || !is_placed
-                || is_forgotten && binding.snapshot().is_empty() && !can_be_named,
+            has_index || !is_placed || is_forgotten && !has_version && !can_be_named,
             || {
                 format!(
                     "{cluster} runs the app, and the status names no index: {}",

@@ -8,6 +8,7 @@ use windlass_sim::{Server, text};
 
 use super::history::Phase;
 use crate::fleet::{Delivery, Fleet, HUB};
+use crate::script::ClassState;
 use crate::wish::{Version, Wish};
 
 pub const GADGETS: &str = "gadgets.example.com";
@@ -239,8 +240,10 @@ pub fn deployed(fleet: &Fleet, wish: &Wish, member: &str) -> Option<Deployed> {
         && number(&status["updatedReplicas"]) >= replicas
         && status["unavailableReplicas"].is_null()
         && available == replicas;
-    // KubeFleet's agent evaluates no health rules.
-    let has_rule = wish.app.has_gadget() && fleet.delivery(member) != Delivery::KubeFleet;
+    // The health rule is in the class, and KubeFleet's agent doesn't evaluate it.
+    let has_rule = wish.app.has_gadget()
+        && wish.class != ClassState::Detached
+        && fleet.delivery(member) != Delivery::KubeFleet;
     let gadget_works = || {
         object(fleet.server(member), GADGETS, wish.name, "app").is_some_and(|it| {
             it["status"]["observedGeneration"] == it["metadata"]["generation"]

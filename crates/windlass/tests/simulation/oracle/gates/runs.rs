@@ -183,7 +183,9 @@ impl Case<'_> {
     }
 
     fn has_lost_canary(&self) -> bool {
-        let mut canaries = self.wish.members.iter().filter(|(_, it)| it.stage == 0);
+        let members = self.wish.members.iter();
+        let mut canaries =
+            members.filter(|(name, it)| it.stage == 0 && Some(**name) != self.wish.excluded);
         canaries.any(|(name, _)| self.past.has(&Event::FailedOver(name, true)))
     }
 
@@ -370,7 +372,13 @@ impl Case<'_> {
                 .is_some_and(|old| self.past.was_ready(it.cluster, old))
         };
         let has_changed = self.past.changes_by(run).any(|(_, it)| has_run(it));
+        // A rebuilt hub may have bindings, but not their snapshots.
+        let is_rebuilt = self
+            .past
+            .assignments()
+            .any(|(_, it)| it.by == Assigner::Backup);
         if has_changed
+            && !is_rebuilt
             && self.wish.app.on_exceeded == Some(OnExceeded::Rollback)
             && self.wish.has(Feature::AutoRuns)
             && (run.origin == Origin::NewVersion || self.has_usable_class())
