@@ -102,7 +102,7 @@ pub(super) fn start(
                     && would_hold(&context.picture.placement, from.stored.binding) => {}
             // It ends by itself when the dependent has left.
             Some(to) if !to.is_arriving() && context.gates.dependents.contains_key(from.name) => {
-                is_waiting = true
+                is_waiting = true;
             }
             Some(_) => under_way += 1,
             None => open.push((route, at)),
