@@ -55,7 +55,8 @@ impl Brake {
     }
 }
 
-/// None if the cluster's status is no evidence about the hub's network. Lost nodes and declarations say nothing about it.
+/// None if the cluster's status is no evidence about the hub's network. Lost nodes and declarations say nothing about
+/// it.
 fn is_unhealthy(cluster: &MemberCluster) -> Option<bool> {
     let status = cluster.status.as_ref()?;
     let conditions = status.conditions.as_deref().unwrap_or_default();

@@ -37,7 +37,8 @@ pub struct Revision {
 /// The parsed `status.digest` of an AppliedWork, in the format `DIGEST/UID/INDEX/HASH/BINDING/GENERATION`.
 ///
 /// `DIGEST` is empty until the version is fully applied. The suffix `/taking` means that the placement is still taking
-/// over another placement's objects. With divided replicas, [`Counts`] follow that place. Earlier hub versions wrote only the digest.
+/// over another placement's objects. With divided replicas, [`Counts`] follow that place. Earlier hub versions wrote
+/// only the digest.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Record {
     /// Digest of the desired state that was applied completely.

@@ -245,7 +245,8 @@ fn report_obstacle(
     slots.iter_mut().for_each(set_aside);
 }
 
-/// Sets aside the unhealthy or given-up copies of a slot whose work another copy does, or whose replicas other clusters run.
+/// Sets aside the unhealthy or given-up copies of a slot whose work another copy does, or whose replicas other clusters
+/// run.
 fn set_aside(slot: &mut Slot<'_, '_>) {
     let is_covered = slot.added.is_some() || slot.copies.iter().any(|it| it.record.is_in_service());
     for copy in slot.copies.iter_mut().filter(|it| it.role.is_selected()) {

@@ -48,7 +48,8 @@ fn covers(selector: &Selector<'_>, workload: &Manifest) -> bool {
     serde_json::from_value::<BTreeMap<String, String>>(labels).is_ok_and(|it| selector.matches(&it))
 }
 
-/// The budget of a workload. A cluster refuses every eviction of a Pod that has several, so the first one stands for all.
+/// The budget of a workload. A cluster refuses every eviction of a Pod that has several, so the first one stands for
+/// all.
 pub(super) fn of(manifests: &[Arc<Manifest>], workload: &Manifest) -> Option<Budget> {
     let near = || {
         manifests

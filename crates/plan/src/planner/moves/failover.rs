@@ -97,7 +97,8 @@ pub(super) fn find_loss(
     })
 }
 
-/// Marks the copies that are lost or have failed, if another copy of their slot can do the work. Returns whether one can.
+/// Marks the copies that are lost or have failed, if another copy of their slot can do the work. Returns whether one
+/// can.
 fn hand_over(
     context: &Context<'_>,
     slot: &mut Slot<'_, '_>,
