@@ -218,9 +218,13 @@ fn autoscaler_and_budget_are_reported_at_once_and_hold_back_no_image(fleet: &Fle
         shop.field("member-1", "{.spec.template.spec.containers[0].image}") == "web:2"
     });
     shop.wait_for_counts("5 3 -");
-    // An autoscaler never starts a workload that has no replicas.
+    // KEDA scales to 0, and only a new share starts the workload again.
     fleet.kubectl("member-1", "-n scaled scale deploy web --replicas 0");
-    shop.wait_for_counts("3 3 -");
+    shop.wait_for_counts("0 6 -");
+    shop.deploy("hub", 8, "web:2", true);
+    shop.wait_for_counts("4 4 -");
+    shop.deploy("hub", 6, "web:2", true);
+    shop.wait_for_counts("4 3 -");
     fleet.kubectl("member-1", "-n scaled scale deploy web --replicas 2");
     shop.wait_for_counts("2 4 -");
     fleet.kubectl("member-1", "-n scaled delete hpa web");

@@ -20,7 +20,7 @@ use windlass_status::digest::Digest;
 
 use crate::rules::field_path::{self, Extent};
 use crate::rules::filled::left_to_cluster;
-use crate::rules::marks::{FIELD_MANAGER, as_json, as_stored};
+use crate::rules::marks::{FIELD_MANAGER, as_json, as_stored, is_outdated};
 use crate::rules::ownership::owned_fields;
 use crate::rules::schema::Schema;
 
@@ -128,7 +128,9 @@ impl Ignored {
         let pointers = self.pointers.iter().map(String::as_str);
         let divided = divided_field(&manifest.object);
         // An autoscaler does nothing while its target has no replicas, so only the share can start a standby.
-        let is_idle = divided.is_some_and(|it| live.data.pointer(it).is_some_and(|it| *it == 0));
+        // That happens once per manifest, because KEDA sets 0 again.
+        let is_idle = is_outdated(live, manifest)
+            && divided.is_some_and(|it| live.data.pointer(it).is_some_and(|it| *it == 0));
         let pointers =
             pointers.chain((self.is_scaled && !is_idle).then(|| divided.unwrap_or(REPLICAS)));
         let mut paths: Vec<_> = pointers

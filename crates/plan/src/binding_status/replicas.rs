@@ -33,6 +33,7 @@ const REPLICAS_AVAILABLE: &str = "ReplicasAvailable";
 const LONGEST: usize = 1024;
 /// Maximum number of workloads that the message names.
 const NAMED: usize = 5;
+const STEADY: &str = "Steady";
 const RIVALS: [(Rival, &str); 3] = [
     (Rival::Earlier, "Earlier"),
     (Rival::Autoscaler, "Autoscaler"),
@@ -46,15 +47,19 @@ pub struct Observed {
     pub running: Running,
     /// A Pod has found no node since all replicas were last available.
     pub is_unschedulable: bool,
+    /// While containers keep restarting: the fewest replicas that were available since they began.
+    pub steady: Option<u32>,
 }
 
 impl Observed {
-    /// Whether some replicas are known not to be available.
+    /// Whether some replicas are known not to be available, or only now and then.
     #[must_use]
     pub fn is_short(self) -> bool {
-        self.running
-            .available
-            .is_some_and(|it| it < self.running.replicas)
+        self.steady.is_some()
+            || self
+                .running
+                .available
+                .is_some_and(|it| it < self.running.replicas)
     }
 
     fn parse<'a>(mut parts: impl Iterator<Item = &'a str>) -> Option<Self> {
@@ -63,6 +68,8 @@ impl Observed {
         observed.running.available = parts.next()?.parse().ok();
         for word in parts {
             observed.is_unschedulable |= word == Cause::Unschedulable.as_str();
+            let steady = word.strip_prefix(STEADY).and_then(|it| it.parse().ok());
+            observed.steady = steady.or(observed.steady);
             let rival = RIVALS.iter().find(|it| it.1 == word);
             observed.running.rival = rival.map(|it| it.0).or(observed.running.rival);
         }
@@ -89,6 +96,7 @@ impl Observed {
                 .filter(|it| Some(it.0) == rival)
                 .map(|it| it.1.to_owned()),
         );
+        parts.extend(self.steady.map(|it| format!("{STEADY}{it}")));
         parts.join(":")
     }
 }
@@ -206,11 +214,12 @@ fn observed(
             before.and_then(|it| it.get(&key)),
         );
         // Containers that keep restarting are available now and then. No replica may stop because of that.
-        if let Some(last) =
-            last.filter(|it| it.is_short() && finding.is_some_and(Finding::is_intermittent))
-        {
-            running.available = running.available.min(last.running.available);
-        }
+        let is_restarting = finding.is_some_and(Finding::is_intermittent);
+        let fewest = last.and_then(|it| it.steady).unwrap_or(u32::MAX);
+        let steady = running
+            .available
+            .filter(|_| is_restarting)
+            .map(|it| it.min(fewest));
         // A new count or a restart makes the cause unknown for a moment, and the replicas must not move back then.
         let has_no_node = finding.map_or(last.is_some_and(|it| it.is_unschedulable), |it| {
             it.cause == Cause::Unschedulable
@@ -218,6 +227,7 @@ fn observed(
         let mut observed = Observed {
             running,
             is_unschedulable: false,
+            steady: steady.filter(|it| *it < running.replicas),
         };
         observed.is_unschedulable = has_no_node && observed.is_short();
         Some((key, observed))

@@ -153,7 +153,7 @@ fn take_steps(
     sharing::finish(context, slots, moves);
     for (at, slot) in slots.iter_mut().enumerate() {
         volumes::remember(slot);
-        way_back::note_arrivals(slot, moves);
+        way_back::note_arrivals(context, slot, moves);
         needs.extend(failover::find_loss(context, at, slot, moves));
     }
     failover::replace(context, slots, needs, schedule, moves);
@@ -270,7 +270,8 @@ fn finish(
             moves.wake(until);
             copy.holds.push(Hold::Move);
         }
-        if is_alone {
+        // A failover goes on until it has worked, even if the lost cluster has left the fleet.
+        if is_alone && !(copy.is_arriving_failover() && context.failover().is_some()) {
             (copy.record.replaces, copy.record.replacement) = (None, None);
         }
     }

@@ -192,8 +192,9 @@ fn aim(workload: &str, total: u32, seats: &mut [Seat<'_>]) -> Leftover {
     for seat in seats.iter_mut().filter(|seat| seat.role == Role::Ill) {
         let (all, settled) = (seat.target, 0);
         let count = seat.count.get_or_insert(Count { all, settled });
-        is_short |= count.settled < seat.target;
-        seat.target = seat.target.min(count.settled);
+        let usable = count.settled.min(seat.supply.room.unwrap_or(u32::MAX));
+        is_short |= usable < seat.target;
+        seat.target = seat.target.min(usable);
         rest -= seat.target;
     }
     let healthy = [Role::Active, Role::Reserved];

@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashSet};
 use jiff::Timestamp;
 use windlass_api::binding::BindingState;
 use windlass_api::division::Shares;
+use windlass_api::health::{Cause, unhealthy};
 use windlass_api::moves::Rebalance;
 use windlass_render::replicas::Rival;
 use windlass_render::{Cluster, ObjectId};
@@ -86,6 +87,8 @@ impl<'a> Party<'a> {
         let stays = !matches!(self.role, Role::Outgoing { .. });
         let mut supply = Supply {
             earlier: (running.rival == Some(Rival::Earlier) && stays).then_some(running.replicas),
+            // With failover, that decides when the others take over.
+            room: (context.failover().is_none() && self.has_no_nodes(context)).then_some(0),
             ..Supply::default()
         };
         let Some(stored) = self
@@ -106,10 +109,18 @@ impl<'a> Party<'a> {
         };
         if !context.picture.is_unknown(self.cluster()) && self.role != Role::FailedOver {
             let is_ready = stored.served.readiness == Readiness::Ready;
-            supply.least = running.available.unwrap_or(if is_ready { all } else { 0 });
+            supply.least = observed
+                .steady
+                .or(running.available)
+                .unwrap_or(if is_ready { all } else { 0 });
             supply.most = running.available.filter(|_| running.replicas == all);
         }
         supply
+    }
+
+    fn has_no_nodes(&self, context: &Context<'_>) -> bool {
+        let unhealthy = context.member(self.cluster()).and_then(unhealthy);
+        unhealthy.is_some_and(|it| it.cause == Cause::NoNodes)
     }
 
     /// When the replicas that are not available count as lost. Only a class with `failover` has such a time.

@@ -3,6 +3,8 @@
 //! A copy is given up with the same mark as a lost one, once it has a successor. It stays until another copy is
 //! available, because it may still be the first.
 
+use std::collections::BTreeSet;
+
 use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::moves::{MoveReason, Replacement};
@@ -25,14 +27,17 @@ pub(super) fn deadline(context: &Context<'_>, copy: &SlotCopy<'_, '_>) -> Option
     Some(plus(created, context.failover()?.timeout()))
 }
 
-/// Why a replacement on a cluster that answers does not work, as the end of a sentence about that cluster.
+/// Why a replacement on a cluster that answers does not work, as the end of a sentence about that cluster. The copy
+/// of a rebalance or an eviction may take its time, unless another one of its slot is lost.
 pub(super) fn failure(
     context: &Context<'_>,
+    lost: &BTreeSet<&str>,
     copy: &SlotCopy<'_, '_>,
     moves: &mut Moves,
 ) -> Option<String> {
-    let is_trying =
-        copy.is_arriving() && copy.reason() == Some(MoveReason::Failover) && copy.has_version();
+    let is_needed =
+        copy.reason() == Some(MoveReason::Failover) || !lost.is_empty() || copy.is_failed_over();
+    let is_trying = copy.is_arriving() && is_needed && copy.has_version();
     let settings = context
         .failover()
         .filter(|_| is_trying && copy.can_be_tried() && !copy.is_evicting())?;

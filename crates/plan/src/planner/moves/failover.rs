@@ -49,13 +49,16 @@ pub(super) fn find_loss(
     let failed = slot
         .copies
         .iter()
-        .filter_map(|it| Some((it.name.to_owned(), failure(context, it, moves)?)));
+        .filter_map(|it| Some((it.name.to_owned(), failure(context, &lost, it, moves)?)));
     let failed = BTreeMap::from_iter(failed);
     if hand_over(context, slot, &lost, &failed, moves) {
         return None;
     }
     let copies = slot.copies.iter().enumerate();
-    let wanted = copies.filter(|(_, it)| it.is_evicting() || lost.contains(it.name));
+    // The lost cluster may have left the fleet since.
+    let have_all_failed = failed.len() == slot.copies.len();
+    let wanted =
+        copies.filter(|(_, it)| have_all_failed || it.is_evicting() || lost.contains(it.name));
     let (source, copy) = wanted.max_by_key(|(_, it)| {
         (
             it.is_evicting(),
@@ -191,13 +194,15 @@ fn unhealthy(copy: &SlotCopy<'_, '_>) -> String {
     match copy.unhealthy.map(|it| it.cause) {
         Some(Cause::Lost) => format!("Cluster {name} is declared lost"),
         Some(Cause::NoNodes) => format!("Cluster {name} has had no ready node since {since:.0}"),
-        _ => format!("Cluster {name} has been unhealthy since {since:.0}"),
+        Some(_) => format!("Cluster {name} has been unhealthy since {since:.0}"),
+        None => "The lost cluster has left the fleet".to_owned(),
     }
 }
 
 fn cause(copy: &SlotCopy<'_, '_>) -> String {
     match copy.is_evicting() {
         true => format!("an eviction removes the copy on cluster {}", copy.name),
+        false if copy.is_healthy() => "the lost cluster has left the fleet".to_owned(),
         false => format!("cluster {} is unhealthy", copy.name),
     }
 }
@@ -325,7 +330,7 @@ fn do_without(
     let Some(copy) = slot.copies.get_mut(need.source) else {
         return;
     };
-    let is_shared = has_others && copy.is_divided();
+    let is_shared = has_others && copy.is_divided() && !need.failed.contains_key(copy.name);
     let failed = need
         .failed
         .iter()

@@ -119,6 +119,10 @@ impl<'a, 'b> SlotCopy<'a, 'b> {
         self.record.is_arriving()
     }
 
+    pub fn is_arriving_failover(&self) -> bool {
+        self.is_arriving() && self.reason() == Some(MoveReason::Failover)
+    }
+
     /// Whether it is a replacement that has never been available, and has a successor.
     pub fn is_given_up(&self) -> bool {
         self.is_arriving() && self.is_failed_over()

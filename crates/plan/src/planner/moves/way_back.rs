@@ -12,12 +12,13 @@
 
 use windlass_api::class::OnReturn;
 use windlass_api::labels::DELETION_PROTECTION;
-use windlass_api::moves::{MoveReason, MoveState};
+use windlass_api::moves::{MoveCondition, MoveReason, MoveState};
 use windlass_gates::Failover;
 use windlass_status::ready::Readiness;
 
 use super::additions::is_tainted;
 use super::catch_up::catch_up;
+use super::result::are_replicas_covered;
 use super::slot::{Slot, SlotCopy, how_to_remove, open_run};
 use super::timers::{Recovery, braked, recovery};
 use super::volumes::has_volumes;
@@ -28,7 +29,7 @@ use crate::planner::gates::hold::Change;
 use crate::planner::protection::would_hold;
 
 /// Records which replacements have become available.
-pub(super) fn note_arrivals(slot: &mut Slot<'_, '_>, moves: &mut Moves) {
+pub(super) fn note_arrivals(context: &Context<'_>, slot: &mut Slot<'_, '_>, moves: &mut Moves) {
     let lost = slot
         .copies
         .iter()
@@ -41,6 +42,9 @@ pub(super) fn note_arrivals(slot: &mut Slot<'_, '_>, moves: &mut Moves) {
         }
         let has_arrived =
             copy.is_arriving() && copy.is_available() && copy.record.moves_to.is_none();
+        // Without replicas, it proves nothing. It may still get those that the others can't run.
+        let is_untested = copy.is_arriving_failover() && copy.stored.lacks_replicas();
+        let has_arrived = has_arrived && (!is_untested || are_replicas_covered(context));
         let Some(record) = copy.record.replacement.as_mut().filter(|_| has_arrived) else {
             continue;
         };
@@ -75,8 +79,18 @@ pub(super) fn settle(
         return;
     };
     let condition = slot.condition();
-    for other in (0..slot.copies.len()).filter(|other| *other != at) {
-        let Ok([keeper, other]) = slot.copies.get_disjoint_mut([at, other]) else {
+    if let [copy] = &slot.copies[..]
+        && copy.is_arriving_failover()
+        && context.failover().is_some()
+    {
+        let sentence = format!(
+            "Cluster {} replaces {}, and is not available yet",
+            copy.name, slot.home
+        );
+        moves.note_failover(MoveState::Moving, sentence);
+    }
+    for other_at in (0..slot.copies.len()).filter(|other| *other != at) {
+        let Ok([keeper, other]) = slot.copies.get_disjoint_mut([at, other_at]) else {
             continue;
         };
         let mut pair = Pair {
@@ -86,6 +100,15 @@ pub(super) fn settle(
             moves,
         };
         if let Some((state, sentence)) = pair.settle() {
+            // A cluster may be lost during a rebalance.
+            if condition != MoveCondition::Failover
+                && slot
+                    .copies
+                    .get(other_at)
+                    .is_some_and(|it| it.is_failed_over())
+            {
+                moves.note_failover(state, sentence.clone());
+            }
             moves.report.note(condition, state, sentence);
         }
     }
@@ -221,7 +244,7 @@ impl Pair<'_, '_, '_> {
                 format!("{replaces}, which is healthy again, {what}"),
             ))
         };
-        if is_arriving && self.keeper.reason() == Some(MoveReason::Failover) {
+        if self.keeper.is_arriving_failover() {
             self.other.record.failed_over = None;
             std::mem::swap(self.keeper, self.other);
             let note = self.in_service();

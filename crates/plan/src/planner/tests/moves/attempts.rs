@@ -10,7 +10,7 @@ const FULL: &[(&str, &str)] = &[("WorkloadFailing", "Unschedulable")];
 
 impl World {
     /// Lets a cluster's Pods wait for a node. It gets its permission to fail over at once.
-    fn lose_nodes(&mut self, name: &str) {
+    pub(super) fn lose_nodes(&mut self, name: &str) {
         let now = self.picture.now;
         let list = self
             .cluster(name)
@@ -211,4 +211,36 @@ fn no_move_removes_a_copy_under_a_dependent() {
         world.converge();
         assert_eq!(world.copies(), left);
     }
+}
+
+#[test]
+fn loss_during_a_stalled_rebalance_fails_over_to_a_third_cluster() {
+    let mut world = World::running(1, json!({}));
+    world.annotate(REBALANCE, r#"{"moves":[{"from":"e","to":"d"}]}"#);
+    world.settle();
+    world.report_unavailable("d", FULL);
+    assert_eq!(world.copies(), "d0 e0");
+    world.lose("e");
+    world.expect("c0 d0 e0", "False Moving");
+    world.report("c");
+    world.settle();
+    world.expect("c0 e0", "True FailedOver");
+}
+
+#[test]
+fn attempts_go_on_after_the_lost_cluster_has_left_the_fleet() {
+    let mut world = World::running(1, json!({}));
+    world.lose("e");
+    world
+        .picture
+        .clusters
+        .retain(|it| it.metadata.name.as_deref() != Some("e"));
+    world.settle();
+    world.expect("d0", "False Moving");
+    world.report_unavailable("d", FULL);
+    world.report_unavailable("c", FULL);
+    world.expect("b0 c0 d0", "False Moving");
+    world.report("b");
+    world.settle();
+    world.expect("b0", "True NotNeeded");
 }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use windlass_status::digest::Digest;
 
 use super::replicas::{counts, divided};
-use super::world::{World, pick_among, selector};
+use super::world::{World, pick, pick_among, selector};
 
 impl World {
     /// Reports the replicas of the Deployment, in the form of the condition: `6:2:Unschedulable`.
@@ -165,4 +165,42 @@ fn rival_for_the_count_is_reported_while_the_counts_are_still_equal() {
         world.divides("d4 e6", "False ReplicaCountConflict");
         assert!(world.condition("ReplicasDivided").1.contains(words));
     }
+}
+
+#[test]
+fn tier_without_nodes_overflows_without_failover_settings() {
+    let mut world = pair();
+    world.set_class(
+        json!({"replicas": {"clusters": [{"labelSelector": selector(&["e"])}, {"tier": 1}]}}),
+    );
+    world.converge();
+    assert_eq!(counts(&world), "d0 e10");
+    world.lose_nodes("e");
+    assert_eq!(counts(&world), "d10 e10");
+}
+
+#[test]
+fn replicas_that_keep_restarting_do_not_let_working_ones_stop() {
+    let mut world = pair();
+    world.runs("e", "6:0:Unschedulable");
+    world.runs("d", "10:10");
+    for report in ["6:6:Steady0", "6:2:Steady0", "6:6:Steady0"] {
+        world.runs("e", report);
+        assert_eq!(counts(&world), "d10 e6", "{report}");
+    }
+    world.converge();
+    world.divides("d4 e6", "True ReplicasDivided");
+}
+
+#[test]
+fn replacement_without_a_share_has_not_worked_while_replicas_are_missing() {
+    let mut world = divided(json!({"policy": pick(2)}), json!({}), 10);
+    world.set_rules(json!([{"labelSelector": selector(&["d", "e"])}, {"tier": 1}]));
+    world.lose("e");
+    world.report("c");
+    world.settle();
+    assert_eq!(counts(&world), "c0 d10 e5");
+    world.runs("d", "10:5:Unschedulable");
+    world.report_unavailable("c", &[("WorkloadFailing", "Unschedulable")]);
+    assert_eq!(world.copies(), "b0 c0 d0 e0");
 }
