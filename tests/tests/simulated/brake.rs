@@ -155,6 +155,7 @@ fn a_recovery_releases_the_brake_and_the_app_returns(Bed { fleet, receiver }: &m
     fleet.control("start", "member-1");
     fleet.control("start", "member-2");
     fleet.start_agent("member-3");
+    fleet.kubectl("hub", "annotate cluster member-2 windlass.dev/lost-");
     for cluster in ["member-1", "member-2", "member-3"] {
         wait_for_reason(fleet, &format!("cluster {cluster}"), ALLOWED, "");
     }

@@ -91,6 +91,8 @@ struct Scene<'a> {
     failures: &'a BTreeMap<Cluster, Failing>,
     /// When the hub or the agent sent the write that led here.
     sent: Instant,
+    /// The last moment up to then when the hub certainly had a current view of its own objects.
+    clear: Instant,
 }
 
 impl Scene<'_> {
@@ -347,6 +349,7 @@ impl Oracle {
                 fleet,
                 sight,
                 sent,
+                clear: state.outages.last_clear(HUB, sent),
                 failures: &state.failures,
                 needed: &needed,
             };
@@ -373,6 +376,7 @@ impl Oracle {
             copies: &view::copies(fleet, &watched.wish),
             failures: &state.failures,
             sent: clock::monotonic(),
+            clear: clock::monotonic(),
         };
         judge(watched, &scene)
     }
@@ -434,6 +438,7 @@ struct Look<'a> {
     fleet: &'a Fleet,
     sight: Sight,
     sent: Instant,
+    clear: Instant,
     failures: &'a BTreeMap<Cluster, Failing>,
     /// The clusters on which another app needs this one.
     needed: &'a [Cluster],
@@ -450,6 +455,7 @@ impl Watched {
             copies: &copies,
             failures: look.failures,
             sent: look.sent,
+            clear: look.clear,
         };
         let changed = copies.iter().filter(|(cluster, now)| {
             let before = self.copies.get(*cluster);

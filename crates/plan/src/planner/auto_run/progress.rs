@@ -221,7 +221,7 @@ impl<'a> Progress<'a> {
                 Some(started) => succeeded == Some(started),
                 None => {
                     self.bound().count() == self.context.selected().count()
-                        || !self.runs.iter().any(has_failed)
+                        || !self.runs.iter().any(has_failed) && !self.is_half_done()
                 }
             }
     }
@@ -244,6 +244,12 @@ impl<'a> Progress<'a> {
         self.context.selected().filter(|it| it.version.is_some())
     }
 
+    /// Whether a run has reached some clusters, while others have no version. The run may have been deleted since.
+    fn is_half_done(&self) -> bool {
+        self.bound().any(|it| it.record.update_run.is_some())
+            && self.context.selected().any(|it| it.version.is_none())
+    }
+
     fn runs_everywhere(&self) -> bool {
         self.bound().next().is_some() && self.bound().all(|it| self.context.has_latest(it))
     }
@@ -254,10 +260,7 @@ impl<'a> Progress<'a> {
         let first = &self.bound().next()?.binding.spec;
         let name = &first.resource_snapshot_name;
         let index = master_snapshot_index(&picture.key().name, name)?;
-        // A run that was deleted on its way has left clusters without a version.
-        let is_half_done = self.bound().any(|it| it.record.update_run.is_some())
-            && self.context.selected().any(|it| it.version.is_none());
-        let is_shared = !is_half_done
+        let is_shared = !self.is_half_done()
             && self
                 .bound()
                 .all(|it| it.binding.spec.resource_snapshot_name == *name)

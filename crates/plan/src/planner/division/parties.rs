@@ -129,11 +129,10 @@ impl<'a> Party<'a> {
         since.checked_add(context.failover()?.timeout()).ok()
     }
 
-    /// When its pending replicas count as available, if that can't be tracked.
+    /// When its replicas count as available, if that can't be tracked.
     pub fn available_at(&self) -> Option<Timestamp> {
-        let is_pending = self.stored?.workloads.values().any(|it| it.from.is_some());
         match self.served?.readiness {
-            Readiness::ReadyAt(at) if is_pending => Some(at),
+            Readiness::ReadyAt(at) if self.stored.is_some() => Some(at),
             _ => None,
         }
     }

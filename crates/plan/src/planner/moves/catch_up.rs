@@ -1,6 +1,7 @@
 //! Keeps a copy that has failed over at the version of the one that does its work.
 
 use super::slot::{SlotCopy, open_run};
+use super::working::has_failed;
 use crate::planner::cluster::Origin;
 use crate::planner::context::Context;
 use crate::planner::gates::hold::Change;
@@ -12,7 +13,7 @@ use crate::planner::stand_in::{follows, has_latest, version_for};
 /// | the keeper's version is | the copy takes it |
 /// |---|---|
 /// | older, as after a rollback | at once |
-/// | otherwise | when it is available, no run is under way, and the gates are open |
+/// | otherwise | when it is available and has not failed its run, no run is under way, and the gates are open |
 pub(super) fn catch_up(
     context: &Context<'_>,
     keeper: &SlotCopy<'_, '_>,
@@ -30,7 +31,11 @@ pub(super) fn catch_up(
     };
     let index = |name: &str| context.picture.groups.by_name(name).map(|(index, _)| index);
     let is_older = index(&version.snapshot) < has.and_then(|it| index(&it.snapshot));
-    let is_proven = keeper.is_available() && open_run(context).is_none();
+    let is_proven = keeper.is_available()
+        && open_run(context).is_none()
+        && !keeper
+            .had()
+            .is_some_and(|it| has_failed(context, keeper.name, it));
     let change = if is_older {
         Change::Revert
     } else {

@@ -381,6 +381,8 @@ impl Availability {
         for now in scene.bindings {
             match before.iter().find(|it| it.cluster == now.cluster) {
                 Some(old) => self.changed(scene, old, now, verdicts),
+                // A binding that a user has deleted comes back on its cluster.
+                None if objects.is_dismissed(&now.cluster) => {}
                 None => self.added(scene, now, verdicts),
             }
         }
@@ -411,7 +413,7 @@ impl Availability {
         let healthy = scene.wish.eligible().into_iter().filter(is_healthy).count();
         if scene.wish.picks().is_some_and(|it| healthy >= it) && !self.unhealthy.is_empty() {
             let since = self.unhealthy.get(&*binding.cluster);
-            let holds = since.is_none_or(|it| *it + super::RACE > scene.sent);
+            let holds = since.is_none_or(|it| *it + super::RACE > scene.clear);
             let situation = (!binding.stands_in()).then_some(Situation::PlacedDuringFailure);
             verdicts.require_in(situation, Rule::PlacedOnDeadCluster, holds, || {
                 format!(
@@ -471,7 +473,8 @@ impl Availability {
                 .bindings
                 .iter()
                 .filter(|it| it.cluster != now.cluster && !it.is_failed_over());
-            let is_updated = rest.all(|it| it.version() == now.version());
+            let is_updated =
+                rest.all(|it| it.version() == now.version() || it.snapshot().is_empty());
             verdicts.require_in(
                 is_override.then_some(Situation::OverrideDuringFailover),
                 Rule::ReturnsOutdated,

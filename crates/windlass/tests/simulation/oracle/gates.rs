@@ -128,7 +128,7 @@ impl Case<'_> {
         self.count(Situation::OverrideRolledOut, retunes);
         // A lost cluster follows its replacement, which has passed the gates.
         if assigned.by != Assigner::Move || assigned.before.is_none() {
-            self.class_is_usable();
+            self.class_is_usable(&assigned.by);
             self.base_is_ready(assigned);
         }
         match &assigned.by {
@@ -213,9 +213,13 @@ impl Case<'_> {
         }
     }
 
-    fn class_is_usable(&mut self) {
+    fn class_is_usable(&mut self, by: &Assigner) {
         use ClassState::{Deleted, Invalid, Misnamed};
-        let is_usable = |it: &ClassState| !matches!(it, Deleted | Invalid | Misnamed);
+        // A move goes on with the last valid settings.
+        let is_usable = |it: &ClassState| match it {
+            Invalid => *by == Assigner::Move,
+            _ => !matches!(it, Deleted | Misnamed),
+        };
         let states = Vec::from_iter(self.classes().iter().map(is_usable));
         self.count(Situation::WaitedForClass, states == [true, false]);
         self.require(
