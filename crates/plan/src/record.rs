@@ -85,6 +85,8 @@ schema! {
     REPLACES, replaces: String = moves::REPLACES;
     /// That move. In a [`BindingRecord`], it is set if and only if `replaces` is.
     REPLACEMENT, replacement: Replacement = moves::REPLACEMENT;
+    /// Since when the move has waited for it. Earlier releases wrote none, so an upgrade tries no other cluster.
+    TRIED_SINCE, tried_since: Timestamp = "windlass.dev/tried-since";
     /// The cluster in whose stage it is, because it has replaced that one for good.
     STAGE_OF, stage_of: StageOf = "windlass.dev/stage-of";
     /// Since when other clusters do its work.
@@ -190,8 +192,14 @@ impl BindingRecord {
         self.replaces.is_some() || self.moving_replicas.is_some() || !self.is_in_service()
     }
 
+    /// Makes it the home of its slot.
+    pub fn forget_origin(&mut self) {
+        (self.replaces, self.replacement, self.tried_since) = (None, None, None);
+    }
+
     pub fn forget_moves(&mut self) {
-        (self.replaces, self.replacement, self.stage_of) = (None, None, None);
+        self.forget_origin();
+        self.stage_of = None;
         (self.failed_over, self.moves_to, self.moving_replicas) = (None, None, None);
     }
 }

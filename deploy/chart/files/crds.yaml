@@ -19167,6 +19167,13 @@ spec:
                     maxLength: 32
                     pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
                     type: string
+                  timeout:
+                    description: |-
+                      How long a replacement, or additional replicas, may take to become available. After that, the hub tries another
+                      cluster. Defaults to `5m`.
+                    maxLength: 32
+                    pattern: ^(?:(?:0|[1-9][0-9]*)(\.[0-9]+)?(?:s|m|h))+$
+                    type: string
                 type: object
               healthRules:
                 description: Rules that decide whether placed objects are available.

@@ -272,7 +272,7 @@ fn finish(
         }
         // A failover goes on until it has worked, even if the lost cluster has left the fleet.
         if is_alone && !(copy.is_arriving_failover() && context.failover().is_some()) {
-            (copy.record.replaces, copy.record.replacement) = (None, None);
+            copy.record.forget_origin();
         }
     }
     let roles = slot.copies.iter_mut().map(|it| &mut it.role);

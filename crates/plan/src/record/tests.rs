@@ -7,7 +7,7 @@ use super::*;
 const DIGEST: &str = "5feceb66ffc86f38d952786c6d696c79c2dbc239dd4e91b46729d73a27fb57e9";
 
 /// A value of each key, as releases have stored it.
-const STORED: [(&str, &str); 21] = [
+const STORED: [(&str, &str); 22] = [
     ("windlass.dev/overrides-may", DIGEST),
     (
         "windlass.dev/cluster-labels",
@@ -39,6 +39,7 @@ const STORED: [(&str, &str); 21] = [
         "windlass.dev/stage-of",
         r#"{"cluster":"east","labels":{"stage":"canary"}}"#,
     ),
+    ("windlass.dev/tried-since", "2026-01-02T03:04:05Z"),
     ("windlass.dev/failed-over", "2026-01-02T03:04:05Z"),
     ("windlass.dev/moves-to", "west"),
     ("windlass.dev/moving-replicas", "Return"),

@@ -88,7 +88,11 @@ fn decision(object: &Value) -> Value {
     let list = |name: &str| status[name].as_array().into_iter().flatten();
     let progress = list("conditions")
         .filter(|it| PROGRESS.iter().any(|type_| it["type"] == *type_))
-        .map(|it| (it["type"].as_str().unwrap(), [&it["status"], &it["reason"]]));
+        // Earlier releases say True for a failover in which nothing serves.
+        .map(|it| match it["type"].as_str().unwrap() {
+            "Failover" => ("Failover", json!([it["reason"]])),
+            other => (other, json!([it["status"], it["reason"]])),
+        });
     let indexes =
         list("placementStatuses").map(|it| [&it["clusterName"], &it["observedResourceIndex"]]);
     json!({

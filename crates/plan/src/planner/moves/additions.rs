@@ -209,6 +209,7 @@ pub(super) fn add(
             Some(home).filter(|it| it.cluster != new.name && context.picture.is_external());
     }
     new.record.replacement = Some(addition.record);
+    new.record.tried_since = Some(context.picture.now);
     if let Some(version) = version_for(context, source.stored, reason, &new.name) {
         new.give(version, Origin::Inherited);
     }

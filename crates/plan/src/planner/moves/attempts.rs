@@ -6,7 +6,6 @@
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
-use kube_core::ResourceExt;
 use windlass_api::moves::{MoveReason, Replacement};
 use windlass_status::duration;
 
@@ -23,8 +22,10 @@ pub(super) const fn most_copies(record: &Replacement) -> usize {
 
 /// When a new copy must be available; none without failover settings.
 pub(super) fn deadline(context: &Context<'_>, copy: &SlotCopy<'_, '_>) -> Option<Timestamp> {
-    let created = copy.stored.binding.creation_timestamp()?.0;
-    Some(plus(created, context.failover()?.timeout()))
+    Some(plus(
+        copy.record.tried_since?,
+        context.failover()?.timeout(),
+    ))
 }
 
 /// Why a replacement on a cluster that answers does not work, as the end of a sentence about that cluster. The copy
@@ -37,7 +38,8 @@ pub(super) fn failure(
 ) -> Option<String> {
     let is_needed =
         copy.reason() == Some(MoveReason::Failover) || !lost.is_empty() || copy.is_failed_over();
-    let is_trying = copy.is_arriving() && is_needed && copy.has_version();
+    let is_trying =
+        copy.is_arriving() && is_needed && copy.has_version() && copy.record.tried_since.is_some();
     let settings = context
         .failover()
         .filter(|_| is_trying && copy.can_be_tried() && !copy.is_evicting())?;

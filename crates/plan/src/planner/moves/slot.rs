@@ -85,8 +85,9 @@ impl<'a, 'b> SlotCopy<'a, 'b> {
 
     /// Whether it is healthy, or only lacks nodes for a copy that has never run. That copy may be the very cause.
     pub fn can_be_tried(&self) -> bool {
-        self.unhealthy
-            .is_none_or(|it| it.cause == Cause::NoNodes && self.is_arriving())
+        self.unhealthy.is_none_or(|it| {
+            it.cause == Cause::NoNodes && self.is_arriving() && self.record.tried_since.is_some()
+        })
     }
 
     /// Whether the version and the replicas that it has been given are available.

@@ -47,6 +47,8 @@ pub enum Event {
         gate: Gate,
         image: Option<u64>,
     },
+    /// A user has replaced the placement, which drops the hub's annotations.
+    Replaced,
     /// A user has asked for the app's removal from a cluster.
     Dismissed,
     /// A request to this server has hit a fault, or the cluster gets nothing because it keeps an unknown version.

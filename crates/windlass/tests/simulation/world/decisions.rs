@@ -71,7 +71,7 @@ impl World {
         live["metadata"]["annotations"] =
             json!(annotations.as_object().cloned().unwrap_or_default());
         let (is_refused, _) = ask(self.hub(), "PUT", &path(&live), "application/json", &live);
-        (!is_refused).then_some(())
+        (!is_refused).then(|| self.stage.oracle.add(wish.name, Event::Replaced))
     }
 }
 

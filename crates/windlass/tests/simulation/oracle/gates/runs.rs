@@ -182,11 +182,12 @@ impl Case<'_> {
         }
     }
 
+    /// Whether a canary has failed over, and no user has removed the app from a cluster since.
     fn has_lost_canary(&self) -> bool {
-        let members = self.wish.members.iter();
-        let mut canaries =
-            members.filter(|(name, it)| it.stage == 0 && Some(**name) != self.wish.excluded);
-        canaries.any(|(name, _)| self.past.has(&Event::FailedOver(name, true)))
+        let events = self.past.all().rev().map(|it| &it.event);
+        let mut recent = events.take_while(|it| **it != Event::Dismissed);
+        let is_canary = |name| self.wish.members.get(name).is_some_and(|it| it.stage == 0);
+        recent.any(|it| matches!(it, Event::FailedOver(name, true) if is_canary(name)))
     }
 
     /// Why a run has no cluster in its first stage, if it has none.
@@ -309,9 +310,11 @@ impl Case<'_> {
             // Without a class, the total of replicas is part of the version.
             let is_recounted =
                 self.wish.is_divided() && self.past.has(&Event::Class(ClassState::Detached));
+            // Neither the run nor the placement's record shows that the version has had its run.
+            let is_forgotten = same.phase == Phase::Deleted && self.past.has(&Event::Replaced);
             self.require(
                 Rule::UnsoundRun,
-                is_edited && !is_first || is_recounted,
+                is_edited && !is_first || is_recounted || is_forgotten,
                 "a version starts another run",
             );
         }
