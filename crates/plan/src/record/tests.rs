@@ -35,11 +35,11 @@ const STORED: [(&str, &str); 22] = [
         "windlass.dev/replacement",
         r#"{"hasVolumes":true,"reason":"Rebalance","wasAvailable":true}"#,
     ),
+    ("windlass.dev/tried-since", "2026-01-02T03:04:05Z"),
     (
         "windlass.dev/stage-of",
         r#"{"cluster":"east","labels":{"stage":"canary"}}"#,
     ),
-    ("windlass.dev/tried-since", "2026-01-02T03:04:05Z"),
     ("windlass.dev/failed-over", "2026-01-02T03:04:05Z"),
     ("windlass.dev/moves-to", "west"),
     ("windlass.dev/moving-replicas", "Return"),

@@ -105,7 +105,7 @@ pub(super) fn settle(
                 && slot
                     .copies
                     .get(other_at)
-                    .is_some_and(|it| it.is_failed_over())
+                    .is_some_and(SlotCopy::is_failed_over)
             {
                 moves.note_failover(state, sentence.clone());
             }
