@@ -7,6 +7,7 @@
 //! | `Others:N` | an undivided workload is not available. N is 1 if any of them has an available Pod, and otherwise 0 |
 //! | `WHASH:REPLICAS:AVAILABLE` | a divided workload, by the hash of its key. AVAILABLE is `_` if it is unknown |
 //! | `:Unschedulable`, `:Earlier`, `:Autoscaler`, `:Override` | follow a workload if they apply |
+//! | `:SteadyN` | follows a workload whose containers keep restarting. At least N replicas have stayed available |
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
