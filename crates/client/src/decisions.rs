@@ -5,6 +5,7 @@ use std::time::Duration;
 use k8s_openapi::api::authorization::v1::{
     ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec,
 };
+use kube::api::ListParams;
 use kube::core::ApiResource;
 use kube::{Api, Resource, ResourceExt};
 use serde_json::{Value, json};
@@ -13,11 +14,12 @@ use windlass_api::decisions::{
     ABORT_BY, Gate, NOW, PAUSE, PAUSE_BY, PAUSE_REASON, ROLLBACK_TO, RollbackTarget, SKIP_LATEST,
     now_request, pauses,
 };
-use windlass_api::scoped::{ApprovalRequest, Placement, Scope, UpdateRun};
-use windlass_api::{ObjectKey, PLACEMENT_GROUP};
+use windlass_api::scoped::{ApprovalRequest, Placement, PolicySnapshot, Scope, UpdateRun};
+use windlass_api::{ObjectKey, PLACEMENT_GROUP, labels};
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_hub::caches::addons::name_of;
 use windlass_hub::caches::scoped::api_in;
+use windlass_status::decisions::reported_pause;
 use windlass_views::run::has_ended;
 
 use crate::{Failure, api_failure, checks, objects, runs};
@@ -110,6 +112,38 @@ pub async fn pause(
         (ROLLBACK_TO, &target),
     ];
     annotate(hub, placement, &values, "pausing the placement").await
+}
+
+/// Waits briefly until the hub reports a pause. Returns whether it has.
+///
+/// A hub that is down or starting makes no copy of the pause, so a tool that replaces the placement would end it. The
+/// command then makes that copy, if the user may.
+#[doc(hidden)]
+pub async fn confirm_pause(hub: &Writer, key: &ObjectKey) -> bool {
+    let is_reported = |it: &Placement| reported_pause(it).is_some();
+    let is_confirmed = placement_when(hub, key, is_reported).await.is_some();
+    copy_pause(hub, key).await;
+    is_confirmed
+}
+
+async fn copy_pause(hub: &Writer, key: &ObjectKey) -> Option<()> {
+    let placement: Placement = objects::existing(hub.client(), key).await.ok()??;
+    let values = [PAUSE, PAUSE_BY, PAUSE_REASON, ROLLBACK_TO]
+        .into_iter()
+        .filter_map(|key| Some((key, placement.annotations().get(key)?.as_str())));
+    let values = Vec::from_iter(values);
+    let own = ListParams::default().labels(&format!("{}={}", labels::PARENT_PLACEMENT, key.name));
+    let api = api_in::<PolicySnapshot>(hub.client().clone(), &key.namespace);
+    let index = |it: &PolicySnapshot| it.labels().get(labels::POLICY_INDEX)?.parse::<u64>().ok();
+    let latest = api.list(&own).await.ok()?.into_iter().max_by_key(index)?;
+    let lacks =
+        |(key, value): &(&str, &str)| latest.annotations().get(*key).is_none_or(|it| it != value);
+    if !values.iter().any(lacks) {
+        return None;
+    }
+    annotate(hub, &latest, &values, "copying the pause")
+        .await
+        .ok()
 }
 
 /// Ends a pause, and the rollback of a rolling update.

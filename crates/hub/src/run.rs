@@ -366,6 +366,7 @@ impl Controllers for Hub {
         self.members.connect_all().await;
         workers.spawn_many("clusters", CLUSTER_WORKERS, || self.members.clone().work());
         lead.leads().await;
+        process.setup.caches.wait_working().await;
         self.members.lead();
         self.world.addons.lead();
         self.world.observer.lead();

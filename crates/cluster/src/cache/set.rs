@@ -77,6 +77,15 @@ impl CacheSet {
         }
     }
 
+    /// Waits until the watches work. A cache whose watch has failed may show the server as it was before a restore.
+    #[doc(hidden)]
+    pub async fn wait_working(&self) {
+        let entries = self.entries.lock().clone();
+        for entry in entries.iter().filter(|it| it.is_required) {
+            entry.cache.wait_failing(false).await;
+        }
+    }
+
     /// One line for each cache that lacks its first list, with the reason.
     #[must_use]
     pub fn unsynced(&self) -> Vec<String> {
@@ -123,5 +132,9 @@ mod tests {
         second.content.finish_list(Vec::new(), Vec::new());
         assert_eq!(set.unsynced(), ["optional: not listed yet"]);
         assert_eq!(set.wait_synced().now_or_never(), Some(()));
+        first.content.failed(error);
+        assert_eq!(set.wait_working().now_or_never(), None);
+        first.content.works();
+        assert_eq!(set.wait_working().now_or_never(), Some(()));
     }
 }

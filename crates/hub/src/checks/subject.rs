@@ -18,8 +18,8 @@ use windlass_gates::check::{Check, Coverage, STUCK_AFTER};
 use windlass_plan::binding_status::kept::kept_record;
 use windlass_plan::cluster::is_push;
 use windlass_plan::owner::placement_of_run;
-use windlass_plan::planner::gates::{check_name, dry_check_name, is_rollback};
-use windlass_plan::record::FAILED_OVER;
+use windlass_plan::planner::gates::{check_name, dry_check_name, has_verdict, is_rollback};
+use windlass_plan::record::{EVICTING, FAILED_OVER, MOVES_TO};
 use windlass_plan::removal::selected;
 use windlass_rollout::run::{available_since, measured_stages};
 use windlass_status::assignment::OverrideSnapshots;
@@ -88,6 +88,17 @@ impl<'a> Subject<'a> {
         let placement = placement_of_run(run);
         let bindings = world.bindings_of(&placement);
         let updated = Updated::of(world, run, &bindings);
+        let lacks_verdict = |stage: &StageStatus| {
+            let mut all = world.classes.checks_of(run).into_iter();
+            runs::is(&stage.conditions, RunCondition::Succeeded)
+                && !all.any(|it| {
+                    (&it.spec.run_uid, &it.spec.check_name)
+                        == (&object.spec.run_uid, &object.spec.check_name)
+                        && it.spec.stage_name == stage.stage_name
+                        && it.spec.dry_run == object.spec.dry_run
+                        && has_verdict(&it)
+                })
+        };
         // The plan knows more about the clusters that will change, so it decides which stage stands in.
         let is_missing = |name: &String| {
             let stages = run
@@ -96,7 +107,7 @@ impl<'a> Subject<'a> {
                 .flat_map(|it| it.stages_status.iter().flatten());
             stages
                 .filter(|it| it.stage_name == *name)
-                .all(|it| updated.first_change(it).is_none())
+                .all(|it| !updated.shows_change(it) || lacks_verdict(it))
         };
         let applies = check.applies_to(&stage.stage_name) || check.stages().iter().any(is_missing);
         if !applies || is_rollback(run, &bindings) {
@@ -215,6 +226,16 @@ impl<'a> Updated<'a> {
                 && OverrideSnapshots::from(&binding.spec) == cluster.into();
             let done = runs::find(&cluster.conditions, RunCondition::Succeeded)?;
             has_it.then_some((cluster, binding, done.last_transition_time.0))
+        })
+    }
+
+    /// Whether a stage has a changed cluster that does its own work. A recovered one may still be replaced.
+    fn shows_change(&self, stage: &'a StageStatus) -> bool {
+        self.of_stage(stage).any(|(cluster, binding, _)| {
+            runs::is_changed(cluster)
+                && !(FAILED_OVER.is_set(binding)
+                    || MOVES_TO.is_set(binding)
+                    || EVICTING.is_set(binding))
         })
     }
 

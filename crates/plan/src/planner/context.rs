@@ -128,6 +128,15 @@ impl<'a> Context<'a> {
         member.is_some_and(|it| unhealthy(it).is_none())
     }
 
+    /// Whether a binding's cluster is unhealthy, and other clusters run its replicas. Update runs skip it.
+    pub(super) fn is_absent(&self, stored: &StoredBinding<'_>) -> bool {
+        let is_down = || {
+            self.picture.unreachable.contains(stored.cluster)
+                || self.member(stored.cluster).and_then(unhealthy).is_some()
+        };
+        stored.record.failed_over.is_some() && stored.record.replicas.is_some() && is_down()
+    }
+
     /// Whether a cluster is leaving the fleet, or has left it.
     pub(super) fn is_leaving(&self, cluster: &str) -> bool {
         match self.member(cluster) {

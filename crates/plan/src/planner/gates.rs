@@ -34,7 +34,7 @@ use self::decided::Decided;
 use self::hold::{Hold, Upgrade};
 use self::lag::Lag;
 use self::report::Report;
-pub use self::runs::{check_name, dry_check_name, is_rollback};
+pub use self::runs::{check_name, dry_check_name, has_verdict, is_rollback};
 pub(crate) use self::source::Source;
 use super::picture::Picture;
 use super::slots;

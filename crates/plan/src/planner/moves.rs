@@ -27,6 +27,8 @@ mod volumes;
 mod way_back;
 mod working;
 
+use std::cell::OnceCell;
+
 use jiff::{SignedDuration, Timestamp};
 use kube_core::ResourceExt;
 use windlass_api::class::class_of;
@@ -49,7 +51,7 @@ use super::picture::Picture;
 use super::{retention, slots};
 use crate::move_plan::{MovePlan, Step};
 
-/// How long a rolling update lets a new copy try the version that it started with, without failover settings.
+/// How long a rollout lets a new copy try the version that it started with, without failover settings.
 const FIRST_TRY: SignedDuration = SignedDuration::from_mins(5);
 
 /// What the moves of a placement decide besides the values of its clusters.
@@ -60,6 +62,8 @@ struct Moves {
     wake_at: Option<Timestamp>,
     /// A snapshot whose content the decisions need.
     missing: Option<String>,
+    /// Computed once, because it reads all bindings.
+    is_covered: OnceCell<bool>,
 }
 
 impl Moves {
@@ -69,6 +73,12 @@ impl Moves {
 
     fn note_failover(&mut self, state: MoveState, sentence: String) {
         self.report.note(MoveCondition::Failover, state, sentence);
+    }
+
+    fn are_replicas_covered(&self, context: &Context<'_>) -> bool {
+        *self
+            .is_covered
+            .get_or_init(|| result::are_replicas_covered(context))
     }
 
     fn take(&mut self, step: Step) {
@@ -158,6 +168,7 @@ fn take_steps(
     }
     failover::replace(context, slots, needs, schedule, moves);
     rebalance::start(context, slots, schedule, moves);
+    way_back::fill_vacancy(context, slots, schedule, moves);
     let is_serving = |name: &str| {
         let mut copies = slots.iter().filter_map(|slot| slot.find(name));
         context.is_healthy(name) && copies.all(|it| it.record.is_in_service())
@@ -268,7 +279,7 @@ fn finish(
     for copy in &mut slot.copies {
         if let Some(until) = first_try(context, copy) {
             moves.wake(until);
-            copy.holds.push(Hold::Move);
+            copy.holds.push(Hold::FirstTry);
         }
         // A failover goes on until it has worked, even if the lost cluster has left the fleet.
         if is_alone && !(copy.is_arriving_failover() && context.failover().is_some()) {
@@ -290,8 +301,8 @@ fn finish(
     slot.added
 }
 
-/// Until when a rolling update leaves a new copy alone. Otherwise it would get the latest version at once, because it
-/// is not available. A version that is newer than the copy may be a fix, and does not wait.
+/// Until when rollouts leave a new copy alone. Otherwise it would get the latest version before anything serves there.
+/// A version that is newer than the copy may be a fix, and does not wait.
 fn first_try(context: &Context<'_>, copy: &SlotCopy<'_, '_>) -> Option<Timestamp> {
     let (picture, created) = (context.picture, copy.stored.binding.creation_timestamp()?.0);
     let (_, latest) = picture.groups.by_name(&context.latest.name)?;

@@ -14,7 +14,7 @@ use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
 
 use super::picture::Picture;
-use crate::record::{EVICTING, FAILED_OVER, MOVES_TO, REPLACES, REPLICAS, replacement_of};
+use crate::record::{EVICTING, FAILED_OVER, MOVES_TO, REPLACES, replacement_of};
 
 /// The copies of each slot, by the name of the home's cluster. The home is first, then the oldest replacement.
 pub(super) type Slots<'a> = BTreeMap<String, Vec<&'a Arc<Binding>>>;
@@ -84,11 +84,6 @@ pub(super) fn replaced(picture: &Picture) -> BTreeMap<&str, &Arc<Binding>> {
         }
     }
     found
-}
-
-/// Whether a binding's cluster is unhealthy, and other clusters run its replicas. Update runs skip it.
-pub(super) fn is_absent(picture: &Picture, binding: &Binding) -> bool {
-    FAILED_OVER.is_set(binding) && REPLICAS.is_set(binding) && is_down(picture, binding)
 }
 
 fn is_down(picture: &Picture, binding: &Binding) -> bool {

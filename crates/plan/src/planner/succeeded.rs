@@ -92,7 +92,7 @@ impl<'a> Succeeded<'a> {
         // Runs skip a cluster that has failed over. It catches up on its way back.
         let (replaced, name) = (slots::replaced(picture), picture.placement.name_any());
         self.context.selected().filter(move |stored| {
-            if replaced.contains_key(stored.cluster) || slots::is_absent(picture, stored.binding) {
+            if replaced.contains_key(stored.cluster) || self.context.is_absent(stored) {
                 return false;
             }
             let spec = &stored.binding.spec;

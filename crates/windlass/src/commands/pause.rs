@@ -3,9 +3,7 @@
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::decisions::{PAUSE_BY, by};
-use windlass_api::scoped::Placement;
 use windlass_client::{Failure, decisions};
-use windlass_status::decisions::reported_pause;
 use windlass_views::table::line;
 
 use crate::flags::placement::{UNCONFIRMED, Which};
@@ -41,12 +39,11 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
         None,
     )
     .await?;
-    let is_reported = |it: &Placement| reported_pause(it).is_some();
-    let confirmed = decisions::placement_when(&hub, &key, is_reported).await;
+    let is_confirmed = decisions::confirm_pause(&hub, &key).await;
     print_line(&format!(
         "placement {key} is paused: no cluster gets a new version\n{resume}"
     ));
-    if confirmed.is_none() {
+    if !is_confirmed {
         print_line(UNCONFIRMED);
     }
     Ok(())

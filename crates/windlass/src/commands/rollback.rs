@@ -8,7 +8,6 @@ use windlass_api::{ObjectKey, text};
 use windlass_client::rollback::{Request, Rollback, UnderWay, create, plan, rolling};
 use windlass_client::{Failure, decisions, runs};
 use windlass_cluster::Writer;
-use windlass_status::decisions::reported_pause;
 use windlass_views::placement::is_external;
 use windlass_views::run::state::Phase;
 use windlass_views::run::view;
@@ -160,13 +159,12 @@ async fn without_run(
         true => format!("to the overrides that index {to} had before"),
         false => format!("from index {} to {to}", text::list(&rolling.from)),
     };
-    let is_reported = |it: &Placement| reported_pause(it).is_some();
-    let confirmed = decisions::placement_when(hub, key, is_reported).await;
+    let is_confirmed = decisions::confirm_pause(hub, key).await;
     print_line(&format!(
         "placement {key} rolls back {way}\n{}\n{follow}",
         paused(key, flags)
     ));
-    if confirmed.is_none() {
+    if !is_confirmed {
         print_line(UNCONFIRMED);
     }
     Ok(())

@@ -5,6 +5,7 @@
 //! | `status` | a status names exactly the version that the cluster runs |
 //! | `gates` | no cluster gets a version past a gate that has failed or was not measured |
 //! | `availability` | no step of the hub lowers the available copies or replicas below what the user asked for |
+//! | `returns` | a cluster gets its replicas back only with a current version |
 //! | `silence` | an edit of the policy moves nothing because a cluster is silent |
 //! | `rest` | at rest, either `Ready` is True or the status tells the truth about why not |
 //! | `objects`, `deletions` | nothing is deleted unless a user asked for it; `deletions` is for shared objects |
@@ -21,6 +22,7 @@ mod objects;
 mod outages;
 mod recorder;
 mod rest;
+mod returns;
 pub mod rules;
 mod silence;
 mod status;
@@ -326,6 +328,9 @@ impl Oracle {
                 watched.rewind();
             }
         }
+        if replaced == Replaced::Rebuilt {
+            self.add_to_all(&Event::Rebuilt);
+        }
         self.look(fleet, Sight::Backup);
     }
 
@@ -510,6 +515,8 @@ impl Watched {
                 | Event::Failure(..)
                 | Event::Forgotten(..)
                 | Event::Dismissed) => it,
+                // A hub that goes on still knows these passes.
+                Event::Sample(it) if it.verdict == history::Verdict::Good => Event::Sample(it),
                 _ => continue,
             };
             self.history.push(entry);

@@ -92,9 +92,13 @@ impl<'a> Progress<'a> {
     /// other run would take over from it.
     fn stopped_early(&self) -> Option<&UpdateRun> {
         let mut runs = self.runs.iter().map(|run| &**run);
-        let last = runs
-            .clone()
-            .find(|run| run.metadata.uid == self.context.auto_runs.run)?;
+        // A tool that replaces the placement drops the record.
+        let last = match &self.context.auto_runs.run {
+            Some(uid) => runs
+                .clone()
+                .find(|run| run.metadata.uid.as_ref() == Some(uid))?,
+            None => runs.clone().rfind(|run| is_automatic(run))?,
+        };
         let is_followed = runs
             .any(|run| !is_automatic(run) && run.creation_timestamp() >= last.creation_timestamp());
         (last.spec.state == Some(RunState::Stop) && !is_over(last) && !is_followed).then_some(last)

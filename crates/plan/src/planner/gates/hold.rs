@@ -50,6 +50,8 @@ pub enum Hold {
     Overrides,
     /// A move relies on the version that the cluster has.
     Move,
+    /// A new copy tries the version that it started with. A broken one would leave it without Pods that serve.
+    FirstTry,
     /// The rolling update has not reached the cluster.
     Turn,
     /// The version divides a workload, and no count can be computed. The cluster would run the total.
@@ -85,7 +87,9 @@ impl Hold {
             Self::Window(_) | Self::TimeZone(_) => is_forward || matches!(change, Removal),
             Self::Dependency(_) => is_forward || matches!(change, Replacement),
             Self::Upgrade(_) => matches!(change, Update | CatchUp),
-            Self::Overrides | Self::Move | Self::Turn | Self::Count => !matches!(change, Removal),
+            Self::Overrides | Self::Move | Self::FirstTry | Self::Turn | Self::Count => {
+                !matches!(change, Removal)
+            }
         }
     }
 
@@ -100,6 +104,7 @@ impl Hold {
             | Self::Paused
             | Self::Overrides
             | Self::Move
+            | Self::FirstTry
             | Self::Turn
             | Self::Count => None,
         }
@@ -121,6 +126,7 @@ impl Hold {
             Self::TimeZone(what) => Some(format!("for {what}")),
             Self::Dependency(what) => Some(what.clone()),
             Self::Upgrade(upgrade) => Some(upgrade.awaited()),
+            Self::FirstTry => Some("for the new copy to become available".to_owned()),
             // These hold the whole run, with its checks and removals (`GatedRun::gates`).
             Self::ClassProblem | Self::DependencyProblem | Self::Paused => None,
             // These arise only in a rolling update, or after the run's step.
@@ -170,7 +176,12 @@ impl Held {
                     .or_insert_with(|| upgrade.awaited());
                 self.by_failed_dependency |= upgrade.has_failed;
             }
-            Hold::Settling | Hold::Overrides | Hold::Move | Hold::Turn | Hold::Count => {}
+            Hold::Settling
+            | Hold::Overrides
+            | Hold::Move
+            | Hold::FirstTry
+            | Hold::Turn
+            | Hold::Count => {}
         }
     }
 

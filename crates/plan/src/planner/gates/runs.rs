@@ -6,10 +6,11 @@ use std::sync::Arc;
 use kube_core::ResourceExt;
 use serde_json::json;
 use windlass_api::binding::BindingSpec;
+use windlass_api::class::CheckPhase;
 use windlass_api::decisions::RETRY_OF;
 use windlass_api::names;
 use windlass_api::run::UpdateStrategySpec;
-use windlass_api::scoped::{Binding, UpdateRun};
+use windlass_api::scoped::{Binding, MetricCheck, UpdateRun};
 use windlass_gates::Class;
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::runs::{clusters, index_used};
@@ -89,6 +90,18 @@ pub fn check_name(run: &UpdateRun, stage: &str, check: &str) -> String {
 #[must_use]
 pub fn dry_check_name(run: &UpdateRun, stage: &str, check: &str) -> String {
     format!("{}-dry", check_name(run, stage, check))
+}
+
+/// Whether a check has let its stage go on, or has stopped it. A dry run does neither, so it only has to exist.
+#[doc(hidden)]
+#[must_use]
+pub fn has_verdict(object: &MetricCheck) -> bool {
+    let phase = object
+        .status
+        .as_ref()
+        .map(|it| it.phase)
+        .unwrap_or_default();
+    phase != CheckPhase::Measuring || object.spec.skipped_by.is_some() || object.spec.dry_run
 }
 
 #[cfg(test)]

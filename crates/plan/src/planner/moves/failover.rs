@@ -199,6 +199,10 @@ fn unhealthy(copy: &SlotCopy<'_, '_>) -> String {
     }
 }
 
+pub(super) fn not_available_yet(replacement: &str, lost: &str) -> String {
+    format!("Cluster {replacement} replaces {lost}, and is not available yet")
+}
+
 fn cause(copy: &SlotCopy<'_, '_>) -> String {
     match copy.is_evicting() {
         true => format!("an eviction removes the copy on cluster {}", copy.name),
@@ -277,11 +281,10 @@ fn add_replacement(
         );
     }
     if is_failover {
-        let sentence = format!(
-            "Cluster {} replaces {lost}, and is not available yet",
-            decision.cluster_name
+        moves.note_failover(
+            MoveState::Moving,
+            not_available_yet(&decision.cluster_name, lost),
         );
-        moves.note_failover(MoveState::Moving, sentence);
     }
     let addition = Addition {
         source: need.source,

@@ -8,7 +8,6 @@ use windlass_status::assignment::Assignment;
 use windlass_status::runs::{clusters, index_used};
 
 use super::Moves;
-use super::result::are_replicas_covered;
 use super::slot::{Slot, SlotCopy};
 use super::timers::{Recovery, braked, recovery};
 use crate::move_plan::Phase;
@@ -42,12 +41,11 @@ pub(super) fn finish(context: &Context<'_>, slots: &mut [Slot<'_, '_>], moves: &
         shares.is_some_and(|it| it.workloads.values().any(|share| share.from.is_some()))
     };
     let is_pending = std::cell::LazyCell::new(|| context.selected().any(is_growing));
-    let is_covered = std::cell::LazyCell::new(|| are_replicas_covered(context));
     for copy in slots.iter_mut().flat_map(|slot| &mut slot.copies) {
         let (Some(reason), name) = (copy.record.moving_replicas, copy.name) else {
             continue;
         };
-        if *is_pending || reason == MoveReason::Failover && !*is_covered {
+        if *is_pending || reason == MoveReason::Failover && !moves.are_replicas_covered(context) {
             let sentence = match reason {
                 MoveReason::Return => {
                     format!("Cluster {name} takes back its replicas, which are not available yet")
@@ -74,7 +72,7 @@ fn not_covered(cluster: &str) -> String {
 
 /// Gives a failed-over copy its share back when its cluster has recovered and caught up, or reports what it waits for.
 pub(super) fn give_back(context: &Context<'_>, copy: &mut SlotCopy<'_, '_>, moves: &mut Moves) {
-    let is_covered = are_replicas_covered(context);
+    let is_covered = moves.are_replicas_covered(context);
     let recovery = match recovery(context, copy) {
         // The others have never taken over.
         Recovery::At(_) if !is_covered && copy.record.moving_replicas.is_some() => Recovery::Done,

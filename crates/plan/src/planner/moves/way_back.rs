@@ -14,11 +14,12 @@ use windlass_api::class::OnReturn;
 use windlass_api::labels::DELETION_PROTECTION;
 use windlass_api::moves::{MoveCondition, MoveReason, MoveState};
 use windlass_gates::Failover;
+use windlass_scheduler::Schedule;
 use windlass_status::ready::Readiness;
 
 use super::additions::is_tainted;
 use super::catch_up::catch_up;
-use super::result::are_replicas_covered;
+use super::failover::not_available_yet;
 use super::slot::{Slot, SlotCopy, how_to_remove, open_run};
 use super::timers::{Recovery, braked, recovery};
 use super::volumes::has_volumes;
@@ -44,7 +45,7 @@ pub(super) fn note_arrivals(context: &Context<'_>, slot: &mut Slot<'_, '_>, move
             copy.is_arriving() && copy.is_available() && copy.record.moves_to.is_none();
         // Without replicas, it proves nothing. It may still get those that the others can't run.
         let is_untested = copy.is_arriving_failover() && copy.stored.lacks_replicas();
-        let has_arrived = has_arrived && (!is_untested || are_replicas_covered(context));
+        let has_arrived = has_arrived && (!is_untested || moves.are_replicas_covered(context));
         let Some(record) = copy.record.replacement.as_mut().filter(|_| has_arrived) else {
             continue;
         };
@@ -61,6 +62,36 @@ pub(super) fn note_arrivals(context: &Context<'_>, slot: &mut Slot<'_, '_>, move
                 ..copy.step(Phase::Finished, reason, Some(copy.name), message)
             });
         }
+    }
+}
+
+/// Lets a second copy count as a cluster of its own, if the policy asks for more clusters than the scheduler finds.
+/// Only the scheduler can judge a topology spread.
+pub(super) fn fill_vacancy(
+    context: &Context<'_>,
+    slots: &mut [Slot<'_, '_>],
+    schedule: &Schedule,
+    moves: &mut Moves,
+) {
+    let policy = context.picture.policy();
+    let mut spread = policy
+        .iter()
+        .flat_map(|it| it.topology_spread_constraints.iter().flatten());
+    if schedule.fulfilled || spread.next().is_some() {
+        return;
+    }
+    let works =
+        |it: &SlotCopy<'_, '_>| it.record.is_in_service() && it.is_healthy() && !it.is_arriving();
+    let is_spare = |slot: &&mut Slot<'_, '_>| {
+        slot.added.is_none() && slot.copies.len() > 1 && slot.copies.iter().all(works)
+    };
+    if let Some(mut copy) = slots
+        .iter_mut()
+        .find(is_spare)
+        .and_then(|it| it.copies.pop())
+    {
+        copy.record.forget_moves();
+        moves.wake(context.picture.now);
     }
 }
 
@@ -83,11 +114,7 @@ pub(super) fn settle(
         && copy.is_arriving_failover()
         && context.failover().is_some()
     {
-        let sentence = format!(
-            "Cluster {} replaces {}, and is not available yet",
-            copy.name, slot.home
-        );
-        moves.note_failover(MoveState::Moving, sentence);
+        moves.note_failover(MoveState::Moving, not_available_yet(copy.name, &slot.home));
     }
     for other_at in (0..slot.copies.len()).filter(|other| *other != at) {
         let Ok([keeper, other]) = slot.copies.get_disjoint_mut([at, other_at]) else {
@@ -228,10 +255,7 @@ impl Pair<'_, '_, '_> {
                         "{replaces}, but has no version that it may run; roll one out with an update run"
                     ),
                 ),
-                true => (
-                    MoveState::Moving,
-                    format!("{replaces}, and is not available yet"),
-                ),
+                true => (MoveState::Moving, not_available_yet(keeper, other)),
                 false => (
                     MoveState::FailedOver,
                     format!("{replaces}, which is unhealthy"),

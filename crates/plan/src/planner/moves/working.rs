@@ -6,11 +6,13 @@
 //! 2. The last version that was available on the copy's cluster, the one before its last run, or the last that succeeded.
 //! 3. The copy's version.
 
+use kube_core::ResourceExt;
 use windlass_api::conditions::{RunCondition, Status};
 use windlass_api::moves::MoveReason;
 use windlass_api::names::master_snapshot;
 use windlass_api::scoped::UpdateRun;
-use windlass_status::runs::{clusters, find, has_succeeded, index_used, is_going_back};
+use windlass_status::assignment::Assignment;
+use windlass_status::runs::{clusters, find, has_succeeded, index_used, is, is_going_back};
 
 use crate::planner::context::Context;
 use crate::planner::stand_in::{follows, translate};
@@ -34,15 +36,7 @@ pub(super) fn version_for(
     let is_trusted = reason == MoveReason::Rebalance
         || source.has_been_available(context.picture)
         || context.selected().any(proves);
-    let recorded = [
-        &source.record.last_available,
-        &source.record.previous_version,
-    ];
-    let recorded = recorded
-        .into_iter()
-        .flatten()
-        .filter_map(|it| context.versions.of_record(source.cluster, it));
-    let earlier = recorded.chain(Succeeded::of(context).map(|it| it.on(&source.binding.spec)));
+    let earlier = earlier_versions(context, source);
     let earlier = earlier.map(|it| with_existing_overrides(context, source.cluster, it, own));
     let mut all = is_trusted
         .then(|| own.clone())
@@ -53,6 +47,30 @@ pub(super) fn version_for(
         let is_fit = !has_failed(context, source.cluster, &it);
         is_fit.then(|| translate(context, source.cluster, &it, cluster, None))?
     })
+}
+
+/// The versions that a copy could have instead of its own, the latest first.
+fn earlier_versions<'a>(
+    context: &'a Context<'a>,
+    source: &'a StoredBinding<'a>,
+) -> impl Iterator<Item = Version> + 'a {
+    let (versions, cluster, spec) = (&context.versions, source.cluster, &source.binding.spec);
+    let available = source.record.last_available.as_ref();
+    let available = available.and_then(|it| versions.of_record(cluster, it));
+    // This record omits the apply strategy of the run, which the binding has since.
+    let apply = spec.apply_strategy.clone().unwrap_or_default();
+    let previous = source.record.previous_version.as_ref();
+    let previous = previous.and_then(|it| Assignment::from_record(it, &apply));
+    let previous = previous.map(|it| versions.on(cluster, it));
+    let succeeded = Succeeded::of(context).map(|it| it.on(spec)).or_else(|| {
+        let runs = context.gates.runs.iter().filter(|run| has_succeeded(run));
+        let own = runs.filter_map(|run| {
+            let entry = clusters(run).find(|it| it.cluster_name == cluster)?;
+            Some((run.creation_timestamp(), context.version_in(run, entry)?))
+        });
+        own.max_by_key(|(at, _)| at.clone()).map(|(_, it)| it)
+    });
+    [available, previous, succeeded].into_iter().flatten()
 }
 
 /// The snapshots of earlier overrides may have expired. The resources then come with the copy's overrides.
@@ -84,11 +102,12 @@ pub(super) fn has_failed(context: &Context<'_>, cluster: &str, version: &Version
         }),
     };
     let is_failure = |run: &UpdateRun| {
-        let result = run
-            .status
-            .as_ref()
-            .and_then(|it| find(&it.conditions, RunCondition::Succeeded));
-        is_going_back(run) || result.is_some_and(|it| it.status == Status::False.as_str())
+        let conditions = run.status.as_ref().map_or(&None, |it| &it.conditions);
+        let result = find(conditions, RunCondition::Succeeded);
+        // A run that another one has taken over says nothing against its version.
+        is_going_back(run)
+            || result.is_some_and(|it| it.status == Status::False.as_str())
+                && !is(conditions, RunCondition::Superseded)
     };
     let is_last_success = || {
         let mut own = context.selected().filter(|it| it.cluster == cluster);

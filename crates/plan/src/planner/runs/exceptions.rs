@@ -21,8 +21,8 @@ use crate::planner::context::Context;
 use crate::planner::gates::auto_run_record::{is_automatic, is_catch_up};
 use crate::planner::gates::is_rollback;
 use crate::planner::stored::StoredBinding;
+use crate::planner::summary;
 use crate::planner::wanted::{self, Fate};
-use crate::planner::{slots, summary};
 use crate::record::Labels;
 
 /// `bindings` are those of the context, in the same order.
@@ -58,7 +58,7 @@ pub(super) fn of<'a>(
         all.without_replicas
             .extend(stored.lacks_replicas().then_some(cluster));
         all.absent
-            .extend(slots::is_absent(picture, stored.binding).then_some(cluster));
+            .extend(context.is_absent(stored).then_some(cluster));
         all.draining
             .extend(context.keeps_replicas(stored).then_some(cluster));
     }

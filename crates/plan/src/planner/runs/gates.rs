@@ -23,7 +23,9 @@ use crate::planner::decisions::skipped_by_run;
 use crate::planner::gates::auto_run_record::is_catch_up;
 use crate::planner::gates::hold::{Change, Hold};
 use crate::planner::gates::report::Note;
-use crate::planner::gates::runs::{check_name, dry_check_name, is_rollback, unknown_stage};
+use crate::planner::gates::runs::{
+    check_name, dry_check_name, has_verdict, is_rollback, unknown_stage,
+};
 use crate::planner::output::sooner;
 use crate::planner::wanted::{self, Fate};
 
@@ -140,8 +142,9 @@ impl<'a> GatedRun<'a> {
             let name = &stage.stage_name;
             wake_at = sooner(wake_at, awaits_others(stage).filter(|at| *at > now));
             for check in self.checks_of(&stages, at).filter(|it| !it.is_dry_run()) {
-                let has_stand_in =
-                    stages.has_stand_in(at, &|stage| self.object(stage, check).is_some());
+                let has_stand_in = stages.has_stand_in(at, &|stage| {
+                    self.object(stage, check).is_some_and(has_verdict)
+                });
                 *gates.checked.entry(name.clone()).or_default() |=
                     !check.stages().is_empty() && !has_stand_in;
                 if effect == Effect::Gone && has_stand_in {
@@ -182,7 +185,9 @@ impl<'a> GatedRun<'a> {
     /// The checks that measure the stage at this position.
     fn checks_of(&self, stages: &Stages<'_>, at: usize) -> impl Iterator<Item = &'a Check> {
         self.checks().filter(move |check| {
-            stages.applies(check, at, &|stage| self.object(stage, check).is_some())
+            stages.applies(check, at, &|stage| {
+                self.object(stage, check).is_some_and(has_verdict)
+            })
         })
     }
 

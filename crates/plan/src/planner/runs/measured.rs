@@ -1,5 +1,6 @@
 //! Which stages of a run a check measures: those that it names. If one of them changes no cluster that is still there,
-//! it also measures the first stage that does. That covers a stage that is empty, unchanged or failed over.
+//! it also measures the first stage that does. That covers a stage that is empty, unchanged or failed over, and one
+//! that has ended without a verdict while its clusters were away.
 
 use std::collections::HashSet;
 
@@ -37,7 +38,7 @@ impl<'a> Stages<'a> {
         let replaced = slots::replaced(picture);
         let serving = context.selected().filter(|it| {
             let is_lost = it.record.failed_over.is_some() && !context.is_healthy(it.cluster);
-            !is_lost && !replaced.contains_key(it.cluster) && !slots::is_absent(picture, it.binding)
+            !is_lost && !replaced.contains_key(it.cluster) && !context.is_absent(it)
         });
         let serving: HashSet<&str> = serving.map(|it| it.cluster).collect();
         let effect = |entry: &ClusterStatus| {
@@ -74,12 +75,19 @@ impl<'a> Stages<'a> {
         })
     }
 
-    /// Whether a check measures the stage at this position. `has_measured` says whether it has an object for a stage.
+    /// Whether a check measures the stage at this position. `has_measured` says whether it has a verdict on a stage.
     pub fn applies(&self, check: &Check, at: usize, has_measured: &dyn Fn(&str) -> bool) -> bool {
         let Some((stage, effect)) = self.all.get(at) else {
             return false;
         };
-        let is_missing = |name: &String| self.changing().all(|(_, it)| it.stage_name != *name);
+        let counts = |stage: &StageStatus| {
+            !is(&stage.conditions, RunCondition::Succeeded) || has_measured(&stage.stage_name)
+        };
+        let is_missing = |name: &String| {
+            !self
+                .changing()
+                .any(|(_, it)| it.stage_name == *name && counts(it))
+        };
         check.applies_to(&stage.stage_name)
             || *effect >= Effect::WillChange
                 && !self.is_catch_up

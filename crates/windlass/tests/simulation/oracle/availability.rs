@@ -7,7 +7,6 @@
 //! | deletes an available, undivided copy | enough others are available. After an eviction, the budget holds |
 //! | lowers the sum of the bindings' counts, or of the available replicas | it is still the promised number |
 //! | deletes a dependency | the app that needs it is gone from that cluster, or is about to go |
-//! | ends a failover | the cluster has the overrides of those that did its work |
 //! | selects a cluster for PickN | it is healthy, if enough clusters are |
 //!
 //! The promised number is the last total that was available as a whole, or any lower one that a user has set since.
@@ -19,12 +18,13 @@ use windlass_cluster::clock::{self, Instant};
 
 use super::history::Cluster;
 use super::objects::{Objects, Part};
+use super::returns::Returns;
 use super::silence::Silence;
 use super::verdicts::{Rule, Situation, Verdicts};
 use super::view::{self, Bound, Copies};
 use super::{Licence, Replaced, Scene, Sight};
 use crate::fleet::Delivery;
-use crate::script::{Failure, Feature, OnReturn, Tuning};
+use crate::script::{Failure, Feature, OnReturn};
 use crate::wish::Wish;
 
 /// How long the hub may act on a total after a user has changed it again. A request takes up to 40 seconds.
@@ -61,6 +61,7 @@ pub struct Availability {
     /// The first clusters, to which the app must return. Empty once a user has moved it.
     homes: Option<Vec<String>>,
     silence: Silence,
+    returns: Returns,
 }
 
 fn sum(bindings: &[Bound]) -> u64 {
@@ -102,6 +103,7 @@ impl Availability {
             unhealthy: BTreeMap::new(),
             homes: None,
             silence: Silence::default(),
+            returns: Returns::default(),
         }
     }
 
@@ -368,6 +370,14 @@ impl Availability {
             return;
         }
         self.silence.judge(scene, &before, verdicts);
+        if self.mismatch == Some(Situation::TakeoverOfRunningApp)
+            && scene.bindings.len() >= scene.wish.copies()
+        {
+            // The class may allow fewer replicas than have run before.
+            let most = |it: &Bound| scene.wish.members[&*it.cluster].max.filter(|it| *it > 0);
+            let room: Option<u64> = scene.bindings.iter().map(most).sum();
+            self.promised = self.promised.min(room.unwrap_or(u64::MAX));
+        }
         let (old, new) = (sum(&before), sum(scene.bindings));
         verdicts.count(Situation::CountLowered, new < old);
         if new < old && scene.wish.has_class() {
@@ -441,52 +451,7 @@ impl Availability {
             Situation::FailoverDuringRollingUpdate,
             fails && is_updating && !wish.app.is_staged(),
         );
-        let Some(own) = scene
-            .copies
-            .get(&*now.cluster)
-            .filter(|_| old.is_failed_over())
-        else {
-            return;
-        };
-        let others = scene
-            .bindings
-            .iter()
-            .filter(|it| it.cluster != now.cluster && !it.is_failed_over());
-        let others = Vec::from_iter(
-            others
-                .filter(|it| !scene.is_silent(&it.cluster))
-                .filter_map(|it| scene.copies.get(&*it.cluster)),
-        );
-        let is_even = wish.tuning.is_none_or(|(_, kind)| kind == Tuning::All);
-        let is_ahead = |it: &&view::Deployed| it.version > own.version && it.runs;
-        if is_even
-            && wish.has_class()
-            && wish.is_divided()
-            && !others.is_empty()
-            && others.iter().all(is_ahead)
-        {
-            let is_override = others
-                .iter()
-                .all(|it| it.version.image == own.version.image);
-            // The replicas may come together with the version.
-            let mut rest = scene
-                .bindings
-                .iter()
-                .filter(|it| it.cluster != now.cluster && !it.is_failed_over());
-            let is_updated =
-                rest.all(|it| it.version() == now.version() || it.snapshot().is_empty());
-            verdicts.require_in(
-                is_override.then_some(Situation::OverrideDuringFailover),
-                Rule::ReturnsOutdated,
-                now.is_failed_over() || now.is_leaving() || is_updated,
-                || {
-                    format!(
-                        "{} gets its replicas back with {:?}, which is outdated",
-                        now.cluster, own.version
-                    )
-                },
-            );
-        }
+        self.returns.judge(scene, old, now, verdicts);
     }
 }
 

@@ -56,6 +56,8 @@ pub enum Event {
     /// A cluster has failed, or has recovered.
     Failure(Cluster, Option<Failure>),
     HubDied,
+    /// The hub's objects were restored one by one, without their statuses.
+    Rebuilt,
     Assigned(Assigned),
     /// A binding has had this version, but a restore has made the hub forget that.
     Forgotten(Cluster, Version),

@@ -121,7 +121,7 @@ impl Recorder {
             let is_open = |uid: &String| self.runs.get(uid).is_some_and(|it| !it.phase.is_over());
             let by = match now.run.clone() {
                 _ if binding.stands_in() && old.is_none() => Assigner::Move,
-                Some(uid) if is_other_run && old.is_some() => Assigner::Run(uid),
+                Some(uid) if is_other_run && (old.is_some() || is_open(&uid)) => Assigner::Run(uid),
                 _ if now.is_failed_over && scene.wish.app.is_staged() => Assigner::Move,
                 Some(uid) if old.is_some() || is_open(&uid) => Assigner::Run(uid),
                 _ => Assigner::Other,

@@ -270,6 +270,9 @@ fn names_all_copies(scene: &Scene<'_>, placement: &Value, verdicts: &mut Verdict
             && records_known_version(scene, placement, cluster);
         let snapshots = view::of_both_scopes(scene.fleet.server(HUB), "resourcesnapshots");
         let has_version = snapshots.iter().any(|it| name_of(it) == binding.snapshot());
+        // The hub can't render the binding's version, so it has not looked at the cluster.
+        let has_version =
+            has_version && view::condition(&binding.object["status"], "Overridden") != "False";
         let situation = is_forgotten.then_some(Situation::CopyWithoutVersion);
         verdicts.require_in(
             situation,

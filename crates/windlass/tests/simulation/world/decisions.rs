@@ -60,11 +60,15 @@ impl World {
         result
     }
 
-    /// As `kubectl replace` does. The hub can only keep the decisions that it has seen.
+    /// As `kubectl replace` does. A resume only lasts if the hub has seen it.
     pub(super) fn replace_placement(&self, wish: &Wish) -> Option<()> {
         let mut live = view::placement(self.hub(), wish.name)?.as_ref().clone();
         let paused = live["metadata"]["annotations"]["windlass.dev/pause"] == "true";
-        if paused != (view::condition(&live["status"], "Paused") == "True") {
+        let is_reported = view::condition(&live["status"], "Paused") == "True";
+        let has_copy = view::of_both_scopes(self.hub(), "schedulingpolicysnapshots")
+            .iter()
+            .any(|it| view::parent_of(it) == wish.name);
+        if !paused && is_reported || paused && !has_copy {
             return None;
         }
         let annotations = &wish.placement()["metadata"]["annotations"];

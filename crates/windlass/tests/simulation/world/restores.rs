@@ -180,6 +180,15 @@ impl World {
         self.prepare().await;
         self.replace(HUB, &empty).await;
         self.hub_is(Replaced::Rebuilt);
+        for wish in self.stage.oracle.wishes() {
+            let is_paused = |it: &Value| {
+                name_of(it) == wish.name
+                    && it["metadata"]["annotations"]["windlass.dev/pause"] == "true"
+            };
+            if !all.iter().any(is_paused) {
+                self.stage.oracle.add(wish.name, Event::Paused(false));
+            }
+        }
         for namespace in self.stage.oracle.wishes().iter().map(Wish::namespace) {
             self.hub().put(&collection(&namespace), &namespace);
         }

@@ -383,3 +383,17 @@ fn condition_stays_and_says_why_when_a_mistake_elsewhere_in_the_class_turns_fail
     world.expect("e0", "False Blocked");
     world.says("min 3 is more than max 2");
 }
+
+#[test]
+fn second_copy_counts_on_its_own_only_if_the_policy_finds_no_other_cluster() {
+    for (allowed, copies, state) in [
+        (&["b", "c", "e"][..], "b0 c0 e0", "True FailedOver"),
+        (&["c", "e"], "c0 e0", "True NotNeeded"),
+    ] {
+        let mut world = World::failed_over(2, json!({"onReturn": "Both"}));
+        world.recover("e");
+        world.set_policy(super::world::pick_among(2, allowed));
+        world.converge();
+        world.expect(copies, state);
+    }
+}

@@ -110,6 +110,11 @@ fn run_updates_the_replacement_in_the_stage_of_the_lost_cluster() {
         if is_lost_before {
             world.converge();
             world.start_run(STAGES, json!({}));
+        } else {
+            // The run's version may be broken, so the replacement starts to serve first.
+            assert!(world.copies().starts_with("c0 d0"), "{}", world.copies());
+            world.report("c");
+            world.settle();
         }
         assert!(world.copies().starts_with("c1 d0"), "{}", world.copies());
         world.converge();

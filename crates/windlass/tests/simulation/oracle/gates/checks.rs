@@ -80,7 +80,9 @@ impl<'a> Case<'a> {
                 Event::Class(state) => Some(*state),
                 _ => None,
             });
+        // A rebuilt hub may start a run before it has the workload. The oracle knows a version only by that.
         self.wish.app.has_checks()
+            && run.version.is_none_or(|it| it.image != 0)
             && !classes.contains(&ClassState::Detached)
             && !self.past.has(&Event::Skipped(run.name.clone()))
     }

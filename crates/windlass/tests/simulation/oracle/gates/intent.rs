@@ -31,6 +31,11 @@ impl Case<'_> {
     /// class says so. The hub has no version with an invalid envelope. Image 0 is a rebuilt hub that lacks the workload.
     fn withdraws(&self, image: u64, run: &Run) -> bool {
         let is_revert = self.last_successes().iter().any(|it| it.image == image);
+        // Without the old snapshots, the hub can't tell that the content is the same.
+        let is_renumbered = self.past.has(&Event::Rebuilt)
+            && self.past.all().any(
+                |it| matches!(&it.event, Event::Renumbered { run: uid, .. } if *uid == run.uid),
+            );
         run.origin == Origin::NewVersion
             && run
                 .version
@@ -38,7 +43,7 @@ impl Case<'_> {
             && self.wish.image().quality != Quality::BadEnvelope
             && (is_revert
                 || self.wish.has(Feature::Replace)
-                || self.past.changes_by(run).next().is_none())
+                || self.past.changes_by(run).next().is_none() && !is_renumbered)
     }
 
     pub(super) fn is_still_wanted(&mut self, assigned: &Assigned, run: &Run) {
@@ -101,7 +106,7 @@ impl Case<'_> {
             .all(|it| matches!(it, ClassState::Sound | ClassState::Frozen))
     }
 
-    /// While a placement is paused, a cluster only gets a version that other clusters have had.
+    /// While a placement is paused, a cluster only gets a version that other clusters have had, or that has succeeded.
     pub(super) fn respects_pause(&mut self, assigned: &Assigned) {
         let states = self
             .past
@@ -122,7 +127,8 @@ impl Case<'_> {
             _ => assigned.before.is_none(),
         };
         let mut changes = self.past.assignments();
-        let is_known = changes.any(|(_, it)| it.version.image == assigned.version.image);
+        let is_known = changes.any(|(_, it)| it.version.image == assigned.version.image)
+            || self.is_last_success(assigned);
         let why = "a cluster gets a new version while its placement is paused";
         self.require_in(
             Some(Situation::ChangedWhilePaused),

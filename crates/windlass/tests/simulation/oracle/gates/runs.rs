@@ -182,10 +182,10 @@ impl Case<'_> {
         }
     }
 
-    /// Whether a canary has failed over, and no user has removed the app from a cluster since.
+    /// Whether a canary has failed over, and no user has removed the app from a cluster or rebuilt the hub since.
     fn has_lost_canary(&self) -> bool {
         let events = self.past.all().rev().map(|it| &it.event);
-        let mut recent = events.take_while(|it| **it != Event::Dismissed);
+        let mut recent = events.take_while(|it| !matches!(it, Event::Dismissed | Event::Rebuilt));
         let is_canary = |name| self.wish.members.get(name).is_some_and(|it| it.stage == 0);
         recent.any(|it| matches!(it, Event::FailedOver(name, true) if is_canary(name)))
     }
@@ -252,8 +252,15 @@ impl Case<'_> {
                     && new.origin != Origin::CatchUp
                     && is_unwanted
             };
+            // A user's run that was stopped before it began holds nothing.
+            let is_idle = |it: &Run| {
+                it.origin == Origin::User
+                    && it.is_stopped
+                    && self.past.changes_by(it).next().is_none()
+            };
             states.iter().all(|it| {
-                matches!(it.phase, Phase::Active | Phase::RollingBack)
+                !is_idle(it)
+                    && matches!(it.phase, Phase::Active | Phase::RollingBack)
                     && !it.is_stuck
                     && !yields(it)
             })
