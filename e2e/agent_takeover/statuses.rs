@@ -82,14 +82,14 @@ fn cluster_status(cluster: &Value) -> Value {
     })
 }
 
-/// Our agent reports what push mode reports: its credentials, but no property provider and no namespaces.
+/// Our agent reports what push mode reports: its credentials, but no property provider. It reports namespaces, because
+/// the hub has a ResourcePlacement.
 pub(super) fn cluster_has_the_status_of_kubefleets_agent(Fixture { fleet, .. }: &Fixture) {
     let theirs = &stored("InternalMemberCluster")[0];
     let (cluster, mut expected) = (reference(theirs), cluster_status(theirs));
-    expected["hasNamespaces"] = json!(false);
     let conditions = expected["conditions"].as_object_mut().unwrap();
     conditions.remove("ClusterPropertyProviderStarted").unwrap();
-    conditions.remove("NamespaceCollectionSucceeded").unwrap();
+    conditions["NamespaceCollectionSucceeded"][1] = json!("NamespacesWatched");
     let valid = json!(["True", "CredentialsValid", true]);
     conditions.insert("CredentialsValid".to_owned(), valid);
     // The hub tells the two agents apart by this reason.
@@ -103,7 +103,9 @@ pub(super) fn cluster_has_the_status_of_kubefleets_agent(Fixture { fleet, .. }: 
     fleet.start_agent(MEMBER);
     eventually("the agent has reported its properties", || {
         let path = "{.status.resourceUsage.available}";
-        !fleet.get("hub", &cluster, path).is_empty()
+        [path, "{.status.namespaces}"]
+            .iter()
+            .all(|it| !fleet.get("hub", &cluster, it).is_empty())
     });
     assert_eq!(ours(), expected, "nothing comes from KubeFleet's agent");
 }

@@ -114,16 +114,15 @@ pub async fn pause(
     annotate(hub, placement, &values, "pausing the placement").await
 }
 
-/// Waits briefly until the hub reports a pause. Returns whether it has.
+/// Waits briefly until the hub reports that a placement is paused, or is not. None if it doesn't.
 ///
-/// A hub that is down or starting makes no copy of the pause, so a tool that replaces the placement would end it. The
-/// command then makes that copy, if the user may.
+/// A hub that is down or starting makes no copy of the decision, so a tool that replaces the placement would undo it.
+/// The command then makes that copy, if the user may.
 #[doc(hidden)]
-pub async fn confirm_pause(hub: &Writer, key: &ObjectKey) -> bool {
-    let is_reported = |it: &Placement| reported_pause(it).is_some();
-    let is_confirmed = placement_when(hub, key, is_reported).await.is_some();
+pub async fn confirm_pause(hub: &Writer, key: &ObjectKey, is_paused: bool) -> Option<Placement> {
+    let confirmed = placement_when(hub, key, |it| reported_pause(it).is_some() == is_paused).await;
     copy_pause(hub, key).await;
-    is_confirmed
+    confirmed
 }
 
 async fn copy_pause(hub: &Writer, key: &ObjectKey) -> Option<()> {

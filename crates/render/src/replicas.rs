@@ -32,6 +32,9 @@ pub struct Running {
     /// Who else has a say about the count.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rival: Option<Rival>,
+    /// All replicas are available, but containers have crashed a moment ago.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_between_crashes: bool,
 }
 
 /// What competes with a cluster's share.

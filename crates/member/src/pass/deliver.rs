@@ -174,11 +174,15 @@ impl Pass<'_> {
             holdings: holdings(connection, &watchers.claims, &items, &facts).await,
             dropped: pruned.dropped(false),
         });
-        facts.demand.report_replicas(replicas::report(&items));
+        let mut replicas = replicas::report(&items);
         let inspector = self.inspector(&facts);
         inspector.comparer().find_additions(&mut items).await?;
         rule_out_outage(connection, &mut items).await?;
         follow_availability(watchers, name, &mut items);
+        for (id, running) in &mut replicas.divided {
+            running.is_between_crashes = watchers.causes.is_between_crashes(name, id);
+        }
+        facts.demand.report_replicas(replicas);
         let again = follow(watchers, &items, &facts).await;
         let mut outcome = Outcome {
             leftovers: pruned.waits,

@@ -101,5 +101,6 @@ fn running(item: &Item<'_>) -> Option<Running> {
         replicas,
         available,
         rival,
+        is_between_crashes: false,
     })
 }

@@ -14,6 +14,7 @@ use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 use windlass_cluster::clock::{self, Instant};
 use windlass_render::cause::Diagnoses;
+use windlass_render::manifest::ManifestId;
 
 use self::schedule::Schedule;
 pub(crate) use self::schedule::WorkloadState;
@@ -61,6 +62,13 @@ impl Causes {
     pub fn diagnoses(&self, work: &str) -> Diagnoses {
         let state = self.state.lock();
         state.schedule.diagnoses(work, clock::monotonic())
+    }
+
+    pub fn is_between_crashes(&self, work: &str, id: &ManifestId) -> bool {
+        let state = self.state.lock();
+        state
+            .schedule
+            .is_between_crashes(work, id, clock::monotonic())
     }
 
     /// Forgets a Work that no longer applies anything.

@@ -63,6 +63,11 @@ impl Observed {
                 .is_some_and(|it| it < self.running.replicas)
     }
 
+    /// The replicas that are available, and not only now and then.
+    pub(crate) fn serving(self) -> Option<u32> {
+        self.steady.or(self.running.available)
+    }
+
     fn parse<'a>(mut parts: impl Iterator<Item = &'a str>) -> Option<Self> {
         let mut observed = Self::default();
         observed.running.replicas = parts.next()?.parse().ok()?;
@@ -82,6 +87,7 @@ impl Observed {
             replicas,
             available,
             rival,
+            ..
         } = self.running;
         let mut parts = vec![
             replicas.to_string(),
@@ -154,7 +160,7 @@ impl Reported {
         let divided = self
             .by_hash
             .values()
-            .map(|it| it.running.available.map(|it| it > 0));
+            .map(|it| it.serving().map(|it| it > 0));
         let all = Vec::from_iter(divided.chain(self.others_serve.map(Some)));
         match all.contains(&Some(true)) {
             true => Some(true),
@@ -215,7 +221,8 @@ fn observed(
             before.and_then(|it| it.get(&key)),
         );
         // Containers that keep restarting are available now and then. No replica may stop because of that.
-        let is_restarting = finding.is_some_and(Finding::is_intermittent);
+        let is_restarting =
+            running.is_between_crashes || finding.is_some_and(Finding::is_intermittent);
         let fewest = last.and_then(|it| it.steady).unwrap_or(u32::MAX);
         let steady = running
             .available

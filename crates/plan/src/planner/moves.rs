@@ -33,10 +33,13 @@ use jiff::{SignedDuration, Timestamp};
 use kube_core::ResourceExt;
 use windlass_api::class::class_of;
 use windlass_api::moves::{MoveCondition, MoveState, REBALANCE, Route};
+use windlass_api::names::master_snapshot;
+use windlass_rollout::run::holder;
 use windlass_scheduler::Schedule;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::duration;
 use windlass_status::ready::Readiness;
+use windlass_status::runs::index_used;
 
 pub(super) use self::result::verify;
 use self::slot::{Slot, SlotCopy, plus};
@@ -304,14 +307,23 @@ fn finish(
 /// Until when rollouts leave a new copy alone. Otherwise it would get the latest version before anything serves there.
 /// A version that is newer than the copy may be a fix, and does not wait.
 fn first_try(context: &Context<'_>, copy: &SlotCopy<'_, '_>) -> Option<Timestamp> {
+    if !copy.is_arriving() || !copy.has_version() {
+        return None;
+    }
     let (picture, created) = (context.picture, copy.stored.binding.creation_timestamp()?.0);
-    let (_, latest) = picture.groups.by_name(&context.latest.name)?;
-    let is_older = latest.master.as_ref()?.creation_timestamp()?.0 <= created;
-    let is_trying = matches!(
-        copy.readiness,
-        Readiness::InProgress | Readiness::ReadyAt(_)
-    );
+    let runs = Vec::from_iter(picture.runs.iter().map(|it| &*it.run));
+    let of_run = holder(&runs)
+        .and_then(|run| Some(master_snapshot(&run.spec.placement_name, index_used(run)?)));
+    let (_, next) = picture
+        .groups
+        .by_name(of_run.as_ref().unwrap_or(&context.latest.name))?;
+    let is_older = next.master.as_ref()?.creation_timestamp()?.0 <= created;
+    let is_trying = match copy.readiness {
+        Readiness::InProgress | Readiness::ReadyAt(_) => true,
+        // The cluster has not answered the first delivery yet.
+        Readiness::Unreachable => copy.is_healthy(),
+        _ => false,
+    };
     let until = attempts::deadline(context, copy).unwrap_or_else(|| plus(created, FIRST_TRY));
-    (copy.is_arriving() && copy.has_version() && is_trying && is_older && until > picture.now)
-        .then_some(until)
+    (is_trying && is_older && until > picture.now).then_some(until)
 }

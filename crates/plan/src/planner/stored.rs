@@ -111,7 +111,7 @@ impl<'a> StoredBinding<'a> {
     /// How many replicas of its share were available at the last report; none if that does not say.
     pub fn available(&self, picture: &Picture, workload: &str) -> Option<u32> {
         let share = self.record.shares()?.workloads.get(workload)?.count;
-        match self.observed(workload).and_then(|it| it.running.available) {
+        match self.observed(workload).and_then(Observed::serving) {
             Some(available) => Some(available.min(share)),
             None => (share == 0 || self.was_last_available(picture)).then_some(share),
         }
@@ -120,11 +120,9 @@ impl<'a> StoredBinding<'a> {
     /// Whether anything served at the last report. Without numbers, a copy that has reported on a version counts,
     /// unless a move has added it and it has never been available.
     pub fn serves(&self, picture: &Picture) -> bool {
-        let shares = self.record.shares().map(|it| &it.workloads);
-        let is_idle = shares.is_some_and(|all| all.values().all(|it| it.count == 0));
         match self.reported.as_ref().and_then(Reported::serves) {
             Some(true) => true,
-            _ if is_idle => false,
+            _ if self.is_idle() => false,
             _ if self.was_last_available(picture) => true,
             Some(false) => false,
             None => self.served.snapshot.is_some() && !self.record.is_arriving(),
@@ -159,6 +157,12 @@ impl<'a> StoredBinding<'a> {
     pub fn lacks_replicas(&self) -> bool {
         let shares = self.record.shares();
         shares.is_some_and(|it| it.workloads.values().any(|share| share.count == 0))
+    }
+
+    /// Whether it has no replica of any divided workload.
+    pub fn is_idle(&self) -> bool {
+        let shares = self.record.shares();
+        shares.is_some_and(|it| it.workloads.values().all(|share| share.count == 0))
     }
 
     pub fn is_moved_by(&self, run: &UpdateRun) -> bool {

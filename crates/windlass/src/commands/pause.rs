@@ -39,7 +39,7 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
         None,
     )
     .await?;
-    let is_confirmed = decisions::confirm_pause(&hub, &key).await;
+    let is_confirmed = decisions::confirm_pause(&hub, &key, true).await.is_some();
     print_line(&format!(
         "placement {key} is paused: no cluster gets a new version\n{resume}"
     ));

@@ -25,7 +25,7 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
         return Ok(());
     }
     decisions::resume(&hub, &placement).await?;
-    let confirmed = decisions::placement_when(&hub, &key, |it| reported_pause(it).is_none()).await;
+    let confirmed = decisions::confirm_pause(&hub, &key, false).await;
     print_line(&format!("placement {key} is resumed"));
     print_line(&match confirmed
         .as_ref()

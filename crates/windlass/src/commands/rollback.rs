@@ -159,7 +159,7 @@ async fn without_run(
         true => format!("to the overrides that index {to} had before"),
         false => format!("from index {} to {to}", text::list(&rolling.from)),
     };
-    let is_confirmed = decisions::confirm_pause(hub, key).await;
+    let is_confirmed = decisions::confirm_pause(hub, key, true).await.is_some();
     print_line(&format!(
         "placement {key} rolls back {way}\n{}\n{follow}",
         paused(key, flags)

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use windlass_api::cause::Cause;
 use windlass_cluster::clock::Instant;
 use windlass_render::cause::{Diagnoses, Diagnosis, Finding, State, Workload};
 use windlass_render::manifest::ManifestId;
@@ -23,7 +24,7 @@ const SHARED_PAUSE: Duration = Duration::from_secs(10);
 const HOLD: Duration = Duration::from_secs(300);
 /// How long a crash loop is remembered while its workload looks healthy.
 const RELAPSE: Duration = Duration::from_secs(300);
-/// How long the Pods of a failing Job must run until it counts as healthy.
+/// How long Pods must run after a crash until a Job counts as healthy, or their replicas as steady.
 const CALM: Duration = Duration::from_secs(60);
 /// After this time without a delivery, a Work is woken. If it still gets none, the hub has stopped delivering it.
 const RENEWAL: Duration = Duration::from_secs(600);
@@ -85,7 +86,10 @@ impl Schedule {
             };
             entries.extend(entry.map(|entry| (seen.id, entry)));
         }
-        let again = entries.values().filter_map(|it| it.calm_in(now)).min();
+        let again = entries
+            .values()
+            .filter_map(|it| it.calm_in(now).or(it.steady_in(now)))
+            .min();
         if !entries.is_empty() {
             let noted = now;
             self.works.insert(work.to_owned(), Work { noted, entries });
@@ -106,6 +110,12 @@ impl Schedule {
             }
         }
         diagnoses
+    }
+
+    /// Whether a workload looks healthy, but has crashed a moment ago.
+    pub fn is_between_crashes(&self, work: &str, id: &ManifestId, now: Instant) -> bool {
+        let entry = self.works.get(work).and_then(|it| it.entries.get(id));
+        entry.is_some_and(|it| it.steady_in(now).is_some())
     }
 
     /// When the next round is due; none if no workload needs one.
@@ -227,6 +237,12 @@ impl ScheduledWorkload {
     fn calm_in(&self, now: Instant) -> Option<Duration> {
         let calm = self.recovered? + CALM;
         (self.workload.state() == State::Running && now < calm).then(|| calm - now)
+    }
+
+    /// How much longer the Pods must run after a crash. A probe also fails while a healthy app starts.
+    fn steady_in(&self, now: Instant) -> Option<Duration> {
+        let (calm, cause) = (self.recovered? + CALM, self.finding()?.cause);
+        (cause != Cause::ProbeFailed && now < calm).then(|| calm - now)
     }
 
     /// Returns whether the diagnosis has changed.

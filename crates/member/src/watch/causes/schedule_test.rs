@@ -123,3 +123,37 @@ fn workload_checks_stop_when_a_work_is_no_longer_delivered() {
     let rounds = std::iter::from_fn(|| bench.round(Some(crash(1))));
     assert_eq!(rounds.take(100).last(), Some(800));
 }
+
+#[test]
+fn replicas_are_not_steady_for_a_minute_after_a_crash() {
+    let id = ManifestId {
+        group: "apps".into(),
+        version: "v1".into(),
+        kind: "Deployment".into(),
+        namespace: Some("web".into()),
+        name: "app".into(),
+    };
+    let state = |ready: u32| {
+        let live = json!({"metadata": {"uid": "u", "generation": 1}, "spec": {"replicas": 1},
+            "status": {"observedGeneration": 1, "replicas": 1, "updatedReplicas": 1, "readyReplicas": ready,
+                "availableReplicas": ready, "conditions": [{"type": "Available", "status": "True"}]}});
+        let workload = Workload::of(&id, &serde_json::from_value(live).unwrap()).unwrap();
+        vec![WorkloadState {
+            id: id.clone(),
+            workload,
+            is_applied_now: true,
+        }]
+    };
+    for (cause, calm) in [(Cause::CrashLoop, Some(CALM)), (Cause::ProbeFailed, None)] {
+        let mut bench = Bench(Schedule::default(), clock::monotonic());
+        bench.0.note("work", state(0), bench.at(0));
+        bench.round(Some(Some(Diagnosis::Found(Finding::new(
+            cause,
+            String::new(),
+        )))));
+        assert_eq!(bench.0.note("work", state(1), bench.at(6)), calm);
+        let is_between = |second| bench.0.is_between_crashes("work", &id, bench.at(second));
+        assert_eq!((is_between(65), is_between(66)), (calm.is_some(), false));
+        assert_eq!(bench.shown(7), None);
+    }
+}

@@ -97,7 +97,10 @@ impl<'a> Progress<'a> {
             Some(uid) => runs
                 .clone()
                 .find(|run| run.metadata.uid.as_ref() == Some(uid))?,
-            None => runs.clone().rfind(|run| is_automatic(run))?,
+            None => runs
+                .clone()
+                .filter(|run| is_automatic(run))
+                .max_by_key(|run| run.creation_timestamp())?,
         };
         let is_followed = runs
             .any(|run| !is_automatic(run) && run.creation_timestamp() >= last.creation_timestamp());

@@ -109,10 +109,7 @@ impl<'a> Party<'a> {
         };
         if !context.picture.is_unknown(self.cluster()) && self.role != Role::FailedOver {
             let is_ready = stored.served.readiness == Readiness::Ready;
-            supply.least = observed
-                .steady
-                .or(running.available)
-                .unwrap_or(if is_ready { all } else { 0 });
+            supply.least = observed.serving().unwrap_or(if is_ready { all } else { 0 });
             supply.most = running.available.filter(|_| running.replicas == all);
         }
         supply

@@ -44,7 +44,8 @@ pub(super) fn note_arrivals(context: &Context<'_>, slot: &mut Slot<'_, '_>, move
         let has_arrived =
             copy.is_arriving() && copy.is_available() && copy.record.moves_to.is_none();
         // Without replicas, it proves nothing. It may still get those that the others can't run.
-        let is_untested = copy.is_arriving_failover() && copy.stored.lacks_replicas();
+        let is_untested =
+            copy.is_arriving_failover() && copy.stored.lacks_replicas() && copy.stored.is_idle();
         let has_arrived = has_arrived && (!is_untested || moves.are_replicas_covered(context));
         let Some(record) = copy.record.replacement.as_mut().filter(|_| has_arrived) else {
             continue;

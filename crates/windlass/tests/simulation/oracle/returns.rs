@@ -18,13 +18,15 @@ pub struct Returns {
     left_with: BTreeMap<String, [Value; 3]>,
 }
 
-/// Whether the version that the other clusters have may be one that must not spread.
+/// Whether the last run has failed, and has left its version on the clusters.
 fn has_last_run_failed(scene: &Scene<'_>) -> bool {
     let runs = view::runs_of(scene.fleet.server(HUB), scene.wish.name);
     let last = runs
         .iter()
         .max_by_key(|it| it["metadata"]["creationTimestamp"].as_str());
-    last.is_some_and(|it| view::phase(&it["status"]) == Phase::Failed)
+    last.is_some_and(|it| {
+        view::phase(&it["status"]) == Phase::Failed && !it["status"]["rollbackStatus"].is_array()
+    })
 }
 
 impl Returns {

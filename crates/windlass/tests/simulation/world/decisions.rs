@@ -60,15 +60,12 @@ impl World {
         result
     }
 
-    /// As `kubectl replace` does. A resume only lasts if the hub has seen it.
+    /// As `kubectl replace` does. Until the hub has seen a placement, nothing can hold a copy of its pause.
     pub(super) fn replace_placement(&self, wish: &Wish) -> Option<()> {
         let mut live = view::placement(self.hub(), wish.name)?.as_ref().clone();
         let paused = live["metadata"]["annotations"]["windlass.dev/pause"] == "true";
-        let is_reported = view::condition(&live["status"], "Paused") == "True";
-        let has_copy = view::of_both_scopes(self.hub(), "schedulingpolicysnapshots")
-            .iter()
-            .any(|it| view::parent_of(it) == wish.name);
-        if !paused && is_reported || paused && !has_copy {
+        let policies = view::of_both_scopes(self.hub(), "schedulingpolicysnapshots");
+        if paused && policies.iter().all(|it| view::parent_of(it) != wish.name) {
             return None;
         }
         let annotations = &wish.placement()["metadata"]["annotations"];

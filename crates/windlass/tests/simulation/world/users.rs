@@ -247,7 +247,16 @@ impl World {
         let open = || Some(reference(&*view::open_run(self.hub(), wish.name)?));
         let command = match act {
             Act::StopRun => format!("run stop {}", open()?),
-            Act::ResumeRun => format!("run resume {}", open()?),
+            Act::ResumeRun => {
+                let runs = view::runs_of(self.hub(), wish.name);
+                let created = |run: &Value| text(run, "/metadata/creationTimestamp").to_owned();
+                let own = created(&*view::open_run(self.hub(), wish.name)?);
+                // A run that was stopped before it began may be older than what the clusters have.
+                if runs.iter().any(|it| created(it) > own) {
+                    self.stage.oracle.allow(wish.name, Licence::GoBack);
+                }
+                format!("run resume {}", open()?)
+            }
             _ => {
                 let runs = view::runs_of(self.hub(), wish.name);
                 for run in runs

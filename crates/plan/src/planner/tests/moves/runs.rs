@@ -198,7 +198,7 @@ fn cancelled_move_gives_the_home_its_place_in_the_run_back() {
     let mut world = waiting();
     world.lose("e");
     world.start_run(STAGES, json!({}));
-    assert_eq!(world.copies(), "c1 d0 e0");
+    assert_eq!(world.copies(), "c0 d0 e0");
     world.set_health("e", true);
     world.settle();
     world.expect("d0 e1", "True NotNeeded");
@@ -213,6 +213,8 @@ fn second_replacement_knows_the_version_before_the_run() {
     world.converge();
     world.start_run(STAGES, json!({}));
     world.lose("c");
+    world.report("b");
+    world.settle();
     let entry = clusters(&world.picture.runs[0].run).find(|it| it.cluster_name == "b");
     let previous = entry
         .unwrap()
@@ -262,4 +264,15 @@ fn outage_does_not_count_against_a_cluster_that_gets_its_place_back() {
     world.settle();
     world.converge();
     assert_eq!(outcome(&world).0, "e Succeeded, c Skipped, d Succeeded");
+}
+
+#[test]
+fn version_that_waits_for_a_later_run_does_not_end_the_first_try_of_a_replacement() {
+    let mut world = waiting();
+    world.lose("e");
+    world.start_run(STAGES, json!({}));
+    world.pass(1);
+    world.edit();
+    world.settle();
+    assert_eq!(world.copies(), "c0 d0 e0");
 }

@@ -318,7 +318,11 @@ impl Case<'_> {
             let is_recounted =
                 self.wish.is_divided() && self.past.has(&Event::Class(ClassState::Detached));
             // Neither the run nor the placement's record shows that the version has had its run.
-            let is_forgotten = same.phase == Phase::Deleted && self.past.has(&Event::Replaced);
+            let is_forgotten = same.phase == Phase::Deleted
+                && self
+                    .past
+                    .events_since(self.past.created(same))
+                    .any(|it| *it == Event::Replaced);
             self.require(
                 Rule::UnsoundRun,
                 is_edited && !is_first || is_recounted || is_forgotten,
