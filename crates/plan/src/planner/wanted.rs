@@ -10,6 +10,8 @@
 //! | the hub has the version that succeeded before the last one | is replaced |
 //! | `onNewVersion` is Replace | is replaced |
 //! | otherwise | finishes |
+//!
+//! A run that has changed no cluster is also withdrawn if the version on the hub has succeeded in another run.
 
 use kube_core::ResourceExt;
 use windlass_api::class::OnNewVersion;
@@ -19,7 +21,7 @@ use windlass_api::scoped::UpdateRun;
 use windlass_status::runs::{clusters, is_changed, is_going_back};
 
 use super::context::Context;
-use super::gates::auto_run_record::{RecordedVersion, is_automatic, is_catch_up};
+use super::gates::auto_run_record::{Intent, RecordedVersion, is_automatic, is_catch_up};
 use super::gates::is_rollback;
 
 /// What becomes of a run.
@@ -50,6 +52,15 @@ fn is_latest(context: &Context<'_>, version: Option<&RecordedVersion>) -> bool {
     version.is_some_and(|it| context.is_latest(it))
 }
 
+/// Whether the version on the hub has succeeded while the run of another one was stopped before its first cluster.
+fn is_overtaken(context: &Context<'_>, run: &UpdateRun) -> bool {
+    context.is_latest_known()
+        && is_latest(context, context.auto_runs.succeeded())
+        && Intent::of(run)
+            .is_some_and(|it| it.catch_up.is_none() && !context.is_latest(&it.version))
+        && !clusters(run).any(is_changed)
+}
+
 pub(super) fn fate(context: &Context<'_>, run: &UpdateRun) -> Fate {
     let (picture, settings) = (context.picture, context.gates.auto_run());
     let is_ours = is_automatic(run) || run.annotations().contains_key(RETRY_OF);
@@ -70,7 +81,10 @@ pub(super) fn fate(context: &Context<'_>, run: &UpdateRun) -> Fate {
         return Fate::Replaced;
     }
     if !is_new(context) {
-        return Fate::Finishes;
+        return match is_overtaken(context, run) {
+            true => Fate::Withdrawn,
+            false => Fate::Finishes,
+        };
     }
     if is_latest(context, context.auto_runs.succeeded()) {
         return match is_catch_up(run) || is_rollback(run, &picture.bindings) {

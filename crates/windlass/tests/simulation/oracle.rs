@@ -514,6 +514,8 @@ impl Watched {
                 it @ (Event::Deployed { .. }
                 | Event::Failure(..)
                 | Event::Forgotten(..)
+                | Event::Edited
+                | Event::Rotated
                 | Event::Dismissed) => it,
                 // A hub that goes on still knows these passes.
                 Event::Sample(it) if it.verdict == history::Verdict::Good => Event::Sample(it),

@@ -37,6 +37,7 @@ pub(super) fn remove(
         .filter(|it| it.role.is_set_aside())
         .map(|it| it.name)
         .collect();
+    let mut is_blocked = false;
     for slot in slots {
         for at in 0..slot.copies.len() {
             let (to, condition) = (slot.copies[at].record.moves_to.as_deref(), slot.condition());
@@ -59,6 +60,7 @@ pub(super) fn remove(
                     "The copy on cluster {to} stays, and the one on {from} is removed {what}"
                 );
                 moves.report.note(condition, state, sentence);
+                is_blocked |= state == MoveState::RemovalBlocked;
                 continue;
             }
             copy.role = Role::Removed;
@@ -66,6 +68,12 @@ pub(super) fn remove(
             uncounted.insert(from);
             schedule.selected.retain(|it| it.cluster_name != from);
             moves.take(last_step(copy, keeper));
+        }
+    }
+    // Objects that can't be tracked count for the budget after a period, and no event says so.
+    for stored in context.stored.iter().filter(|_| is_blocked) {
+        if let windlass_status::ready::Readiness::ReadyAt(at) = stored.served.readiness {
+            moves.wake(at);
         }
     }
 }

@@ -97,7 +97,10 @@ fn abort(context: &Context<'_>, run: &UpdateRun) -> Option<Abort> {
     }
     (wanted::fate(context, run) == Fate::Withdrawn).then(|| Abort {
         reason: VERSION_WITHDRAWN,
-        message: "the version was reverted on the hub".to_owned(),
+        message: match wanted::is_new(context) {
+            true => "the version was reverted on the hub".to_owned(),
+            false => "the hub has another version, which has succeeded".to_owned(),
+        },
     })
 }
 

@@ -2,13 +2,15 @@
 //! it also measures the first stage that does. That covers a stage that is empty, unchanged or failed over, and one
 //! that has ended without a verdict while its clusters were away.
 
-use std::collections::HashSet;
+use std::collections::HashMap;
 
 use windlass_api::conditions::{RunCondition, Status};
+use windlass_api::names::master_snapshot;
 use windlass_api::run::{ClusterStatus, StageStatus, UpdateRunStatus};
 use windlass_api::scoped::UpdateRun;
 use windlass_gates::check::Check;
-use windlass_status::runs::{find, is, is_changed};
+use windlass_status::assignment::OverrideSnapshots;
+use windlass_status::runs::{find, index_used, is, is_changed};
 
 use super::exceptions::unchanged;
 use crate::planner::context::Context;
@@ -40,12 +42,19 @@ impl<'a> Stages<'a> {
             let is_lost = it.record.failed_over.is_some() && !context.is_healthy(it.cluster);
             !is_lost && !replaced.contains_key(it.cluster) && !context.is_absent(it)
         });
-        let serving: HashSet<&str> = serving.map(|it| it.cluster).collect();
+        let serving: HashMap<&str, _> = serving.map(|it| (it.cluster, &it.binding.spec)).collect();
+        let snapshot = index_used(run).map(|it| master_snapshot(&run.spec.placement_name, it));
         let effect = |entry: &ClusterStatus| {
             let (name, list) = (&*entry.cluster_name, &entry.conditions);
             let has_failed = find(list, RunCondition::Succeeded)
                 .is_some_and(|it| it.status == Status::False.as_str());
-            if !serving.contains(name) || has_failed || is(list, RunCondition::Skipped) {
+            // A cluster that was evicted after its update may have a new binding, with another version.
+            let is_there = serving.get(name).is_some_and(|spec| {
+                !is(list, RunCondition::Succeeded)
+                    || Some(&spec.resource_snapshot_name) == snapshot.as_ref()
+                        && OverrideSnapshots::from(*spec) == entry.into()
+            });
+            if !is_there || has_failed || is(list, RunCondition::Skipped) {
                 Effect::Gone
             } else if is_changed(entry) {
                 Effect::Changed

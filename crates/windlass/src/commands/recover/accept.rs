@@ -18,6 +18,7 @@ use windlass_cluster::{ApiError, Writer};
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::owner::named_by;
+use windlass_plan::record::FAILED_OVER;
 use windlass_rollout::resolve;
 use windlass_status::defaults::{EffectiveRolling, rollout_type};
 use windlass_status::ready::{Facts, Readiness, classify};
@@ -56,8 +57,8 @@ pub async fn hub_version(
             needs_run.extend(back.first().map(|_| placement.to_string()));
             kept.retain(|kept| back.iter().all(|back| back.cluster != kept.cluster()));
         }
-        // The rollout gives a deselected cluster no newer version, so the others must not wait for it.
-        kept.stable_sort_by_key(|kept| is_deselected(kept));
+        // The rollout passes over a cluster that is deselected or has failed over, so the others must not wait for it.
+        kept.stable_sort_by_key(|kept| is_deselected(kept) || FAILED_OVER.is_set(&kept.binding));
         let mut rest = &kept[..];
         let mut tries = 0;
         while !rest.is_empty() {

@@ -154,6 +154,10 @@ impl Availability {
             self.mismatch = Some(Situation::RestoredAfterScaling);
             self.scaled = Some(clock::monotonic());
         }
+        if replaced == Replaced::Rebuilt && self.mismatch == Some(Situation::TakeoverOfRunningApp) {
+            // The clusters keep the counts of the earlier placement, and the user decides with `windlass recover`.
+            (self.promised, self.mismatch) = (0, None);
+        }
         (self.replaced, self.bindings, self.homes) = (Some(replaced), bindings, Some(Vec::new()));
         self.unhealthy.clear();
         self.silence.forget();

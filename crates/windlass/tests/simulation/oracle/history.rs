@@ -28,6 +28,8 @@ pub enum Event {
     Published(u64),
     /// A user has changed another part of the version.
     Edited,
+    /// That part was the Secret, which a [`Version`] doesn't show.
+    Rotated,
     Class(ClassState),
     /// A user has approved a stage of the run with this name.
     Approved {

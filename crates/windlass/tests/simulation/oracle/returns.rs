@@ -55,9 +55,7 @@ impl Returns {
             .iter()
             .all(|it| it.version.image == own.version.image);
         // The replicas may come together with the version.
-        let follows = working
-            .clone()
-            .all(|it| it.version() == now.version() || it.snapshot().is_empty());
+        let follows = working.clone().any(|it| it.version() == now.version());
         let latest = view::latest_snapshots(scene.fleet.server(HUB), wish.name);
         let leads = self
             .left_with

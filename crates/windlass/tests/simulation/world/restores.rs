@@ -185,6 +185,10 @@ impl World {
                 name_of(it) == wish.name
                     && it["metadata"]["annotations"]["windlass.dev/pause"] == "true"
             };
+            if from == Saved::Everything && wish.picks().is_some() {
+                // The hub may pick a cluster before the bindings are back, and then has one too many.
+                self.stage.oracle.allow(wish.name, Licence::Reschedule);
+            }
             if !all.iter().any(is_paused) {
                 self.stage.oracle.add(wish.name, Event::Paused(false));
             }

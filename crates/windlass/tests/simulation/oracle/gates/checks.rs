@@ -107,7 +107,19 @@ impl<'a> Case<'a> {
         };
         let created = self.past.created(run);
         let mut samples = self.past.samples().filter(|(entry, _)| entry.at >= created);
-        let is_measured = samples.any(|(_, it)| shows_change(it));
+        // A first version or a new Secret also changes the clusters that an override spares.
+        let is_changed = |cluster| {
+            let is_new = self
+                .past
+                .changes_by(run)
+                .any(|(_, it)| it.cluster == cluster && it.before.is_none());
+            let (run, mut events) = (run.uid.clone(), self.past.events_since(created));
+            let renumbered = Event::Renumbered { cluster, run };
+            is_new || self.past.has(&Event::Rotated) && events.any(|it| *it == renumbered)
+        };
+        let is_measured = samples.any(|(_, it)| {
+            shows_change(it) || it.verdict == Verdict::Good && is_changed(it.cluster)
+        });
         let is_unchanged = |canary| {
             self.past.changes_by(run).all(|(_, it)| {
                 it.cluster != canary || it.version.tuning < run.version.unwrap().tuning

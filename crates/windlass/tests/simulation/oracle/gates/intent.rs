@@ -166,7 +166,7 @@ impl Case<'_> {
             .any(|image| self.past.has(&Event::Passes { gate, image }))
     }
 
-    /// Only a user, or a return to an earlier version, aborts a run.
+    /// Only a user, a return to an earlier version, or a run that has overtaken it, aborts a run.
     pub(super) fn was_aborted(&mut self, run: &Run, created: Time) {
         let begun = self
             .past
@@ -182,7 +182,11 @@ impl Case<'_> {
                     .count()
                     > 1
             }
-            other => *other == Event::AbortAsked,
+            Event::Run(other) => {
+                other.phase == Phase::Succeeded && self.past.changes_by(run).next().is_none()
+            }
+            // A restored run has the annotation of an earlier abort.
+            other => matches!(other, Event::AbortAsked | Event::Rebuilt),
         });
         let why = format!("run {} is aborted without a cause", run.name);
         self.require_in(

@@ -322,7 +322,7 @@ impl Case<'_> {
                 && self
                     .past
                     .events_since(self.past.created(same))
-                    .any(|it| *it == Event::Replaced);
+                    .any(|it| matches!(it, Event::Replaced | Event::Rebuilt));
             self.require(
                 Rule::UnsoundRun,
                 is_edited && !is_first || is_recounted || is_forgotten,
