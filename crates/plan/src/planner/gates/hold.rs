@@ -126,9 +126,8 @@ impl Hold {
             Self::TimeZone(what) => Some(format!("for {what}")),
             Self::Dependency(what) => Some(what.clone()),
             Self::Upgrade(upgrade) => Some(upgrade.awaited()),
-            Self::FirstTry => Some("for the new copy to become available".to_owned()),
             // These hold the whole run, with its checks and removals (`GatedRun::gates`).
-            Self::ClassProblem | Self::DependencyProblem | Self::Paused => None,
+            Self::ClassProblem | Self::DependencyProblem | Self::Paused | Self::FirstTry => None,
             // These arise only in a rolling update, or after the run's step.
             Self::Settling | Self::Overrides | Self::Move | Self::Turn | Self::Count => None,
         }

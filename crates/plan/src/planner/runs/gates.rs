@@ -39,6 +39,19 @@ fn awaits_others(stage: &StageStatus) -> Option<Timestamp> {
     first?.checked_add(TOGETHER).ok()
 }
 
+/// The wait for a new copy that doesn't serve yet. The run must not pass it over, because the next cluster may be the
+/// last one that serves.
+fn first_try(status: &UpdateRunStatus, holds: &[(&str, Vec<Hold>)]) -> Option<Wait> {
+    let is_started = |name: &str| {
+        runs::clusters_in(status).any(|it| it.cluster_name == name && it.conditions.is_some())
+    };
+    let mut trying = holds.iter().filter(|(_, it)| it.contains(&Hold::FirstTry));
+    let (name, _) = trying.find(|(name, _)| !is_started(name))?;
+    Some(Wait::expected(format!(
+        "for the new copy on cluster {name} to become available"
+    )))
+}
+
 /// An update run to which gates apply.
 pub(super) struct GatedRun<'a> {
     context: &'a Context<'a>,
@@ -85,7 +98,8 @@ impl<'a> GatedRun<'a> {
             .clone()
             .or(problem.map(|it| because(&it.message)))
             .or_else(|| self.pause())
-            .or_else(|| self.common_window());
+            .or_else(|| self.common_window())
+            .or_else(|| first_try(status, holds));
         gates.failed = self.failed_check();
         let is_common = context.windows.common().is_some();
         for (cluster, holds) in holds {

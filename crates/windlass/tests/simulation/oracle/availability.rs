@@ -374,15 +374,13 @@ impl Availability {
             return;
         }
         self.silence.judge(scene, &before, verdicts);
-        if self.mismatch == Some(Situation::TakeoverOfRunningApp)
-            && scene.bindings.len() >= scene.wish.copies()
-        {
+        let (old, new) = (sum(&before), sum(scene.bindings));
+        if new < old && scene.wish.has(Feature::Running) && !scene.bindings.is_empty() {
             // The class may allow fewer replicas than have run before.
             let most = |it: &Bound| scene.wish.members[&*it.cluster].max.filter(|it| *it > 0);
             let room: Option<u64> = scene.bindings.iter().map(most).sum();
             self.promised = self.promised.min(room.unwrap_or(u64::MAX));
         }
-        let (old, new) = (sum(&before), sum(scene.bindings));
         verdicts.count(Situation::CountLowered, new < old);
         if new < old && scene.wish.has_class() {
             verdicts.require_in(

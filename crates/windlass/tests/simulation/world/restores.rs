@@ -131,6 +131,16 @@ impl World {
         self.replace(HUB, &saved).await;
         self.hub_is(how);
         self.note_evictions();
+        for wish in self.stage.oracle.wishes() {
+            // The hub may deliver to a restored binding of a deselected cluster, and then remove the app again.
+            let bindings = view::bindings(self.hub(), wish.name);
+            if bindings
+                .iter()
+                .any(|it| it.object["spec"]["state"] == "Unscheduled")
+            {
+                self.stage.oracle.allow(wish.name, Licence::Reschedule);
+            }
+        }
         clock::sleep(pause).await;
         self.apply_again().await;
     }

@@ -276,3 +276,13 @@ fn version_that_waits_for_a_later_run_does_not_end_the_first_try_of_a_replacemen
     world.settle();
     assert_eq!(world.copies(), "c0 d0 e0");
 }
+
+#[test]
+fn run_does_not_pass_over_a_replacement_that_is_starting() {
+    let mut world = waiting();
+    world.lose("e");
+    world.start_run(&[&["e", "d"]], json!({}));
+    assert_eq!(world.copies(), "c0 d0 e0");
+    world.converge();
+    assert_eq!(world.copies(), "c1 d1 e1");
+}

@@ -252,11 +252,18 @@ impl Case<'_> {
                     && new.origin != Origin::CatchUp
                     && is_unwanted
             };
-            // A user's run that was stopped before it began holds nothing.
+            // A run that was stopped before it began holds nothing if it is a user's, or a user has created one since.
             let is_idle = |it: &Run| {
-                it.origin == Origin::User
-                    && it.is_stopped
+                let mut later = self
+                    .past
+                    .runs()
+                    .filter(|(at, _)| *at >= self.past.created(it));
+                it.is_stopped
                     && self.past.changes_by(it).next().is_none()
+                    && later.any(|(_, it)| {
+                        it.phase == Phase::Created
+                            && matches!(it.origin, Origin::User | Origin::Retry | Origin::Rollback)
+                    })
             };
             states.iter().all(|it| {
                 !is_idle(it)
