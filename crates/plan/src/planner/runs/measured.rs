@@ -24,6 +24,7 @@ pub(super) enum Effect {
     Gone,
     Unchanged,
     WillChange,
+    /// A cluster has finished its change, so the checks have something to measure.
     Changed,
 }
 
@@ -56,8 +57,10 @@ impl<'a> Stages<'a> {
             });
             if !is_there || has_failed || is(list, RunCondition::Skipped) {
                 Effect::Gone
-            } else if is_changed(entry) {
+            } else if is_changed(entry) && is(list, RunCondition::Succeeded) {
                 Effect::Changed
+            } else if is_changed(entry) {
+                Effect::WillChange
             } else if is(list, RunCondition::Started) || unchanged.contains(name) {
                 Effect::Unchanged
             } else {
