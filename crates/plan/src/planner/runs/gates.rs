@@ -159,8 +159,10 @@ impl<'a> GatedRun<'a> {
                 let has_stand_in = stages.has_stand_in(at, &|stage| {
                     self.object(stage, check).is_some_and(has_verdict)
                 });
-                *gates.checked.entry(name.clone()).or_default() |=
-                    !check.stages().is_empty() && !has_stand_in;
+                // A version that has changed a cluster must not succeed unmeasured because that cluster has left.
+                let is_needed =
+                    !check.stages().is_empty() || stage.clusters.iter().any(runs::is_changed);
+                *gates.checked.entry(name.clone()).or_default() |= is_needed && !has_stand_in;
                 if effect == Effect::Gone && has_stand_in {
                     continue;
                 }
