@@ -24,7 +24,7 @@ pub(super) enum Effect {
     Gone,
     Unchanged,
     WillChange,
-    /// A cluster has finished its change, so the checks have something to measure.
+    /// A cluster's binding has the run's version, so the checks get something to measure.
     Changed,
 }
 
@@ -49,15 +49,16 @@ impl<'a> Stages<'a> {
             let (name, list) = (&*entry.cluster_name, &entry.conditions);
             let has_failed = find(list, RunCondition::Succeeded)
                 .is_some_and(|it| it.status == Status::False.as_str());
-            // A cluster that was evicted after its update may have a new binding, with another version.
-            let is_there = serving.get(name).is_some_and(|spec| {
-                !is(list, RunCondition::Succeeded)
-                    || Some(&spec.resource_snapshot_name) == snapshot.as_ref()
-                        && OverrideSnapshots::from(*spec) == entry.into()
+            let has_version = serving.get(name).is_some_and(|spec| {
+                Some(&spec.resource_snapshot_name) == snapshot.as_ref()
+                    && OverrideSnapshots::from(*spec) == entry.into()
             });
+            // A cluster that was evicted after its update may have a new binding, with another version.
+            let is_there =
+                has_version || serving.contains_key(name) && !is(list, RunCondition::Succeeded);
             if !is_there || has_failed || is(list, RunCondition::Skipped) {
                 Effect::Gone
-            } else if is_changed(entry) && is(list, RunCondition::Succeeded) {
+            } else if is_changed(entry) && has_version {
                 Effect::Changed
             } else if is_changed(entry) {
                 Effect::WillChange
