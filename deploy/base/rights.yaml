@@ -98,7 +98,7 @@ rules:
     verbs: [get, list, watch, create, update, delete]
   - apiGroups: [placement.kubernetes-fleet.io]
     resources: [clusterresourceplacements]
-    verbs: [create]
+    verbs: [create, delete]
   - apiGroups: [cluster.kubernetes-fleet.io]
     resources: [memberclusters]
     verbs: [get, list, watch, update]

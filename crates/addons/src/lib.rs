@@ -6,7 +6,7 @@
 //!                                               ▼
 //!                        schedule ─────▶ evaluate ─▶ the whole status, and when to come again
 //!
-//! Addon + AddonChart ─▶ version (which) ─▶ archive (its bytes) ─▶ render (Helm) ─▶ pack ─▶ envelopes
+//! Addon + AddonChart ─▶ version (which) ─▶ archive (its bytes) ─▶ release (runs of Helm) ─▶ pack ─▶ envelopes
 //! ```
 //!
 //! [`evaluate`], [`schedule`], [`version`], [`catalogue`] and [`failure`] are pure: time and jitter come in
@@ -27,6 +27,8 @@ pub mod pack;
 pub mod placed;
 pub mod range;
 pub mod reading;
+#[doc(hidden)]
+pub mod release;
 pub mod render;
 mod render_error;
 pub mod schedule;

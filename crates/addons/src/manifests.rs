@@ -7,11 +7,11 @@
 //! | an empty document | ignored. Helm prints no notes here |
 //! | a CRD in `crds/` | placed like any other object. `crd-install` hooks of Helm 2 charts are not, because Helm doesn't print them |
 //! | a test hook | skipped silently |
-//! | any other hook | skipped and reported. A hook is a step of one install or upgrade, with its own order, waits and deletion. A placement has no such steps, and the chart doesn't intend a permanent Job |
+//! | any other hook | placed as a hook if the Addon asks for that; otherwise skipped and reported |
 //! | `helm.sh/resource-policy: keep` | placed with the annotation, which keeps the object on clusters (`windlass_render::deletion`) |
 //! | the release's own Namespace | returned separately. The caller places that namespace anyway, and may need its labels (for example, for pod security) |
 //! | any other Namespace | placed |
-//! | an object without a name, or with only generateName | an error, because a placement identifies objects by name |
+//! | an object without a name, or with only generateName unless it is a hook | an error, because a placement identifies objects by name |
 //!
 //! **Scope.** A chart may omit the namespace of its objects. Helm then asks the cluster whether a kind is namespaced,
 //! but here there are many clusters. So the scope comes from the first source that knows the kind: the built-in kinds,
@@ -24,10 +24,14 @@
 //! As in Helm, a namespaced object without a namespace gets the release's, and a cluster-scoped object's namespace is
 //! dropped.
 
+mod hooks;
+
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use serde_json::{Map, Value};
+use windlass_api::addon::extended::HookPolicy;
+use windlass_api::collections::CollectMap;
 use windlass_api::text;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{files, yaml};
@@ -35,9 +39,36 @@ use windlass_render::{ObjectId, is_cluster_scoped};
 
 use crate::render_error::{RenderError, RenderFault};
 
-const HOOK: &str = "helm.sh/hook";
-/// Hook events that only `helm test` runs.
-const TEST_HOOKS: [&str; 3] = ["test", "test-success", "test-failure"];
+/// The identity of a rendered object.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Key {
+    group: String,
+    pub kind: String,
+    pub namespace: Option<String>,
+    pub name: String,
+}
+
+impl Key {
+    pub fn of(object: &Value) -> Self {
+        let id = ObjectId::of(object);
+        Self {
+            group: id.group.to_owned(),
+            kind: id.kind.to_owned(),
+            namespace: id.namespace.map(str::to_owned),
+            name: id.name.to_owned(),
+        }
+    }
+
+    /// Some objects by their keys.
+    pub fn index(objects: &[Value]) -> BTreeMap<Self, &Value> {
+        // Of two CRDs with one name, the first is placed.
+        objects
+            .iter()
+            .rev()
+            .map(|it| (Self::of(it), it))
+            .collect_map()
+    }
+}
 
 /// The scope of a kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -151,6 +182,15 @@ impl Content {
         namespace: &str,
         scope_of: &ScopeOf<'_>,
     ) -> Result<Self, RenderError> {
+        Self::with_hooks(documents, namespace, scope_of, HookPolicy::Skip)
+    }
+
+    pub(crate) fn with_hooks(
+        documents: Vec<Document>,
+        namespace: &str,
+        scope_of: &ScopeOf<'_>,
+        policy: HookPolicy,
+    ) -> Result<Self, RenderError> {
         let own = own_kinds(&documents);
         let known = |id: &ObjectId<'_>| {
             let cluster = is_cluster_scoped(id.group, id.kind);
@@ -163,16 +203,10 @@ impl Content {
         let mut assumed = BTreeSet::new();
         for Document { source, object } in documents {
             let mut object = Value::Object(object);
-            match hook(&object) {
-                Hook::None => {}
-                Hook::Test => continue,
-                Hook::Step(events) => {
-                    let id = ObjectId::of(&object);
-                    content
-                        .skipped_hooks
-                        .push(format!("{}/{} ({events})", id.kind, id.name));
-                    continue;
-                }
+            let translation = hooks::translate(&mut object, policy, &source);
+            content.skipped_hooks.extend(translation.skipped);
+            if !translation.is_placed {
+                continue;
             }
             identify(&object).map_err(|why| rejected(format!("{source}: {why}")))?;
             let id = ObjectId::of(&object);
@@ -185,7 +219,7 @@ impl Content {
                 continue;
             }
             settle(&mut object, scope, namespace);
-            content.objects.push(object);
+            hooks::add(&mut content.objects, object);
         }
         content.assumed = assumed.into_iter().collect();
         Ok(content)
@@ -219,29 +253,6 @@ fn own_kinds(documents: &[Document]) -> HashMap<(String, String), KindScope> {
         Some(((group.to_owned(), kind.to_owned()), scope))
     });
     kinds.collect()
-}
-
-enum Hook {
-    None,
-    Test,
-    Step(String),
-}
-
-fn hook(object: &Value) -> Hook {
-    let events = object["metadata"]["annotations"][HOOK].as_str();
-    let events = events.unwrap_or_default();
-    let events: Vec<_> = events
-        .split(',')
-        .map(str::trim)
-        .filter(|event| !event.is_empty())
-        .collect();
-    if events.is_empty() {
-        return Hook::None;
-    }
-    if events.iter().all(|event| TEST_HOOKS.contains(event)) {
-        return Hook::Test;
-    }
-    Hook::Step(events.join(", "))
 }
 
 fn identify(object: &Value) -> Result<(), String> {

@@ -21,6 +21,8 @@ use windlass_api::names::{is_hub_namespace, is_reserved_namespace};
 use windlass_api::raw::stored_size;
 use windlass_api::text::start_chars;
 use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION, addon, labels};
+use windlass_render::fields::annotation;
+use windlass_render::variants::VARIANTS;
 use windlass_render::{ObjectId, open};
 use windlass_status::Digest;
 
@@ -199,7 +201,13 @@ struct Item {
 impl Item {
     /// Computes all fields except `object`, which the caller sets.
     fn of(object: &Value, id: &ObjectId<'_>, is_reserved: bool) -> Result<Self, RenderError> {
-        let key = key(id, id.namespace.filter(|_| is_reserved));
+        let mut key = key(id, id.namespace.filter(|_| is_reserved));
+        let mut called = format!("{}/{}/{}", id.group, id.kind, id.name);
+        // Each variant has its own form of an object.
+        if let Some(variants) = annotation(object, VARIANTS) {
+            key = format!("{key}_v{:08x}", short_digest(variants));
+            called = format!("{called}/{variants}");
+        }
         let size = stored_size(object) + key.len() + "\"\":,".len();
         if size > LARGEST - FRAME {
             return Err(RenderError::new(
@@ -211,7 +219,6 @@ impl Item {
                 ),
             ));
         }
-        let called = format!("{}/{}/{}", id.group, id.kind, id.name);
         Ok(Self {
             bits: short_digest(&called),
             key,

@@ -28,6 +28,7 @@ use windlass_status::NewCondition;
 use windlass_status::conditions::time;
 
 use crate::evaluate::{READY, RECONCILING, STALLED};
+use crate::render_error::RenderError;
 use crate::schedule;
 
 pub use self::clock::{Terms, again};
@@ -51,6 +52,16 @@ pub enum Outcome {
     Failed(Why, Option<Duration>),
     /// The chart is rendered. Holds the state of the placement.
     Rendered(Placed),
+}
+
+impl From<RenderError> for Outcome {
+    fn from(error: RenderError) -> Self {
+        let why = Why::new(error.fault.reason(), error.message);
+        match error.fault.is_terminal() {
+            true => Self::Refused(why),
+            false => Self::Failed(why, None),
+        }
+    }
 }
 
 /// The reason and message of a condition.

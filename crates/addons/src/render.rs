@@ -5,12 +5,13 @@
 //! ```
 //!
 //! Helm runs in a private directory with a cleared environment. So it ignores the user's settings, plugins,
-//! repositories and credentials, and needs no network. Its time, memory and output are limited, and at most two Helm
+//! repositories and credentials, and reaches only [`lookup`]. Its time, memory and output are limited, and at most two Helm
 //! processes run at once.
 
 mod child;
 mod errors;
 mod kinds;
+mod lookup;
 mod scratch;
 
 use std::collections::BTreeSet;
@@ -21,12 +22,14 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use tokio::sync::{Mutex, Semaphore};
+use windlass_api::addon::extended::{CrdPolicy, HookPolicy};
 use windlass_cluster::clock::{self, Instant};
 use windlass_status::Digest;
 
 use self::child::Stopped;
+use self::lookup::Lookups;
 use self::scratch::Scratch;
-use crate::manifests::{self, Content, ScopeOf};
+use crate::manifests::{self, Content, Key, ScopeOf};
 pub use crate::render_error::{RenderError, RenderFault};
 
 const AT_ONCE: usize = 2;
@@ -157,6 +160,30 @@ impl Rendered {
     }
 }
 
+/// What one run of Helm gets besides the [`RenderRequest`].
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Run<'a> {
+    /// Further values, each on top of the earlier ones.
+    pub values: &'a [Value],
+    pub hooks: HookPolicy,
+    pub crds: CrdPolicy,
+    /// Helm fetches any URL or file that a schema refers to, so the archive must have no such reference.
+    pub checks_schema: bool,
+    /// The objects that `lookup` may find.
+    pub existing: &'a [Value],
+}
+
+pub(crate) struct Output {
+    pub rendered: Rendered,
+    /// The objects that `lookup` has found.
+    pub looked_up: BTreeSet<Key>,
+}
+
+/// Whether a version of Helm can answer `lookup` without checking the release against the same server.
+pub(crate) fn can_look_up(helm_version: &str) -> bool {
+    helm_version.starts_with("v3.")
+}
+
 /// Renders charts with Helm, within resource and concurrency limits.
 #[derive(Debug)]
 pub struct Renderer {
@@ -244,15 +271,37 @@ impl Renderer {
         archive: &[u8],
         scope_of: &ScopeOf<'_>,
     ) -> Result<Rendered, RenderError> {
+        let output = self.run(request, archive, scope_of, Run::default()).await?;
+        Ok(output.rendered)
+    }
+
+    pub(crate) async fn run(
+        &self,
+        request: &RenderRequest,
+        archive: &[u8],
+        scope_of: &ScopeOf<'_>,
+        run: Run<'_>,
+    ) -> Result<Output, RenderError> {
         request.check()?;
         let helm = self.helm().await?;
         // Get the permit before writing files, because disk space may be scarce. The semaphore is never closed.
         let permit = self.permits.acquire().await;
         let scratch = Scratch::new(&self.scratch).map_err(|error| no_folder(&error))?;
-        let arguments = arguments(request, archive, &scratch).map_err(|error| no_folder(&error))?;
+        let existing = if can_look_up(&helm.version) {
+            run.existing
+        } else {
+            &[]
+        };
+        let lookups = Lookups::serve(existing, request).await.map_err(|error| {
+            let what = format!("can't answer the chart's lookups on 127.0.0.1: {error}");
+            RenderError::new(RenderFault::HelmFailed, what)
+        })?;
+        let arguments = arguments(request, archive, run, &lookups, &scratch)
+            .map_err(|error| no_folder(&error))?;
         let ended = child::run(&helm.path, &arguments, scratch.path(), &self.limits).await;
-        let ended = ended.map_err(|why| self.stopped(&helm.path, &why))?;
+        let mut ended = ended.map_err(|why| self.stopped(&helm.path, &why))?;
         if !ended.status.success() {
+            ended.stderr = lookups.redact(ended.stderr);
             return Err(errors::failure(&ended, scratch.path(), self.limits.memory));
         }
         drop(scratch);
@@ -263,9 +312,12 @@ impl Renderer {
         let documents = read.await.map_err(|_| {
             RenderError::new(RenderFault::HelmFailed, "reading the rendered chart failed")
         })?;
-        Ok(Rendered {
-            content: Content::of(documents?, &request.namespace, scope_of)?,
-            helm_version: helm.version,
+        Ok(Output {
+            rendered: Rendered {
+                content: Content::with_hooks(documents?, &request.namespace, scope_of, run.hooks)?,
+                helm_version: helm.version,
+            },
+            looked_up: lookups.found(),
         })
     }
 
@@ -367,6 +419,8 @@ fn no_folder(error: &std::io::Error) -> RenderError {
 fn arguments(
     request: &RenderRequest,
     archive: &[u8],
+    run: Run<'_>,
+    lookups: &Lookups,
     scratch: &Scratch,
 ) -> std::io::Result<Vec<OsString>> {
     let chart = scratch.write("chart.tgz", archive)?;
@@ -377,14 +431,26 @@ fn arguments(
     };
     let values = scratch.write("values.json", values.as_bytes())?;
     let flag = |name: &str, value: &str| OsString::from(format!("--{name}={value}"));
-    let mut arguments = vec![
-        "template".into(),
-        "--include-crds".into(),
-        // Schema validation would make Helm fetch any URL or file that the chart's schema refers to.
-        "--skip-schema-validation".into(),
-    ];
+    let mut arguments = vec!["template".into()];
+    arguments.extend((run.crds == CrdPolicy::Place).then(|| "--include-crds".into()));
+    arguments.extend((!run.checks_schema).then(|| "--skip-schema-validation".into()));
+    if let Some(kubeconfig) = lookups.kubeconfig() {
+        let path = scratch.write("kubeconfig", kubeconfig.to_string().as_bytes())?;
+        arguments.extend([
+            flag("dry-run", "server"),
+            "--kubeconfig".into(),
+            path.into(),
+        ]);
+    }
     arguments.push(flag("namespace", &request.namespace));
     arguments.extend(["--values".into(), values.into_os_string()]);
+    for (number, values) in run.values.iter().enumerate() {
+        let path = scratch.write(
+            &format!("values-{number}.json"),
+            values.to_string().as_bytes(),
+        )?;
+        arguments.extend(["--values".into(), path.into()]);
+    }
     // Always pass a version. Helm's default is the version that it was built for, which `kinds` may not cover.
     let version = request.kubernetes_version.as_deref();
     let version = version.unwrap_or(kinds::NEWEST);

@@ -3,6 +3,7 @@
 use jiff::Timestamp;
 use kube::ResourceExt;
 use windlass_api::conditions::Status;
+use windlass_api::hooks::RUNS_HOOKS;
 use windlass_api::labels::CLUSTER_UID;
 use windlass_api::member::AgentStatus;
 use windlass_api::pull::{InternalMemberCluster, InternalMemberClusterStatus};
@@ -81,6 +82,13 @@ pub(crate) fn joined(
         Err(why) => (Status::False, UNHEALTHY, why.as_str()),
     };
     put(list, "Healthy", healthy, reason, message);
+    put(
+        list,
+        RUNS_HOOKS,
+        Status::True,
+        RUNS_HOOKS,
+        "The agent runs hooks, and keeps generated values",
+    );
 
     let list = status.conditions.get_or_insert_default();
     let (reason, message) = facts.validity.describe(&object.name_any());

@@ -6,6 +6,8 @@
 //! in the hub's own namespace, never in objects of these kinds.
 
 pub mod chart;
+#[doc(hidden)]
+pub mod extended;
 pub mod placed;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};

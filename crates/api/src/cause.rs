@@ -43,5 +43,7 @@ words! {
         Timeout = "Timeout",
         /// The cluster does not answer.
         Unreachable = "Unreachable",
+        /// A hook has failed.
+        HookFailed = "HookFailed",
     }
 }

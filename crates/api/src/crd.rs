@@ -130,10 +130,12 @@ fn addons() -> Result<Vec<Value>, serde_json::Error> {
             addon::VERSION,
         )
     };
+    let mut extended = serde_json::to_value(Addon::crd())?;
+    addon::extended::add_to_crd(&mut extended);
     Ok(vec![
         unobserved(finished(AddonRepository::crd())?),
         finished(AddonChart::crd())?,
-        unobserved(finished(Addon::crd())?),
+        unobserved(finished_as(extended, &[addon::VERSION], addon::VERSION)?),
     ])
 }
 

@@ -163,6 +163,9 @@ pub const ADDON_VOUCHED: &str = "addons.windlass.dev/vouched";
 /// On a resource snapshot's master, annotation: the Addons whose renders it holds, each as `name=digest`
 /// with the value of [`ADDON_VOUCHED`], separated by commas.
 pub const ADDON_RENDERS: &str = "addons.windlass.dev/renders";
+/// On a resource snapshot's master, annotation: the rules and variants of its Addons, as JSON.
+#[doc(hidden)]
+pub const ADDON_CLUSTER_VALUES: &str = "addons.windlass.dev/cluster-values";
 /// Annotation of an Addon's envelopes: the digest of the render's inputs. All envelopes of a render have the same one.
 pub const ADDON_RENDER: &str = "addons.windlass.dev/render";
 /// On the envelopes of an Addon, annotation: how many envelopes that render has in all.

@@ -33,7 +33,11 @@ pub mod division;
 pub mod eviction;
 pub mod finalizers;
 #[doc(hidden)]
+pub mod gzip;
+#[doc(hidden)]
 pub mod health;
+#[doc(hidden)]
+pub mod hooks;
 pub mod key;
 pub mod labels;
 pub mod member;
@@ -52,6 +56,8 @@ pub mod scoped;
 pub mod snapshot;
 pub mod status_copy;
 pub mod text;
+#[doc(hidden)]
+pub mod values;
 mod words;
 pub mod work;
 

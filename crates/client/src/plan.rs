@@ -25,6 +25,7 @@ use windlass_cluster::clock;
 use windlass_hub::ApiFilter;
 use windlass_hub::preview::deletions::Deletion;
 use windlass_hub::preview::gates::GateState;
+use windlass_hub::preview::hooks::HookGroup;
 use windlass_hub::preview::moves::Moves;
 use windlass_hub::preview::tenant::{self, Outline};
 use windlass_hub::preview::{self, HubState, Preview, Proposal};
@@ -57,6 +58,9 @@ pub struct View {
     /// What a switch from ReportDiff to an apply does on each cluster.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     switch_to_apply: Vec<switch::Switch>,
+    /// The hooks that each cluster would run.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    hooks: Vec<HookGroup>,
     /// The objects that are deleted or recreated, and those that stay although the placement drops them.
     pub deletions: Vec<Deletion>,
     /// Warnings, such as unknown fields in the manifest and failed reads.
@@ -164,7 +168,9 @@ impl View {
             Some(_) => switch::read(client, &live, own).await?,
             None => Vec::new(),
         };
+        let hooks = preview::hooks::of(&live);
         let mut view = Self::with_deletions(client, live, others, preview).await?;
+        view.hooks = hooks;
         view.warnings.splice(..0, warning);
         view.switch_to_apply = switch_to_apply;
         view.gates = gates;
@@ -187,6 +193,7 @@ impl View {
             gates: None,
             moves: Moves::default(),
             switch_to_apply: Vec::new(),
+            hooks: Vec::new(),
             deletions: deletions.objects,
             warnings: deletions.warnings,
             placement,
@@ -232,7 +239,7 @@ impl View {
                     + &self.switch_text()
             }
         };
-        Ok(text + &deletions::text(&self.deletions, all))
+        Ok(text + &text::of_hooks(&self.hooks) + &deletions::text(&self.deletions, all))
     }
 
     /// Removes the manifests, which contain the values of Secrets.

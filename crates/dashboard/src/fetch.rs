@@ -1,5 +1,6 @@
 //! On-demand reads with the viewer's credentials, for data that is too large to watch or is on a member cluster.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -8,6 +9,7 @@ use kube::{Api, Client, ResourceExt};
 use serde_json::json;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement, Snapshot};
+use windlass_api::values;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION};
 use windlass_client::comparison::{Compared, Comparison, Objects, reported};
 use windlass_client::member_clusters::{Members, Use};
@@ -27,6 +29,7 @@ use windlass_plan::owner::named_by;
 use windlass_plan::render::{self, Refusal};
 use windlass_plan::snapshots::{Group, Groups};
 use windlass_render::manifest::Manifest;
+use windlass_render::variants::Table;
 
 use crate::html::Lifetime;
 use crate::model::notice::Problem;
@@ -98,10 +101,11 @@ impl Delivery {
             let version = version.map_err(|error| unread("override snapshots", error))?;
             overrides.insert(key, version);
         }
-        let no_labels = BTreeMap::new();
-        let labels = match &self.cluster {
-            Ok(cluster) => cluster.labels(),
-            Err(_) if overrides.is_empty() => &no_labels,
+        let labels = &match &self.cluster {
+            Ok(cluster) => values::with_labels(cluster),
+            Err(_) if overrides.is_empty() && Table::opened(&content.manifests).is_empty() => {
+                Cow::default()
+            }
             // Overrides depend on the cluster's labels.
             Err(problem) => return Err(problem.clone()),
         };

@@ -12,6 +12,7 @@ mod data;
 mod demand;
 mod dependents;
 mod health_rules;
+mod hooks;
 pub mod kept;
 mod migrate;
 mod prepare;
@@ -175,6 +176,9 @@ impl Delivery {
             ControlFlow::Continue(sending) => sending,
             ControlFlow::Break(next) => return Ok(next),
         };
+        if let Some(next) = self.withhold_hooks(&sending, kind).await? {
+            return Ok(next);
+        }
         match kind {
             DeliveryKind::Push => self.deliver_push(&sending).await,
             DeliveryKind::WindlassAgent => Box::pin(self.deliver_to_agent(&sending)).await,

@@ -146,6 +146,7 @@ impl Triggers {
                 DEPENDS_ON,
                 AUTO_RUN_RECORD,
                 REBALANCE,
+                windlass_api::hooks::SKIP_DELETE_HOOKS,
             ]
             .iter()
             .chain(decisions::OF_PLACEMENT.into_iter().flatten())
@@ -270,7 +271,9 @@ impl Triggers {
                     // A removal ignores an agent's report until its cluster is healthy.
                     if all
                         || contact_differs && binding.metadata.deletion_timestamp.is_some()
-                        || relabelled && !named_by(&binding.spec).is_empty()
+                        || relabelled
+                            && (!named_by(&binding.spec).is_empty()
+                                || permission::granted(&binding).is_some())
                         || is_reachable_again && may_have_clock(&binding)
                     {
                         queues.bindings.add(ObjectKey::of(&*binding));

@@ -126,7 +126,8 @@ impl World {
                 values: |object| class_of(object).into_iter().map(str::to_owned).collect(),
             }],
         });
-        let clusters = options(triggers.cluster(placements.clone(), bindings.clone()));
+        let clusters = triggers.cluster(placements.clone(), bindings.clone());
+        let clusters = options(addons.and_variants(&queues, clusters));
         let overrides = Overrides::start(client, caches, triggers, &bindings);
         let runs = Runs::start(client, caches, triggers);
         Self {

@@ -18,6 +18,7 @@ use crate::client::works::Works;
 use crate::join::claim::{Elsewhere, Hub};
 use crate::join::claimant::{Claimant, Intent};
 use crate::join::install::Rights;
+use crate::pass::delete_hooks::DeleteHooks;
 use crate::pass::deliver::Pass;
 use crate::pass::outcome::{Desired, Outcome};
 use crate::pass::preview::{ObjectPreview, Previewer, Question};
@@ -238,6 +239,11 @@ impl Member {
             claimant: &self.claimant,
             promised: &self.promised,
             remover: self.remover(),
+            preparation: &DeleteHooks {
+                connection: &self.connection,
+                works: &self.works,
+                watchers: &self.watchers,
+            },
         };
         remover.step(work, uid, mode, demand).await
     }

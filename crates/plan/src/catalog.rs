@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use windlass_api::{ObjectKey, PLACEMENT_GROUP};
+use windlass_api::{ObjectKey, PLACEMENT_GROUP, class};
 use windlass_render::deletion::{holds_data, is_kept};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::{Part, Scope, refusal};
@@ -71,6 +71,13 @@ impl Catalog {
             });
         }
         Self(all)
+    }
+
+    /// Whether clusters get different objects, because an Addon has variants.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_variants(&self) -> bool {
+        self.0.keys().any(|id| id.group == class::GROUP)
     }
 
     /// Looks up an object, regardless of its API version.

@@ -2,7 +2,7 @@
 //!
 //! | what has changed | placements that decide again |
 //! |---|---|
-//! | whether the cluster exists, its labels, taints, deletion | all |
+//! | whether the cluster exists, its labels, values, taints, deletion | all |
 //! | whether the cluster takes part: joined, healthy by its own report or by the hub's verdict, ever sent a heartbeat | all |
 //! | the value of a property, its capacity and use | those that select or rank clusters by properties |
 //! | its namespaces | those in a namespace |
@@ -21,6 +21,7 @@ use kube_core::ResourceExt;
 use windlass_api::health::unhealthy;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{ClusterSelectorTerm, PlacementPolicy};
+use windlass_api::values;
 use windlass_scheduler::{ClusterView, Membership, NAMESPACES_COLLECTED};
 use windlass_status::conditions::find;
 
@@ -47,6 +48,7 @@ impl ClusterChange {
         };
         Self {
             to_all: old.labels() != new.labels()
+                || !values::of(old).eq(values::of(new))
                 || old.spec.taints != new.spec.taints
                 || old.metadata.deletion_timestamp != new.metadata.deletion_timestamp
                 || unhealthy(old) != unhealthy(new)
@@ -83,7 +85,7 @@ fn takes_part_differently(old: &MemberCluster, new: &MemberCluster) -> bool {
 
 fn properties_differ(old: &MemberCluster, new: &MemberCluster) -> bool {
     let (old, new) = (ClusterView::of(old), ClusterView::of(new));
-    let values = |view: &ClusterView<'_>| -> BTreeMap<String, String> {
+    let properties = |view: &ClusterView<'_>| -> BTreeMap<String, String> {
         let value = |(name, property): (&String, &windlass_api::member::PropertyValue)| {
             (name.clone(), property.value.clone())
         };
@@ -95,7 +97,7 @@ fn properties_differ(old: &MemberCluster, new: &MemberCluster) -> bool {
             amounts.map(Clone::clone)
         })
     };
-    values(&old) != values(&new) || usage(&old) != usage(&new)
+    properties(&old) != properties(&new) || usage(&old) != usage(&new)
 }
 
 /// The names of the cluster's namespaces; none if the cluster does not report them.

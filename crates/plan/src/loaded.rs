@@ -6,15 +6,16 @@ use std::sync::Arc;
 
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Binding;
-use windlass_render::Confinement;
 use windlass_render::manifest::Manifest;
+use windlass_render::variants::Table;
+use windlass_render::{Cluster, Confinement, hooks};
 use windlass_status::assignment::Assignment;
 
 use crate::content::Content;
 use crate::overrides::missing::Missing;
 use crate::overrides::permission::Effect;
 use crate::overrides::pinned::labels_for;
-use crate::overrides::resolved::effects_of;
+use crate::overrides::resolved::effect_of;
 use crate::overrides::version::Version;
 use crate::record::{Counts, REPLICAS};
 use crate::render::{self, Refusal};
@@ -32,7 +33,7 @@ pub struct LoadedAssignment<'a> {
 
 impl<'a> LoadedAssignment<'a> {
     /// Loads each override snapshot with `find`. `content` is that of the resource snapshot. `labels` are the cluster's
-    /// current labels; those that an update run has recorded on the binding take precedence.
+    /// current labels and values; those that an update run has recorded on the binding take precedence.
     #[must_use]
     pub fn of(
         binding: &'a Binding,
@@ -59,15 +60,23 @@ impl<'a> LoadedAssignment<'a> {
         self.overrides.iter().all(Result::is_ok)
     }
 
-    /// The effect of the overrides on the cluster, which is part of the digest.
+    /// The effect of the overrides and variants on the cluster, which is part of the digest.
     #[must_use]
     pub fn effect(&self) -> Effect {
-        Effect::of(&effects_of(
+        let (placement, tables) = (
             &self.content.placement,
+            Table::opened(&self.content.manifests),
+        );
+        let effect = effect_of(
+            placement,
             &self.overrides,
-            self.cluster,
-            &self.labels,
-        ))
+            &tables,
+            Cluster {
+                name: self.cluster,
+                labels: &self.labels,
+            },
+        );
+        effect.unwrap_or(Effect::Nothing)
     }
 
     /// Renders the cluster's manifests, with its share of divided replicas.
@@ -85,10 +94,12 @@ impl<'a> LoadedAssignment<'a> {
                 confinement,
             )
         };
-        let manifests = &self.content.manifests;
-        match &self.shares {
-            Some(record) => shares::render(record, self.cluster, manifests, overridden),
-            None => overridden(manifests),
-        }
+        let chosen = &render::chosen(self.content, self.cluster, &self.labels)?;
+        let manifests = match &self.shares {
+            Some(record) => shares::render(record, self.cluster, chosen, overridden),
+            None => overridden(chosen),
+        }?;
+        hooks::check(&manifests).map_err(Refusal::Content)?;
+        Ok(manifests)
     }
 }

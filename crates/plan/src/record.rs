@@ -19,11 +19,11 @@ use windlass_api::run::ClusterVersion;
 use windlass_api::scoped::Binding;
 use windlass_api::{division, labels, moves};
 
-#[doc(hidden)]
-pub use self::values::StageOf;
 pub use self::values::{
     Abandon, CopiedOverride, Counts, Evicted, Labels, PinnedLabels, Unreadable, Value, WayBack,
 };
+#[doc(hidden)]
+pub use self::values::{RolledBack, StageOf};
 use crate::effect::Effect;
 
 /// Declares a [`Key`] for each row, and [`BindingRecord`] with a field for each.
@@ -73,6 +73,8 @@ schema! {
     LAST_AVAILABLE, last_available: ClusterVersion = "windlass.dev/last-available";
     /// In a rolling update with gates: the version that it can return to outside a window.
     WAY_BACK, way_back: WayBack = "windlass.dev/previous-digest";
+    /// A rollback has given it its version, so the cluster runs the hooks of rollbacks.
+    ROLLED_BACK, rolled_back: RolledBack = "windlass.dev/rolled-back";
     /// The kept version that the hub may replace, from `windlass recover --accept hub`.
     REPLACE_VERSION, replace_version: String = labels::REPLACE_VERSION;
 

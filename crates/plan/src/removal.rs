@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
+use windlass_api::hooks::SKIP_DELETE_HOOKS;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{DeletePropagationPolicy, RolloutStrategy, RolloutStrategyType};
 use windlass_api::scoped::{Binding, Placement};
@@ -263,6 +264,16 @@ pub fn give_up(binding: &mut Binding) {
         let previous = std::mem::replace(&mut binding.spec.state, BindingState::Unscheduled);
         PREVIOUS_STATE.set(binding, Some(&previous));
     }
+}
+
+/// Whether a user has told a placement's removals to run no `pre-delete` hooks.
+#[doc(hidden)]
+#[must_use]
+pub fn skips_delete_hooks(placement: &Placement) -> bool {
+    placement
+        .annotations()
+        .get(SKIP_DELETE_HOOKS)
+        .is_some_and(|it| it == "true")
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use windlass_api::conditions::ManifestReason;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_render::manifest::{Manifest, Problem, Source};
 use windlass_render::{
-    Cluster, Confinement, Part, RenderError, Rendered, Scope, View, is_confined, render,
+    Cluster, Confinement, Part, RenderError, Rendered, Scope, View, is_confined, render, variants,
 };
 use windlass_status::kubefleet::ResourceHashes;
 
@@ -167,12 +167,25 @@ pub fn manifests(
 ) -> Result<Arc<[Arc<Manifest>]>, Refusal> {
     overridden(
         content,
-        &content.manifests,
+        &chosen(content, cluster, labels)?,
         versions,
         cluster,
         labels,
         confinement,
     )
+}
+
+/// The manifests of a cluster's variant, before overrides.
+///
+/// # Errors
+/// The cluster lacks a label or value, or the version lacks its variant.
+#[doc(hidden)]
+pub fn chosen(
+    content: &Content,
+    name: &str,
+    labels: &BTreeMap<String, String>,
+) -> Result<Arc<[Arc<Manifest>]>, Refusal> {
+    variants::choose(&content.manifests, Cluster { name, labels }).map_err(Refusal::Override)
 }
 
 /// As [`manifests`], with other manifests in place of the content's own.

@@ -6,6 +6,8 @@
 //! | the object | verdict |
 //! |---|---|
 //! | nobody asked for its deletion | release |
+//! | is a hook that has ended, but holds data, was adopted, has another owner or still runs | hold |
+//! | is a hook that has ended | delete |
 //! | must be replaced, but holds data, is kept, was adopted, or is protected (for a Job: [`Protection::All`]) | hold |
 //! | must be replaced, but is a Job that has not finished | hold |
 //! | must be replaced | delete |
@@ -62,7 +64,7 @@ pub enum Cause {
     /// The object was recreated on the hub with another value in an immutable field, or it is a Job whose Pod template
     /// has changed.
     Replaced,
-    /// An override of type Delete applies to the object.
+    /// An override of type Delete applies to the object, or the cluster's variant of an Addon lacks it.
     Override,
     /// The object's placement was deleted.
     PlacementDeleted,
@@ -72,6 +74,9 @@ pub enum Cause {
     Evicted,
     /// The cluster is leaving the fleet, and a user asked to purge it.
     Purged,
+    /// The object is a hook that has done its work, or that must run again.
+    #[doc(hidden)]
+    HookEnded,
 }
 
 impl Cause {
@@ -92,6 +97,7 @@ impl fmt::Display for Cause {
             Self::Deselected => "the policy no longer selects the cluster",
             Self::Evicted => "the placement was evicted from the cluster",
             Self::Purged => "the cluster is purged",
+            Self::HookEnded => "it is a hook that has ended",
         })
     }
 }
@@ -349,6 +355,7 @@ pub fn decide(case: &Case<'_>) -> Verdict {
     };
     let objection = match cause {
         Cause::Replaced => against_recreation(case),
+        Cause::HookEnded => against_ending(case).map(Verdict::Hold),
         _ => for_others(case, cause)
             .or_else(|| too_early(case, cause).map(|hold| unless_retained(case, hold)))
             .or_else(|| chosen_by_hub(case, cause))
@@ -377,6 +384,16 @@ fn against_recreation(case: &Case<'_>) -> Option<Verdict> {
         return Some(Verdict::Hold(Hold::Immutable));
     }
     (is_job(case.id) && case.has_dependents).then_some(Verdict::Hold(Hold::Dependents))
+}
+
+/// Protection doesn't count, because a protected placement could otherwise run each hook only once.
+fn against_ending(case: &Case<'_>) -> Option<Hold> {
+    match &case.co_owner {
+        _ if case.has_data() || case.is_adopted => Some(Hold::Immutable),
+        CoOwner::Other(owner) => Some(Hold::CoOwned(owner.clone())),
+        CoOwner::Work => Some(Hold::CoOwned("another placement".to_owned())),
+        CoOwner::Nobody => case.has_dependents.then_some(Hold::Dependents),
+    }
 }
 
 /// Returns a verdict if the object is still wanted, is kept, or has another owner. This does not wait for the rollout;
@@ -415,7 +432,7 @@ fn too_early(case: &Case<'_>, cause: Cause) -> Option<Hold> {
     let is_protected = match cause {
         Cause::PlacementDeleted => case.protection != Protection::Off,
         Cause::Removed | Cause::Override | Cause::Deselected => case.protection == Protection::All,
-        Cause::Replaced | Cause::Evicted | Cause::Purged => false,
+        Cause::Replaced | Cause::Evicted | Cause::Purged | Cause::HookEnded => false,
     };
     if case.is_terminating {
         Some(Hold::Terminating)

@@ -10,7 +10,10 @@ use windlass_api::names::is_hub_namespace;
 use windlass_api::placement::{EnvelopeIdentifier, EnvelopeType};
 use windlass_api::{CLUSTER_GROUP, PLACEMENT_GROUP, class, labels};
 
+use crate::fields::annotation;
+use crate::hooks;
 use crate::object::{ObjectId, is_cluster_scoped};
+use crate::variants::{VARIANTS, is_table};
 
 /// The manifests of a snapshot, with its envelopes unpacked.
 #[derive(Clone, Debug, Default)]
@@ -176,15 +179,20 @@ fn unpack(
     let mut entries: Vec<_> = data.into_iter().collect();
     entries.stable_sort_by(|a, b| a.0.cmp(&b.0));
     reorder(&mut entries);
-    for (name, manifest) in entries {
+    for (name, mut manifest) in entries {
+        hooks::complete_name(&mut manifest);
         let id = ObjectId::of(&manifest);
-        let fault =
-            fault(envelope, &id).filter(|_| !(is_vouched && may_be_anywhere(envelope, &id)));
-        let refused = refuses(&manifest);
+        let is_table = is_vouched && is_table(&manifest);
+        let is_excused = is_table || is_vouched && may_be_anywhere(envelope, &id);
+        let fault = fault(envelope, &id).filter(|_| !is_excused);
+        let refused = refuses(&manifest).filter(|_| !is_table);
         let mut duplicate_of = None;
         if fault.is_none() && refused.is_none() && !id.name.is_empty() {
-            duplicate_of = seen.get(&key(&id)).cloned();
-            seen.entry(key(&id))
+            // Each variant has its own form of an object.
+            let variants = annotation(&manifest, VARIANTS).filter(|_| is_vouched);
+            let key = key(&id) + &variants.map(|it| format!(" {it}")).unwrap_or_default();
+            duplicate_of = seen.get(&key).cloned();
+            seen.entry(key)
                 .or_insert_with(|| format!("{}, key {name:?}", describe(envelope)));
         }
         match fault {

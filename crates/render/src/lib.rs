@@ -22,6 +22,12 @@ pub mod deletion;
 pub mod differences;
 mod envelope;
 mod error;
+#[doc(hidden)]
+pub mod fields;
+#[doc(hidden)]
+pub mod generated;
+#[doc(hidden)]
+pub mod hooks;
 mod idle;
 pub mod ignore_rules;
 pub mod immutable;
@@ -41,7 +47,10 @@ mod subject;
 pub mod succession;
 #[cfg(test)]
 mod testing;
-mod variables;
+#[doc(hidden)]
+pub mod variables;
+#[doc(hidden)]
+pub mod variants;
 #[doc(hidden)]
 pub mod volumes;
 

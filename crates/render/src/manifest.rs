@@ -149,6 +149,21 @@ impl Manifest {
         }
     }
 
+    /// The same manifest with other content. The object must keep its identity.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_object(&self, object: Value) -> Self {
+        Self {
+            id: self.id.clone(),
+            digest: Digest::of_json(&object),
+            object,
+            problem: self.problem.clone(),
+            envelope: self.envelope.clone(),
+            source: self.source.clone(),
+            ..*self
+        }
+    }
+
     /// Sets the snapshot part and the envelope that contain the manifest.
     #[must_use]
     pub fn from(mut self, part: usize, envelope: Option<Arc<EnvelopeIdentifier>>) -> Self {

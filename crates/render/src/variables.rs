@@ -1,11 +1,57 @@
-//! Substitutes cluster variables in the values of override patches.
+//! Variables for a cluster's name, labels and values, in overrides and in an Addon's `clusterValues`.
 
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use windlass_api::values;
 
 use crate::Cluster;
 
 const NAME: &str = "{MEMBER-CLUSTER-NAME}";
 const LABEL: &str = "{MEMBER-CLUSTER-LABEL-KEY-";
+const VALUE: &str = "{MEMBER-CLUSTER-VALUE-";
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Variable {
+    Name,
+    Label(String),
+    Value(String),
+}
+
+impl fmt::Display for Variable {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Name => write!(f, "${NAME}"),
+            Self::Label(key) => write!(f, "${LABEL}{key}}}"),
+            Self::Value(key) => write!(f, "${VALUE}{key}}}"),
+        }
+    }
+}
+
+impl Variable {
+    /// The variable's text for a cluster, whose labels include its values ([`values::with_labels`]).
+    ///
+    /// # Errors
+    /// The cluster has no such label or value.
+    pub fn on<'a>(&self, cluster: Cluster<'a>) -> Result<&'a str, String> {
+        let (found, source) = match self {
+            Self::Name => return Ok(cluster.name),
+            Self::Label(key) => (cluster.labels.get(key), format!("label {key}")),
+            Self::Value(key) => (
+                cluster.labels.get(&values::label_key(key)),
+                format!("annotation {}{key}", values::PREFIX),
+            ),
+        };
+        found
+            .map(String::as_str)
+            .ok_or_else(|| format!("the variable {self} has no value: the cluster has no {source}"))
+    }
+}
+
+/// Returns the text for a variable.
+pub type Resolve<'a> = dyn FnMut(&Variable) -> Result<String, String> + 'a;
 
 /// Replaces the variables in every string of a value, including keys. Inserted values are not searched for variables.
 ///
@@ -13,24 +59,35 @@ const LABEL: &str = "{MEMBER-CLUSTER-LABEL-KEY-";
 /// |---|---|
 /// | `${MEMBER-CLUSTER-NAME}` | the cluster's name |
 /// | `${MEMBER-CLUSTER-LABEL-KEY-key}` | the value of the cluster's label `key` |
-/// | `$$` before either | a literal `$`: `$${…}` is the text `${…}`, `$$${…}` is `$` and the value |
+/// | `${MEMBER-CLUSTER-VALUE-key}` | the value of the cluster's annotation `values.windlass.dev/key` |
+/// | `$$` before one of them | a literal `$`: `$${…}` is the text `${…}`, `$$${…}` is `$` and the value |
 /// | any other `$` | itself |
 ///
 /// # Errors
-/// The cluster has no such label, or the closing brace is missing.
+/// The cluster has no such label or value, or the closing brace is missing.
 pub fn substitute(value: &Value, cluster: Cluster<'_>) -> Result<Value, String> {
+    substitute_with(value, &mut |variable| {
+        variable.on(cluster).map(str::to_owned)
+    })
+}
+
+/// As [`substitute`], with any texts.
+///
+/// # Errors
+/// `resolve` has failed, or a closing brace is missing.
+pub fn substitute_with(value: &Value, resolve: &mut Resolve<'_>) -> Result<Value, String> {
     Ok(match value {
-        Value::String(text) => Value::String(in_text(text, cluster)?),
+        Value::String(text) => Value::String(in_text(text, resolve)?),
         Value::Array(items) => Value::Array(
             items
                 .iter()
-                .map(|item| substitute(item, cluster))
+                .map(|item| substitute_with(item, resolve))
                 .collect::<Result<_, _>>()?,
         ),
         Value::Object(fields) => {
             let mut replaced = Map::new();
             for (key, field) in fields {
-                replaced.insert(in_text(key, cluster)?, substitute(field, cluster)?);
+                replaced.insert(in_text(key, resolve)?, substitute_with(field, resolve)?);
             }
             Value::Object(replaced)
         }
@@ -38,7 +95,7 @@ pub fn substitute(value: &Value, cluster: Cluster<'_>) -> Result<Value, String> 
     })
 }
 
-fn in_text(text: &str, cluster: Cluster<'_>) -> Result<String, String> {
+fn in_text(text: &str, resolve: &mut Resolve<'_>) -> Result<String, String> {
     let mut done = String::with_capacity(text.len());
     let mut rest = text;
     while let Some(at) = rest.find('$') {
@@ -46,15 +103,15 @@ fn in_text(text: &str, cluster: Cluster<'_>) -> Result<String, String> {
         let after = rest[at..].trim_start_matches('$');
         let dollars = rest.len() - at - after.len();
         rest = after;
-        if !(rest.starts_with(NAME) || rest.starts_with(LABEL)) {
+        if ![NAME, LABEL, VALUE].iter().any(|it| rest.starts_with(it)) {
             done.extend(std::iter::repeat_n('$', dollars));
             continue;
         }
         // `$$` is a literal `$`. An odd `$` that remains starts the variable.
         done.extend(std::iter::repeat_n('$', dollars / 2));
         if dollars % 2 == 1 {
-            let (value, after) = variable(rest, cluster)?;
-            done.push_str(value);
+            let (variable, after) = variable(rest)?;
+            done.push_str(&resolve(&variable)?);
             rest = after;
         }
     }
@@ -62,19 +119,20 @@ fn in_text(text: &str, cluster: Cluster<'_>) -> Result<String, String> {
     Ok(done)
 }
 
-/// Returns the value of the variable at the start of `text`, and the text after it.
-fn variable<'a>(text: &'a str, cluster: Cluster<'a>) -> Result<(&'a str, &'a str), String> {
+/// Returns the variable at the start of `text`, and the text after it.
+fn variable(text: &str) -> Result<(Variable, &str), String> {
     if let Some(after) = text.strip_prefix(NAME) {
-        return Ok((cluster.name, after));
+        return Ok((Variable::Name, after));
     }
+    let (prefix, variable): (_, fn(String) -> Variable) = match text.starts_with(LABEL) {
+        true => (LABEL, Variable::Label),
+        false => (VALUE, Variable::Value),
+    };
     let (key, after) = text
-        .strip_prefix(LABEL)
+        .strip_prefix(prefix)
         .and_then(|text| text.split_once('}'))
-        .ok_or_else(|| format!("the variable ${LABEL}… lacks its closing brace"))?;
-    let value = cluster.labels.get(key).ok_or_else(|| {
-        format!("the variable ${LABEL}{key}}} has no value: the cluster has no label {key}")
-    })?;
-    Ok((value, after))
+        .ok_or_else(|| format!("the variable ${prefix}… lacks its closing brace"))?;
+    Ok((variable(key.to_owned()), after))
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::Condition;
 use windlass_api::conditions::{BindingReason, ManifestReason, REMOVAL_IN_PROGRESS, Stage, Status};
+use windlass_api::hooks::{HOOK_FAILED, HOOKS_SUCCEEDED};
 use windlass_api::scoped::Binding;
 
 use crate::conditions;
@@ -60,6 +61,7 @@ pub struct Facts<'a> {
 /// | WorkSynchronized False, reason SyncWorkFailed, and Available Unknown for the same reason | Withheld |
 /// | WorkSynchronized False, reason SyncWorkFailed | Failed |
 /// | Applied False, reason NotAllWorkHaveBeenApplied | Failed |
+/// | HooksSucceeded False, reason HookFailed | Failed, of Available |
 /// | any False, reason Timeout: the member was reachable, and took too long | Failed |
 /// | DiffReported True | Ready |
 /// | Available True, trackable | Ready |
@@ -92,6 +94,9 @@ pub fn classify(facts: &Facts<'_>, now: Timestamp) -> Readiness {
             return Readiness::Withheld;
         }
         Some(stage) => return Readiness::Failed(stage),
+        None if failed_hook(facts.binding, fresh).is_some() => {
+            return Readiness::Failed(Stage::Available);
+        }
         None => {}
     }
     if get(Stage::DiffReported).is_some_and(is_true) {
@@ -113,6 +118,21 @@ pub fn classify(facts: &Facts<'_>, now: Timestamp) -> Readiness {
         Some(_) => Readiness::Ready,
         None => Readiness::InProgress,
     }
+}
+
+/// The condition of a binding whose hooks have not succeeded.
+#[doc(hidden)]
+#[must_use]
+pub fn unfinished_hook(binding: &Binding, fresh: Freshness) -> Option<&Condition> {
+    let all = binding.status.as_ref()?.conditions.as_deref()?;
+    conditions::find(all, HOOKS_SUCCEEDED).filter(|it| fresh.covers(it) && !is_true(it))
+}
+
+/// As [`unfinished_hook`], if the hook has failed.
+#[doc(hidden)]
+#[must_use]
+pub fn failed_hook(binding: &Binding, fresh: Freshness) -> Option<&Condition> {
+    unfinished_hook(binding, fresh).filter(|it| it.reason == HOOK_FAILED)
 }
 
 /// Whether drift is the only reason why a binding is not applied. If so, returns the number of its other objects that

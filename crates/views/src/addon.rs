@@ -3,6 +3,11 @@
 use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::addon::Addon;
+use windlass_api::addon::extended::{ExtendedAddon, variant_name};
+use windlass_api::member::MemberCluster;
+use windlass_api::text;
+use windlass_render::Cluster;
+use windlass_render::variants::{Rule, matching};
 use windlass_status::clock::deadline;
 use windlass_status::conditions::find;
 use windlass_status::duration;
@@ -47,6 +52,75 @@ pub fn text(addon: &Addon, now: Timestamp) -> serde_json::Result<String> {
         }
         None => text,
     })
+}
+
+/// What the hub has rendered and left out, for the end of [`text`].
+#[doc(hidden)]
+#[must_use]
+pub fn details(addon: &ExtendedAddon, clusters: &[MemberCluster]) -> String {
+    let mut parts = Vec::new();
+    let skipped = addon
+        .status
+        .as_ref()
+        .and_then(|it| it.skipped_hooks.as_ref());
+    for (title, entries) in [
+        ("SKIPPED HOOKS (see spec.hooks)", skipped),
+        (
+            "GENERATED VALUES (each cluster keeps its own; new clusters all get the same)",
+            addon.details.generated_values.as_ref(),
+        ),
+        (
+            "NOT CHECKED IN values.schema.json",
+            addon
+                .details
+                .unchecked_schema
+                .clone()
+                .map(|it| vec![it])
+                .as_ref(),
+        ),
+    ] {
+        parts.extend(entries.map(|all| {
+            all.iter()
+                .fold(format!("\n{title}\n"), |text, it| text + &line(it) + "\n")
+        }));
+    }
+    if let Some(variants) = &addon.details.variants {
+        let rules = addon.options.rules().iter().map(|it| Rule {
+            name: it.name.clone(),
+            label_selector: it.label_selector.clone(),
+        });
+        let rules = Vec::from_iter(rules);
+        let matched = Vec::from_iter(clusters.iter().map(|it| {
+            matching(
+                &rules,
+                Cluster {
+                    name: "",
+                    labels: it.labels(),
+                },
+            )
+            .ok()
+        }));
+        let mut rows = vec![cells(["VARIANT", "STATE", "CLUSTERS", "ERROR"])];
+        for variant in variants {
+            let own = clusters
+                .iter()
+                .zip(&matched)
+                .filter(|(_, rules)| rules.as_ref() == Some(&variant.rules));
+            let names = text::some_of(own.map(|(it, _)| it.name_any()), 20);
+            rows.push(cells([
+                &line(&variant_name(&variant.rules)),
+                &format!("{:?}", variant.state),
+                &if names.is_empty() {
+                    variant.clusters.to_string()
+                } else {
+                    names
+                },
+                &line(variant.error.as_deref().unwrap_or_default()),
+            ]));
+        }
+        parts.push(format!("\n{}", table(&rows)));
+    }
+    parts.concat()
 }
 
 /// Formats a table with one row per Addon.

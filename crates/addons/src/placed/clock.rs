@@ -2,7 +2,7 @@
 //!
 //! The clock starts when the desired state changes, or when the Addon stops being ready. After the timeout, Ready gets
 //! the reason `Timeout`, and the original reason moves into the message. The hub keeps reconciling, and the timeout
-//! clears once the Addon is ready. An Addon that is being deleted gets no status updates, so it never times out.
+//! clears once the Addon is ready. An Addon that is being deleted never times out.
 
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};

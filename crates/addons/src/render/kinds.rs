@@ -35,6 +35,7 @@ const KINDS: &[BuiltInKinds] = &[
     ("batch/v1", 21, STILL, &["CronJob"]),
     ("batch/v1beta1", ALWAYS, 25, &["CronJob"]),
     ("certificates.k8s.io/v1", 19, STILL, &["CertificateSigningRequest"]),
+    ("certificates.k8s.io/v1", 37, STILL, &["ClusterTrustBundle", "PodCertificateRequest"]),
     ("certificates.k8s.io/v1beta1", ALWAYS, 22, &["CertificateSigningRequest"]),
     ("coordination.k8s.io/v1", ALWAYS, STILL, &["Lease"]),
     ("coordination.k8s.io/v1beta1", ALWAYS, 22, &["Lease"]),
@@ -58,12 +59,14 @@ const KINDS: &[BuiltInKinds] = &[
     ("rbac.authorization.k8s.io/v1", ALWAYS, STILL, &["ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding"]),
     ("rbac.authorization.k8s.io/v1beta1", ALWAYS, 22, &["ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding"]),
     ("resource.k8s.io/v1", 34, STILL, &["DeviceClass", "ResourceClaim", "ResourceClaimTemplate", "ResourceSlice"]),
+    ("resource.k8s.io/v1", 37, STILL, &["DeviceTaintRule"]),
     ("scheduling.k8s.io/v1", ALWAYS, STILL, &["PriorityClass"]),
     ("scheduling.k8s.io/v1beta1", ALWAYS, 22, &["PriorityClass"]),
     ("storage.k8s.io/v1", ALWAYS, STILL, &["CSIDriver", "CSINode", "StorageClass", "VolumeAttachment"]),
     ("storage.k8s.io/v1", 24, STILL, &["CSIStorageCapacity"]),
     ("storage.k8s.io/v1", 34, STILL, &["VolumeAttributesClass"]),
     ("storage.k8s.io/v1beta1", 21, 27, &["CSIStorageCapacity"]),
+    ("storagemigration.k8s.io/v1", 37, STILL, &["StorageVersionMigration"]),
 ];
 
 /// The newest Kubernetes version that the table covers. Charts are rendered for it unless the Addon sets another.
@@ -95,6 +98,15 @@ mod tests {
             (NEWEST, "policy/v1/PodDisruptionBudget", true),
             (NEWEST, "policy/v1beta1/PodDisruptionBudget", false),
             (NEWEST, "v1/Pod", true),
+            (NEWEST, "certificates.k8s.io/v1/ClusterTrustBundle", true),
+            (NEWEST, "certificates.k8s.io/v1/PodCertificateRequest", true),
+            (NEWEST, "resource.k8s.io/v1/DeviceTaintRule", true),
+            (
+                NEWEST,
+                "storagemigration.k8s.io/v1/StorageVersionMigration",
+                true,
+            ),
+            ("1.36", "resource.k8s.io/v1/DeviceTaintRule", false),
             ("1.20", "policy/v1/PodDisruptionBudget", false),
             ("v1.24.3", "policy/v1beta1/PodDisruptionBudget", true),
             ("v1.25+k3s1", "policy/v1beta1/PodDisruptionBudget", false),

@@ -21,6 +21,8 @@ use windlass_plan::works::agent::question::{Answer, Facts, Question};
 use windlass_plan::works::agent::report::Deleted;
 use windlass_render::data::DataReport;
 use windlass_render::deletion::{Cause, Permit, Protection};
+use windlass_render::hooks::HookReport;
+use windlass_render::hooks::record::Direction;
 use windlass_render::manifest::ManifestId;
 use windlass_render::replicas::ReplicaReport;
 use windlass_render::revision::Counts;
@@ -72,6 +74,7 @@ pub(super) struct Needs {
     pub deleted_claims: Vec<Deleted>,
     pub data: Option<DataReport>,
     pub replicas: Option<ReplicaReport>,
+    pub hooks: Option<HookReport>,
 }
 
 impl Inquiry {
@@ -178,6 +181,8 @@ pub(super) struct HubDemand {
     placement: ObjectKey,
     protection: Protection,
     counts: Option<Counts>,
+    direction: Direction,
+    skips_delete_hooks: bool,
     knowledge: Knowledge,
     removals: Removals,
     needs: Mutex<Needs>,
@@ -185,13 +190,18 @@ pub(super) struct HubDemand {
 
 impl HubDemand {
     pub fn new(order: &Order, knowledge: Knowledge, removals: Removals) -> Self {
+        let version = match &order.task {
+            Task::Deliver(version) => Some(version),
+            _ => None,
+        };
         Self {
             placement: order.parent.placement.clone(),
             protection: order.protection,
-            counts: match &order.task {
-                Task::Deliver(version) => version.counts.clone(),
-                _ => None,
-            },
+            counts: version.and_then(|it| it.counts.clone()),
+            direction: version
+                .and_then(|it| it.direction)
+                .unwrap_or(Direction::Forward),
+            skips_delete_hooks: order.skips_delete_hooks,
             knowledge,
             removals,
             needs: Mutex::default(),
@@ -258,6 +268,18 @@ impl Demand for HubDemand {
 
     fn report_replicas(&self, report: ReplicaReport) {
         self.needs.lock().replicas = Some(report).filter(|it| *it != ReplicaReport::default());
+    }
+
+    fn direction(&self) -> Direction {
+        self.direction
+    }
+
+    fn skips_delete_hooks(&self) -> bool {
+        self.skips_delete_hooks
+    }
+
+    fn report_hooks(&self, report: HookReport) {
+        self.needs.lock().hooks = Some(report);
     }
 
     fn ask_again(&self) {

@@ -200,6 +200,7 @@ impl Engine {
             .filter(|_| attempt.is_settling() && !is_open);
         let mut report = AgentReport::new(loaded.id.text, attempt.state);
         (report.question, report.data, report.replicas) = (question, needs.data, needs.replicas);
+        report.hooks = needs.hooks;
         report.deleted_claims.clone_from(&progress.deleted_claims);
         report.running = loaded.version().and_then(|version| {
             let uid = &version.known.wanted.placement_uid;

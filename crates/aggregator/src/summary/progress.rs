@@ -19,7 +19,7 @@ use windlass_status::Digest;
 use windlass_status::conditions::{find, status};
 use windlass_status::freshness::{self, Freshness};
 use windlass_status::processing::is_timeout;
-use windlass_status::ready::is_failure;
+use windlass_status::ready::{failed_hook, is_failure, unfinished_hook};
 
 use crate::view::Mode;
 
@@ -118,7 +118,14 @@ impl<'a> Report<'a> {
 
     /// Why a condition is False; none if it only needs time.
     fn problem(self, stage: Stage, condition: &Condition) -> Option<(Cause, String)> {
-        if let Some(found) = self.cause().filter(|_| stage == Stage::Available) {
+        if let Some(hook) = failed_hook(self.binding, self.fresh) {
+            return Some((Cause::HookFailed, hook.message.clone()));
+        }
+        let has_hook = unfinished_hook(self.binding, self.fresh).is_some();
+        if let Some(found) = self
+            .cause()
+            .filter(|_| stage == Stage::Available || has_hook)
+        {
             return Some(found);
         }
         let failed = self.objects(stage).find(|object| !needs_time(object));
@@ -158,6 +165,9 @@ impl<'a> Report<'a> {
     }
 
     fn detail(self, stage: Stage, condition: &Condition) -> String {
+        if let Some(hook) = unfinished_hook(self.binding, self.fresh) {
+            return hook.message.clone();
+        }
         let first = self.objects(stage).next();
         first.map_or_else(|| condition.message.clone(), describe)
     }

@@ -8,27 +8,21 @@
 //! 2. the names
 //! 3. nothing
 
-use std::io::{self, Read};
+use std::io;
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
-use flate2::Compression;
-use flate2::read::GzDecoder;
 use schemars::Schema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::{ClusterStatus, StageStatus, UpdateRunStatus, UpdateStrategySpec};
-use crate::Condition;
 use crate::placement::ApplyStrategy;
 use crate::raw::stored_size;
+use crate::{Condition, gzip};
 
 /// The largest status that is stored uncompressed, in bytes. Every run from a release without compression fits.
 const PLAIN: usize = 1_500_000;
 /// A compressed status keeps a readable summary of its clusters up to this size, in bytes.
 const WITH_SUMMARY: usize = 1_300_000;
-/// The most bytes that compressed entries may expand to.
-const EXPANDED: u64 = 128 << 20;
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -68,18 +62,11 @@ pub(super) fn add_field(schema: &mut Schema) {
 }
 
 fn compress(entries: &[impl Serialize]) -> io::Result<String> {
-    let text = serde_json::to_vec(entries)?;
-    let mut bytes = Vec::new();
-    flate2::read::GzEncoder::new(&*text, Compression::new(4)).read_to_end(&mut bytes)?;
-    Ok(STANDARD.encode(bytes))
+    gzip::compress(&serde_json::to_vec(entries)?)
 }
 
 fn expand(compressed: &str) -> Option<Vec<Vec<ClusterStatus>>> {
-    let bytes = STANDARD.decode(compressed).ok()?;
-    let mut text = Vec::new();
-    let mut decoder = GzDecoder::new(&*bytes).take(EXPANDED);
-    decoder.read_to_end(&mut text).ok()?;
-    serde_json::from_slice(&text).ok()
+    serde_json::from_slice(&gzip::expand(compressed)?).ok()
 }
 
 /// The bytes that these entries of stages take when they are compressed.

@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 
 use windlass_api::text;
 use windlass_hub::preview::deletions::Deletion;
+use windlass_hub::preview::hooks::HookGroup;
 use windlass_hub::preview::moves::Moves;
 use windlass_hub::preview::{
     Blame, Change, Cluster, Decided, End, Fate, Fault, Kind, Preview, Rollout, Variant, Version,
@@ -114,6 +115,20 @@ fn of_decided(decided: &Decided, gates: Option<&Gates>, moves: &Moves, all: bool
     text.push_str("\nSTATUS AT THE END\n");
     text.extend(decided.conditions.iter().map(ending::condition_line));
     text
+}
+
+pub(crate) fn of_hooks(groups: &[HookGroup]) -> String {
+    let mut text = String::new();
+    for group in groups {
+        let _ = writeln!(text, "on {}:", names(&group.clusters));
+        for hook in &group.hooks {
+            let _ = writeln!(text, "  {}: {}", hook.event, line(&hook.object));
+        }
+    }
+    match text.is_empty() {
+        true => text,
+        false => format!("\nHOOKS\n{text}"),
+    }
 }
 
 fn clusters(clusters: &[Cluster], all: bool) -> String {

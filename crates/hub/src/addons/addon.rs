@@ -31,6 +31,8 @@ pub struct AddonActor {
     pub(super) slots: Slots,
     /// Rejected renders. They are remembered because a retry would have the same result.
     pub(super) refused: Arc<Mutex<HashMap<String, (Digest, Why)>>>,
+    /// What each Addon has lacked since its last render. Failed variants are tried again when that changes.
+    pub(super) tried: Arc<Mutex<HashMap<String, Digest>>>,
 }
 
 impl AddonActor {
@@ -56,6 +58,7 @@ impl AddonActor {
             renderer,
             seen: crate::addons::envelope_digests::Seen::default(),
             refused: Arc::default(),
+            tried: Arc::default(),
         }
     }
 }

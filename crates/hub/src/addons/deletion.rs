@@ -3,12 +3,17 @@
 //! CustomResourceDefinition of Addons was deleted, or if a placement was restored from a backup before its Addon.
 //!
 //! So a finalizer holds the Addon until the hub has recorded on the placement that somebody wants its deletion. If a
-//! placement is deleted without this record, its resources stay on the clusters (`placement::deletion`).
+//! placement is deleted without this record, its resources stay on the clusters (`placement::deletion`). The
+//! finalizer then stays until the resources have left the clusters, so that `kubectl delete` returns when they have.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use kube::ResourceExt;
+use windlass_addons::placed::{Outcome, Placed, Why};
+use windlass_aggregator::readiness::{Readiness, State};
 use windlass_api::addon::Addon;
+use windlass_api::addon::extended::ExtendedAddon;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_cluster::ApiError;
@@ -16,7 +21,9 @@ use windlass_plan::removal::{ORPHAN, confirm};
 
 use super::addon::AddonActor;
 use super::envelopes::{resource, unlisted};
+use super::gates;
 use super::owner::{disown, is_held, is_owned_by};
+use super::status::Known;
 use crate::caches::addons::name_of;
 use crate::caches::scoped::get_live;
 use crate::installed::{crd_of, is_kind_deleted};
@@ -24,12 +31,15 @@ use crate::installed::{crd_of, is_kind_deleted};
 impl AddonActor {
     /// Adds the finalizer to the Addon. If the hub lacks permission to do so, deleting the CustomResourceDefinition
     /// also deletes the placed resources.
-    pub(super) async fn hold(&self, addon: Arc<Addon>) -> Result<Arc<Addon>, ApiError> {
+    pub(super) async fn hold(
+        &self,
+        addon: Arc<ExtendedAddon>,
+    ) -> Result<Arc<ExtendedAddon>, ApiError> {
         let finalizer = labels::ADDON_FINALIZER;
         match self.writer.add_finalizer(&*addon, finalizer).await {
             Ok(None) => Ok(addon),
             Ok(Some(live)) => {
-                self.world.addons.addons.observe(live.clone());
+                self.world.addons.observe(&live);
                 Ok(Arc::new(live))
             }
             Err(ApiError::Rejected(why)) => {
@@ -44,31 +54,104 @@ impl AddonActor {
         }
     }
 
-    /// Before an Addon is deleted, confirms the deletion on its placement, or removes the owner references if the
-    /// CustomResourceDefinition is being deleted.
-    pub(super) async fn end(&self, addon: &Addon) -> Result<(), ApiError> {
-        if !is_held(addon) {
+    /// Removes the resources of a deleted Addon, or the owner references if the CustomResourceDefinition is being
+    /// deleted. Lets the Addon go when nothing is left to wait for.
+    pub(super) async fn end(&self, mut addon: Arc<ExtendedAddon>) -> Result<(), ApiError> {
+        if !is_held(&addon) {
             return Ok(());
         }
-        let placement = self
-            .placement_of(addon)
+        let placement = self.placement_of(&addon).await?;
+        let is_own = |it: &Placement| is_owned_by(it, &addon);
+        let mut known = Known::of(&addon);
+        let awaited = if is_kind_deleted(&self.writer, &crd_of::<Addon>(&())).await? {
+            self.disown_all(&addon, placement.filter(is_own).as_ref())
+                .await?;
+            None
+        } else {
+            match placement.filter(|_| !finalizers::has(&*addon, ORPHAN)) {
+                Some(own) if is_own(&own) => self.delete_placement(&addon, own).await?,
+                Some(users) if addon.spec.placement.reference.is_some() => {
+                    // The user's placement stays. It drops the render when the Addon lists nothing.
+                    known.envelopes = Some(Vec::new());
+                    self.has_render(&addon).then_some(users)
+                }
+                _ => None,
+            }
+        };
+        if let Some(placement) = awaited {
+            known.decide(
+                &addon,
+                Outcome::Rendered(Placed::Waits(waiting(&placement))),
+            );
+            addon = self.write(&addon, &known).await?;
+            tracing::debug!(
+                name = addon.name_any(),
+                "the deletion of the Addon waits for its clusters"
+            );
+        } else if let Some(live) = self
+            .writer
+            .remove_finalizers(&*addon, &[labels::ADDON_FINALIZER])
             .await?
-            .filter(|placement| is_owned_by(placement, addon));
-        if is_kind_deleted(&self.writer, &crd_of::<Addon>(&())).await? {
-            self.disown_all(addon, placement.as_ref()).await?;
-        } else if let Some(placement) = placement
-            && !finalizers::has(addon, ORPHAN)
         {
-            let mut changed = placement;
-            confirm(&mut changed);
-            let live = self.writer.replace(&changed).await?;
-            self.world.placements.observe(live);
-        }
-        let ours = [labels::ADDON_FINALIZER];
-        if let Some(live) = self.writer.remove_finalizers(addon, &ours).await? {
-            self.world.addons.addons.observe(live);
+            self.world.addons.observe(&live);
         }
         Ok(())
+    }
+
+    /// Returns the placement if the Addon must wait for it.
+    async fn delete_placement(
+        &self,
+        addon: &Addon,
+        mut placement: Placement,
+    ) -> Result<Option<Placement>, ApiError> {
+        let mut changed = placement.clone();
+        confirm(&mut changed);
+        gates::copy(addon, &mut changed);
+        if changed != placement {
+            placement = self.writer.replace(&changed).await?;
+            self.world.placements.observe(placement.clone());
+        }
+        if placement.metadata.deletion_timestamp.is_none() {
+            match self.writer.delete(&placement).await {
+                Err(ApiError::Rejected(why)) => {
+                    tracing::warn!(
+                        why,
+                        "the hub can't delete the Addon's placement, so it leaves that to garbage collection; apply \
+                         the current deploy/base/rights.yaml"
+                    );
+                    return Ok(None);
+                }
+                other => other?,
+            }
+        }
+        Ok(Some(placement))
+    }
+
+    /// Whether the placement's last version, or one on a cluster, contains a render of the Addon.
+    fn has_render(&self, addon: &Addon) -> bool {
+        let key = ObjectKey::cluster(name_of(addon));
+        let (groups, bindings) = (self.world.groups_of(&key), self.world.bindings_of(&key));
+        let names = bindings.iter().flat_map(|binding| {
+            let observed = binding
+                .status
+                .as_ref()
+                .and_then(|it| it.observed_resource_snapshot_name.as_ref());
+            observed
+                .into_iter()
+                .chain([&binding.spec.resource_snapshot_name])
+        });
+        let in_use = BTreeSet::from_iter(names)
+            .into_iter()
+            .filter_map(|it| groups.by_name(it));
+        let masters = in_use
+            .chain(groups.latest())
+            .filter_map(|(_, group)| group.master.as_ref());
+        let renders =
+            masters.filter_map(|it| it.metadata.annotations.as_ref()?.get(labels::ADDON_RENDERS));
+        let prefix = format!("{}=", addon.name_any());
+        renders
+            .flat_map(|it| it.split(','))
+            .any(|it| it.starts_with(&prefix))
     }
 
     /// The placement of an Addon. The watch of placements may lag behind that of Addons.
@@ -105,4 +188,17 @@ impl AddonActor {
         }
         Ok(())
     }
+}
+
+fn waiting(placement: &Placement) -> Why {
+    let name = placement.name_any();
+    let unfinished = Readiness::reported(placement).filter(|it| it.state != State::Ready);
+    let detail = unfinished
+        .map(|it| format!(": {}", it.message.trim_end_matches('.')))
+        .unwrap_or_default();
+    let message = format!(
+        "Waiting until ClusterResourcePlacement {name} has removed the Addon's objects from its clusters{detail}; see \
+         windlass status {name}"
+    );
+    Why::new("Deleting", message)
 }

@@ -182,6 +182,7 @@ async fn namespaces(
         .filter_map(|envelope| envelope.namespace.as_deref())
         .collect();
     names.insert(&addon.spec.namespace);
+    names.retain(|name| !actor.filter.is_reserved(name));
     for name in names {
         if actor.writer.get::<Namespace>(None, name).await?.is_some() {
             continue;

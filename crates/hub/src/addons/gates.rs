@@ -13,6 +13,7 @@ use windlass_api::class::{
 use windlass_api::conditions::Status;
 use windlass_api::decisions::{GATES_SKIPPED, PAUSED};
 use windlass_api::division::REPLICAS_DIVIDED;
+use windlass_api::hooks::SKIP_DELETE_HOOKS;
 use windlass_api::moves::MoveCondition;
 use windlass_api::placement::RolloutStrategyType;
 use windlass_api::scoped::Placement;
@@ -22,11 +23,15 @@ use windlass_status::defaults::rollout_type;
 
 use crate::caches::addons::name_of;
 
+const COPIED: [&str; 3] = [CLASS, DEPENDS_ON, SKIP_DELETE_HOOKS];
+
 /// Gives a placement the annotations of its Addon, and removes those that the Addon lacks.
 pub(crate) fn copy(addon: &Addon, placement: &mut Placement) {
-    for key in [CLASS, DEPENDS_ON] {
+    for key in COPIED {
         match addon.annotations().get(key) {
             Some(value) => placement.annotations_mut().insert(key.into(), value.into()),
+            // Messages about a failed hook tell people to annotate the placement.
+            None if key == SKIP_DELETE_HOOKS => None,
             None => placement.annotations_mut().remove(key),
         };
     }
@@ -39,8 +44,11 @@ pub(super) fn updated(addon: &Addon, live: &Placement) -> Option<Placement> {
     let becomes_external = class_of(addon).is_some()
         && rollout_type(strategy.as_ref()) == RolloutStrategyType::External
         && rollout_type(live.spec.strategy.as_ref()) != RolloutStrategyType::External;
-    let differs = |key: &str| addon.annotations().get(key) != live.annotations().get(key);
-    if !becomes_external && !differs(CLASS) && !differs(DEPENDS_ON) {
+    let differs = |key: &str| {
+        let wanted = addon.annotations().get(key);
+        wanted != live.annotations().get(key) && (wanted.is_some() || key != SKIP_DELETE_HOOKS)
+    };
+    if !becomes_external && !COPIED.into_iter().any(differs) {
         return None;
     }
     let mut changed = live.clone();

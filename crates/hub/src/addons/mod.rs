@@ -14,11 +14,13 @@ mod envelopes;
 pub(crate) mod gates;
 mod owner;
 mod placement;
+mod previous;
 mod reconcile;
 pub mod rendering;
 pub mod repository;
 mod slots;
 mod source;
+mod status;
 
 use std::time::Duration;
 

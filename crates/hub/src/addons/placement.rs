@@ -18,14 +18,15 @@ use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{Condition, ObjectKey, labels};
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::selection::renders::kind_of;
+use windlass_plan::selection::rules::ApiFilter;
 use windlass_status::conditions::{find, status};
 use windlass_status::defaults::rollout_type;
 use windlass_status::digest::Digest;
 use windlass_status::processing::is_timeout;
 use windlass_status::transitions::failing_entry;
 
-use super::gates;
 use super::owner::{has_same_name, is_held, is_owned_by};
+use super::{gates, rendering};
 use crate::caches::addons::name_of;
 use crate::owner::owner_reference;
 use crate::world::World;
@@ -67,6 +68,7 @@ pub(super) async fn ensure(
     world: &World,
     writer: &Writer,
     addon: &Addon,
+    filter: &ApiFilter,
     envelopes: &[RenderedEnvelope],
 ) -> Result<Result<(), Placed>, ApiError> {
     let name = name_of(addon);
@@ -78,7 +80,7 @@ pub(super) async fn ensure(
         });
         return Ok(missing.map_or(Ok(()), Err));
     };
-    let wanted = wanted(addon, &name, inline, envelopes);
+    let wanted = wanted(addon, &name, inline, filter, envelopes);
     let Some(live) = live else {
         return observe(world, writer.create(&wanted).await);
     };
@@ -149,12 +151,15 @@ fn wanted(
     addon: &Addon,
     name: &str,
     inline: &InlinePlacement,
+    filter: &ApiFilter,
     envelopes: &[RenderedEnvelope],
 ) -> Placement {
     let mut selectors = vec![json!({
         "group": "", "version": "v1", "kind": "Namespace", "name": addon.spec.namespace,
         "selectionScope": "NamespaceWithResourceSelectors",
     })];
+    // No placement creates or deletes a reserved namespace. Its objects are in ClusterResourceEnvelopes.
+    selectors.retain(|_| !rendering::is_in_reserved(addon, filter));
     let mut kinds: Vec<_> = envelopes
         .iter()
         .map(|envelope| kind_of(envelope).kind)

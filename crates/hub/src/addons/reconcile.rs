@@ -12,20 +12,27 @@ use std::time::Duration;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::ResourceExt;
-use windlass_addons::placed::{self, Inputs, Outcome, Placed, Terms, Why, evaluate};
+use serde_json::json;
+use windlass_addons::placed::{self, Outcome, Placed, Terms, Why};
+use windlass_addons::release::fleet::Fleet;
+use windlass_addons::release::{self, Scope};
 use windlass_addons::render::{RenderFault, RenderRequest};
 use windlass_api::ObjectKey;
+use windlass_api::addon::extended::{Details, ExtendedAddon};
 use windlass_api::addon::{Addon, AddonStatus, RenderedEnvelope};
+use windlass_api::values;
 use windlass_cluster::clock::Instant;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::selection::renders::identity;
+use windlass_render::Cluster;
 use windlass_status::conditions::time;
 use windlass_status::digest::Digest;
 
 use super::addon::AddonActor;
 use super::choice::{self, Chosen};
-use super::rendering::{Held, Made, failed};
-use super::{envelopes, jitter, placement, rendering};
+use super::rendering::{Held, Job, Made};
+use super::status::Known;
+use super::{envelopes, placement, rendering};
 use crate::caches::addons::name_of;
 use crate::worker::{Next, work};
 
@@ -55,18 +62,18 @@ impl AddonActor {
     }
 
     async fn reconcile(&self, name: &str, began: Instant) -> Result<Next, ApiError> {
-        let found = self.world.addons.addons.get(&ObjectKey::cluster(name));
+        let found = self.world.addons.extended.get(&ObjectKey::cluster(name));
         let addon = match found {
             Some(addon) if addon.metadata.deletion_timestamp.is_none() => self.hold(addon).await?,
             ended => {
-                self.forget(name);
                 if let Some(addon) = ended {
-                    self.end(&addon).await?;
+                    self.end(addon).await?;
                 }
+                self.forget(name);
                 return Ok(Next::Event);
             }
         };
-        let mut known = addon.status.clone().unwrap_or_default();
+        let mut known = Known::of(&addon);
         let ungated = placement::ensure_gates(&self.world, &self.writer, &addon).await?;
         let now = clock::now();
         if let Some(left) = waits(&addon, &known, now).filter(|_| ungated.is_none()) {
@@ -74,7 +81,7 @@ impl AddonActor {
             // The timeout may expire even if the pass failed.
             let generation = addon.metadata.generation.unwrap_or_default();
             let (status, ends) = placed::again(&known, generation, Terms::of(&addon, &known), now);
-            self.write(&addon, &status).await?;
+            self.write(&addon, &Known { status, ..known }).await?;
             let ends = ends.map(|ends| passed(ends.duration_since(now)));
             return Ok(Next::After(ends.into_iter().fold(left, Duration::min)));
         }
@@ -91,20 +98,17 @@ impl AddonActor {
         if let Some(left) = self.slots.is_short(name, began, clock::monotonic()) {
             return Ok(Next::After(left));
         }
-        let (status, again) = decide(&live, &known, &outcome);
-        self.write(&live, &status).await?;
-        let again = again.map(passed);
-        let again = again
-            .into_iter()
-            .chain(later)
-            .chain(poll_interval(&outcome))
-            .min();
+        let poll = poll_interval(&outcome);
+        let again = known.decide(&live, outcome).map(passed);
+        self.write(&live, &known).await?;
+        let again = again.into_iter().chain(later).chain(poll).min();
         Ok(again.map_or(Next::Event, Next::After))
     }
 
     /// Drops the state of a deleted Addon. Garbage collection and the placement remove its objects.
     fn forget(&self, name: &str) {
         self.refused.lock().remove(name);
+        self.tried.lock().remove(name);
         self.seen.forget(name);
         self.world.addons.wanted().forget(name);
         // The content of these envelopes no longer belongs to a render, although the envelopes have not changed.
@@ -118,19 +122,22 @@ impl AddonActor {
     /// changes. `known` is the status, which this updates.
     async fn pass(
         &self,
-        live: &mut Arc<Addon>,
-        known: &mut AddonStatus,
+        live: &mut Arc<ExtendedAddon>,
+        known: &mut Known,
     ) -> Result<(Outcome, Option<Duration>), ApiError> {
         let addon = Arc::clone(live);
         let addon = &*addon;
-        let namespace = &addon.spec.namespace;
-        if self.filter.is_reserved(namespace) {
-            let message = format!(
-                "Namespace {namespace} is reserved, so nothing can be placed in it; use another namespace"
-            );
-            let why = Why::new("NamespaceReserved", message);
+        if let Some(why) = rendering::namespace_refusal(addon, &self.filter) {
             return Ok((Outcome::Refused(why), None));
         }
+        let fleet = match self.fleet(addon) {
+            Ok(fleet) => fleet,
+            Err(why) => {
+                self.keep_what_runs(live, known).await?;
+                return Ok((Outcome::Refused(why), None));
+            }
+        };
+        fleet.count(&mut known.details);
         let chosen = match choice::choose(&self.world.addons, addon, known) {
             Ok(chosen) => chosen,
             Err(outcome) => {
@@ -139,13 +146,13 @@ impl AddonActor {
             }
         };
         known.available_version.clone_from(&chosen.held_back);
-        let Err(outcome) = self.render(live, known, &chosen).await? else {
+        let Err(outcome) = self.render(live, known, &chosen, &fleet).await? else {
             return Ok((self.place(live, known).await?, None));
         };
         let holds = self.keep_what_runs(live, known).await?;
         // The user has changed nothing: only the version of Helm or of the chart is new. The running version is still
         // valid.
-        if !holds || !serves(live, known) {
+        if !holds || !serves(live, known) || self.lacks_variant(live, known, &fleet) {
             return Ok((outcome, None));
         }
         tracing::warn!(
@@ -167,30 +174,64 @@ impl AddonActor {
         }
     }
 
+    fn fleet(&self, addon: &ExtendedAddon) -> Result<Fleet, Why> {
+        let rules = addon.options.rules();
+        let members = if rules.is_empty() {
+            Vec::new()
+        } else {
+            self.world.clusters.list()
+        };
+        let labels = Vec::from_iter(members.iter().map(|it| values::with_labels(it)));
+        let clusters = members.iter().zip(&labels).map(|(member, labels)| Cluster {
+            name: member.metadata.name.as_deref().unwrap_or_default(),
+            labels,
+        });
+        Fleet::of(rules, &Vec::from_iter(clusters))
+    }
+
+    /// Whether clusters need a variant that the hub has not tried to render with their values.
+    fn lacks_variant(&self, addon: &Addon, known: &Known, fleet: &Fleet) -> bool {
+        let missing = fleet.missing(&known.details);
+        missing.is_some_and(|it| self.tried.lock().get(&addon.name_any()) != Some(&it))
+    }
+
     /// Updates the envelopes to the Addon's spec if necessary.
     async fn render(
         &self,
-        live: &mut Arc<Addon>,
-        known: &mut AddonStatus,
+        live: &mut Arc<ExtendedAddon>,
+        known: &mut Known,
         chosen: &Chosen,
+        fleet: &Fleet,
     ) -> Result<Result<(), Outcome>, ApiError> {
         let helm = match self.renderer.version().await {
             Ok(version) => version,
-            Err(error) => return Ok(Err(failed(&error))),
+            Err(error) => return Ok(Err(error.into())),
         };
-        let render_input = match self.render_input(live, known, chosen).await? {
+        let RenderInput { request, archive } = match self.render_input(live, known, chosen).await? {
             Ok(render_input) => render_input,
             Err(outcome) => return Ok(Err(outcome)),
         };
-        let digest = render_input.request.digest(&helm);
+        let digest = release::digest(&request, &live.options, &helm);
         let listed = known.envelopes.clone().unwrap_or_default();
-        if is_in_status(known, digest)
+        let is_current = is_in_status(known, digest)
             && !self.has_learned(known).await?
-            && self.holds(live, known, &listed).await?
-        {
+            && self.holds(live, known, &listed).await?;
+        if is_current && !self.lacks_variant(live, known, fleet) {
             return Ok(Ok(()));
         }
-        self.renew(live, known, chosen, render_input, &helm).await
+        let scope = if is_current {
+            Scope::MissingVariants
+        } else {
+            Scope::All
+        };
+        let job = Job {
+            chosen,
+            fleet,
+            helm: &helm,
+            digest,
+            scope,
+        };
+        self.renew(live, known, &job, archive).await
     }
 
     /// Whether the hub now knows the scope of a kind whose scope the last render had to assume.
@@ -238,17 +279,12 @@ impl AddonActor {
     /// Renders the chart, and writes the result.
     async fn renew(
         &self,
-        live: &mut Arc<Addon>,
-        known: &mut AddonStatus,
-        chosen: &Chosen,
-        render_input: RenderInput,
-        helm: &str,
+        live: &mut Arc<ExtendedAddon>,
+        known: &mut Known,
+        job: &Job<'_>,
+        archive: Option<Held>,
     ) -> Result<Result<(), Outcome>, ApiError> {
-        let digest = render_input.request.digest(helm);
-        let made = match self
-            .make(live, chosen, render_input.archive, helm, digest)
-            .await?
-        {
+        let made = match self.make(live, known, job, archive).await? {
             Ok(made) => made,
             Err(outcome) => return Ok(Err(outcome)),
         };
@@ -259,7 +295,7 @@ impl AddonActor {
         if let Some(outcome) = envelopes::conflict(self, live, &made.envelopes).await? {
             return Ok(Err(outcome));
         }
-        self.hand_over(live, known, chosen, made).await
+        self.hand_over(live, known, job, made).await
     }
 
     /// Restores the envelopes from the content that the placement has stored. This needs neither the repository nor
@@ -297,25 +333,29 @@ impl AddonActor {
     /// Renders and packs the chart, unless the same render was rejected before.
     async fn make(
         &self,
-        addon: &Addon,
-        chosen: &Chosen,
+        addon: &ExtendedAddon,
+        known: &Known,
+        job: &Job<'_>,
         archive: Option<Held>,
-        helm: &str,
-        digest: Digest,
     ) -> Result<Result<Made, Outcome>, ApiError> {
         let name = addon.name_any();
+        let variants = job
+            .fleet
+            .missing(&Details::default())
+            .map(|it| it.to_string());
+        let digest = Digest::of_json(&json!([job.digest.to_string(), variants, addon.options]));
         let before = self.refused.lock().get(&name).cloned();
         if let Some((_, why)) = before.filter(|(of, _)| *of == digest) {
             return Ok(Err(Outcome::Refused(why)));
         }
         let held = match archive {
             Some(held) => held,
-            None => match self.archive(addon, chosen).await? {
+            None => match self.archive(addon, job.chosen).await? {
                 Ok(held) => held,
                 Err(outcome) => return Ok(Err(outcome)),
             },
         };
-        let made = rendering::make(self, addon, chosen, &held.archive, helm, digest).await?;
+        let made = rendering::make(self, addon, known, job, &held.archive).await?;
         // A temporary absence of Helm is not a fault of the chart.
         if let Err(Outcome::Refused(why)) = &made
             && !RenderFault::is_of_helm(why.reason)
@@ -328,15 +368,15 @@ impl AddonActor {
     /// Records the new render in the status, then writes its envelopes.
     async fn hand_over(
         &self,
-        live: &mut Arc<Addon>,
-        known: &mut AddonStatus,
-        chosen: &Chosen,
+        live: &mut Arc<ExtendedAddon>,
+        known: &mut Known,
+        job: &Job<'_>,
         made: Made,
     ) -> Result<Result<(), Outcome>, ApiError> {
-        known.version = Some(chosen.version.version.clone());
+        known.version = Some(job.chosen.version.version.clone());
         known.chosen_for = Some(live.spec.chart.clone());
         known.chart_digest = Some(made.chart_digest);
-        let (digest, listed) = (made.digest.to_string(), envelopes::list(&made.envelopes));
+        let (digest, listed) = (job.digest.to_string(), envelopes::list(&made.envelopes));
         // If the hub died before it had written all envelopes, the status has not changed.
         if known.render_digest.as_ref() != Some(&digest)
             || known.envelopes.as_ref() != Some(&listed)
@@ -344,7 +384,9 @@ impl AddonActor {
             known.rendered_at = Some(time(clock::now()));
         }
         known.render_digest = Some(digest);
-        known.helm_version = Some(made.helm);
+        known.helm_version = Some(job.helm.to_owned());
+        known.details = made.details;
+        job.fleet.count(&mut known.details);
         known.envelopes = Some(listed);
         known.objects = Some(made.objects);
         known.skipped_hooks = (!made.skipped_hooks.is_empty()).then_some(made.skipped_hooks);
@@ -353,14 +395,14 @@ impl AddonActor {
         let writing = Outcome::Rendered(Placed::Progressing(
             "The hub is writing the rendered chart.".to_owned(),
         ));
-        let (status, _) = decide(live, known, &writing);
-        *live = self.write(live, &status).await?;
-        known.conditions = status.conditions;
-        known.observed_generation = status.observed_generation;
-        known.processing_since = status.processing_since;
-        known.processing_digest = status.processing_digest;
+        known.decide(live, writing);
+        *live = self.write(live, known).await?;
+        match job.fleet.missing(&known.details) {
+            Some(missing) => self.tried.lock().insert(live.name_any(), missing),
+            None => self.tried.lock().remove(&live.name_any()),
+        };
         let own = made.namespace.as_ref();
-        let written = envelopes::write(self, live, &made.envelopes, made.digest, own).await?;
+        let written = envelopes::write(self, live, &made.envelopes, job.digest, own).await?;
         for envelope in known.envelopes.iter().flatten() {
             self.resources.relisted(&live.name_any(), envelope);
         }
@@ -373,7 +415,9 @@ impl AddonActor {
         if let Some(placed) = rendering::strays(addon, &listed) {
             return Ok(Outcome::Rendered(placed));
         }
-        if let Err(placed) = placement::ensure(&self.world, &self.writer, addon, &listed).await? {
+        if let Err(placed) =
+            placement::ensure(&self.world, &self.writer, addon, &self.filter, &listed).await?
+        {
             return Ok(Outcome::Rendered(placed));
         }
         envelopes::prune(self, addon, &listed).await?;
@@ -384,25 +428,6 @@ impl AddonActor {
             &render,
         )))
     }
-
-    async fn write(
-        &self,
-        addon: &Arc<Addon>,
-        status: &AddonStatus,
-    ) -> Result<Arc<Addon>, ApiError> {
-        if addon.status.as_ref() == Some(status) {
-            return Ok(Arc::clone(addon));
-        }
-        let changed = Addon {
-            status: Some(status.clone()),
-            ..(**addon).clone()
-        };
-        let _own = self.world.queues.own.write(&changed, status);
-        let live = self.writer.replace_status(&changed).await?;
-        self.world.observer.addon_status(addon, status);
-        self.world.addons.addons.observe(live.clone());
-        Ok(Arc::new(live))
-    }
 }
 
 /// Whether the status records the render with this digest.
@@ -412,12 +437,19 @@ fn is_in_status(known: &AddonStatus, digest: Digest) -> bool {
 }
 
 /// Whether the current render matches the Addon's spec, apart from the version of Helm and newer versions in a range.
-fn serves(addon: &Addon, known: &AddonStatus) -> bool {
+fn serves(addon: &ExtendedAddon, known: &AddonStatus) -> bool {
     let (Some(chart), Some(helm)) = (&known.chart_digest, &known.helm_version) else {
         return false;
     };
     known.chosen_for.as_ref() == Some(&addon.spec.chart)
-        && is_in_status(known, rendering::request(addon, chart.clone()).digest(helm))
+        && is_in_status(
+            known,
+            release::digest(
+                &rendering::request(addon, chart.clone()),
+                &addon.options,
+                helm,
+            ),
+        )
 }
 
 /// The input for Helm.
@@ -441,21 +473,6 @@ fn poll_interval(outcome: &Outcome) -> Option<Duration> {
         }
         _ => None,
     }
-}
-
-fn decide(
-    addon: &Addon,
-    known: &AddonStatus,
-    outcome: &Outcome,
-) -> (AddonStatus, Option<jiff::SignedDuration>) {
-    evaluate(&Inputs {
-        generation: addon.metadata.generation.unwrap_or_default(),
-        now: clock::now(),
-        jitter: jitter(),
-        known,
-        outcome,
-        terms: Terms::of(addon, known),
-    })
 }
 
 /// Returns a delay slightly longer than `left`, so that the deadline has passed when it ends.

@@ -1,4 +1,4 @@
-//! From a selected version to envelopes: downloads the archive, renders it twice with Helm, and packs the objects.
+//! From a selected version to envelopes: downloads the archive, renders it with Helm, and packs the objects.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,11 +8,16 @@ use windlass_addons::archive::Archive;
 use windlass_addons::manifests::{Content, Scopes};
 use windlass_addons::pack::{Envelope, Rules, pack};
 use windlass_addons::placed::{Outcome, Placed, Why};
-use windlass_addons::render::{RenderError, RenderFault, RenderRequest};
+use windlass_addons::release::fleet::Fleet;
+use windlass_addons::release::{Order, Release, Scope, add_missing};
+use windlass_addons::render::RenderRequest;
 use windlass_addons::{Fault, Source, archive};
 use windlass_api::ObjectKey;
+use windlass_api::addon::extended::{Details, ExtendedAddon};
 use windlass_api::addon::{Addon, AddonStatus, RenderedEnvelope};
+use windlass_api::names::is_hub_namespace;
 use windlass_cluster::{ApiError, clock};
+use windlass_plan::selection::rules::ApiFilter;
 use windlass_status::digest::Digest;
 
 use super::addon::AddonActor;
@@ -26,13 +31,21 @@ const HOOKS: usize = 50;
 /// Maximum number of kinds in a status.
 const KINDS: usize = 20;
 
-pub(super) struct Made {
+/// A render that is due.
+pub(super) struct Job<'a> {
+    pub chosen: &'a Chosen,
+    pub fleet: &'a Fleet,
+    /// Helm's version.
+    pub helm: &'a str,
     /// Digest of the render's inputs.
     pub digest: Digest,
+    pub scope: Scope,
+}
+
+pub(super) struct Made {
     /// Digest of the chart.
     pub chart_digest: String,
-    /// Helm's version.
-    pub helm: String,
+    pub details: Details,
     /// The envelopes to write.
     pub envelopes: Vec<Envelope>,
     /// Number of objects of each kind.
@@ -155,80 +168,107 @@ pub(super) struct Held {
     _slot: Slot,
 }
 
-/// Renders the chart twice, and packs the result into envelopes.
+/// Renders the chart, and packs the result into envelopes.
 pub(super) async fn make(
     actor: &AddonActor,
-    addon: &Addon,
-    chosen: &Chosen,
+    addon: &ExtendedAddon,
+    known: &AddonStatus,
+    job: &Job<'_>,
     archive: &Archive,
-    helm: &str,
-    digest: Digest,
 ) -> Result<Result<Made, Outcome>, ApiError> {
-    let chart_digest = chart_digest(chosen, archive);
-    let request = request(addon, chart_digest.clone());
-    let (content, is_reproducible) = match twice(actor, &request, archive, helm).await? {
-        Ok(found) => found,
-        Err(error) => return Ok(Err(failed(&error))),
+    let request = request(addon, chart_digest(job.chosen, archive));
+    let scopes = Scopes::of(actor.discovery.preferred().await?);
+    let previous = actor
+        .previous(addon, known.envelopes.as_deref().unwrap_or_default())
+        .await?;
+    let order = Order {
+        renderer: &actor.renderer,
+        helm: job.helm,
+        addon: &addon.name_any(),
+        request: &request,
+        options: &addon.options,
+        archive: &archive.bytes,
+        scope_of: &|group: &str, kind: &str| scopes.get(group, kind),
+        fleet: job.fleet,
+        previous: &previous.objects,
+        scope: if previous.is_listed {
+            job.scope
+        } else {
+            Scope::All
+        },
     };
-    let counts = content.counts();
+    Ok(order.render().await.and_then(|mut release| {
+        // The status describes the variants that were not rendered again.
+        if order.scope == Scope::MissingVariants {
+            add_missing(
+                &mut release.content.skipped_hooks,
+                known.skipped_hooks.clone().unwrap_or_default(),
+            );
+            add_missing(
+                &mut release.content.assumed,
+                known.assumed_kinds.clone().unwrap_or_default(),
+            );
+            release.is_reproducible &= known.not_reproducible != Some(true);
+        }
+        packed(actor, &order, release)
+    }))
+}
+
+fn packed(actor: &AddonActor, order: &Order<'_>, release: Release) -> Result<Made, Outcome> {
     let Content {
         objects,
         mut skipped_hooks,
         mut assumed,
         namespace,
-    } = content;
+    } = release.content;
+    if release.counts.is_empty() {
+        let message = "The chart renders nothing with these values.";
+        return Err(Outcome::Refused(Why::new("NothingRendered", message)));
+    }
     let rules = Rules {
         refuses: &|object| actor.filter.refuses_enveloped(object),
         is_reserved: &|namespace| actor.filter.is_reserved(namespace),
-        permitted: &request.reserved_namespaces,
+        permitted: &order.request.reserved_namespaces,
     };
-    let envelopes = match pack(&addon.name_any(), objects, &rules) {
-        Ok(envelopes) => envelopes,
-        Err(error) => return Ok(Err(failed(&error))),
-    };
-    if envelopes.is_empty() {
-        let message = "The chart renders nothing with these values.";
-        return Ok(Err(Outcome::Refused(Why::new("NothingRendered", message))));
-    }
     skipped_hooks.truncate(HOOKS);
     assumed.truncate(KINDS);
-    Ok(Ok(Made {
-        digest,
-        chart_digest,
-        helm: helm.to_owned(),
-        envelopes,
-        objects: counts,
+    Ok(Made {
+        chart_digest: order.request.chart_digest.clone(),
+        details: release.details,
+        envelopes: pack(order.addon, objects, &rules)?,
+        objects: release.counts,
         skipped_hooks,
         assumed,
         namespace,
-        is_reproducible,
-    }))
+        is_reproducible: release.is_reproducible,
+    })
 }
 
-/// Renders the chart twice. Returns the result, and whether both renders are equal.
-async fn twice(
-    actor: &AddonActor,
-    request: &RenderRequest,
-    archive: &Archive,
-    helm: &str,
-) -> Result<Result<(Content, bool), RenderError>, ApiError> {
-    let scopes = Scopes::of(actor.discovery.preferred().await?);
-    let scope_of = |group: &str, kind: &str| scopes.get(group, kind);
-    let render = || actor.renderer.render(request, &archive.bytes, &scope_of);
-    // Only the digest of the first render is kept, because a render can be large.
-    let (first, by) = match render().await {
-        Ok(rendered) => (rendered.digest(), rendered.helm_version),
-        Err(error) => return Ok(Err(error)),
-    };
-    Ok(render().await.and_then(|rendered| {
-        // Helm changed during the render. The result must not be stored under the digest for the other version.
-        if by != helm || rendered.helm_version != helm {
-            let what = "Helm was replaced while the hub rendered the chart; the hub will retry";
-            return Err(RenderError::new(RenderFault::HelmFailed, what));
+pub(super) fn is_in_reserved(addon: &Addon, filter: &ApiFilter) -> bool {
+    filter.is_reserved(&addon.spec.namespace)
+}
+
+/// Why an Addon can't be installed into its namespace.
+pub(super) fn namespace_refusal(addon: &Addon, filter: &ApiFilter) -> Option<Why> {
+    let namespace = &addon.spec.namespace;
+    let is_listed = addon
+        .spec
+        .reserved_namespaces
+        .iter()
+        .flatten()
+        .any(|it| it == namespace);
+    let advice = match (is_hub_namespace(namespace), is_listed) {
+        _ if !is_in_reserved(addon, filter) => return None,
+        (true, _) => "so nothing can be placed in it; use another namespace",
+        (false, false) => {
+            "so the Addon must list it in spec.reservedNamespaces, or use another namespace"
         }
-        let is_reproducible = rendered.digest() == first;
-        Ok((rendered.content, is_reproducible))
-    }))
+        (false, true) => return None,
+    };
+    Some(Why::new(
+        "NamespaceReserved",
+        format!("Namespace {namespace} is reserved, {advice}"),
+    ))
 }
 
 /// Identifies the chart among others with the same name: by the digest from the repository, or from the archive
@@ -263,13 +303,4 @@ pub(super) fn strays(addon: &Addon, listed: &[RenderedEnvelope]) -> Option<Place
         );
         Placed::Refused(Why::new("OtherNamespaces", message))
     })
-}
-
-pub(super) fn failed(error: &RenderError) -> Outcome {
-    let why = Why::new(error.fault.reason(), &error.message);
-    if error.fault.is_terminal() {
-        Outcome::Refused(why)
-    } else {
-        Outcome::Failed(why, None)
-    }
 }

@@ -13,14 +13,19 @@ use kube::{Api, Client, ResourceExt};
 use parking_lot::Mutex;
 use windlass_addons::catalogue::InUse;
 use windlass_addons::version::Loose;
+use windlass_api::addon::extended::ExtendedAddon;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository, RepositorySpec};
+use windlass_api::class::{CLASS, DEPENDS_ON};
+use windlass_api::hooks::SKIP_DELETE_HOOKS;
+use windlass_api::member::MemberCluster;
+use windlass_api::values;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, labels, names};
 use windlass_cluster::cache::OnChange;
 use windlass_cluster::{Cache, CacheOptions, CacheSet, Index, Queue, clock};
 use windlass_plan::selection::renders::{Listing, Renders};
 
 use crate::caches::{indexed, options};
-use crate::queues::Queues;
+use crate::queues::{Queues, enqueue};
 
 /// Index of repositories: the Secrets that they refer to.
 pub(crate) const BY_SECRET: &str = "secret";
@@ -30,6 +35,9 @@ pub(crate) const BY_REPOSITORY: &str = "repository";
 pub(crate) const BY_PLACEMENT: &str = "placement";
 /// Index of envelopes: the Addon in their label.
 pub(crate) const BY_ADDON: &str = "addon";
+
+/// Index of Addons: an empty text if they have `clusterValues`.
+const WITH_RULES: &str = "rules";
 
 /// Metadata of an object.
 pub(crate) type Meta = PartialObjectMeta<DynamicObject>;
@@ -63,6 +71,8 @@ pub struct AddonCaches {
     pub charts: Cache<AddonChart>,
     /// All Addons on the hub.
     pub addons: Cache<Addon>,
+    /// The same Addons with all their fields, for their actor.
+    pub(crate) extended: Cache<ExtendedAddon>,
     /// Metadata of the Secrets in the hub's namespace.
     pub(crate) secrets: Cache<Meta>,
     /// Metadata of ClusterResourceEnvelopes and ResourceEnvelopes that Addons have created.
@@ -150,6 +160,18 @@ impl AddonCaches {
                     |chart: &AddonChart| vec![chart.spec.repository.clone()],
                 ),
             ),
+            extended: caches.start(
+                "add-ons with all fields",
+                Api::all(client.clone()),
+                all(),
+                indexed(
+                    enqueue_changed(queues),
+                    WITH_RULES,
+                    |addon: &ExtendedAddon| {
+                        Vec::from_iter((!addon.options.rules().is_empty()).then(String::new))
+                    },
+                ),
+            ),
             addons,
             envelopes,
             repositories,
@@ -211,6 +233,32 @@ impl AddonCaches {
     pub fn is_there(&self, owner: &OwnerReference) -> bool {
         let addon = self.addons.get(&ObjectKey::cluster(&owner.name));
         addon.is_some_and(|addon| addon.uid().as_ref() == Some(&owner.uid))
+    }
+
+    /// Caches an Addon that was written.
+    pub(crate) fn observe(&self, live: &ExtendedAddon) {
+        self.addons.observe(live.addon.clone());
+        self.extended.observe(live.clone());
+    }
+
+    /// Adds to a handler of MemberClusters: their labels and values decide which variants Addons need.
+    pub(crate) fn and_variants(
+        &self,
+        queues: &Queues,
+        next: OnChange<MemberCluster>,
+    ) -> OnChange<MemberCluster> {
+        let (addons, queue) = (self.extended.clone(), queues.addons.clone());
+        Arc::new(move |change| {
+            next(change);
+            let [old, new] =
+                [&change.old, &change.new].map(|it| it.as_deref().map(values::with_labels));
+            if !change.initial && old != new {
+                addons
+                    .keys_by_index(WITH_RULES, "")
+                    .into_iter()
+                    .for_each(|key| queue.add(key.name));
+            }
+        })
     }
 
     /// Returns the cached metadata of an envelope.
@@ -339,6 +387,30 @@ impl Wanted {
         drop(state);
         self.queue.add(repository.to_owned());
     }
+}
+
+/// Whether a change of an Addon can matter to its actor.
+pub(crate) fn concerns_actor(old: Option<&Addon>, new: Option<&Addon>) -> bool {
+    let (Some(old), Some(new)) = (old, new) else {
+        return true;
+    };
+    old.metadata.generation != new.metadata.generation
+        || old.metadata.deletion_timestamp != new.metadata.deletion_timestamp
+        || old.metadata.uid != new.metadata.uid
+        || [CLASS, DEPENDS_ON, SKIP_DELETE_HOOKS]
+            .iter()
+            .any(|key| old.annotations().get(*key) != new.annotations().get(*key))
+        || old.status != new.status
+}
+
+fn enqueue_changed(queues: &Queues) -> OnChange<ExtendedAddon> {
+    let queues = queues.clone();
+    Arc::new(move |change| {
+        let [old, new] = [&change.old, &change.new].map(|it| it.as_deref().map(|it| &it.addon));
+        if concerns_actor(old, new) && !queues.own.caused(change, |addon| addon.status.as_ref()) {
+            enqueue(&queues.addons, change.key.name.clone(), change.initial);
+        }
+    })
 }
 
 /// Names of the Secrets that are needed to read a repository.

@@ -26,14 +26,18 @@ use windlass_plan::works::meta::WorkMeta;
 use windlass_plan::works::plan::{DesiredWorks, Item, Plan};
 use windlass_plan::works::read::{Seen, read};
 use windlass_render::deletion::{Protection, Want};
+use windlass_render::hooks;
 use windlass_render::parent::{Parent, Rival};
 use windlass_render::revision::{Kept, Unknown};
 use windlass_status::conditions::{find, status};
 
 use super::demand::Occasion;
+use super::hooks::direction;
 use super::pull::works_for;
+use super::push::Observed;
 use super::remove::until_reachable;
 use super::{Delivery, Sending, parent};
+use crate::members::DeliveryKind;
 use crate::pull::deliver::only_compares;
 use crate::pull::orders::Orders;
 use crate::worker::Next;
@@ -62,6 +66,7 @@ impl Delivery {
         let (groups, places) = layout(&sending.manifests);
         let mut desired = works_for(binding, Some(sending.placement), Some(content), groups);
         let known = self.known(sending);
+        desired.strategy = self.strategy_for(sending, DeliveryKind::WindlassAgent);
         desired.accepted.clone_from(&known.accepted);
         desired.report_back = self.report_back_strategy(&content.placement);
         if self.world.pull.agent(cluster).is_none()
@@ -140,6 +145,7 @@ impl Delivery {
         version.mirror = self.is_mirrored(&desired.placement);
         version.ignored = ignored(sending.placement);
         version.counts = sending.counts();
+        version.direction = hooks::any(&sending.manifests).then(|| direction(sending.binding));
         version.health_rules = sending.rules.source();
         let parent = self.parent_named(sending.binding, plan);
         Order::new(
@@ -184,9 +190,12 @@ impl Delivery {
             },
             _ => outcome.unsupported = unfit(),
         }
-        let replicas = report.replicas.unwrap_or_default();
-        self.report(binding, sending, outcome, &diagnoses, &replicas)
-            .await
+        let observed = Observed {
+            diagnoses,
+            replicas: report.replicas.unwrap_or_default(),
+            hooks: report.hooks,
+        };
+        self.report(binding, sending, outcome, &observed).await
     }
 
     /// Reports that the agent has not answered yet.
@@ -292,7 +301,9 @@ impl Delivery {
             binding_uid: binding.uid().unwrap_or_default(),
         };
         let protection = live.map_or(Protection::Off, level);
-        let order = Order::new(self.parent_named(binding, &plan), protection, task).text();
+        let mut order = Order::new(self.parent_named(binding, &plan), protection, task);
+        order.skips_delete_hooks = live.is_some_and(removal::skips_delete_hooks);
+        let order = order.text();
         let before = self.head(&desired, &plan);
         match &before {
             Some(head) => {

@@ -23,14 +23,18 @@ use windlass_cluster::ApiError;
 use windlass_member::demand::{Assessment, Demand};
 use windlass_plan::content::Content;
 use windlass_plan::planner::protection::level;
+use windlass_plan::removal::skips_delete_hooks;
 use windlass_render::data::DataReport;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
+use windlass_render::hooks::HookReport;
+use windlass_render::hooks::record::Direction;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::parent::Parent;
 use windlass_render::replicas::ReplicaReport;
 use windlass_render::revision::Counts;
 
 pub(super) use self::watched::Watched;
+use super::hooks::direction;
 use super::{Delivery, Sending, parent};
 
 /// Why a binding drops objects from its cluster.
@@ -50,6 +54,7 @@ pub(super) struct FleetDemand {
     counts: Option<Counts>,
     data: Mutex<Option<DataReport>>,
     replicas: Mutex<ReplicaReport>,
+    hooks: Mutex<Option<HookReport>>,
 }
 
 impl Delivery {
@@ -80,6 +85,7 @@ impl Delivery {
             counts: None,
             data: Mutex::default(),
             replicas: Mutex::default(),
+            hooks: Mutex::default(),
         }
     }
 }
@@ -87,6 +93,10 @@ impl Delivery {
 impl FleetDemand {
     pub(super) fn take_replicas(&self) -> ReplicaReport {
         std::mem::take(&mut self.replicas.lock())
+    }
+
+    pub(super) fn take_hooks(&self) -> Option<HookReport> {
+        self.hooks.lock().take()
     }
 
     /// What the apply engine has reported about the placement's data, if it got that far.
@@ -250,5 +260,18 @@ impl Demand for FleetDemand {
 
     fn report_replicas(&self, report: ReplicaReport) {
         *self.replicas.lock() = report;
+    }
+
+    fn direction(&self) -> Direction {
+        direction(&self.binding)
+    }
+
+    fn skips_delete_hooks(&self) -> bool {
+        let placement = self.delivery.world.placements.get(&self.placement);
+        placement.is_some_and(|it| skips_delete_hooks(&it))
+    }
+
+    fn report_hooks(&self, report: HookReport) {
+        *self.hooks.lock() = Some(report);
     }
 }

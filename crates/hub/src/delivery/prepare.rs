@@ -1,13 +1,11 @@
 //! Finds out what a binding asks for, and whether it may be sent. This is the same for every delivery.
 
-use std::collections::BTreeMap;
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::sync::Arc;
 use std::time::Duration;
 
-use kube::ResourceExt;
-use windlass_api::ObjectKey;
 use windlass_api::scoped::{Binding, Placement};
+use windlass_api::{ObjectKey, values};
 use windlass_cluster::ApiError;
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::refused::UNCHANGED;
@@ -135,8 +133,10 @@ impl Delivery {
 
     pub(super) fn overridden(&self, binding: &Binding, content: &Content) -> Overridden {
         let cluster = self.world.cluster(&binding.spec.target_cluster);
-        let none = BTreeMap::new();
-        let labels = cluster.as_deref().map_or(&none, ResourceExt::labels);
+        let labels = &cluster
+            .as_deref()
+            .map(values::with_labels)
+            .unwrap_or_default();
         let find = |key| self.world.overrides.version_for(binding, key);
         let loaded = LoadedAssignment::of(binding, content, labels, &find);
         Overridden {

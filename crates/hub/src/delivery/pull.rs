@@ -28,6 +28,7 @@ use windlass_status::digest::Digest;
 use super::demand::Occasion;
 use super::retain::{Verdicts, is_retention, report_deletions};
 use super::{Delivery, Sending, parent};
+use crate::members::DeliveryKind;
 use crate::mirror;
 use crate::pull::deliver::{Delivered, Removing};
 use crate::worker::Next;
@@ -46,6 +47,7 @@ impl Delivery {
             .with_placed(cluster, &content.placement, manifests)
             .await?;
         let mut desired = works_for(binding, Some(placement), Some(content), groups(&sent));
+        desired.strategy = self.strategy_for(sending, DeliveryKind::KubeFleetAgent);
         desired.accepted = self.accepted(binding, placement, content);
         desired.report_back = self.report_back_strategy(&content.placement);
         if !self.split(binding, &mut desired).await? {

@@ -13,11 +13,19 @@ use windlass_plan::binding_status::report::ignored;
 use windlass_plan::planner::protection::is_protected;
 use windlass_plan::{report_back, shares};
 use windlass_render::cause::Diagnoses;
+use windlass_render::hooks::HookReport;
 use windlass_render::replicas::ReplicaReport;
 
 use super::{Delivery, Sending};
 use crate::mirror;
 use crate::worker::Next;
+
+/// What a pass has found out besides its [`Outcome`].
+pub(super) struct Observed {
+    pub diagnoses: Diagnoses,
+    pub replicas: ReplicaReport,
+    pub hooks: Option<HookReport>,
+}
 
 impl Delivery {
     /// Applies a version on the binding's cluster.
@@ -60,18 +68,15 @@ impl Delivery {
             Ok(outcome) => outcome,
             Err(kept) => return self.keep_version(binding, content, digest, &kept).await,
         };
-        let diagnoses = member.diagnoses(&desired.work_name);
+        let observed = Observed {
+            diagnoses: member.diagnoses(&desired.work_name),
+            replicas: demand.take_replicas(),
+            hooks: demand.take_hooks(),
+        };
         let binding = self
             .record_data(binding, demand.take_data().as_ref())
             .await?;
-        self.report(
-            &binding,
-            sending,
-            outcome,
-            &diagnoses,
-            &demand.take_replicas(),
-        )
-        .await
+        self.report(&binding, sending, outcome, &observed).await
     }
 
     /// Reports that a request to the cluster has failed.
@@ -104,9 +109,13 @@ impl Delivery {
         binding: &Binding,
         sending: &Sending<'_>,
         mut outcome: Outcome,
-        diagnoses: &Diagnoses,
-        replicas: &ReplicaReport,
+        observed: &Observed,
     ) -> Result<Next, ApiError> {
+        let Observed {
+            diagnoses,
+            replicas,
+            hooks,
+        } = observed;
         if let Some(error) = &outcome.error {
             return self.report_error(binding, sending, error).await;
         }
@@ -139,6 +148,7 @@ impl Delivery {
                         } = &outcome;
                         report.diagnosed(manifests, differences, leftovers, stuck, diagnoses);
                         rules.report_push(report, manifests);
+                        hooks.iter().for_each(|it| report.hooks(it));
                         if class_of(sending.placement).is_some() || !replicas.divided.is_empty() {
                             report.replicas(&sending.manifests, replicas, diagnoses);
                         }

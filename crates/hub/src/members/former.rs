@@ -1,4 +1,4 @@
-//! The labels and taints of a cluster that has left. They determine which overrides apply, so a cluster that came
+//! The labels, values and taints of a cluster that has left. They determine which overrides apply, so a cluster that came
 //! back without them would get other versions of its running apps.
 //!
 //! The hub keeps them in a ConfigMap in its own namespace, and not on the cluster: the administrator of a member must
@@ -9,8 +9,9 @@ use std::collections::BTreeMap;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt;
 use serde::{Deserialize, Serialize};
+use windlass_api::collections::CollectMap;
 use windlass_api::member::{Identity, MemberCluster, Taint};
-use windlass_api::{finalizers, labels, names};
+use windlass_api::{finalizers, labels, names, values};
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::cluster::is_push;
 
@@ -32,6 +33,9 @@ pub struct Former {
     pub labels: BTreeMap<String, String>,
     /// The cluster's taints.
     pub taints: Vec<Taint>,
+    /// The cluster's values for variables, by key.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub values: BTreeMap<String, String>,
 }
 
 impl Former {
@@ -42,6 +46,9 @@ impl Former {
             cluster_uid: cluster.annotations().get(labels::CLUSTER_UID).cloned(),
             identity: cluster.spec.identity.clone(),
             labels: own,
+            values: values::of(cluster)
+                .map(|(key, text)| (key.to_owned(), text.to_owned()))
+                .collect_map(),
             taints: cluster.spec.taints.clone().unwrap_or_default(),
         }
     }
@@ -82,11 +89,17 @@ impl Former {
         }
     }
 
-    /// Adds the labels and taints whose keys a MemberCluster does not have.
+    /// Adds the labels, values and taints whose keys a MemberCluster does not have.
     pub fn restore(&self, cluster: &mut MemberCluster) {
         for (key, value) in &self.labels {
             let entry = cluster.labels_mut().entry(key.clone());
             entry.or_insert_with(|| value.clone());
+        }
+        for (key, text) in &self.values {
+            let entry = cluster
+                .annotations_mut()
+                .entry(format!("{}{key}", values::PREFIX));
+            entry.or_insert_with(|| text.clone());
         }
         let given = cluster.spec.taints.clone().unwrap_or_default();
         for taint in &self.taints {
@@ -107,9 +120,9 @@ impl Former {
         (&was.kind, &was.namespace, &was.name) == (&is.kind, &is.namespace, &is.name)
     }
 
-    /// Replaces the record for a cluster. A cluster without labels and taints gets no record.
+    /// Replaces the record for a cluster. A cluster without any of them gets no record.
     async fn write(&self, hub: &Writer, cluster: &str) -> Result<(), ApiError> {
-        if self.labels.is_empty() && self.taints.is_empty() {
+        if self.labels.is_empty() && self.taints.is_empty() && self.values.is_empty() {
             return Self::forget(hub, cluster).await;
         }
         let text = serde_json::to_string_pretty(self)

@@ -58,7 +58,8 @@ impl Actor {
         let mut resolved =
             overrides.resolve(placement, &objects, &picture.bindings, &picture.clusters);
         self.keep_deleted(picture, &mut resolved).await?;
-        Ok(resolved)
+        let selected = selection.map_or(&[][..], |it| &it.manifests);
+        Ok(resolved.with_variants(placement, &picture.groups, selected, &picture.clusters))
     }
 
     /// Decides about deleted overrides that bindings still name. `windlass_plan::overrides::resolved` has the table.

@@ -107,7 +107,13 @@ pub(super) async fn read_with(
     let (overrides, pending, meant) = match &selection {
         Ok(selection) => {
             let source = read_overrides(client, sight, &key).await?;
-            overrides(&source, &key, selection, &held, &bindings, &clusters)
+            let (resolved, pending, meant) =
+                overrides(&source, &key, selection, &held, &bindings, &clusters);
+            (
+                resolved.with_variants(&key, &groups, &selection.manifests, &clusters),
+                pending,
+                meant,
+            )
         }
         Err(_) => (Resolved::default(), Vec::new(), Vec::new()),
     };

@@ -12,6 +12,8 @@ pub mod dependents;
 mod division;
 pub mod gates;
 mod health;
+#[doc(hidden)]
+pub mod hooks;
 mod live;
 pub mod moves;
 pub mod runs;

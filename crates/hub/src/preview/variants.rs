@@ -1,5 +1,6 @@
 //! Renders the manifests for each cluster by applying its overrides, as delivery does.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -7,6 +8,7 @@ use kube::ResourceExt;
 use windlass_api::binding::BindingSpec;
 use windlass_api::collections::CollectMap;
 use windlass_api::scoped::Binding;
+use windlass_api::values;
 use windlass_plan::content::Content;
 use windlass_plan::identifier::identifier;
 use windlass_plan::loaded::LoadedAssignment;
@@ -29,6 +31,16 @@ type Form = Result<Vec<Digest>, Refusal>;
 /// The manifests for one cluster, or why it can't be updated.
 pub type Rendered = Result<Arc<[Arc<Manifest>]>, Refusal>;
 
+/// The labels and values of each cluster.
+pub(super) type Inputs<'a> = BTreeMap<String, Cow<'a, BTreeMap<String, String>>>;
+
+pub(super) fn inputs(live: &HubState) -> Inputs<'_> {
+    let clusters = live.picture.clusters.iter();
+    clusters
+        .map(|cluster| (cluster.name_any(), values::with_labels(cluster)))
+        .collect_map()
+}
+
 /// Renders the manifests for each selected cluster.
 pub(super) fn by_cluster<'a>(
     live: &'a HubState,
@@ -36,27 +48,38 @@ pub(super) fn by_cluster<'a>(
     content: &'a Content,
     records: &'a Records,
 ) -> impl Iterator<Item = (&'a String, Rendered)> {
-    let labels: BTreeMap<String, &BTreeMap<String, String>> = live
-        .picture
-        .clusters
+    let inputs = inputs(live);
+    let clusters = schedule
+        .selected
         .iter()
-        .map(|cluster| (cluster.name_any(), cluster.labels()))
-        .collect_map();
-    let none = BTreeMap::new();
-    schedule.selected.iter().map(move |decision| {
-        let cluster = &decision.cluster_name;
-        let mut spec = BindingSpec {
-            target_cluster: cluster.clone(),
-            ..BindingSpec::default()
-        };
-        live.picture.overrides.lists(&spec).set(&mut spec);
-        let labels = labels.get(cluster).copied().unwrap_or(&none);
-        let mut binding = Binding::new("", spec);
-        REPLICAS.set(&mut binding, records.get(cluster));
-        let find = |key| live.picture.overrides.version(key);
-        let loaded = LoadedAssignment::of(&binding, content, labels, &find);
-        (cluster, loaded.manifests(live.filter.confinement()))
+        .map(|decision| &decision.cluster_name);
+    clusters.map(move |cluster| {
+        (
+            cluster,
+            on_cluster(live, content, records, &inputs, cluster),
+        )
     })
+}
+
+/// Renders the manifests for one cluster, with the current overrides.
+pub(super) fn on_cluster(
+    live: &HubState,
+    content: &Content,
+    records: &Records,
+    inputs: &Inputs<'_>,
+    cluster: &str,
+) -> Rendered {
+    let mut spec = BindingSpec {
+        target_cluster: cluster.to_owned(),
+        ..BindingSpec::default()
+    };
+    live.picture.overrides.lists(&spec).set(&mut spec);
+    let none = BTreeMap::new();
+    let labels = inputs.get(cluster).map_or(&none, |it| it);
+    let mut binding = Binding::new("", spec);
+    REPLICAS.set(&mut binding, records.get(cluster));
+    let find = |key| live.picture.overrides.version(key);
+    LoadedAssignment::of(&binding, content, labels, &find).manifests(live.filter.confinement())
 }
 
 /// Groups the selected clusters by their rendered manifests. Groups are ordered by their first cluster.
@@ -68,7 +91,13 @@ pub(super) fn of(
 ) -> Vec<Variant> {
     let mut variants: Vec<Variant> = Vec::new();
     let mut known: BTreeMap<Form, usize> = BTreeMap::new();
-    let none = Records::new();
+    let (none, inputs) = (Records::new(), inputs(live));
+    let before_overrides = |cluster: &str| {
+        let chosen = inputs
+            .get(cluster)
+            .and_then(|it| render::chosen(content, cluster, it).ok());
+        chosen.unwrap_or_else(|| Arc::clone(&content.manifests))
+    };
     let mut undivided =
         by_cluster(live, schedule, content, &none).take_while(|_| !records.is_empty());
     for (cluster, rendered) in by_cluster(live, schedule, content, records) {
@@ -80,7 +109,12 @@ pub(super) fn of(
         let at = *known.entry(form).or_insert(variants.len());
         match variants.get_mut(at) {
             Some(variant) => variant.clusters.push(cluster.clone()),
-            None => variants.push(variant(cluster, content, rendered, overridden.as_deref())),
+            None => variants.push(variant(
+                cluster,
+                &before_overrides(cluster),
+                rendered,
+                overridden.as_deref(),
+            )),
         }
     }
     variants
@@ -116,7 +150,7 @@ pub(super) fn content(live: &HubState, latest: &LatestSnapshot, selection: &Sele
 /// `overridden`: the manifests without the cluster's share of replicas, if it may have one.
 fn variant(
     cluster: &str,
-    content: &Content,
+    before_overrides: &[Arc<Manifest>],
     rendered: Rendered,
     overridden: Option<&[Arc<Manifest>]>,
 ) -> Variant {
@@ -134,7 +168,7 @@ fn variant(
             return variant;
         }
     };
-    let as_they_are: BTreeSet<Digest> = content.manifests.iter().map(|m| m.digest).collect();
+    let as_they_are: BTreeSet<Digest> = before_overrides.iter().map(|m| m.digest).collect();
     for manifest in overridden.unwrap_or(&manifests) {
         variant.resources.push(Resource {
             id: identifier(manifest),
@@ -142,7 +176,7 @@ fn variant(
         });
     }
     let kept: BTreeSet<_> = manifests.iter().map(|manifest| &manifest.id).collect();
-    let left_out = content.manifests.iter();
+    let left_out = before_overrides.iter();
     let left_out = left_out.filter(|manifest| !kept.contains(&manifest.id));
     variant.left_out = left_out.map(|manifest| identifier(manifest)).collect();
     let objects = manifests.iter().map(|manifest| manifest.object.clone());

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use kube::ResourceExt;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository};
-use windlass_api::class::{CLASS, DEPENDS_ON};
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::Cache;
 use windlass_cluster::cache::OnChange;
@@ -13,7 +12,7 @@ use windlass_plan::selection::renders::Listing;
 
 use super::Triggers;
 use crate::caches;
-use crate::caches::addons::{BY_REPOSITORY, BY_SECRET, Meta, Wanted, name_of};
+use crate::caches::addons::{BY_REPOSITORY, BY_SECRET, Meta, Wanted, concerns_actor, name_of};
 use crate::queues::enqueue;
 
 impl caches::addons::Triggers for Triggers {
@@ -32,15 +31,7 @@ impl caches::addons::Triggers for Triggers {
                     enqueue(&this.queues.placements, placement, change.initial);
                 }
             }
-            let is_known = matches!((&change.old, &change.new), (Some(old), Some(new))
-                if old.metadata.generation == new.metadata.generation
-                    && old.metadata.deletion_timestamp == new.metadata.deletion_timestamp
-                    && old.metadata.uid == new.metadata.uid
-                    && [CLASS, DEPENDS_ON]
-                        .iter()
-                        .all(|key| old.annotations().get(*key) == new.annotations().get(*key))
-                    && old.status == new.status);
-            if !is_known
+            if concerns_actor(change.old.as_deref(), change.new.as_deref())
                 && !this
                     .queues
                     .own

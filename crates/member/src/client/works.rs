@@ -5,11 +5,12 @@ use std::sync::Arc;
 use dashmap::DashMap;
 use kube::runtime::watcher;
 use kube::{Api, ResourceExt};
-use windlass_api::ObjectKey;
 use windlass_api::names::member_namespace;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork, AppliedWorkSpec, AppliedWorkStatus};
+use windlass_api::{ObjectKey, hooks};
 use windlass_cluster::cache::Similar;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change};
+use windlass_render::hooks::record::HookRecord;
 use windlass_render::parent::{Parent, Rival, whose};
 
 use crate::client::writer::MemberWriter;
@@ -191,6 +192,23 @@ impl Works {
         let live = self.writer.replace_status(&changed).await?;
         self.observe(live.clone());
         Ok(live)
+    }
+
+    /// Stores the progress of the hooks in an AppliedWork, unless it is there already.
+    pub async fn put_hooks(
+        &self,
+        work: &mut AppliedWork,
+        record: &HookRecord,
+    ) -> Result<(), ApiError> {
+        if HookRecord::of(work).as_ref() != Some(record) {
+            let mut changed = work.clone();
+            changed
+                .annotations_mut()
+                .insert(hooks::RECORD.to_owned(), record.text());
+            *work = self.writer.replace(&changed).await?;
+            self.observe(work.clone());
+        }
+        Ok(())
     }
 
     /// Adds a write response to the cache without waking a Work.

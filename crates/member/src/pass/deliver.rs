@@ -1,5 +1,5 @@
-//! Delivers a desired state: creates the AppliedWork, records the objects, applies them by waves, prunes, records the
-//! result, and reports.
+//! Delivers a desired state: creates the AppliedWork, runs the pre hooks, records the objects, applies them by waves,
+//! runs the post hooks, prunes, records the result, and reports.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,6 +21,10 @@ use crate::pass::autoscalers::follow_autoscalers;
 use crate::pass::data::{holdings, take_back};
 use crate::pass::facts::PassFacts;
 use crate::pass::follow::{assess_by_rules, follow, follow_availability, watch_kinds};
+use crate::pass::generated::with_own_values;
+use crate::pass::hook_objects::HookObjects;
+use crate::pass::hook_runner::HookRunner;
+use crate::pass::hooks::Hooks;
 use crate::pass::inspect::{Inspector, rule_out_outage};
 use crate::pass::item::{Item, WAIT, items, outcome};
 use crate::pass::outcome::{Desired, Outcome};
@@ -32,7 +36,7 @@ use crate::pass::report_only::report_diff;
 use crate::pass::share::Sharer;
 use crate::removal::demand::Demand;
 use crate::removal::release::ensure_work;
-use crate::removal::remover::Remover;
+use crate::removal::remover::{Removed, Remover};
 use crate::watch::watchers::Watchers;
 
 /// Retry delay for a cluster that is not set up for deliveries.
@@ -96,9 +100,14 @@ impl Pass<'_> {
         if self.standing(&work) == Standing::Kept(why) {
             return Ok(kept(&work, why));
         }
+        let manifests = &self.desired.manifests;
+        let adapted =
+            with_own_values(self.connection, &self.watchers.placed, &work, manifests).await?;
+        // Values that can't be kept are differences.
+        let manifests = adapted.unwrap_or_else(|_| Arc::clone(manifests));
         let facts = PassFacts::new(self.desired, None, work);
-        let inspector = self.inspector(&facts);
-        report_diff(&inspector, self.desired).await.map(Ok)
+        let items = items(self.desired, &manifests);
+        report_diff(&self.inspector(&facts), items).await.map(Ok)
     }
 
     async fn attempt(&self) -> Result<Passed, ApiError> {
@@ -130,10 +139,22 @@ impl Pass<'_> {
         if let Standing::Kept(why) = standing {
             return Ok(kept(&work, why));
         }
-        let items = items(self.desired);
+        let manifests = &self.desired.manifests;
         if work.metadata.deletion_timestamp.is_some() {
-            return Ok(Ok(ending(&work, items)));
+            return Ok(Ok(ending(&work, items(self.desired, manifests))));
         }
+        let manifests = match with_own_values(
+            self.connection,
+            &self.watchers.placed,
+            &work,
+            manifests,
+        )
+        .await?
+        {
+            Ok(manifests) => manifests,
+            Err(why) => return Ok(Ok(Outcome::unsupported(why, Some(UNPREPARED)))),
+        };
+        let items = items(self.desired, &manifests);
         let revision = self.known.map(|known| known.wanted.clone());
         let mut facts = PassFacts::new(self.desired, revision, work);
         facts.is_taken = standing == Standing::Taken;
@@ -143,47 +164,98 @@ impl Pass<'_> {
         self.converge(items, facts).await.map(Ok)
     }
 
-    /// Applies the objects, prunes obsolete ones, and records the result.
-    async fn converge(
+    /// Finds out what the cluster lacks, changes it, and reports.
+    async fn converge<'m>(
         &self,
-        mut items: Vec<Item<'_>>,
+        mut items: Vec<Item<'m>>,
         mut facts: PassFacts,
     ) -> Result<Outcome, ApiError> {
         let (connection, works, watchers) = (self.connection, self.works, self.watchers);
-        let name = &self.desired.work_name;
         self.inspector(&facts).resolve(&mut items).await?;
-        let dropped = dropped_kinds(&connection.discovery, &items, &facts).await;
-        watch_kinds(&watchers.placed, self.desired, &items, &dropped).await;
-        follow_autoscalers(watchers, name, &items).await;
+        let runner = self.hook_runner();
+        let mut hooks = Box::pin(runner.begin(self.desired, &mut items, &mut facts)).await?;
+        let mut kinds = dropped_kinds(&connection.discovery, &items, &facts).await;
+        kinds.extend(hooks.iter().flat_map(|it| it.kinds(&facts)));
+        watch_kinds(&watchers.placed, self.desired, &items, &kinds).await;
+        follow_autoscalers(watchers, &self.desired.work_name, &items).await;
         self.inspector(&facts).inspect(&mut items).await?;
         replicas::keep_earlier(&mut items, &facts);
         rule_out_outage(connection, &mut items).await?;
         rule_out_deletion(works, &items, &facts).await?;
-        if writes(&items, &facts)
+        if (writes(&items, &facts) || hooks.as_ref().is_some_and(|it| it.writes(&facts)))
             && let Some(refused) = self.refused(Intent::Write).await?
         {
             return Ok(refused);
         }
-        write_ahead(works, &items, &mut facts).await?;
-        self.write(&mut items, &facts).await?;
-        rule_out_outage(connection, &mut items).await?;
-        assess_by_rules(&watchers.placed, name, &mut items);
-        let pruned = prune(&self.remover, watchers, &mut items, &mut facts).await?;
-        record_result(works, &items, &mut facts).await?;
+        let pruned = self.change(&mut items, hooks.as_mut(), &mut facts).await?;
+        self.report(items, hooks, pruned, &facts).await
+    }
+
+    /// Applies the objects between their hooks, prunes obsolete ones, and records the result.
+    async fn change<'m>(
+        &self,
+        items: &mut Vec<Item<'m>>,
+        mut hooks: Option<&mut Hooks<'m>>,
+        facts: &mut PassFacts,
+    ) -> Result<Removed, ApiError> {
+        let (runner, placed) = (self.hook_runner(), &self.watchers.placed);
+        if let Some(hooks) = &mut hooks {
+            Box::pin(runner.before(hooks, items, facts)).await?;
+            if hooks.obstacle.is_some() {
+                assess_by_rules(placed, &self.desired.work_name, items);
+                return Ok(Removed::undecided());
+            }
+        }
+        write_ahead(self.works, items, facts).await?;
+        self.write(items, facts).await?;
+        rule_out_outage(self.connection, items).await?;
+        if let Some(hooks) = &mut hooks {
+            Box::pin(runner.after(hooks, items, facts)).await?;
+        }
+        assess_by_rules(placed, &self.desired.work_name, items);
+        let pruned = match hooks.is_some_and(|it| it.obstacle.is_some()) {
+            true => Removed::undecided(),
+            false => prune(&self.remover, self.watchers, items, facts).await?,
+        };
+        record_result(self.works, items, facts).await?;
+        Ok(pruned)
+    }
+
+    /// Reports what the cluster runs, and makes sure that its changes cause another pass.
+    async fn report<'m>(
+        &self,
+        mut items: Vec<Item<'m>>,
+        hooks: Option<Hooks<'m>>,
+        pruned: Removed,
+        facts: &PassFacts,
+    ) -> Result<Outcome, ApiError> {
+        let (connection, watchers) = (self.connection, self.watchers);
+        let name = &self.desired.work_name;
         facts.demand.report_data(DataReport {
-            holdings: holdings(connection, &watchers.claims, &items, &facts).await,
+            holdings: holdings(connection, &watchers.claims, &items, facts).await,
             dropped: pruned.dropped(false),
         });
         let mut replicas = replicas::report(&items);
-        let inspector = self.inspector(&facts);
+        let inspector = self.inspector(facts);
         inspector.comparer().find_additions(&mut items).await?;
         rule_out_outage(connection, &mut items).await?;
-        follow_availability(watchers, name, &mut items);
+        follow_availability(
+            watchers,
+            name,
+            &mut items,
+            hooks.as_ref().and_then(Hooks::workload),
+        );
         for (id, running) in &mut replicas.divided {
             running.is_between_crashes = watchers.causes.is_between_crashes(name, id);
         }
         facts.demand.report_replicas(replicas);
-        let again = follow(watchers, &items, &facts).await;
+        if let Some(hooks) = hooks {
+            if let Some(report) = hooks.report(facts, &watchers.causes.diagnoses(name)) {
+                facts.demand.report_hooks(report);
+            }
+            hooks.give_back(&mut items);
+        }
+        let again = follow(watchers, &items, facts).await;
         let mut outcome = Outcome {
             leftovers: pruned.waits,
             stuck: pruned.stuck,
@@ -195,6 +267,16 @@ impl Pass<'_> {
             }
         }
         Ok(outcome)
+    }
+
+    const fn hook_runner(&self) -> HookRunner<'_> {
+        HookRunner {
+            objects: HookObjects {
+                connection: self.connection,
+                works: self.works,
+                watchers: self.watchers,
+            },
+        }
     }
 
     /// Writes the objects that need it.
@@ -213,14 +295,14 @@ impl Pass<'_> {
             facts,
         };
         waves.run(items).await?;
-        let namespaces = Sharer {
+        let shared = Sharer {
             writer,
             works: self.works,
             claimant: self.claimant,
             memory,
             facts,
         };
-        namespaces.run(items).await?;
+        shared.run(items).await?;
         take_back(writer, memory, items, facts).await
     }
 

@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use kube::ResourceExt;
 use windlass_api::placement::ApplyStrategyType;
-use windlass_api::work::AppliedWork;
+use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_render::deletion::Cause;
+use windlass_render::manifest::ManifestId;
 use windlass_render::revision::{Record, Revision, text_of};
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
@@ -28,6 +29,8 @@ pub(crate) struct PassFacts {
     pub inherited: usize,
     /// What all placements want on the cluster.
     pub demand: Arc<dyn Demand>,
+    /// The hooks of the version. They are desired, although most steps of a pass don't see them.
+    pub hooks: Vec<ManifestId>,
 }
 
 impl PassFacts {
@@ -41,12 +44,21 @@ impl PassFacts {
             revision,
             is_taken: false,
             inherited: 0,
+            hooks: Vec::new(),
             demand: Alone::demand(
                 &desired.parent.placement,
                 Cause::Removed,
                 desired.is_protected,
             ),
         }
+    }
+
+    /// The entries of the inventory that are neither among these objects nor hooks.
+    pub fn surplus<'a>(
+        &'a self,
+        ids: impl Iterator<Item = &'a ManifestId>,
+    ) -> Vec<AppliedResourceMeta> {
+        self.inventory.surplus(ids.chain(&self.hooks))
     }
 
     /// The record to write after everything is applied. An equal record stays as it is, so a snapshot with the same

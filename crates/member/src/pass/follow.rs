@@ -18,16 +18,16 @@ use crate::watch::watchers::Watchers;
 /// How often to check for a kind that is not available and can't be watched.
 const POLL: Duration = Duration::from_secs(5);
 
-/// Watches the kinds of the items, and those of dropped objects, from now on.
+/// Watches the kinds of the items, and some others, from now on.
 pub(crate) async fn watch_kinds(
     watches: &Watches,
     desired: &Desired,
     items: &[Item<'_>],
-    dropped: &[KnownKind],
+    others: &[KnownKind],
 ) {
     watches.mirror(&desired.work_name, desired.mirror);
     let kinds = items.iter().filter_map(|item| item.kind.as_ref());
-    let kinds: Vec<&KnownKind> = kinds.chain(dropped).collect();
+    let kinds: Vec<&KnownKind> = kinds.chain(others).collect();
     watches.claim(&desired.work_name, &kinds).await;
 }
 
@@ -58,7 +58,12 @@ pub(crate) fn assess_by_rules(watches: &Watches, work: &str, items: &mut [Item<'
 }
 
 /// Polls unavailable objects whose kinds can't be watched, and starts the search for the causes.
-pub(crate) fn follow_availability(watchers: &Watchers, work: &str, items: &mut [Item<'_>]) {
+pub(crate) fn follow_availability(
+    watchers: &Watchers,
+    work: &str,
+    items: &mut [Item<'_>],
+    hook: Option<WorkloadState>,
+) {
     for item in items.iter_mut().filter(|item| item.retry.is_none()) {
         if item.is_unavailable() && is_unwatched(watchers, item) {
             item.retry = Some(POLL);
@@ -75,7 +80,7 @@ pub(crate) fn follow_availability(watchers: &Watchers, work: &str, items: &mut [
             is_applied_now: item.applied,
         })
     });
-    watchers.causes.note(work, seen.collect());
+    watchers.causes.note(work, seen.chain(hook).collect());
 }
 
 /// Remembers the comparisons of a pass, and watches the objects that lack the hub's label. Returns a retry delay if the

@@ -15,6 +15,7 @@ use windlass_render::availability::{Availability, HealthRules, assess};
 use windlass_render::data::Volumes;
 use windlass_render::deletion::{Case, Cause, Verdict, decide, is_kept};
 use windlass_render::differences::{DiffKind, FieldDiffs, ObjectDiff};
+use windlass_render::hooks::Hook;
 use windlass_render::manifest::{Manifest, ManifestId, Problem, is_own};
 use windlass_render::report::ManifestOutcome;
 use windlass_status::defaults::EffectiveApply;
@@ -82,8 +83,9 @@ pub(crate) struct Item<'a> {
     pub is_conditional: bool,
     /// The object lacks the hub's marks, but its changes matter.
     pub is_unmarked: bool,
-    /// The object is a Namespace that another placement owns ([`crate::pass::share`]).
+    /// The object is a Namespace or CRD that another placement owns ([`crate::pass::share`]).
     pub is_shared: bool,
+    pub hook: Option<Hook>,
     /// The final state of a Job that has run and was deleted.
     pub deleted_job: Option<JobState>,
     /// The availability according to a health rule, if one is for the object.
@@ -104,22 +106,23 @@ pub(crate) struct Item<'a> {
     pub outage: bool,
 }
 
-/// The manifests of a desired state. If two are for the same object, the first one counts.
-pub(crate) fn items(desired: &Desired) -> Vec<Item<'_>> {
+/// One item per manifest. If two are for the same object, the first one counts.
+pub(crate) fn items<'a>(desired: &Desired, manifests: &'a [Arc<Manifest>]) -> Vec<Item<'a>> {
     let mut seen: HashMap<ManifestId, usize> = HashMap::new();
-    let scaled = ignored::scaled(desired.manifests.iter().map(|manifest| &**manifest));
-    let mut items = Vec::with_capacity(desired.manifests.len());
-    for (ordinal, manifest) in desired.manifests.iter().enumerate() {
+    let scaled = ignored::scaled(manifests.iter().map(|manifest| &**manifest));
+    let mut items = Vec::with_capacity(manifests.len());
+    for (ordinal, manifest) in manifests.iter().enumerate() {
         let mut item = Item {
             ordinal,
             manifest,
             ignored: Ignored::of(manifest, &desired.ignored, &scaled),
-            opening: Opening::of(manifest, &desired.manifests),
+            opening: Opening::of(manifest, manifests),
             comparison: None,
             listed_as: None,
             is_conditional: false,
             is_unmarked: false,
             is_shared: false,
+            hook: None,
             deleted_job: None,
             verdict: None,
             kind: None,
@@ -154,6 +157,7 @@ pub(crate) fn items(desired: &Desired) -> Vec<Item<'_>> {
         {
             item.stop(ManifestReason::ManifestApplyFailed, message, None);
         }
+        item.hook = Hook::in_manifest(manifest).filter(|_| item.problem.is_none());
         items.push(item);
     }
     items
@@ -333,6 +337,11 @@ impl Item<'_> {
         windlass_render::replicas::divided_field(&self.manifest.object)
     }
 
+    /// Whether the item is a hook that is missing most of the time, so that nobody should miss it.
+    pub fn is_transient(&self) -> bool {
+        self.hook.as_ref().is_some_and(Hook::is_transient)
+    }
+
     pub fn is_namespace(&self) -> bool {
         self.id().kind == "Namespace" && self.id().group.is_empty()
     }
@@ -481,7 +490,7 @@ mod tests {
             Arc::clone(&nameless),
             nameless,
         ]);
-        let reasons: Vec<_> = items(&desired)
+        let reasons: Vec<_> = items(&desired, &desired.manifests)
             .iter()
             .map(|item| item.problem.as_ref().map(|p| p.reason))
             .collect();
@@ -501,7 +510,7 @@ mod tests {
             ))
         };
         let desired = desired(&[role("windlass-hub"), role("web")]);
-        let items = items(&desired);
+        let items = items(&desired, &desired.manifests);
         let refused = items[0].problem.as_ref().unwrap();
         assert_eq!(refused.reason, ManifestReason::ManifestApplyFailed);
         assert!(

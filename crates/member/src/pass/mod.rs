@@ -3,10 +3,15 @@
 mod apply;
 mod autoscalers;
 mod data;
+pub(crate) mod delete_hooks;
 pub mod deliver;
 mod dry_run;
 mod facts;
 mod follow;
+mod generated;
+mod hook_objects;
+mod hook_runner;
+mod hooks;
 mod inspect;
 mod item;
 pub mod outcome;

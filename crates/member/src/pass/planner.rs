@@ -10,6 +10,7 @@ use windlass_api::placement::ComparisonOption::FullComparison;
 use windlass_api::placement::WhenToTakeOver;
 use windlass_api::work::Origin;
 use windlass_cluster::{ApiError, clock};
+use windlass_render::deletion::is_container;
 use windlass_render::differences::DiffKind;
 use windlass_status::defaults::EffectiveApply;
 
@@ -25,7 +26,7 @@ use crate::rules::marks::{
 };
 use crate::rules::ownership::{migration, takeover_fields_except};
 use crate::rules::schema::counts_generations;
-use crate::rules::subset::{first_difference, lists_differ, metadata_difference};
+use crate::rules::subset::{covers_spec, first_difference, lists_differ, metadata_difference};
 use crate::rules::takeover;
 use crate::watch::memory::Memory;
 use crate::watch::placed::Watches;
@@ -72,26 +73,31 @@ impl Planner<'_> {
             && (held.is_none() && !needs_managers || self.is_clean(item, &live))
         {
             self.check(item, &live, Existing::ours(Basis::default(), self.facts));
-        } else if let Some((problem, left)) = held {
+        } else if let Some((problem, left)) =
+            held.filter(|_| item.is_namespace() || !self.shares(item))
+        {
             item.stop(problem.reason, problem.message, Some(left));
         } else if !self.shares(item) {
             item.todo = Todo::Read;
         }
     }
 
-    /// Whether the item is a Namespace that another placement owns. Then nothing is applied.
+    /// Whether another placement owns the item's Namespace, or a CRD that defines all that the item's does. Then
+    /// nothing is applied.
     fn shares(&self, item: &mut Item<'_>) -> bool {
-        let Some(live) = item.live.as_deref().filter(|_| item.is_namespace()) else {
+        let Some(live) = item.live.as_deref().filter(|_| is_container(item.id())) else {
             return false;
         };
         let dead = self.dead_owners(live);
-        item.is_shared = !is_going(live)
+        let is_rivals = !is_going(live)
             && !is_owned_by(live, &self.facts.work_uid)
             && takeover::ownership(live, &dead) == Ownership::Rivals;
+        item.is_shared = is_rivals && (item.is_namespace() || covers_spec(item.manifest, live));
+        if is_rivals {
+            self.memory.note_sharer(item.id(), self.facts.work_name());
+        }
         if item.is_shared {
             item.todo = Todo::Nothing;
-            self.memory
-                .note_sharer(&item.id().name, self.facts.work_name());
         }
         item.is_shared
     }

@@ -1,5 +1,7 @@
 //! Previews a cluster's differences, or the effect of a delivery. This sends only reads and dry runs.
 
+use std::sync::Arc;
+
 use futures::FutureExt;
 use kube::core::DynamicObject;
 use serde_json::Value;
@@ -17,6 +19,7 @@ use crate::client::works::Works;
 use crate::pass::apply::explain;
 use crate::pass::dry_run::{Against, Comparer};
 use crate::pass::facts::PassFacts;
+use crate::pass::generated::with_own_values;
 use crate::pass::inspect::{Inspector, rule_out_outage};
 use crate::pass::item::{Item, Todo, items};
 use crate::pass::outcome::Desired;
@@ -74,8 +77,8 @@ impl Previewer<'_> {
             let is_delivery = self.question == Question::Delivery;
             objects.extend(is_delivery.then(|| of_another_placement(self.desired)));
         } else if !record.is_taking {
-            let listed: Vec<ManifestId> = objects.iter().map(|object| object.id.clone()).collect();
-            for entry in facts.inventory.surplus(listed.iter()) {
+            let listed = self.desired.manifests.iter().map(|manifest| &manifest.id);
+            for entry in facts.inventory.surplus(listed) {
                 objects.extend(self.preview_surplus(&entry, &facts).await?);
             }
         }
@@ -103,7 +106,22 @@ impl Previewer<'_> {
             watchers: self.watchers,
             facts,
         };
-        let mut items = items(self.desired);
+        let manifests = &self.desired.manifests;
+        let manifests = match with_own_values(
+            self.connection,
+            &self.watchers.placed,
+            &facts.work,
+            manifests,
+        )
+        .await?
+        {
+            Ok(adapted) => adapted,
+            Err(why) if self.question == Question::Delivery => {
+                return Ok(vec![refused(self.desired, why)]);
+            }
+            Err(_) => Arc::clone(manifests),
+        };
+        let mut items = items(self.desired, &manifests);
         match self.question {
             Question::Differences => {
                 read_all(&inspector, &mut items).await?;
@@ -170,7 +188,8 @@ async fn preview_item(
             .map(|problem| problem.message),
         ..ObjectPreview::default()
     };
-    if object.problem.is_some() || item.deleted_job.is_some() {
+    object.problem.take_if(|_| item.is_transient());
+    if object.problem.is_some() || item.deleted_job.is_some() || item.is_transient() {
         return object;
     }
     let Some(live) = &item.live else {
@@ -234,13 +253,18 @@ fn is_pruned(live: &Manifest, placement: &ObjectKey) -> bool {
 fn of_another_placement(desired: &Desired) -> ObjectPreview {
     let problem = "it belongs to an earlier placement of this name; if its content differs, the hub changes nothing \
                    on this cluster until you run windlass recover";
+    refused(desired, problem.to_owned())
+}
+
+/// Says why a delivery would change nothing at all.
+fn refused(desired: &Desired, problem: String) -> ObjectPreview {
     ObjectPreview {
         id: ManifestId {
             kind: OWNER_KIND.to_owned(),
             name: desired.work_name.clone(),
             ..ManifestId::default()
         },
-        problem: Some(problem.to_owned()),
+        problem: Some(problem),
         ..ObjectPreview::default()
     }
 }

@@ -34,7 +34,7 @@ pub(crate) async fn dropped_kinds(
     facts: &PassFacts,
 ) -> Vec<KnownKind> {
     let mut kinds = Vec::new();
-    for entry in facts.inventory.surplus(items.iter().map(Item::id)) {
+    for entry in facts.surplus(items.iter().map(Item::id)) {
         let kind = id_of(&entry).gvk();
         if kinds.iter().all(|known| gvk(known) != kind) {
             // An API that is down must not keep the version from being applied.
@@ -57,7 +57,7 @@ pub(crate) async fn prune(
         let problem = item.manifest.problem.as_ref();
         problem.is_some_and(|problem| problem.reason == ManifestReason::DecodingErred)
     };
-    let mut surplus = facts.inventory.surplus(items.iter().map(Item::id));
+    let mut surplus = facts.surplus(items.iter().map(Item::id));
     if surplus.is_empty() {
         return Ok(Removed::default());
     } else if items.iter().any(is_unreadable) {
@@ -91,7 +91,7 @@ pub(crate) async fn prune(
         Ok(removed) => removed,
     };
     facts.inventory = std::mem::take(&mut facts.inventory).without(&removed.gone);
-    let left = facts.inventory.surplus(items.iter().map(Item::id));
+    let left = facts.surplus(items.iter().map(Item::id));
     for item in items {
         name_obstacle(&watchers.placed, item, &left);
     }

@@ -48,8 +48,39 @@ pub(crate) async fn write_ahead(
     items: &[Item<'_>],
     facts: &mut PassFacts,
 ) -> Result<(), ApiError> {
-    let mut any =
+    let announces =
         items.iter().any(|it| matches!(it.todo, Todo::Apply(_))) && facts.is_unannounced();
+    if note_objects(items, facts) || announces {
+        put_inventory(works, facts.begun(), facts).await?;
+    }
+    Ok(())
+}
+
+/// As [`write_ahead`], for hooks. The cluster keeps its version while they run.
+pub(crate) async fn write_ahead_of_hooks(
+    works: &Works,
+    items: &[Item<'_>],
+    facts: &mut PassFacts,
+) -> Result<(), ApiError> {
+    if note_objects(items, facts) {
+        put_inventory(works, text_of(&facts.work).map(str::to_owned), facts).await?;
+    }
+    Ok(())
+}
+
+async fn put_inventory(
+    works: &Works,
+    record: Option<String>,
+    facts: &mut PassFacts,
+) -> Result<(), ApiError> {
+    let entries = facts.inventory.clone().into_status();
+    facts.work = works.put_status(&facts.work, entries, record).await?;
+    Ok(())
+}
+
+/// Adds the objects that are about to be applied to the inventory. Returns whether that has changed.
+fn note_objects(items: &[Item<'_>], facts: &mut PassFacts) -> bool {
+    let mut any = false;
     for item in items {
         let note = match &item.todo {
             Todo::Apply(basis) => basis.note,
@@ -72,13 +103,7 @@ pub(crate) async fn write_ahead(
         };
         any |= misleads && entry.digest.take().is_some();
     }
-    if any {
-        let entries = facts.inventory.clone().into_status();
-        facts.work = works
-            .put_status(&facts.work, entries, facts.begun())
-            .await?;
-    }
-    Ok(())
+    any
 }
 
 /// Records what was applied, if that has changed.
@@ -98,7 +123,7 @@ pub(crate) async fn record_result(
     let previous = facts.work.status.clone().unwrap_or_default();
     // Release another placement's leftover objects first. Once the record names this placement, they would be deleted.
     let is_released = || {
-        let surplus = facts.inventory.surplus(items.iter().map(Item::id));
+        let surplus = facts.surplus(items.iter().map(Item::id));
         !facts.is_taken || surplus.len() == facts.inherited
     };
     let complete = items.iter().all(|item| item.problem.is_none()) && is_released();
@@ -163,8 +188,5 @@ pub(crate) fn writes(items: &[Item<'_>], facts: &PassFacts) -> bool {
     let is_complete = items.iter().all(|item| item.problem.is_none());
     items.iter().any(applies)
         || is_complete && text_of(&facts.work) != Some(&facts.record())
-        || !facts
-            .inventory
-            .surplus(items.iter().map(Item::id))
-            .is_empty()
+        || !facts.surplus(items.iter().map(Item::id)).is_empty()
 }

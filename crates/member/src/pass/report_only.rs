@@ -11,8 +11,8 @@ use windlass_render::manifest::{Manifest, Problem};
 use crate::pass::facts::PassFacts;
 use crate::pass::follow::follow;
 use crate::pass::inspect::{Inspector, rule_out_outage};
-use crate::pass::item::{Item, items, outcome};
-use crate::pass::outcome::{Desired, Outcome};
+use crate::pass::item::{Item, outcome};
+use crate::pass::outcome::Outcome;
 use crate::pass::resolve::{defines, set_aside};
 use crate::watch::memory::Memory;
 
@@ -20,11 +20,10 @@ const FAILED: ManifestReason = ManifestReason::FailedToReportDiff;
 
 pub(crate) async fn report_diff(
     inspector: &Inspector<'_>,
-    desired: &Desired,
+    mut items: Vec<Item<'_>>,
 ) -> Result<Outcome, ApiError> {
     let (watchers, comparer) = (inspector.watchers, inspector.comparer());
-    watchers.unwatch_placed(&desired.work_name).await;
-    let mut items = items(desired);
+    watchers.unwatch_placed(inspector.facts.work_name()).await;
     read_all(inspector, &mut items).await?;
     let compared = comparer.compare_all(&mut items, |item| item.live.is_some());
     for (item, answer) in compared.await? {
@@ -34,8 +33,8 @@ pub(crate) async fn report_diff(
     }
     rule_out_outage(inspector.connection, &mut items).await?;
     for item in &mut items {
-        item.listed_as =
-            (item.problem.is_none() && item.deleted_job.is_none()).then_some(DiffKind::Diff);
+        let should_exist = item.deleted_job.is_none() && !item.is_transient();
+        item.listed_as = (item.problem.is_none() && should_exist).then_some(DiffKind::Diff);
     }
     let again = follow(watchers, &items, inspector.facts).await;
     Ok(outcome(&items, again))
@@ -50,7 +49,7 @@ pub(crate) async fn read_all(
     inspector.resolve(items).await?;
     let known: Vec<_> = items
         .iter_mut()
-        .filter(|item| item.kind.is_some())
+        .filter(|item| item.kind.is_some() && !item.is_transient())
         .collect();
     let requests = known.iter().map(|item| inspector.read(item).boxed());
     let answers = inspector.connection.all(requests.collect()).await;

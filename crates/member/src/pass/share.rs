@@ -3,6 +3,8 @@
 //! The others share it. Each adds the labels and annotations that the Namespace lacks, and records them in an
 //! annotation, so that they are removed again. If a value differs, that of the owner stays, and the other placement
 //! reports drift. It does not fail: during a change, two placements would otherwise wait for each other's rollout.
+//!
+//! Placements also share a CRD whose spec suits all of them. That needs no write, so the planner alone handles it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -8,6 +8,8 @@ use futures::future::{BoxFuture, ready};
 use windlass_api::ObjectKey;
 use windlass_render::data::{DataReport, Retention};
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
+use windlass_render::hooks::HookReport;
+use windlass_render::hooks::record::Direction;
 use windlass_render::manifest::ManifestId;
 use windlass_render::parent::Parent;
 use windlass_render::replicas::ReplicaReport;
@@ -114,6 +116,22 @@ pub trait Demand: Send + Sync {
     /// Reports what the cluster runs after a pass.
     #[doc(hidden)]
     fn report_replicas(&self, _report: ReplicaReport) {}
+
+    /// Whether the desired state is a rollback, which has its own hooks.
+    #[doc(hidden)]
+    fn direction(&self) -> Direction {
+        Direction::Forward
+    }
+
+    /// Whether a user has told the removal to run no hooks.
+    #[doc(hidden)]
+    fn skips_delete_hooks(&self) -> bool {
+        false
+    }
+
+    /// Reports the state of a version's hooks after a pass, if it has any.
+    #[doc(hidden)]
+    fn report_hooks(&self, _report: HookReport) {}
 }
 
 /// The demand for a caller that knows only one placement.

@@ -4,6 +4,7 @@ pub mod contents;
 pub mod demand;
 mod hand_over;
 mod order;
+pub(crate) mod outlook;
 pub mod regroup;
 pub mod release;
 pub(crate) mod remove_work;

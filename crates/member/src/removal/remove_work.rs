@@ -1,5 +1,8 @@
 //! Removes a Work: first its objects, then its AppliedWork.
 
+use std::ops::ControlFlow;
+
+use futures::future::BoxFuture;
 use kube::ResourceExt;
 use windlass_api::names::member_namespace;
 use windlass_api::work::{AppliedWork, RemovalMode};
@@ -18,6 +21,14 @@ use crate::removal::remover::{Fate, Removal, RemovalStep, Remover, Task};
 use crate::rules::inventory::{Inventory, id_of, inventory_of};
 use crate::watch::watchers::Watchers;
 
+/// The AppliedWork to go on with, or what the removal waits for.
+pub(crate) type Prepared = Result<ControlFlow<RemovalStep, AppliedWork>, ApiError>;
+
+/// What must happen before a removal deletes its first object.
+pub(crate) trait Preparation: Sync {
+    fn prepare<'a>(&'a self, work: AppliedWork, demand: &'a dyn Demand) -> BoxFuture<'a, Prepared>;
+}
+
 /// Removes a placement from the cluster.
 pub(crate) struct WorkRemover<'a> {
     pub connection: &'a Connection,
@@ -26,6 +37,7 @@ pub(crate) struct WorkRemover<'a> {
     pub claimant: &'a Claimant,
     pub promised: &'a Promised,
     pub remover: Remover<'a>,
+    pub preparation: &'a dyn Preparation,
 }
 
 impl WorkRemover<'_> {
@@ -101,7 +113,10 @@ impl WorkRemover<'_> {
             }
             return Ok(step);
         }
-        self.delete_all(work, demand).await
+        match self.preparation.prepare(work, demand).await? {
+            ControlFlow::Continue(work) => self.delete_all(work, demand).await,
+            ControlFlow::Break(step) => Ok(step),
+        }
     }
 
     /// Deletes the objects of an AppliedWork, then the AppliedWork.

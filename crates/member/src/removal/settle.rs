@@ -12,8 +12,7 @@ use windlass_api::{ObjectKey, labels};
 use windlass_cluster::{ApiError, clock};
 use windlass_render::data::{Retained, Retention};
 use windlass_render::deletion::{
-    Case, CoOwner, Hold, Permit, Verdict, decide, is_configuration, is_container, is_definition,
-    is_kept,
+    Case, Hold, Permit, Verdict, decide, is_configuration, is_container, is_definition, is_kept,
 };
 use windlass_render::manifest::{ManifestId, is_own};
 use windlass_render::revision::Record;
@@ -25,7 +24,7 @@ use crate::removal::hand_over::{Bequest, HandOver};
 use crate::removal::order::{Barrier, Stage, needs_controller};
 use crate::removal::task::{Fate, ObjectState, States, Task};
 use crate::rules::inventory::{HANDED_OVER, id_of};
-use crate::rules::marks::{OWNER_KIND, as_json, finalizers, release, with_retention};
+use crate::rules::marks::{as_json, co_owner, finalizers, release, with_retention};
 use crate::rules::waves::{Delay, Need, Wait};
 
 /// An object on the cluster that belongs to the AppliedWork.
@@ -372,12 +371,7 @@ impl Settler<'_> {
             case.rollout = successor.rollout;
             case.may_go_first = successor.first.contains(&found.id);
         }
-        let mut owners = live.owner_references().iter();
-        case.co_owner = match owners.find(|owner| owner.uid != self.task.work_uid()) {
-            None => CoOwner::Nobody,
-            Some(owner) if owner.kind == OWNER_KIND => CoOwner::Work,
-            Some(owner) => CoOwner::Other(format!("{} {}", owner.kind, owner.name)),
-        };
+        case.co_owner = co_owner(live, |uid| uid == self.task.work_uid());
         decide(&case)
     }
 

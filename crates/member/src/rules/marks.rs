@@ -9,6 +9,7 @@ use kube::core::{DynamicObject, ResourceExt};
 use serde_json::{Map, Value, json};
 use windlass_api::labels;
 use windlass_api::work::AppliedWork;
+use windlass_render::deletion::CoOwner;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::digest::Digest;
 
@@ -227,6 +228,16 @@ pub fn is_ours(
     is_owned_by(live, work_uid)
         || noted.is_some_and(|uid| !uid.is_empty() && live.metadata.uid.as_deref() == Some(uid))
             && !owning_works(live).any(|owner| exists(&owner.name, &owner.uid))
+}
+
+/// The first owner of an object that `is_excluded` doesn't accept by its UID.
+pub(crate) fn co_owner(live: &DynamicObject, is_excluded: impl Fn(&str) -> bool) -> CoOwner {
+    let mut owners = live.owner_references().iter();
+    match owners.find(|owner| !is_excluded(&owner.uid)) {
+        None => CoOwner::Nobody,
+        Some(owner) if owner.kind == OWNER_KIND => CoOwner::Work,
+        Some(owner) => CoOwner::Other(format!("{} {}", owner.kind, owner.name)),
+    }
 }
 
 /// Names of the AppliedWorks that own an object.

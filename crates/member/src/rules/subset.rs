@@ -20,7 +20,7 @@
 use k8s_openapi::ByteString;
 use kube::core::DynamicObject;
 use serde_json::{Map, Value};
-use windlass_api::quantity;
+use windlass_api::{labels, quantity};
 use windlass_render::manifest::Manifest;
 
 use crate::rules::schema::{Schema, identities, identity, is_empty};
@@ -58,6 +58,31 @@ pub fn metadata_difference(manifest: &Manifest, live: &DynamicObject) -> Option<
     let mut walk = Walk::new(manifest, 1);
     walk.metadata(manifest.object.get("metadata"), live);
     walk.found.pop().map(|difference| difference.path)
+}
+
+/// Whether a CRD on the cluster defines everything that a manifest does. Labels name the release, so they don't count.
+pub(crate) fn covers_spec(manifest: &Manifest, live: &DynamicObject) -> bool {
+    let differs = || {
+        let mut spec = manifest.object["spec"].clone();
+        // The server omits this default.
+        if let Some(fields) = spec
+            .as_object_mut()
+            .filter(|it| it.get("preserveUnknownFields") == Some(&false.into()))
+        {
+            fields.remove("preserveUnknownFields");
+        }
+        first_difference(
+            &manifest.with_object(serde_json::json!({ "spec": spec })),
+            live,
+        )
+        .is_some()
+    };
+    let hash = live
+        .metadata
+        .annotations
+        .as_ref()
+        .and_then(|it| it.get(labels::SPEC_HASH));
+    hash.is_some_and(|hash| manifest.digest.is(hash)) || !differs()
 }
 
 /// Whether a list is not exactly the same in both. The rules of this module accept additions and another order,

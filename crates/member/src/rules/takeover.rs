@@ -6,6 +6,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::core::DynamicObject;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::placement::WhenToTakeOver;
+use windlass_render::deletion::is_definition;
 use windlass_render::manifest::{Manifest, ManifestId, Problem};
 use windlass_status::defaults::EffectiveApply;
 
@@ -96,6 +97,16 @@ pub(crate) fn problem(
         )
     } else {
         match owner(live, dead_owners) {
+            Some(other)
+                if why == Refusal::Owner && other.kind == OWNER_KIND && is_definition(id) =>
+            {
+                format!(
+                    "another placement also places {id} on this cluster (AppliedWork {}), with another spec; give both \
+                 the same one, or remove it from one of them, for example with crds: Skip in an Addon: nothing is \
+                 deleted",
+                    other.name
+                )
+            }
             Some(other) if why == Refusal::Owner && other.kind == OWNER_KIND => format!(
                 "another placement also places {id} on this cluster (AppliedWork {}); remove it from one of them: \
                  the other one then gets it in place, and nothing is deleted",

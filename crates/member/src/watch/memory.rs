@@ -7,6 +7,7 @@ use std::time::Duration;
 use parking_lot::{Mutex, MutexGuard};
 use windlass_api::backoff;
 use windlass_cluster::clock::Instant;
+use windlass_render::deletion::is_container;
 use windlass_render::differences::FieldDiffs;
 use windlass_render::manifest::{ManifestId, Problem};
 use windlass_status::digest::Digest;
@@ -45,8 +46,8 @@ struct Remembered {
     stuck_from: HashMap<ManifestId, Instant>,
     /// UID and last state of Jobs whose deletion a watch has reported.
     deleted_jobs: HashMap<ManifestId, (String, JobState)>,
-    /// By name of a Namespace: the Works that share it with its owner.
-    sharers: HashMap<String, BTreeSet<String>>,
+    /// By Namespace or CRD: the Works that share it with its owner.
+    sharers: HashMap<ManifestId, BTreeSet<String>>,
     /// The comparisons of each Work's last pass.
     comparisons: HashMap<String, HashMap<ManifestId, Comparison>>,
 }
@@ -112,16 +113,16 @@ impl Memory {
         };
     }
 
-    /// Records that a Work shares a Namespace, so that its changes wake that Work, too.
-    pub(crate) fn note_sharer(&self, namespace: &str, work: &str) {
+    /// Records that a Work shares an object, so that its changes wake that Work, too.
+    pub(crate) fn note_sharer(&self, id: &ManifestId, work: &str) {
         let mut memory = self.lock();
-        let works = memory.sharers.entry(namespace.to_owned()).or_default();
+        let works = memory.sharers.entry(id.clone()).or_default();
         works.insert(work.to_owned());
     }
 
     /// The Works that share an object with its owner.
     pub(crate) fn sharers(&self, id: &ManifestId) -> BTreeSet<String> {
-        let works = (id.kind == "Namespace").then(|| self.lock().sharers.get(&id.name).cloned());
+        let works = is_container(id).then(|| self.lock().sharers.get(id).cloned());
         works.flatten().unwrap_or_default()
     }
 

@@ -14,6 +14,7 @@ use kube::runtime::watcher;
 use kube::{Api, Client};
 use parking_lot::{Mutex, MutexGuard};
 use serde_json::Value;
+use windlass_api::hooks::RUN;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::cache::Similar;
 use windlass_cluster::discovery::KnownKind;
@@ -21,10 +22,11 @@ use windlass_cluster::{Cache, CacheOptions, Change};
 use windlass_render::availability::{assess, has_earlier_pods, has_outdated_status};
 use windlass_render::cause::Workload;
 use windlass_render::deletion::is_container;
+use windlass_render::hooks;
 use windlass_render::manifest::ManifestId;
 
 use crate::rules::jobs::JobState;
-use crate::rules::marks::{state_of, works_of};
+use crate::rules::marks::{annotation, state_of, works_of};
 use crate::rules::schema::counts_generations;
 use crate::watch::health_rules::RulesByWork;
 use crate::watch::memory::Memory;
@@ -68,6 +70,8 @@ impl Scope {
                 assess(id, was) != assess(id, is)
                     || Workload::of(id, was) != Workload::of(id, is)
                     || has_earlier_pods(id, was) != has_earlier_pods(id, is)
+                    || annotation(is, RUN).is_some()
+                        && hooks::State::of(id, was) != hooks::State::of(id, is)
             },
         }
     }

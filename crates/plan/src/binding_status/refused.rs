@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use windlass_api::binding::BindingStatus;
 use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::conditions::{BindingReason, Stage, Status};
+use windlass_api::hooks::HOOKS_SUCCEEDED;
 use windlass_api::scoped::Binding;
 use windlass_status::conditions::{find, status as status_of};
 use windlass_status::digest::Digest;
@@ -70,7 +71,7 @@ pub fn filled(
         && observed.is_none_or(|observed| !digest.is(observed))
     {
         // The old availability is not about the new content, so its clock starts again.
-        let outdated = [Stage::Available.as_str(), WORKLOAD_FAILING];
+        let outdated = [Stage::Available.as_str(), WORKLOAD_FAILING, HOOKS_SUCCEEDED];
         conditions.retain(|condition| !outdated.contains(&condition.type_.as_str()));
     }
     let mut report = Report {

@@ -16,7 +16,7 @@ use windlass_status::conditions::{NewCondition, find};
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 
-use super::differences;
+use super::{differences, hooks};
 use crate::lists::{self, Omitted};
 use crate::overrides::permission::Effect;
 use crate::owner::named_by;
@@ -230,6 +230,9 @@ impl Report<'_> {
 /// The condition that reports whether applying or comparing a version succeeded on the cluster.
 pub(super) fn result(status: &BindingStatus) -> Option<&Condition> {
     use BindingReason::{ApplyInProgress, DiffReportInProgress, Timeout};
+    if hooks::holds_version(status) {
+        return None;
+    }
     status.conditions.iter().flatten().find(|condition| {
         let stage = Stage::parse(&condition.type_);
         let reason = BindingReason::parse(&condition.reason);

@@ -11,6 +11,7 @@ use kube_core::ResourceExt;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use windlass_api::collections::CollectMap;
+use windlass_api::gzip;
 use windlass_api::scoped::{Binding, UpdateRun};
 use windlass_status::assignment::Assignment;
 
@@ -18,8 +19,10 @@ use crate::record::{self, Labels, PinnedLabels};
 
 /// Annotation on a binding or an update run, with the recorded labels.
 pub const CLUSTER_LABELS: &str = record::CLUSTER_LABELS.annotation;
-/// Maximum size of a run's record: half of what all annotations of an object may have.
-const LARGEST: usize = 128 * 1024;
+/// A larger record of a run is compressed.
+const PLAIN: usize = 128 * 1024;
+/// Maximum size of a compressed record. All annotations of an object may have 256 KiB together.
+const LARGEST: usize = 224 * 1024;
 
 /// The recorded labels, if they apply to the binding's current version.
 pub(crate) fn of_binding(binding: &Binding) -> Option<PinnedLabels> {
@@ -46,7 +49,10 @@ struct Alike {
 /// The labels that a run has recorded, by cluster. For any other cluster, the current labels count.
 pub(crate) fn of_run(run: &UpdateRun) -> BTreeMap<String, Labels> {
     let text = run.annotations().get(CLUSTER_LABELS);
-    let groups: Option<Vec<Alike>> = text.and_then(|text| serde_json::from_str(text).ok());
+    let groups: Option<Vec<Alike>> = text.and_then(|text| match text.starts_with('[') {
+        true => serde_json::from_str(text).ok(),
+        false => serde_json::from_slice(&gzip::expand(text)?).ok(),
+    });
     let each = |Alike { labels, clusters }| {
         let clusters = clusters.into_iter();
         clusters.map(move |cluster| (cluster, labels.clone()))
@@ -54,8 +60,11 @@ pub(crate) fn of_run(run: &UpdateRun) -> BTreeMap<String, Labels> {
     groups.into_iter().flatten().flat_map(each).collect_map()
 }
 
-/// The run with a record of these labels; none if it already has that record.
-pub(crate) fn on_run(run: &UpdateRun, clusters: Vec<(String, Labels)>) -> Option<UpdateRun> {
+/// A run's record of these labels; none without any cluster.
+///
+/// # Errors
+/// The record doesn't fit.
+pub(crate) fn text_for_run(clusters: Vec<(String, Labels)>) -> Result<Option<String>, String> {
     let mut groups: BTreeMap<Labels, Vec<String>> = BTreeMap::new();
     for (cluster, labels) in clusters {
         groups.entry(labels).or_default().push(cluster);
@@ -64,8 +73,23 @@ pub(crate) fn on_run(run: &UpdateRun, clusters: Vec<(String, Labels)>) -> Option
         .into_iter()
         .map(|(labels, clusters)| Alike { labels, clusters })
         .collect();
-    let text = Some(json!(groups).to_string());
-    let text = text.filter(|text| !groups.is_empty() && text.len() <= LARGEST);
+    let text = json!(groups).to_string();
+    if text.len() <= PLAIN {
+        return Ok((!groups.is_empty()).then_some(text));
+    }
+    match gzip::compress(text.as_bytes()).map_err(|error| error.to_string())? {
+        compressed if compressed.len() <= LARGEST => Ok(Some(compressed)),
+        compressed => Err(format!(
+            "the run must record the labels and values that overrides and clusterValues use, but they have {} KiB \
+             after compression, and at most {} KiB fit; use fewer or shorter ones, or split the placement",
+            compressed.len() / 1024,
+            LARGEST / 1024
+        )),
+    }
+}
+
+/// The run with this record; none if it already has it.
+pub(crate) fn on_run(run: &UpdateRun, text: Option<String>) -> Option<UpdateRun> {
     if run.annotations().get(CLUSTER_LABELS) == text.as_ref() {
         return None;
     }

@@ -2,20 +2,24 @@
 
 mod deleted;
 mod restored;
+mod tables;
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use kube_core::ResourceExt;
-use windlass_api::ObjectKey;
 use windlass_api::binding::BindingSpec;
-use windlass_api::collections::StableSort;
+use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::NamespacedName;
 use windlass_api::scoped::Binding;
+use windlass_api::{ObjectKey, values};
+use windlass_render::variants::{Table, add_effects};
 use windlass_render::{Cluster, Override, PlacementKey, effects};
 use windlass_status::assignment::OverrideSnapshots;
 
+use self::tables::Tables;
 use super::missing::{Missing, Pending, StoreFailure};
 use super::permission::{Effect, granted};
 use super::pinned::labels_for;
@@ -48,6 +52,10 @@ pub struct Resolved {
     known: BTreeMap<ObjectKey, Version>,
     /// The member clusters, by name.
     clusters: Vec<Arc<MemberCluster>>,
+    /// The labels and values of the clusters that have values.
+    with_values: BTreeMap<String, Labels>,
+    /// The rules of Addons. Like overrides, they make a version depend on a cluster's labels.
+    tables: Tables,
     /// Overrides whose current version has no snapshot yet, in order.
     pending: Vec<Pending>,
     /// Clusters that stay as they are because of a deleted override.
@@ -153,10 +161,17 @@ impl Resolved {
             .chain(named)
             .map(|version| (version.key(), version))
             .collect();
+        let with_values = clusters
+            .iter()
+            .filter_map(|it| match values::with_labels(it) {
+                Cow::Owned(all) => Some((it.name_any(), all)),
+                Cow::Borrowed(_) => None,
+            });
         Self {
             placement: Some(placement),
             current,
             known,
+            with_values: with_values.collect_map(),
             clusters,
             pending,
             ..Self::default()
@@ -323,30 +338,52 @@ impl Resolved {
         })
     }
 
+    /// Whether the current labels and values of a binding's cluster would give it other manifests.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_other_labels(&self, binding: &Binding) -> bool {
+        self.effect_of(binding) != self.effect(&binding.spec)
+    }
+
     pub(crate) fn effect_with(&self, spec: &BindingSpec, labels: &Labels) -> Option<Effect> {
         let (cluster, overrides) = (&spec.target_cluster, OverrideSnapshots::from(spec));
         let found = Vec::from_iter(overrides.keys().map(|key| self.version(key)));
-        let placement = self.placement.as_ref().filter(|_| !found.is_empty())?;
-        Some(Effect::of(&effects_of(placement, &found, cluster, labels)))
+        let (tables, name) = (self.tables(&spec.resource_snapshot_name), cluster.as_str());
+        effect_of(
+            self.placement.as_ref()?,
+            &found,
+            tables,
+            Cluster { name, labels },
+        )
     }
 
-    /// For each of these clusters, the labels on which an override can depend; empty if none depends on any label. A
-    /// rule can use only labels whose keys it spells out.
+    /// For each of these clusters, the labels and values on which an override or a variant can depend; empty if none
+    /// depends on any. A rule can use only keys that it spells out.
     pub(crate) fn relevant_labels<'a>(
         &self,
         clusters: impl Iterator<Item = &'a str>,
     ) -> Vec<(String, Labels)> {
-        let rules: String = self.known.values().map(Version::rules_text).collect();
-        if !rules.contains("labelSelector") && !rules.contains("MEMBER-CLUSTER-LABEL-KEY") {
+        let rules = self.known.values().map(Version::rules_text);
+        let rules: String = rules.chain(self.tables.rules_text()).collect();
+        let uses = [
+            "labelSelector",
+            "MEMBER-CLUSTER-LABEL-KEY",
+            "MEMBER-CLUSTER-VALUE",
+        ];
+        if !uses.iter().any(|it| rules.contains(it)) {
             return Vec::new();
         }
+        let is_used = |key: &str| match values::value_key(key) {
+            Some(key) => rules.contains(&format!("VALUE-{key}}}")),
+            None => rules.contains(key),
+        };
         let relevant = |cluster: &str| {
             let earlier = self
                 .restored
                 .get(cluster)
                 .and_then(|(_, labels)| labels.as_ref());
             let mut labels = earlier.unwrap_or(self.labels(cluster)).clone();
-            labels.retain(|key, _| rules.contains(key.as_str()));
+            labels.retain(|key, _| is_used(key));
             (cluster.to_owned(), labels)
         };
         clusters.map(relevant).collect()
@@ -359,15 +396,32 @@ impl Resolved {
         }
     }
 
-    /// The current labels of a cluster.
+    /// The current labels and values of a cluster.
     pub(crate) fn labels(&self, cluster: &str) -> &BTreeMap<String, String> {
         static NONE: BTreeMap<String, String> = BTreeMap::new();
+        if let Some(all) = self.with_values.get(cluster) {
+            return all;
+        }
         let found = self
             .clusters
             .binary_search_by(|known| known.metadata.name.as_deref().cmp(&Some(cluster)));
         let known = found.ok().and_then(|at| self.clusters.get(at));
         known.map_or(&NONE, |known| known.labels())
     }
+}
+
+/// The effect of overrides and variants on a cluster; none if a version has neither.
+pub(crate) fn effect_of(
+    placement: &ObjectKey,
+    versions: &[Result<Version, Missing>],
+    tables: &[Table],
+    cluster: Cluster<'_>,
+) -> Option<Effect> {
+    (!versions.is_empty() || !tables.is_empty()).then(|| {
+        let mut all = effects_of(placement, versions, cluster.name, cluster.labels);
+        add_effects(tables, cluster, &mut all);
+        Effect::of(&all)
+    })
 }
 
 /// The effect of versions on a cluster. A missing version is identified by its key.

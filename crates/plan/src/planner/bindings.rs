@@ -199,7 +199,7 @@ pub fn behind(
         let (spec, apply) = (&live.spec, live.spec.apply_strategy.as_ref());
         overrides.waits(spec)
             || Lists::of(spec) != overrides.lists(spec)
-            || overrides.effect_of(live) != overrides.effect(spec)
+            || overrides.has_other_labels(live)
             || wanted.is_some_and(|it| apply.is_none() || EffectiveApply::of(apply) != it)
     };
     let all = existing.iter();

@@ -86,7 +86,10 @@ pub(super) enum Origin {
 
 pub(super) struct RunOrigin {
     pub uid: String,
+    /// The run takes its own changes back.
     pub is_rollback: bool,
+    /// That, or it is a rollback from its start.
+    pub goes_back: bool,
     /// The cluster's labels when the run started.
     pub labels: Labels,
 }

@@ -1,5 +1,6 @@
 //! What all steps of a plan read.
 
+use std::borrow::Cow;
 use std::cell::OnceCell;
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -11,6 +12,7 @@ use windlass_api::moves::Rebalance;
 use windlass_api::names::master_snapshot;
 use windlass_api::run::ClusterStatus;
 use windlass_api::scoped::{Binding, UpdateRun};
+use windlass_api::values;
 use windlass_gates::{Class, Failover};
 use windlass_status::assignment::Assignment;
 use windlass_status::runs::index_used;
@@ -122,6 +124,13 @@ impl<'a> Context<'a> {
         self.member(cluster).map_or(&NONE, ResourceExt::labels)
     }
 
+    /// What overrides and variants see of a cluster.
+    pub(super) fn labels_and_values(&self, cluster: &str) -> Cow<'a, Labels> {
+        self.member(cluster)
+            .map(|it| values::with_labels(it))
+            .unwrap_or_default()
+    }
+
     /// Whether a cluster is in the fleet, and not unhealthy.
     pub(super) fn is_healthy(&self, cluster: &str) -> bool {
         let member = self.member(cluster);
@@ -198,7 +207,7 @@ impl<'a> Context<'a> {
         );
         Some(
             self.versions
-                .with_labels(name, assignment, self.labels(name)),
+                .with_labels(name, assignment, &self.labels_and_values(name)),
         )
     }
 

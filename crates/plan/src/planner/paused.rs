@@ -106,7 +106,7 @@ impl Target {
     }
 
     fn on(&self, context: &Context<'_>, name: &str, has: &Version) -> Version {
-        let labels = context.labels(name);
+        let labels = &*context.labels_and_values(name);
         let kept = has.overrides.keys().into_iter();
         let kept = kept.filter_map(|key| context.versions.override_snapshot(&key));
         let mut all = Vec::from_iter(kept.filter(|it| !self.changed.contains(&it.parent())));

@@ -4,12 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use kube_core::ResourceExt;
+use serde_json::json;
 use windlass_api::collections::StableSort;
 use windlass_api::scoped::{Binding, Snapshot, SnapshotMeta};
 use windlass_api::{labels, names};
 use windlass_render::data::only_retains;
 use windlass_render::envelopes;
 use windlass_render::manifest::Manifest;
+use windlass_render::variants::Table;
 
 use super::gates;
 use super::picture::Picture;
@@ -199,6 +201,13 @@ fn new_group(picture: &Picture, index: u64, hash: &str) -> Vec<Snapshot> {
             ]);
             let renders = renders::named(picture.manifests.iter().map(|manifest| &**manifest));
             annotations.extend(renders.map(|named| (labels::ADDON_RENDERS.to_owned(), named)));
+            let tables = Some(Table::among(picture.manifests.iter())).filter(|it| !it.is_empty());
+            annotations.extend(tables.map(|it| {
+                (
+                    labels::ADDON_CLUSTER_VALUES.to_owned(),
+                    json!(it).to_string(),
+                )
+            }));
             annotations.extend(images(picture).map(|all| (labels::IMAGES.to_owned(), all)));
             (names::master_snapshot(&key.name, index), annotations)
         } else {

@@ -12,6 +12,7 @@ mod replacements;
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube_core::{Resource, ResourceExt};
 use windlass_api::decisions::{CHANGES, CHANGES_ANNOTATION};
@@ -35,10 +36,12 @@ use super::context::Context;
 use super::decisions::needs_pause;
 use super::draft::Draft;
 use super::gates::auto_run_record::Admission;
+use super::gates::is_rollback;
 use super::open::OpenRun;
 use super::output::{Missing, RunStep, RunsPlan, sooner};
 use super::picture::Picture;
 use crate::overrides::pinned;
+use crate::overrides::resolved::Resolved;
 use crate::selection::error::SelectError;
 
 /// Why a copy of an automatic run doesn't start.
@@ -123,6 +126,8 @@ fn follow(context: &Context<'_>, step: &RunStep, clusters: &mut Clusters<'_>) {
         }
     }
     let mut recorded = pinned::of_run(&step.run);
+    let is_undoing = step.plan.status.rollback_status.is_some();
+    let goes_back = is_undoing || is_rollback(&step.run, &context.picture.bindings);
     for change in &step.plan.moves {
         let Some(cluster) = by_binding.get_mut(&*change.binding) else {
             continue;
@@ -130,8 +135,9 @@ fn follow(context: &Context<'_>, step: &RunStep, clusters: &mut Clusters<'_>) {
         let labels = recorded.remove(&cluster.name);
         let run = RunOrigin {
             uid: step.run.uid().unwrap_or_default(),
-            is_rollback: step.plan.status.rollback_status.is_some(),
-            labels: labels.unwrap_or_else(|| context.labels(&cluster.name).clone()),
+            is_rollback: is_undoing,
+            goes_back,
+            labels: labels.unwrap_or_else(|| context.labels_and_values(&cluster.name).into_owned()),
         };
         let to = &change.target;
         let overrides =
@@ -235,7 +241,10 @@ fn initialize(planner: &RunPlanner<'_>, plan: &mut RunsPlan) {
         let initialized = match planner.context.auto_runs.admission(picture, &open.run) {
             Admission::Next(_) => continue,
             Admission::Stray => Init::Status(Box::new(refuse(&open.run, STRAY, picture.now))),
-            Admission::Admitted => planner.initialize(&open.run, strategy, overrides),
+            Admission::Admitted => {
+                let initialized = planner.initialize(&open.run, strategy, overrides);
+                unless_too_large(initialized, &open.run, overrides, picture.now)
+            }
         };
         let is_latest = wants_latest(&open.run);
         match &initialized {
@@ -256,6 +265,27 @@ fn initialize(planner: &RunPlanner<'_>, plan: &mut RunsPlan) {
         let step = RunStep::status(&open.run, initialized.into_status());
         plan.steps.push(step);
     }
+}
+
+/// A run that can't record its clusters' labels would roll out whatever they are later.
+fn unless_too_large(
+    initialized: Init,
+    run: &UpdateRun,
+    overrides: &Resolved,
+    now: Timestamp,
+) -> Init {
+    let refusal = match &initialized {
+        Init::Status(status) if is_initialized_by(status) => labels_of(status, overrides).err(),
+        _ => None,
+    };
+    refusal.map_or(initialized, |why| {
+        Init::Status(Box::new(refuse(run, &why, now)))
+    })
+}
+
+fn labels_of(status: &UpdateRunStatus, overrides: &Resolved) -> Result<Option<String>, String> {
+    let clusters = clusters_in(status).map(|cluster| &*cluster.cluster_name);
+    pinned::text_for_run(overrides.relevant_labels(clusters))
 }
 
 /// The runs that are unfinished after the steps of a plan.
@@ -327,7 +357,5 @@ pub fn with_labels(picture: &Picture, step: &RunStep) -> Option<UpdateRun> {
     let mut runs = picture.runs.iter();
     let open = runs.find(|open| open.run.metadata.uid == step.run.metadata.uid)?;
     let overrides = open.overrides.as_ref().unwrap_or(&picture.overrides);
-    let clusters = clusters_in(&step.plan.status);
-    let labels = overrides.relevant_labels(clusters.map(|cluster| &*cluster.cluster_name));
-    pinned::on_run(&step.run, labels)
+    pinned::on_run(&step.run, labels_of(&step.plan.status, overrides).ok()?)
 }

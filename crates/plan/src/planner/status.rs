@@ -527,9 +527,10 @@ fn notes(picture: &Picture) -> Vec<String> {
     }
     if picture.is_external() {
         let overrides = &picture.overrides;
-        let relabelled = picture.bindings.iter().filter(|binding| {
-            is_selected(binding) && overrides.effect_of(binding) != overrides.effect(&binding.spec)
-        });
+        let relabelled = picture
+            .bindings
+            .iter()
+            .filter(|binding| is_selected(binding) && overrides.has_other_labels(binding));
         let relabelled = BTreeSet::from_iter(relabelled.map(|it| it.spec.target_cluster.as_str()));
         if !relabelled.is_empty() {
             notes.push(format!(

@@ -67,7 +67,7 @@ impl<'a> Succeeded<'a> {
         let (context, cluster) = (self.context, &spec.target_cluster);
         context
             .versions
-            .with_labels(cluster, assignment, context.labels(cluster))
+            .with_labels(cluster, assignment, &context.labels_and_values(cluster))
     }
 
     /// The clusters that have other content, and that a catch-up run updates.

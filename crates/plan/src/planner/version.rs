@@ -8,6 +8,7 @@ use windlass_api::ObjectKey;
 use windlass_api::binding::BindingSpec;
 use windlass_api::run::ClusterVersion;
 use windlass_api::scoped::Binding;
+use windlass_render::Cluster;
 use windlass_status::assignment::Assignment;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
@@ -15,7 +16,7 @@ use windlass_status::digest::Digest;
 use super::bindings::Digests;
 use super::picture::Picture;
 use crate::effect::Effect;
-use crate::overrides::resolved::{Lists, effects_of};
+use crate::overrides::resolved::{Lists, effect_of};
 use crate::overrides::version::Version as OverrideVersion;
 use crate::record::Labels;
 use crate::snapshots::LatestSnapshot;
@@ -27,7 +28,7 @@ pub(crate) struct Version {
     pub snapshot: String,
     pub overrides: Lists,
     pub apply: EffectiveApply,
-    /// The effect of the overrides on the cluster; none without overrides.
+    /// The effect of the overrides and variants on the cluster; none without either.
     pub effect: Option<Effect>,
     /// Digest of the resources, the effect and the apply strategy; none if the snapshot is lost. Scaling divided
     /// replicas does not change it.
@@ -124,8 +125,20 @@ impl<'a> Versions<'a> {
             known.or_else(|missing| self.earlier.get(&missing.key).cloned().ok_or(missing))
         });
         let found = Vec::from_iter(found);
-        let effect = || Effect::of(&effects_of(&self.picture.key(), &found, cluster, labels));
-        self.with_effect(assignment, (!found.is_empty()).then(effect))
+        let tables = overrides.tables(assignment.snapshot);
+        let is_plain = found.is_empty() && tables.is_empty();
+        let effect = || {
+            effect_of(
+                &self.picture.key(),
+                &found,
+                tables,
+                Cluster {
+                    name: cluster,
+                    labels,
+                },
+            )
+        };
+        self.with_effect(assignment, (!is_plain).then(effect).flatten())
     }
 
     pub fn override_snapshot(&self, key: &ObjectKey) -> Option<OverrideVersion> {

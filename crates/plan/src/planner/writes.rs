@@ -18,7 +18,7 @@ use super::gates::hold::{Change, Hold};
 use super::protection::is_protected;
 use super::stored::StoredBinding;
 use crate::overrides::copies;
-use crate::record::{Abandon, BindingRecord, PinnedLabels, WayBack};
+use crate::record::{Abandon, BindingRecord, Labels, PinnedLabels, RolledBack, WayBack};
 use crate::removal::wants_abandon;
 
 /// The bindings to create, replace and delete.
@@ -108,6 +108,9 @@ impl<'a> Next<'a> {
         {
             self.record.last_available = Some(last.to_record());
         }
+        if is_new {
+            self.record.rolled_back = self.goes_back(update).then_some(RolledBack);
+        }
         let is_rolling = !self.context.picture.is_external();
         self.record.overrides_may = version.effect.filter(|_| is_rolling);
         self.record.cluster_labels = None;
@@ -120,6 +123,36 @@ impl<'a> Next<'a> {
             Origin::RollingUpdate(change) => self.note_way_back(*change),
             Origin::Run(run) => self.note_run(run),
             Origin::Inherited => self.record.update_run = None,
+        }
+    }
+
+    /// Whether the gates call an update a rollback. A copy that follows another one to an earlier index shares its.
+    fn goes_back(&self, update: &Update) -> bool {
+        let index = |snapshot: &str| {
+            self.context
+                .picture
+                .groups
+                .by_name(snapshot)
+                .map(|(index, _)| index)
+        };
+        match (&update.origin, self.cluster.had()) {
+            (_, None) => false,
+            (Origin::RollingUpdate(change), _) => *change == Change::Rollback,
+            (Origin::Run(run), _) => run.goes_back,
+            (Origin::Inherited, Some(had)) => {
+                index(&update.version.snapshot).is_some_and(|it| Some(it) < index(&had.snapshot))
+            }
+        }
+    }
+
+    /// The record of the labels that its version sees; none if nothing can depend on them.
+    fn pinned(&self, labels: Labels, before: Option<Labels>) -> Option<PinnedLabels> {
+        let version = Assignment::of(&self.spec);
+        match self.context.picture.overrides.tables(version.snapshot) {
+            [_, ..] if !version.snapshot.is_empty() => {
+                Some(PinnedLabels::for_version(version, labels, before))
+            }
+            _ => PinnedLabels::new(version, labels, before),
         }
     }
 
@@ -158,8 +191,8 @@ impl<'a> Next<'a> {
             self.record.previous_version = Some(ran);
             old
         };
-        let (version, labels) = (Assignment::of(&self.spec), self.cluster.labels_in(run));
-        self.record.cluster_labels = PinnedLabels::new(version, labels.clone(), before.cloned());
+        self.record.cluster_labels =
+            self.pinned(self.cluster.labels_in(run).clone(), before.cloned());
         self.record.overrides_may = None;
         self.record.update_run = Some(run.uid.clone());
     }
@@ -176,10 +209,10 @@ impl<'a> Next<'a> {
             return;
         }
         self.record.overrides_may = None;
-        let (version, pinned) = (Assignment::of(&self.spec), &mut self.record.cluster_labels);
+        let (version, pinned) = (Assignment::of(&self.spec), &self.record.cluster_labels);
         if !pinned.as_ref().is_some_and(|it| it.are_for(version)) {
             let labels = overrides.labels(&self.cluster.name).clone();
-            *pinned = PinnedLabels::new(version, labels, None);
+            self.record.cluster_labels = self.pinned(labels, None);
         }
     }
 

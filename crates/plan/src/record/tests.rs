@@ -7,7 +7,7 @@ use super::*;
 const DIGEST: &str = "5feceb66ffc86f38d952786c6d696c79c2dbc239dd4e91b46729d73a27fb57e9";
 
 /// A value of each key, as releases have stored it.
-const STORED: [(&str, &str); 22] = [
+const STORED: [(&str, &str); 23] = [
     ("windlass.dev/overrides-may", DIGEST),
     (
         "windlass.dev/cluster-labels",
@@ -27,6 +27,7 @@ const STORED: [(&str, &str); 22] = [
         r#"{"resourceSnapshotName":"web-0-snapshot"}"#,
     ),
     ("windlass.dev/previous-digest", DIGEST),
+    ("windlass.dev/rolled-back", "true"),
     ("windlass.dev/replace-version", "d/u/5/h"),
     ("windlass.dev/replaces-snapshot", "web-1-snapshot"),
     ("windlass.dev/replaces-uid", "lost-uid"),

@@ -164,6 +164,21 @@ impl Value for Abandon {
     }
 }
 
+/// That a rollback has given a binding its version.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RolledBack;
+
+impl Value for RolledBack {
+    fn parse(text: &str) -> Option<Self> {
+        (text == "true").then_some(Self)
+    }
+
+    fn text(&self) -> String {
+        "true".to_owned()
+    }
+}
+
 /// A binding's shares. Unreadable ones can't be ignored, because the cluster would then run the total.
 pub type Counts = Result<Shares, Unreadable>;
 
@@ -208,11 +223,20 @@ impl PinnedLabels {
     /// None if nothing can depend on the labels.
     #[must_use]
     pub fn new(version: Assignment<'_>, labels: Labels, before: Option<Labels>) -> Option<Self> {
-        (version.overrides.keys().next().is_some() || before.is_some()).then(|| Self {
+        let is_needed = version.overrides.keys().next().is_some() || before.is_some();
+        is_needed.then(|| Self::for_version(version, labels, before))
+    }
+
+    pub(crate) fn for_version(
+        version: Assignment<'_>,
+        labels: Labels,
+        before: Option<Labels>,
+    ) -> Self {
+        Self {
             version: Self::name_of(version),
             labels,
             before,
-        })
+        }
     }
 
     #[must_use]

@@ -36,6 +36,7 @@ use windlass_client::Failure;
 use windlass_cluster::kubeconfig::Files;
 
 use self::origin::Origin;
+use self::settings::CopiedValue;
 use self::settings::{Mode, Settings};
 use self::source::SourceKind;
 use crate::exit::Exit;
@@ -67,6 +68,10 @@ pub struct Args {
     /// Keep this label of a MemberCluster equal to that of its source. Repeat the flag, or separate keys with commas.
     #[arg(long = "copy-label", value_name = "KEY", value_delimiter = ',', value_parser = unattended::label_key)]
     copied: Vec<String>,
+    /// Keep a value of a MemberCluster equal to an annotation of its source: KEY=ANNOTATION, or KEY if both have the
+    /// same name. Repeat the flag, or separate entries with commas.
+    #[arg(long = "copy-value", value_name = "KEY[=ANNOTATION]", value_delimiter = ',', value_parser = copied_value)]
+    copied_values: Vec<CopiedValue>,
     /// Kubeconfig of the cluster that has the Clusters or Secrets, or the one to import. Default: the hub's.
     #[arg(long, value_name = "FILE")]
     source_kubeconfig: Option<PathBuf>,
@@ -99,6 +104,14 @@ pub struct Args {
     log: LogFlags,
 }
 
+fn copied_value(text: &str) -> Result<CopiedValue, String> {
+    let (key, annotation) = text.split_once('=').unwrap_or((text, text));
+    Ok(CopiedValue {
+        key: unattended::value_key(key.trim())?,
+        annotation: unattended::label_key(annotation)?,
+    })
+}
+
 fn is_dns_label(text: &str, longest: usize) -> bool {
     text.len() <= longest && !text.contains('.') && names::is_object_name(text)
 }
@@ -123,6 +136,7 @@ impl Args {
     pub fn check(&self) -> Result<(), Failure> {
         let has_object_flags = !self.namespaces.is_empty()
             || !self.copied.is_empty()
+            || !self.copied_values.is_empty()
             || self.selector.is_some()
             || self.source_context.is_some();
         let problem = match self.from {
@@ -131,10 +145,13 @@ impl Args {
             }
             SourceKind::Kubeconfig if !self.once => "--from kubeconfig needs --once",
             SourceKind::Kubeconfig if has_object_flags => {
-                "--namespace, --selector, --copy-label and --source-context don't apply to a kubeconfig; choose \
+                "--namespace, --selector, --copy-label, --copy-value and --source-context don't apply to a kubeconfig; choose \
                  contexts by giving their names as arguments, and set labels with --label"
             }
-            _ => return self.join.check(&self.copied),
+            _ => {
+                let values = Vec::from_iter(self.copied_values.iter().map(|it| it.key.clone()));
+                return self.join.check(&self.copied, &values);
+            }
         };
         Err(Exit::usage(problem).into())
     }
@@ -155,6 +172,7 @@ impl Args {
             namespaces: namespaces.into_iter().collect(),
             selector: self.selector.clone(),
             labels: self.copied.clone(),
+            values: self.copied_values.clone(),
             has_agents: self.join.pull,
         }
     }

@@ -124,8 +124,9 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
                 return watch_addons(client, Some(&name), &args).await;
             }
             let summary = addon::summary(&addon, now())?;
+            let clusters = read::clusters_of_variants(client, &addon).await;
             args.output.print(
-                &addon::text(&addon, now())?,
+                &(addon::text(&addon, now())? + &addon::details(&addon, &clusters)),
                 &summary.view(),
                 [summary.name(ADDON_GROUP)],
             )

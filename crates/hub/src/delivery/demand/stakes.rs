@@ -6,6 +6,7 @@ use std::time::Duration;
 use jiff::SignedDuration;
 use kube::ResourceExt;
 use windlass_api::binding::BindingState;
+use windlass_api::names::is_reserved_namespace;
 use windlass_api::placement::RolloutStrategyType;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, labels};
@@ -183,7 +184,8 @@ impl FleetDemand {
         );
         let catalog = contents.catalog(placement, snapshot).await?;
         let mut rendered = None;
-        if !named_by(&binding.spec).is_empty() && ids.iter().any(|id| catalog.places(id)) {
+        let may_differ = !named_by(&binding.spec).is_empty() || catalog.has_variants();
+        if may_differ && ids.iter().any(|id| catalog.places(id)) {
             let content = contents
                 .get(&ObjectKey::namespaced(&placement.namespace, snapshot))
                 .await?;
@@ -236,7 +238,16 @@ impl FleetDemand {
             let is_coming = addon.metadata.deletion_timestamp.is_none()
                 && age < FIRST_RENDER
                 && world.placements.get(&key).is_none();
-            (is_coming && reach(&own, &namespace) == Reach::Direct).then_some(key)
+            // No placement selects a reserved namespace.
+            let is_shared = match is_reserved_namespace(&namespace.name) {
+                true => own
+                    .spec
+                    .resource_selectors
+                    .iter()
+                    .all(|it| it.kind != "Namespace"),
+                false => reach(&own, &namespace) == Reach::Direct,
+            };
+            (is_coming && is_shared).then_some(key)
         })
     }
 }

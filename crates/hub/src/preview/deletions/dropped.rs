@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use windlass_api::collections::CollectMap;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::Binding;
+use windlass_api::values;
 use windlass_api::work::RemovalMode;
 use windlass_plan::binding_status::kept::has_other_placement;
 use windlass_plan::content::Content;
@@ -231,7 +232,7 @@ fn delivered(
     let effect = overrides.effect(spec).unwrap_or(Effect::Nothing);
     let is_same = permission::granted(binding).is_none_or(|granted| granted == effect);
     let rendered = is_same.then(|| {
-        LoadedAssignment::of(binding, content, member.labels(), &|key| {
+        LoadedAssignment::of(binding, content, &values::with_labels(member), &|key| {
             overrides.version(key)
         })
         .manifests(live.filter.confinement())

@@ -16,6 +16,7 @@ impl Resolved {
         Self {
             placement: base.placement,
             clusters: base.clusters,
+            with_values: base.with_values,
             ..self
         }
     }

@@ -80,9 +80,10 @@ pub fn note<'a>(context: &'a Context<'a>, run: &UpdateRun, exceptions: &mut Exce
             continue;
         };
         let is_unverified = |had: &Assignment<'_>| {
-            let version = context
-                .versions
-                .with_labels(cluster, *had, context.labels(cluster));
+            let version =
+                context
+                    .versions
+                    .with_labels(cluster, *had, &context.labels_and_values(cluster));
             !version.has_content_of(&good)
                 && (hash(had.snapshot) != hash(&good.snapshot)
                     || failed.iter().any(|it| it.has_given(cluster, had)))

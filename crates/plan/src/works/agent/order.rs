@@ -8,6 +8,7 @@ use windlass_api::class::HealthRule;
 use windlass_api::placement::{ApplyStrategy, EnvelopeIdentifier, IgnoredDifferences};
 use windlass_api::work::RemovalMode;
 use windlass_render::deletion::Protection;
+use windlass_render::hooks::record::Direction;
 use windlass_render::manifest::{Manifest, ManifestId, Problem, Source};
 use windlass_render::parent::Parent;
 use windlass_render::revision::{Counts, Known};
@@ -29,6 +30,10 @@ pub struct Order {
     pub protection: Protection,
     /// Whether the agent delivers or removes.
     pub task: Task,
+    /// A removal runs no hooks.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub skips_delete_hooks: bool,
 }
 
 /// Whether an agent delivers or removes a placement.
@@ -36,6 +41,7 @@ pub struct Order {
 #[non_exhaustive]
 pub enum Task {
     /// Deliver this version.
+    #[serde(alias = "DeliverWithHooks")]
     Deliver(Box<Version>),
     /// Remove or release the objects.
     #[serde(rename_all = "camelCase")]
@@ -76,6 +82,10 @@ pub struct Version {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub counts: Option<Counts>,
+    /// Set if the version has hooks.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub direction: Option<Direction>,
 }
 
 /// One Work of a version.
@@ -142,6 +152,7 @@ impl Order {
             parent,
             protection,
             task,
+            skips_delete_hooks: false,
         }
     }
 
@@ -160,6 +171,10 @@ impl Order {
         match &self.task {
             Task::Deliver(version) if text.len() > MAX_BYTES && !version.sources.is_empty() => {
                 self.with(|version| version.sources.clear()).text()
+            }
+            // An agent that would apply hooks as ordinary objects can't read this, and so does nothing.
+            Task::Deliver(version) if version.direction.is_some() => {
+                text.replacen(r#""task":{"Deliver":"#, r#""task":{"DeliverWithHooks":"#, 1)
             }
             _ => text,
         }
@@ -233,6 +248,7 @@ impl Version {
             health_rules: Vec::new(),
             known,
             counts: None,
+            direction: None,
         }
     }
 

@@ -14,6 +14,7 @@ use windlass_render::cause::{Diagnoses, Diagnosis};
 use windlass_render::data::DataReport;
 use windlass_render::deletion::{Cause, Permit};
 use windlass_render::differences::{DiffKind, FieldDiffs, ObjectDiff};
+use windlass_render::hooks::HookReport;
 use windlass_render::manifest::{Manifest, ManifestId, Problem};
 use windlass_render::replicas::ReplicaReport;
 use windlass_render::report::ManifestOutcome;
@@ -50,6 +51,10 @@ pub struct AgentReport {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replicas: Option<ReplicaReport>,
+    /// The state of the version's hooks, if it has any.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hooks: Option<HookReport>,
 }
 
 impl AgentReport {
@@ -64,6 +69,7 @@ impl AgentReport {
             running: None,
             data: None,
             replicas: None,
+            hooks: None,
         }
     }
 

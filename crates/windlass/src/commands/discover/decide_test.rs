@@ -97,6 +97,7 @@ fn source(has: &dyn Fn(&str) -> bool) -> Source {
             false => Ok("east".into()),
         },
         labels: BTreeMap::new(),
+        annotations: BTreeMap::new(),
         phase: phase.map_or(Phase::Ready, |(_, phase)| phase),
         version: (!has("no-secret")).then(|| if has("rotated") { "2" } else { "1" }.into()),
     }
@@ -111,6 +112,7 @@ fn step(words: &str) -> NextAction {
         namespaces: Vec::new(),
         selector: None,
         labels: Vec::new(),
+        values: Vec::new(),
         has_agents: has("pull"),
     };
     let source = source(&has);

@@ -9,16 +9,18 @@ use kube::{Api, Client, ResourceExt};
 use windlass_api::conditions::Status;
 use windlass_api::member::MemberCluster;
 use windlass_api::names::HUB_NAMESPACE;
-use windlass_api::{ObjectKey, labels};
+use windlass_api::{ObjectKey, labels, values};
 use windlass_cluster::{ApiError, Cache, CacheOptions, CacheSet, Change, Index, Writer, clock};
 use windlass_status::conditions::{self, NewCondition};
 
 use super::decide::{CLUSTER_CHANGED, JoinProof, Member};
 use super::legacy;
 use super::outcome::SourceOutcome;
+use super::settings::CopiedValue;
 use super::settings::{DISCOVERED_FROM, Settings};
 use super::source::Source;
 use crate::fleet;
+use crate::fleet::join::unattended::Copied;
 use crate::kubernetes::update;
 
 /// The condition of a MemberCluster that says whether its source still describes it.
@@ -158,7 +160,8 @@ fn record(stored: &ConfigMap) -> JoinProof {
 
 /// Ignores heartbeats.
 fn member_changed(change: &Change<MemberCluster>, notify: &OnChange) {
-    let view = |cluster: &MemberCluster| (member(cluster), cluster.labels().clone());
+    let view =
+        |cluster: &MemberCluster| (member(cluster), values::with_labels(cluster).into_owned());
     let views = [&change.old, &change.new].map(|state| state.as_deref().map(view));
     if views[0] == views[1] {
         return;
@@ -180,16 +183,26 @@ fn record_changed(change: &Change<ConfigMap>, notify: &OnChange) {
     }
 }
 
-/// Gives a MemberCluster the source's values of the listed labels. Returns whether that changed anything.
-pub fn copy_labels(settings: &Settings, source: &Source, cluster: &mut MemberCluster) -> bool {
-    let before = cluster.labels().clone();
-    for key in &settings.labels {
-        match source.labels.get(key) {
-            Some(value) => cluster.labels_mut().insert(key.clone(), value.clone()),
-            None => cluster.labels_mut().remove(key),
-        };
+/// What a source has of the labels and values that are copied.
+pub fn copied(settings: &Settings, source: &Source) -> Copied {
+    let label = |key: &String| (key.clone(), source.labels.get(key).cloned());
+    let value = |it: &CopiedValue| {
+        (
+            it.key.clone(),
+            source.annotations.get(&it.annotation).cloned(),
+        )
+    };
+    Copied {
+        labels: settings.labels.iter().map(label).collect(),
+        values: settings.values.iter().map(value).collect(),
     }
-    *cluster.labels() != before
+}
+
+/// Gives a MemberCluster the labels and values that are copied. Returns whether that changed anything.
+pub fn copy_labels(settings: &Settings, source: &Source, cluster: &mut MemberCluster) -> bool {
+    let before = values::with_labels(cluster).into_owned();
+    copied(settings, source).apply(cluster);
+    *values::with_labels(cluster) != before
 }
 
 pub struct Hub {

@@ -187,6 +187,7 @@ fn contexts(config: &Kubeconfig) -> Vec<Source> {
             api_version: None,
             name: name::of(None, context),
             labels: BTreeMap::new(),
+            annotations: BTreeMap::new(),
             phase: Phase::Ready,
             version: Some(fingerprint(&server.unwrap_or_default())),
         }
@@ -265,6 +266,12 @@ fn import_command(settings: &Settings, key: &ObjectKey) -> String {
             .labels
             .iter()
             .map(|key| format!("--copy-label {key}")),
+    );
+    words.extend(
+        settings
+            .values
+            .iter()
+            .map(|it| format!("--copy-value {}={}", it.key, it.annotation)),
     );
     words.join(" ")
 }

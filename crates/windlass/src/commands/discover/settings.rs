@@ -25,8 +25,16 @@ pub struct Settings {
     pub selector: Option<String>,
     /// The keys of the labels to copy.
     pub labels: Vec<String>,
+    pub values: Vec<CopiedValue>,
     /// Whether new clusters get an agent.
     pub has_agents: bool,
+}
+
+/// A value of a MemberCluster, and the annotation of its source that has the text.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CopiedValue {
+    pub key: String,
+    pub annotation: String,
 }
 
 impl Settings {

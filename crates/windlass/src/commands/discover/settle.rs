@@ -350,13 +350,12 @@ impl Discoverer {
             ));
         }
         if settings.mode != Mode::DryRun {
-            let value = |key: &String| (key.clone(), source.labels.get(key).cloned());
-            let labels = settings.labels.iter().map(value).collect();
+            let copied = hub::copied(settings, source);
             let mark = Annotation {
                 key: DISCOVERED_FROM,
                 value: settings.mark(&source.key),
             };
-            let joined = self.flags.join(&hub.writer, name, connected, labels, mark);
+            let joined = self.flags.join(&hub.writer, name, connected, copied, mark);
             joined.await?;
         }
         let server = &connected.endpoint.server;

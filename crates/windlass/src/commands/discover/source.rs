@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use kube::ResourceExt;
 use kube::api::DynamicObject;
+use windlass_api::collections::CollectMap;
+use windlass_api::labels::KUBECTL_LAST_APPLIED;
 use windlass_api::{ObjectKey, text};
 use windlass_status::digest::Digest;
 
@@ -76,6 +78,7 @@ pub struct Source {
     /// The name in the fleet, or why there is none.
     pub name: Result<String, String>,
     pub labels: BTreeMap<String, String>,
+    pub annotations: BTreeMap<String, String>,
     pub phase: Phase,
     /// Changes whenever the address or the credentials do. `None` while there are no credentials.
     pub version: Option<String>,
@@ -91,6 +94,13 @@ impl Source {
             api_version: object.types.as_ref().map(|types| types.api_version.clone()),
             name: name::of(chosen.map(String::as_str), own),
             labels: object.labels().clone(),
+            // That annotation of a Secret repeats its credentials.
+            annotations: object
+                .annotations()
+                .iter()
+                .filter(|(key, _)| *key != KUBECTL_LAST_APPLIED)
+                .map(|(key, text)| (key.clone(), text.clone()))
+                .collect_map(),
             phase,
             version: None,
         }

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use kube::{Client, ResourceExt};
+use kube::Client;
 use tokio::sync::Semaphore;
 use windlass_api::ObjectKey;
+use windlass_api::values;
 use windlass_api::work::AppliedWork;
 use windlass_client::member_clusters::{Members, Use, unanswered};
 use windlass_cluster::{Discovery, Writer, clock};
@@ -43,9 +44,10 @@ pub async fn read(
             VersionSource::Works => (kept.clone(), true),
             VersionSource::Missing => return Err(missing.to_owned()),
         };
-        let none = BTreeMap::new();
         let cluster = members.get(kept.cluster());
-        let labels = cluster.map_or(&none, |cluster| cluster.labels());
+        let labels = &cluster
+            .map(|it| values::with_labels(it))
+            .unwrap_or_default();
         let manifests = wanted.of(&kept.binding, labels);
         let manifests =
             manifests.map_err(|why| format!("can't determine the hub's version: {why}"))?;

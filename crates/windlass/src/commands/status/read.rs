@@ -5,6 +5,7 @@ use kube::{Client, ResourceExt};
 use serde_json::Value;
 use windlass_api::ObjectKey;
 use windlass_api::addon::Addon;
+use windlass_api::addon::extended::ExtendedAddon;
 use windlass_api::collections::StableSort;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement};
@@ -38,14 +39,23 @@ pub async fn addons(client: &Client) -> Result<Found<Addon>, Failure> {
 ///
 /// # Errors
 /// The request failed, or the kind or object does not exist.
-pub async fn addon(client: &Client, name: &str) -> Result<Addon, Failure> {
-    let api: Api<Addon> = Api::all(client.clone());
+pub async fn addon(client: &Client, name: &str) -> Result<ExtendedAddon, Failure> {
+    let api: Api<ExtendedAddon> = Api::all(client.clone());
     let found = objects::get(&api, name)
         .await
         .context("reading the Addon")?;
     found.ok_or_else(|| {
         format!("there is no Addon {name}; to list all Addons: windlass status addons").into()
     })
+}
+
+/// Reads the clusters if an Addon has variants. Without the right to, the status only has their number.
+pub async fn clusters_of_variants(client: &Client, addon: &ExtendedAddon) -> Vec<MemberCluster> {
+    if addon.details.variants.is_none() {
+        return Vec::new();
+    }
+    let found = once::list(&Api::all(client.clone()), None).await;
+    found.map(|it| it.objects).unwrap_or_default()
 }
 
 /// Reads the replica counts of a placement's clusters, if it divides any.

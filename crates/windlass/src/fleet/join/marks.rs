@@ -1,8 +1,10 @@
-//! The flags `--label` and `--taint`.
+//! The flags `--label`, `--value` and `--taint`.
+
+use std::collections::BTreeMap;
 
 use kube::ResourceExt;
 use windlass_api::member::{MemberCluster, Taint};
-use windlass_api::{labels, names};
+use windlass_api::{labels, names, values};
 use windlass_hub::members::former::Former;
 
 /// Maximum length of a value, and of a key without its prefix.
@@ -17,6 +19,10 @@ pub struct Marks {
     /// Repeat the flag, or separate labels with commas.
     #[arg(long = "label", env = "WINDLASS_LABEL", value_name = "KEY=VALUE", value_delimiter = ',', value_parser = label)]
     labels: Vec<Edit>,
+    /// Set a value for the variable ${MEMBER-CLUSTER-VALUE-KEY} before anything is delivered: KEY=TEXT. KEY- removes
+    /// one. Repeat the flag for more. Values are not secret.
+    #[arg(long = "value", value_name = "KEY=TEXT", value_parser = value)]
+    values: Vec<Edit>,
     /// Set a taint of the cluster before anything is delivered: KEY or KEY=VALUE, with or without :NoSchedule. KEY-
     /// removes one. Other taints stay. Repeat the flag, or separate taints with commas.
     #[arg(long = "taint", env = "WINDLASS_TAINT", value_name = "KEY[=VALUE]", value_delimiter = ',', value_parser = taint)]
@@ -31,6 +37,34 @@ pub struct Annotation {
     pub value: String,
 }
 
+/// The labels and values that a cluster gets from its source. A key without a text is removed.
+pub struct Copied {
+    pub labels: Vec<(String, Option<String>)>,
+    pub values: Vec<(String, Option<String>)>,
+}
+
+impl Copied {
+    pub fn apply(self, cluster: &mut MemberCluster) {
+        for (key, text) in self.labels {
+            set(cluster.labels_mut(), key, text);
+        }
+        for (key, text) in self.values {
+            set(
+                cluster.annotations_mut(),
+                format!("{}{key}", values::PREFIX),
+                text,
+            );
+        }
+    }
+}
+
+fn set(map: &mut BTreeMap<String, String>, key: String, text: Option<String>) {
+    match text {
+        Some(text) => map.insert(key, text),
+        None => map.remove(&key),
+    };
+}
+
 /// A key with its new value. `None` removes the key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Edit {
@@ -41,7 +75,11 @@ struct Edit {
 impl Marks {
     /// Fails if two flags contradict each other.
     pub fn check(&self) -> Result<(), String> {
-        for (flag, edits) in [("label", &self.labels), ("taint", &self.taints)] {
+        for (flag, edits) in [
+            ("label", &self.labels),
+            ("value", &self.values),
+            ("taint", &self.taints),
+        ] {
             let is_contradicted = |edit: &&Edit| {
                 let differs = |other: &Edit| other.key == edit.key && other.value != edit.value;
                 edits.iter().any(differs)
@@ -59,11 +97,19 @@ impl Marks {
         self.labels.iter().any(|edit| edit.key == key)
     }
 
-    /// Adds labels and an annotation. A label without a value is removed.
-    pub fn with(&self, labels: Vec<(String, Option<String>)>, annotation: Annotation) -> Self {
-        let added = labels.into_iter().map(|(key, value)| Edit { key, value });
+    pub fn has_value(&self, key: &str) -> bool {
+        self.values.iter().any(|edit| edit.key == key)
+    }
+
+    /// Adds what a source has, and an annotation.
+    pub fn with(&self, copied: Copied, annotation: Annotation) -> Self {
+        let both = |own: &[Edit], added: Vec<_>| {
+            let added = added.into_iter().map(|(key, value)| Edit { key, value });
+            own.iter().cloned().chain(added).collect()
+        };
         Self {
-            labels: self.labels.iter().cloned().chain(added).collect(),
+            labels: both(&self.labels, copied.labels),
+            values: both(&self.values, copied.values),
             taints: self.taints.clone(),
             annotation: Some(annotation),
         }
@@ -75,12 +121,9 @@ impl Marks {
                 .annotations_mut()
                 .insert((*key).to_owned(), value.clone());
         }
-        for Edit { key, value } in &self.labels {
-            match value {
-                Some(value) => drop(cluster.labels_mut().insert(key.clone(), value.clone())),
-                None => drop(cluster.labels_mut().remove(key)),
-            }
-        }
+        let pairs = |edits: &[Edit]| edits.iter().cloned().map(|it| (it.key, it.value)).collect();
+        let (labels, values) = (pairs(&self.labels), pairs(&self.values));
+        Copied { labels, values }.apply(cluster);
         for Edit { key, value } in &self.taints {
             let wanted = value.as_ref().map(|value| Taint {
                 key: key.clone(),
@@ -100,8 +143,18 @@ impl Marks {
 pub fn restored(name: &str, former: &Former) -> String {
     format!(
         "hub: {name} has its earlier labels and taints again, unless this command changed them: {}",
-        as_flags(&former.labels, &former.taints)
+        flags_of(former)
     )
+}
+
+/// The flags that give a cluster what it had before it left.
+pub fn flags_of(former: &Former) -> String {
+    let values = former
+        .values
+        .iter()
+        .map(|(key, text)| format!(" --value {key}={text:?}"));
+    let all = as_flags(&former.labels, &former.taints) + &String::from_iter(values);
+    all.trim_start().to_owned()
 }
 
 /// The flags that set these labels and taints.
@@ -122,6 +175,26 @@ pub fn as_flags<'a>(
 pub fn label_key(text: &str) -> Result<String, String> {
     let key = edit(text.trim(), None)?.key;
     label(&format!("{key}-")).map(|_| key)
+}
+
+/// Parses the key of a value. It is the part of an annotation's key after the slash.
+pub fn value_key(text: &str) -> Result<String, String> {
+    match is_word(text) {
+        true => Ok(text.to_owned()),
+        false => Err(format!("a key must have {FORM}")),
+    }
+}
+
+fn value(text: &str) -> Result<Edit, String> {
+    let (key, value) = match (text.split_once('='), text.strip_suffix('-')) {
+        (Some((key, value)), _) => (key, Some(value.to_owned())),
+        (None, Some(key)) => (key, None),
+        (None, None) => return Err("use KEY=TEXT to set a value, or KEY- to remove one".into()),
+    };
+    Ok(Edit {
+        key: value_key(key)?,
+        value,
+    })
 }
 
 fn label(text: &str) -> Result<Edit, String> {

@@ -13,7 +13,7 @@ use windlass_member::install;
 
 use super::Args;
 use super::identity::Candidate;
-use super::marks::as_flags;
+use super::marks::flags_of;
 use crate::fleet;
 use crate::kubernetes::{Context, update};
 
@@ -44,7 +44,7 @@ pub async fn former(
             args.agent.printer()(&format!(
                 "warning: another cluster {had} the name {name} before, and this one does not get its labels and \
                  taints; to set them, run this command again with: {}",
-                as_flags(&other.labels, &other.taints)
+                flags_of(&other)
             ));
             Ok(None)
         }

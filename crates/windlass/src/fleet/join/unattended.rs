@@ -14,7 +14,7 @@ use windlass_member::claim::{self, Claim};
 use super::address::{self, AddressFlags};
 use super::identity::{Access, Connected};
 use super::marks::Marks;
-pub use super::marks::{Annotation, label_key};
+pub use super::marks::{Annotation, Copied, label_key, value_key};
 use super::pull::{self, AgentFlags};
 use super::{Args, join_on, rights};
 use crate::exit::Exit;
@@ -57,12 +57,17 @@ impl Flags {
         self.hub.files()
     }
 
-    /// Fails if flags contradict each other. `copied` has the keys of the labels that come from the sources.
-    pub fn check(&self, copied: &[String]) -> Result<(), Failure> {
+    /// Fails if flags contradict each other. `labels` and `values` are the keys that come from the sources.
+    pub fn check(&self, labels: &[String], values: &[String]) -> Result<(), Failure> {
         self.marks.check()?;
-        match copied.iter().find(|key| self.marks.has_label(key)) {
-            Some(key) => Err(Exit::usage(&format!(
-                "{key} is in both --label and --copy-label; keep only one"
+        let label = labels.iter().find(|key| self.marks.has_label(key));
+        let value = values.iter().find(|key| self.marks.has_value(key));
+        match label
+            .map(|key| (key, "label"))
+            .or(value.map(|key| (key, "value")))
+        {
+            Some((key, flag)) => Err(Exit::usage(&format!(
+                "{key} is in both --{flag} and --copy-{flag}; keep only one"
             ))
             .into()),
             None => Ok(()),
@@ -89,13 +94,13 @@ impl Flags {
         Ok(())
     }
 
-    /// Joins a cluster. A label without a value is removed. An existing MemberCluster must have the annotation `mark`.
+    /// Joins a cluster. An existing MemberCluster must have the annotation `mark`.
     pub async fn join(
         &self,
         hub: &Writer,
         name: &str,
         member: &Connected,
-        labels: Vec<(String, Option<String>)>,
+        copied: Copied,
         mark: Annotation,
     ) -> Result<(), Failure> {
         let known = fleet::cluster(hub, name).await?;
@@ -110,7 +115,7 @@ impl Flags {
             rights: self.rights.clone(),
             take_over: false,
             replace: false,
-            marks: self.marks.with(labels, mark),
+            marks: self.marks.with(copied, mark),
             heartbeat_period_seconds: None,
             quiet: true,
             verbose: false,

@@ -1,0 +1,122 @@
+//! Translates Helm's hooks into those of a placement (docs/reference/hooks.md).
+
+use serde_json::{Value, json};
+use windlass_api::addon::extended::HookPolicy;
+use windlass_api::hooks::{DELETE_POLICY, HELM_HOOK, HOOK, WEIGHT};
+use windlass_render::ObjectId;
+use windlass_render::fields::{annotate, annotation, unannotate};
+use windlass_render::hooks::{Phase, Trigger, runs, unique_name, words};
+use windlass_render::manifest::Manifest;
+
+use super::Key;
+
+/// Hook events that only `helm test` runs.
+const TEST_HOOKS: [&str; 3] = ["test", "test-success", "test-failure"];
+/// Helm's annotations besides the events, and ours.
+const SETTINGS: [(&str, &str); 2] = [
+    ("helm.sh/hook-weight", WEIGHT),
+    ("helm.sh/hook-delete-policy", DELETE_POLICY),
+];
+
+pub(super) struct Translation {
+    pub is_placed: bool,
+    /// The hook and its events that don't run, as `Kind/name (events)`.
+    pub skipped: Option<String>,
+}
+
+/// Gives a hook our annotations for the events that run. `source` is its template.
+pub(super) fn translate(object: &mut Value, policy: HookPolicy, source: &str) -> Translation {
+    let events = Vec::from_iter(words(annotation(object, HELM_HOOK).unwrap_or_default()));
+    let is_ordinary = events.is_empty();
+    let does_run = |event: &String| match (policy, Trigger::parse(event)) {
+        (HookPolicy::Skip, _) | (_, None) | (HookPolicy::Run, Some(Trigger::PRE_DELETE)) => false,
+        (HookPolicy::Run | HookPolicy::RunWithDelete, Some(_)) => true,
+    };
+    let steps = events
+        .into_iter()
+        .filter(|it| !TEST_HOOKS.contains(&it.as_str()));
+    let (run, skipped): (Vec<_>, Vec<_>) = steps.partition(does_run);
+    let id = ObjectId::of(object);
+    let prefix = object["metadata"]["generateName"]
+        .as_str()
+        .filter(|_| id.name.is_empty());
+    let name = prefix.unwrap_or(id.name);
+    let skipped =
+        (!skipped.is_empty()).then(|| format!("{}/{name} ({})", id.kind, skipped.join(", ")));
+    if !run.is_empty() {
+        // The name must not depend on values, because they differ between clusters.
+        if let Some(name) = prefix.map(|it| unique_name(it, &json!([source, run]))) {
+            object["metadata"]["name"] = name.into();
+        }
+        annotate(object, HOOK, &run.join(","));
+        for (helms, ours) in SETTINGS {
+            if let Some(text) = annotation(object, helms).map(str::to_owned) {
+                annotate(object, ours, &text);
+            }
+        }
+    }
+    Translation {
+        is_placed: is_ordinary || !run.is_empty(),
+        skipped,
+    }
+}
+
+/// Adds an object to a render. Helm lets hooks share a name with each other and with an ordinary object, because they
+/// exist at different times. A placement has one object per name.
+pub(super) fn add(objects: &mut Vec<Value>, mut new: Value) {
+    let key = Key::of(&new);
+    let is_twin = |it: &Value| (is_hook(it) || is_hook(&new)) && Key::of(it) == key;
+    let Some(at) = objects.iter().position(is_twin) else {
+        return objects.push(new);
+    };
+    let ordinal = objects.len();
+    let old = &mut objects[at];
+    if runs(&Manifest::of_snapshot(new.clone()).id) {
+        let hook = if is_hook(&new) { &mut new } else { old };
+        let seed = json!([annotation(hook, HOOK), ordinal]);
+        hook["metadata"]["name"] = unique_name(&format!("{}-", key.name), &seed).into();
+        return objects.push(new);
+    }
+    match (is_hook(old), is_hook(&new)) {
+        (false, _) => go_early(old, &new),
+        (_, false) => {
+            go_early(&mut new, old);
+            *old = new;
+        }
+        _ if without_settings(old) == without_settings(&new) => {
+            let events = [&*old, &new]
+                .map(|it| annotation(it, HOOK).unwrap_or_default())
+                .join(",");
+            annotate(old, HOOK, &events);
+        }
+        // Packing reports the conflict.
+        _ => objects.push(new),
+    }
+}
+
+fn is_hook(object: &Value) -> bool {
+    annotation(object, HELM_HOOK).is_some() && annotation(object, HOOK).is_some()
+}
+
+/// Applies an ordinary object at the time of its twin, which other hooks need.
+fn go_early(ordinary: &mut Value, hook: &Value) {
+    let is_early = |it: Trigger| it.phase == Phase::Pre && it != Trigger::PRE_DELETE;
+    let events = words(annotation(hook, HOOK).unwrap_or_default());
+    let events = Vec::from_iter(events.filter(|it| Trigger::parse(it).is_some_and(is_early)));
+    if !events.is_empty() {
+        annotate(ordinary, HOOK, &events.join(","));
+        annotate(ordinary, WEIGHT, annotation(hook, WEIGHT).unwrap_or("0"));
+    }
+}
+
+fn without_settings(hook: &Value) -> Value {
+    let mut hook = hook.clone();
+    for key in SETTINGS
+        .into_iter()
+        .flat_map(<[&str; 2]>::from)
+        .chain([HELM_HOOK, HOOK])
+    {
+        unannotate(&mut hook, key);
+    }
+    hook
+}

@@ -1,0 +1,133 @@
+//! Removes everything from a JSON Schema that could make a validator load another document. Pure.
+
+use serde_json::Value;
+
+const REFERENCES: [&str; 3] = ["$ref", "$dynamicRef", "$recursiveRef"];
+/// A reference is relative to the nearest of these.
+const BASES: [&str; 2] = ["$id", "id"];
+/// Without a reference, a schema accepts more. Under these keywords, that would reject valid values.
+const INVERTING: [&str; 3] = ["not", "oneOf", "if"];
+/// Validators have these built in.
+const DRAFTS: [&str; 6] = [
+    "schema",
+    "draft-04/schema",
+    "draft-06/schema",
+    "draft-07/schema",
+    "draft/2019-09/schema",
+    "draft/2020-12/schema",
+];
+
+/// Returns the references that were removed.
+pub(super) fn confine(schema: &mut Value) -> Vec<String> {
+    if let Value::Object(root) = schema {
+        root.retain(|key, _| !BASES.contains(&key.as_str()));
+    }
+    let mut removed = Vec::new();
+    visit(schema, Base::Root, &mut removed);
+    removed
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Base {
+    Root,
+    Other,
+}
+
+/// Visits examples and defaults too, because a reference can point to them.
+fn visit(value: &mut Value, mut base: Base, removed: &mut Vec<String>) {
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(|it| visit(it, base, removed)),
+        Value::Object(fields) => {
+            if BASES
+                .iter()
+                .filter_map(|it| fields.get(*it)?.as_str())
+                .any(|it| !it.starts_with('#'))
+            {
+                base = Base::Other;
+            }
+            fields.retain(|key, field| match field.as_str() {
+                Some(target) if REFERENCES.contains(&key.as_str()) => {
+                    let stays = base == Base::Root && target.starts_with('#');
+                    removed.extend((!stays).then(|| target.to_owned()));
+                    stays
+                }
+                Some(draft) if key == "$schema" => is_built_in(draft),
+                _ => {
+                    let before = removed.len();
+                    visit(field, base, removed);
+                    removed.len() == before || !INVERTING.contains(&key.as_str())
+                }
+            });
+        }
+        _ => {}
+    }
+}
+
+fn is_built_in(draft: &str) -> bool {
+    let draft = draft.strip_suffix('#').unwrap_or(draft);
+    let mut sites = ["http://json-schema.org/", "https://json-schema.org/"].into_iter();
+    sites.any(|site| {
+        draft
+            .strip_prefix(site)
+            .is_some_and(|it| DRAFTS.contains(&it))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_references_into_the_same_document_stay() {
+        let (away, local) = (
+            json!({"$ref": "https://example.com/a"}),
+            json!({"$ref": "#/$defs/a"}),
+        );
+        let draft = json!({"$schema": "http://json-schema.org/draft-07/schema#"});
+        for (mut schema, expected, removed) in [
+            (local.clone(), local.clone(), 0),
+            (draft.clone(), draft, 0),
+            (
+                json!({"properties": {"$ref": {}}}),
+                json!({"properties": {"$ref": {}}}),
+                0,
+            ),
+            (
+                json!({"$schema": "https://json-schema.org.example.com/schema"}),
+                json!({}),
+                0,
+            ),
+            (
+                json!({"$id": "https://example.com/", "items": local}),
+                json!({"items": local}),
+                0,
+            ),
+            (
+                json!({"items": away, "type": "array"}),
+                json!({"items": {}, "type": "array"}),
+                1,
+            ),
+            (
+                json!({"$ref": "file:///a", "$dynamicRef": "b.json#c"}),
+                json!({}),
+                2,
+            ),
+            (json!({"enum": [away]}), json!({"enum": [{}]}), 1),
+            (
+                json!({"items": {"id": "http://example.com", "$ref": "#"}}),
+                json!({"items": {"id": "http://example.com"}}),
+                1,
+            ),
+            (
+                json!({"oneOf": [away, {"type": "null"}], "not": away}),
+                json!({}),
+                2,
+            ),
+        ] {
+            assert_eq!(confine(&mut schema).len(), removed, "{expected}");
+            assert_eq!(schema, expected);
+        }
+    }
+}

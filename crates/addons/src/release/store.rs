@@ -1,0 +1,80 @@
+//! Stores each distinct object of all variants once. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+use windlass_api::division::DIVIDE_REPLICAS;
+use windlass_render::ObjectId;
+use windlass_render::fields::{annotate, annotation, unannotate};
+use windlass_render::variants::{VARIANTS, may_have_placeholder};
+
+use crate::manifests::Key;
+use crate::render::{RenderError, RenderFault};
+
+#[derive(Default)]
+pub(super) struct Store {
+    variants: usize,
+    forms: BTreeMap<Key, Vec<Form>>,
+}
+
+struct Form {
+    object: Value,
+    variants: BTreeSet<String>,
+}
+
+impl Store {
+    pub fn add(&mut self, variant: String, objects: Vec<Value>) {
+        self.variants += 1;
+        for mut object in objects {
+            // This also drops an empty map, as choosing a variant does. So a new variant changes no other's objects.
+            unannotate(&mut object, VARIANTS);
+            let forms = self.forms.entry(Key::of(&object)).or_default();
+            let is_repeated = forms.iter().any(|it| it.variants.contains(&variant));
+            if is_repeated && object["kind"] == "CustomResourceDefinition" {
+                continue;
+            }
+            match forms.iter_mut().find(|it| it.object == object) {
+                Some(form) => drop(form.variants.insert(variant.clone())),
+                None => forms.push(Form {
+                    object,
+                    variants: [variant.clone()].into(),
+                }),
+            }
+        }
+    }
+
+    /// The objects for the envelopes.
+    pub fn finish(self) -> Result<Vec<Value>, RenderError> {
+        let mut objects = Vec::new();
+        for forms in self.forms.into_values() {
+            let uses: usize = forms.iter().map(|it| it.variants.len()).sum();
+            let is_repeated =
+                uses > BTreeSet::from_iter(forms.iter().flat_map(|it| &it.variants)).len();
+            for Form {
+                mut object,
+                variants,
+            } in forms
+            {
+                let is_common = variants.len() == self.variants;
+                let is_divided =
+                    annotation(&object, DIVIDE_REPLICAS).is_some_and(|it| it != "false");
+                let problem = match (is_repeated, is_divided && !is_common) {
+                    (true, _) => Some("is rendered twice, with different content"),
+                    (_, true) => Some(
+                        "has divided replicas, so it must be the same in all variants; use variables",
+                    ),
+                    _ => None,
+                };
+                if let Some(problem) = problem {
+                    let what = format!("{} {problem}", ObjectId::of(&object));
+                    return Err(RenderError::new(RenderFault::ObjectRejected, what));
+                }
+                if !is_common || may_have_placeholder(&object) {
+                    annotate(&mut object, VARIANTS, &Vec::from_iter(variants).join(" "));
+                }
+                objects.push(object);
+            }
+        }
+        Ok(objects)
+    }
+}

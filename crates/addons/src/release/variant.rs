@@ -1,0 +1,146 @@
+//! Renders one variant, in at most five runs of Helm.
+//!
+//! | run | `lookup` sees | shows |
+//! |---|---|---|
+//! | first | the last release | |
+//! | second | the first run, and what the last release had besides | the result, and which fields are random |
+//! | blind, if a `lookup` has found something | nothing | which fields come from a `lookup` |
+//! | samples, with the values of real clusters | the result | whether the chart only passes variables on |
+
+use std::sync::Arc;
+
+use serde_json::Value;
+use windlass_render::hooks;
+use windlass_render::manifest::Manifest;
+
+use super::Order;
+use super::chart::Chart;
+use super::fleet::Group;
+use super::generated::{self, Evidence, Rotations};
+use super::proof::{self, Proof};
+use crate::manifests::{Content, Key};
+use crate::placed::{Outcome, Why};
+use crate::render::{Output, RenderError, RenderFault, Run, can_look_up};
+
+pub(super) struct Made {
+    pub content: Content,
+    pub is_reproducible: bool,
+}
+
+struct Helm<'a> {
+    order: &'a Order<'a>,
+    chart: &'a Chart,
+}
+
+impl Helm<'_> {
+    /// A placeholder would fail a schema's pattern, so only real values are checked.
+    async fn run(&self, run: Run<'_>) -> Result<Output, RenderError> {
+        let order = self.order;
+        let checked = self.chart.checked.as_deref().filter(|_| run.checks_schema);
+        let run = Run {
+            hooks: order.options.hooks.unwrap_or_default(),
+            crds: order.options.crds.unwrap_or_default(),
+            checks_schema: checked.is_some(),
+            ..run
+        };
+        let archive = checked.unwrap_or(order.archive);
+        let output = order
+            .renderer
+            .run(order.request, archive, order.scope_of, run)
+            .await?;
+        // The result must not be stored under the digest for another version.
+        if output.rendered.helm_version != order.helm {
+            let what = "Helm was replaced while the hub rendered the chart; the hub will retry";
+            return Err(RenderError::new(RenderFault::HelmFailed, what));
+        }
+        Ok(output)
+    }
+}
+
+pub(super) async fn render(
+    order: &Order<'_>,
+    chart: &Chart,
+    group: &Group,
+    previous: &[Value],
+) -> Result<Made, Outcome> {
+    let helm = Helm { order, chart };
+    let base = Run {
+        values: &group.values,
+        ..Run::default()
+    };
+    let rotations = Rotations::of(order.options, previous);
+    let seen = Vec::from_iter(previous.iter().filter(|it| !rotations.is_due(it)).cloned());
+    let first = Run {
+        existing: &seen,
+        checks_schema: group.variables.is_empty(),
+        ..base
+    };
+    let first = helm.run(first).await?.rendered.content.objects;
+    let keys = Key::index(&first);
+    let besides = seen.iter().filter(|it| !keys.contains_key(&Key::of(it)));
+    let existing = Vec::from_iter(first.iter().chain(besides).cloned());
+    let second = helm
+        .run(Run {
+            existing: &existing,
+            ..base
+        })
+        .await?;
+    let blind = match second.looked_up.is_empty() {
+        true => None,
+        false => Some(helm.run(base).await?.rendered.content.objects),
+    };
+    let mut content = second.rendered.content;
+    let is_reproducible = blind.as_ref().unwrap_or(&first) == &content.objects;
+    let samples = group
+        .samples
+        .iter()
+        .take(if blind.is_some() { 2 } else { 3 });
+    let mut proof = Proof::new(group, &first, &content.objects)?;
+    for sample in samples {
+        let fill = |all: &[Value]| Vec::from_iter(all.iter().map(|it| sample.filling.fill(it)));
+        let (values, existing) = (fill(&group.values), fill(&existing));
+        let real = helm.run(Run {
+            values: &values,
+            existing: &existing,
+            checks_schema: true,
+            ..base
+        });
+        let real = real.await.map_err(|error| {
+            RenderError::new(
+                error.fault,
+                format!("With the values of cluster {}: {error}", sample.cluster),
+            )
+        })?;
+        proof.compare(sample, &real.rendered.content.objects)?;
+    }
+    let checksums = proof.checksums;
+    proof::mix_into(&checksums, &mut content.objects);
+    let evidence = Evidence {
+        previous,
+        first: &first,
+        existing: &existing,
+        blind: blind.as_deref(),
+        looked_up: &second.looked_up,
+        has_unanswered_lookups: chart.mentions_lookup && !can_look_up(order.helm),
+        rotations: &rotations,
+    };
+    generated::mark(&evidence, &mut content.objects)
+        .map_err(|why| refused("GeneratedValuesConflict", why))?;
+    check_hooks(&content.objects)?;
+    Ok(Made {
+        content,
+        is_reproducible,
+    })
+}
+
+fn check_hooks(objects: &[Value]) -> Result<(), Outcome> {
+    let annotated = objects
+        .iter()
+        .filter(|it| !it["metadata"]["annotations"][windlass_api::hooks::HOOK].is_null());
+    let manifests = Vec::from_iter(annotated.map(|it| Arc::new(Manifest::of_snapshot(it.clone()))));
+    hooks::check(&manifests).map_err(|why| refused(RenderFault::ObjectRejected.reason(), why))
+}
+
+fn refused(reason: &'static str, message: String) -> Outcome {
+    Outcome::Refused(Why::new(reason, message))
+}

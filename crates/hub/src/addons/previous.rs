@@ -1,0 +1,60 @@
+//! Reads the last render of an Addon, whose generated values the next one keeps.
+
+use kube::ResourceExt;
+use serde_json::Value;
+use windlass_api::addon::{Addon, RenderedEnvelope};
+use windlass_api::{ObjectKey, labels};
+use windlass_cluster::ApiError;
+use windlass_plan::selection::renders::content;
+
+use super::addon::AddonActor;
+use super::envelopes::resource;
+use crate::caches::addons::name_of;
+
+pub(super) struct Previous {
+    pub objects: Vec<Value>,
+    /// Whether it is the render that the status describes.
+    pub is_listed: bool,
+}
+
+impl AddonActor {
+    /// After a crash or a restore, the envelopes may not match the status. The placement's last version counts then.
+    pub(super) async fn previous(
+        &self,
+        addon: &Addon,
+        listed: &[RenderedEnvelope],
+    ) -> Result<Previous, ApiError> {
+        let mut envelopes = Vec::new();
+        for envelope in listed {
+            let (kind, namespace) = (resource(envelope), envelope.namespace.as_deref());
+            let live = self
+                .writer
+                .get_dyn(&kind, namespace, &envelope.name)
+                .await?;
+            envelopes.extend(
+                live.map(|it| it.data)
+                    .filter(|it| content(it).is(&envelope.digest)),
+            );
+        }
+        let is_listed = !listed.is_empty() && envelopes.len() == listed.len();
+        let groups = self.world.groups_of(&ObjectKey::cluster(name_of(addon)));
+        if !is_listed && let Some((_, group)) = groups.latest() {
+            envelopes = self.contents.objects(group).await?;
+            envelopes.retain(|it| {
+                let metadata = &it["metadata"];
+                metadata["labels"][labels::ADDON] == addon.name_any()
+                    && metadata["annotations"][labels::ADDON_VOUCHED].is_string()
+            });
+        }
+        let data = envelopes
+            .into_iter()
+            .filter_map(|mut it| match it["data"].take() {
+                Value::Object(data) => Some(data.into_values()),
+                _ => None,
+            });
+        Ok(Previous {
+            objects: data.flatten().collect(),
+            is_listed,
+        })
+    }
+}

@@ -1,0 +1,94 @@
+//! Hooks and generated values need the apply engine of this release. KubeFleet's agent, and earlier releases of ours,
+//! don't have it.
+
+use std::time::Duration;
+
+use windlass_api::hooks::RUNS_HOOKS;
+use windlass_api::placement::{ApplyStrategy, WhenToTakeOver};
+use windlass_api::scoped::Binding;
+use windlass_cluster::ApiError;
+use windlass_plan::binding_status::clock::About;
+use windlass_plan::record::ROLLED_BACK;
+use windlass_plan::render::Refusal;
+use windlass_render::fields::annotation;
+use windlass_render::generated::GENERATED;
+use windlass_render::hooks;
+use windlass_render::hooks::record::Direction;
+use windlass_status::conditions::is_true;
+use windlass_status::defaults::EffectiveApply;
+
+use super::{Delivery, Sending};
+use crate::members::DeliveryKind;
+use crate::worker::Next;
+
+/// How often to check whether an agent was upgraded. Its heartbeats trigger no binding.
+const RECHECK: Duration = Duration::from_secs(15);
+
+pub(super) fn direction(binding: &Binding) -> Direction {
+    match ROLLED_BACK.get(binding) {
+        Some(_) => Direction::Back,
+        None => Direction::Forward,
+    }
+}
+
+impl Delivery {
+    /// An agent that has not reported yet counts as capable: an earlier release can't read an order with hooks.
+    fn runs_hooks(&self, cluster: &str, kind: DeliveryKind) -> bool {
+        match kind {
+            DeliveryKind::Push => true,
+            DeliveryKind::KubeFleetAgent => false,
+            DeliveryKind::WindlassAgent => {
+                let agent = self.world.pull.agent(cluster);
+                let entries = agent
+                    .as_ref()
+                    .and_then(|it| it.status.as_ref()?.agent_status.as_ref());
+                entries.is_none_or(|all| {
+                    all.iter()
+                        .any(|it| is_true(it.conditions.as_deref().unwrap_or_default(), RUNS_HOOKS))
+                })
+            }
+        }
+    }
+
+    /// Keeps a version with hooks from an agent that would apply them as ordinary objects. None if it may be sent.
+    pub(super) async fn withhold_hooks(
+        &self,
+        sending: &Sending<'_>,
+        kind: DeliveryKind,
+    ) -> Result<Option<Next>, ApiError> {
+        let (binding, cluster) = (sending.binding, &sending.binding.spec.target_cluster);
+        if self.runs_hooks(cluster, kind) || !hooks::any(&sending.manifests) {
+            return Ok(None);
+        }
+        self.pause_outdated_order(binding, sending.placement)
+            .await?;
+        let refusal = Refusal::Content(format!(
+            "this version has hooks, which the agent of cluster {cluster} can't run; install the Windlass agent of the \
+             hub's release there, or do without hooks"
+        ));
+        let about = About::Refused(sending.digest, &sending.content);
+        self.write_status(binding, about, |report| report.refused(&refusal))
+            .await?;
+        Ok(Some(Next::After(RECHECK)))
+    }
+
+    /// The apply strategy for an agent. One that can't keep generated values takes over only equal objects, so that it
+    /// doesn't overwrite the password of a Helm release.
+    pub(super) fn strategy_for(
+        &self,
+        sending: &Sending<'_>,
+        kind: DeliveryKind,
+    ) -> Option<ApplyStrategy> {
+        let spec = &sending.binding.spec;
+        let mut apply = EffectiveApply::of(spec.apply_strategy.as_ref());
+        let mut objects = sending.manifests.iter().map(|it| &it.object);
+        if apply.when_to_take_over != WhenToTakeOver::Always
+            || self.runs_hooks(&spec.target_cluster, kind)
+            || objects.all(|it| annotation(it, GENERATED).is_none())
+        {
+            return spec.apply_strategy.clone();
+        }
+        apply.when_to_take_over = WhenToTakeOver::IfNoDiff;
+        Some(apply.written())
+    }
+}

@@ -1,0 +1,96 @@
+//! The hooks that each cluster would run.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde::Serialize;
+use windlass_api::collections::{CollectMap, StableSort};
+use windlass_api::scoped::Binding;
+use windlass_plan::overrides::resolved::Lists;
+use windlass_plan::planner::Goal;
+use windlass_plan::removal::{selected, skips_delete_hooks, wants_abandon};
+use windlass_render::hooks::{Event, Hook, Phase, Trigger};
+use windlass_render::manifest::Manifest;
+
+use super::division::Records;
+use super::{HubState, variants};
+
+/// Clusters that would run the same hooks.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct HookGroup {
+    pub clusters: Vec<String>,
+    /// The hooks in their order.
+    pub hooks: Vec<HookStep>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+pub struct HookStep {
+    /// For example `pre-upgrade`.
+    pub event: String,
+    pub object: String,
+}
+
+/// The hooks of the clusters that get the latest version or lose the placement. The hub reads no cluster for this, so
+/// a cluster without a binding counts as empty.
+#[must_use]
+pub fn of(live: &HubState) -> Vec<HookGroup> {
+    let Ok(selection) = &live.selection else {
+        return Vec::new();
+    };
+    let (picture, goal) = (&live.picture, Goal::of(&live.picture));
+    let content = variants::content(live, &goal.latest, selection);
+    let is_deleted = picture.placement.metadata.deletion_timestamp.is_some();
+    let wanted = goal.schedule.selected.iter().filter(|_| !is_deleted);
+    let wanted = BTreeSet::from_iter(wanted.map(|it| it.cluster_name.as_str()));
+    let bound = selected(&picture.bindings).filter(|it| !it.spec.resource_snapshot_name.is_empty());
+    let bound: BTreeMap<&str, &Binding> = bound
+        .map(|it| (&*it.spec.target_cluster, &**it))
+        .collect_map();
+    let runs_delete_hooks = !skips_delete_hooks(&picture.placement)
+        && !(is_deleted && wants_abandon(picture.strategy()));
+    let is_behind = |binding: &Binding| {
+        let (spec, overrides) = (&binding.spec, &picture.overrides);
+        spec.resource_snapshot_name != goal.latest.name
+            || Lists::of(spec) != overrides.lists(spec)
+            || overrides.has_other_labels(binding)
+    };
+    let (inputs, mut groups) = (variants::inputs(live), BTreeMap::<_, Vec<String>>::new());
+    for &cluster in wanted.union(&bound.keys().copied().collect()) {
+        let event = match bound.get(cluster) {
+            None => Some(Event::Install),
+            Some(binding) if wanted.contains(cluster) => {
+                is_behind(binding).then_some(Event::Upgrade)
+            }
+            Some(_) => runs_delete_hooks.then_some(Event::Delete),
+        };
+        let manifests =
+            || variants::on_cluster(live, &content, &Records::new(), &inputs, cluster).ok();
+        let hooks = event.and_then(|event| Some(steps(&manifests()?, event)));
+        if let Some(hooks) = hooks.filter(|it| !it.is_empty()) {
+            groups.entry(hooks).or_default().push(cluster.to_owned());
+        }
+    }
+    Vec::from_iter(
+        groups
+            .into_iter()
+            .map(|(hooks, clusters)| HookGroup { clusters, hooks }),
+    )
+}
+
+fn steps(manifests: &[Arc<Manifest>], event: Event) -> Vec<HookStep> {
+    let mut hooks = Vec::from_iter(
+        manifests
+            .iter()
+            .filter_map(|it| Some((Hook::in_manifest(it)?, &it.id))),
+    );
+    hooks.stable_sort_by_key(|(hook, id)| hook.position(id));
+    let mut steps = Vec::new();
+    for at in [Phase::Pre, Phase::Post].map(|phase| Trigger::new(phase, event)) {
+        let due = hooks.iter().filter(|(hook, _)| hook.is_due(at));
+        steps.extend(due.map(|(_, id)| HookStep {
+            event: at.to_string(),
+            object: id.to_string(),
+        }));
+    }
+    steps
+}

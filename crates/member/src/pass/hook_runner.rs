@@ -1,0 +1,352 @@
+//! Carries an event forward (docs/reference/hooks.md#order-on-a-cluster). It never waits: the watch of a hook starts the
+//! next pass. Each step is recorded before the write that depends on it.
+
+use std::slice;
+
+use windlass_api::conditions::ManifestReason::{
+    FailedToTakeOver, NotTakenOver, PreparingToProcess,
+};
+use windlass_api::hooks::HOOK;
+use windlass_api::work::Origin;
+use windlass_cluster::ApiError;
+use windlass_render::deletion::{is_container, is_workload};
+use windlass_render::hooks::record::{Before, HookRecord, content};
+use windlass_render::hooks::{Phase, State, on_delete, runs};
+use windlass_render::revision::Record;
+
+use crate::pass::apply::WaveApplier;
+use crate::pass::facts::PassFacts;
+use crate::pass::hook_objects::{Found, HookObjects, POLL};
+use crate::pass::hooks::{Hooks, Obstacle};
+use crate::pass::inspect::{Inspector, rule_out_outage};
+use crate::pass::item::{Item, Todo};
+use crate::pass::outcome::Desired;
+use crate::pass::record::write_ahead_of_hooks;
+use crate::rules::marks::{annotation, is_going, is_owned_by};
+
+pub(crate) struct HookRunner<'a> {
+    pub objects: HookObjects<'a>,
+}
+
+impl HookRunner<'_> {
+    /// Decides the event, and takes its hooks out of the resolved items. None if the placement has never had hooks on
+    /// this cluster. This writes nothing.
+    pub async fn begin<'m>(
+        &self,
+        desired: &Desired,
+        items: &mut Vec<Item<'m>>,
+        facts: &mut PassFacts,
+    ) -> Result<Option<Hooks<'m>>, ApiError> {
+        let last = HookRecord::of(&facts.work);
+        if last.is_none() && items.iter().all(|item| item.hook.is_none()) {
+            return Ok(None);
+        }
+        let content = content(&desired.manifests);
+        let mut hooks = match last {
+            Some(last) if last.content == content => Hooks::take(items, last, facts),
+            last => {
+                let before = self.found(items, facts).await?;
+                let event =
+                    HookRecord::event_after(last.as_ref(), before, facts.demand.direction());
+                let mut record = HookRecord::begin(last.clone(), content, event);
+                // An earlier release has applied this very version, with its hooks as ordinary objects.
+                let applied = Record::of(&facts.work).digest;
+                if last.is_none() && applied.is_some_and(|it| facts.digest.is(&it)) {
+                    record.phase = None;
+                }
+                self.follow_on(last, record, items, facts).await?
+            }
+        };
+        hooks.on_delete = on_delete(&desired.manifests).cloned().collect();
+        Ok(Some(hooks))
+    }
+
+    /// The hooks of a new event, which first waits for the hook that the last one has started.
+    pub async fn follow_on<'m>(
+        &self,
+        last: Option<HookRecord>,
+        record: HookRecord,
+        items: &mut Vec<Item<'m>>,
+        facts: &mut PassFacts,
+    ) -> Result<Hooks<'m>, ApiError> {
+        let mut hooks = Hooks::take(items, record, facts);
+        if let Some(id) = last.and_then(|it| it.started) {
+            let kind = self.objects.connection.discovery.kind(&id.gvk()).await?;
+            hooks.earlier = kind.map(|kind| (kind, id));
+        }
+        Ok(hooks)
+    }
+
+    async fn found(&self, items: &[Item<'_>], facts: &PassFacts) -> Result<Before, ApiError> {
+        if Record::of(&facts.work) != Record::default() {
+            return Ok(Before::Version);
+        }
+        for item in items
+            .iter()
+            .filter(|it| it.hook.is_none() && is_workload(it.id()))
+        {
+            if let Some(kind) = &item.kind
+                && self.objects.read(kind, item.id()).await?.is_some()
+            {
+                return Ok(Before::Workload);
+            }
+        }
+        Ok(Before::Nothing)
+    }
+
+    /// Runs the pre hooks. The inspected `items` may change only if there is no obstacle afterwards.
+    pub async fn before<'m>(
+        &self,
+        hooks: &mut Hooks<'m>,
+        items: &mut Vec<Item<'m>>,
+        facts: &mut PassFacts,
+    ) -> Result<(), ApiError> {
+        if hooks.record.phase == Some(Phase::Pre) {
+            hooks.obstacle = self.earlier_hook(hooks, facts).await?;
+            hooks.obstacle = hooks
+                .obstacle
+                .take()
+                .or_else(|| refused_takeover(hooks, items));
+            if hooks.obstacle.is_some() {
+                let poll = items.iter_mut().chain(&mut hooks.items).next();
+                poll.into_iter()
+                    .for_each(|it| it.retry = it.retry.or(Some(POLL)));
+                return Ok(());
+            }
+            if hooks
+                .items
+                .iter()
+                .any(|it| Hooks::is_due(&hooks.record, it))
+            {
+                self.objects
+                    .works
+                    .put_hooks(&mut facts.work, &hooks.record)
+                    .await?;
+                self.create_containers(items, facts).await?;
+            }
+            self.run_phase(hooks, items, facts).await?;
+        }
+        if hooks.record.phase != Some(Phase::Pre) {
+            hooks.record.on_delete.clone_from(&hooks.on_delete);
+        }
+        self.objects
+            .works
+            .put_hooks(&mut facts.work, &hooks.record)
+            .await
+    }
+
+    /// Runs the post hooks once all ordinary objects are applied, and deletes the hooks that are used up.
+    pub async fn after<'m>(
+        &self,
+        hooks: &mut Hooks<'m>,
+        items: &mut Vec<Item<'m>>,
+        facts: &mut PassFacts,
+    ) -> Result<(), ApiError> {
+        if hooks.record.phase.is_some() && items.iter().all(|it| it.problem.is_none()) {
+            self.run_phase(hooks, items, facts).await?;
+            self.objects
+                .works
+                .put_hooks(&mut facts.work, &hooks.record)
+                .await?;
+        }
+        for item in &mut hooks.items {
+            if Hooks::is_used_up(&hooks.record, item, facts) {
+                self.clean_up(item, facts).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The running hook of an earlier event. One that can't start is deleted, or it could start at any later time.
+    async fn earlier_hook(
+        &self,
+        hooks: &Hooks<'_>,
+        facts: &PassFacts,
+    ) -> Result<Option<Obstacle>, ApiError> {
+        let Some((kind, id)) = &hooks.earlier else {
+            return Ok(None);
+        };
+        let is_running =
+            |live: &_| is_owned_by(live, &facts.work_uid) && State::of(id, live) == State::Running;
+        let Some(live) = self
+            .objects
+            .read(kind, id)
+            .await?
+            .filter(|it| is_running(it))
+        else {
+            return Ok(None);
+        };
+        if !is_going(&live)
+            && self
+                .objects
+                .end(
+                    Found {
+                        kind,
+                        id,
+                        live: &live,
+                    },
+                    facts,
+                )
+                .await?
+                .is_none()
+        {
+            return Ok(None);
+        }
+        Ok(Some(Obstacle {
+            id: id.clone(),
+            state: State::Running,
+            what: format!("Waiting for the hook {id} of the earlier version"),
+            why: "it has not finished; to stop it, delete it on the cluster".to_owned(),
+            live: Some(live),
+        }))
+    }
+
+    /// Creates the missing Namespaces and CRDs, which hooks may need.
+    async fn create_containers(
+        &self,
+        items: &mut Vec<Item<'_>>,
+        facts: &mut PassFacts,
+    ) -> Result<(), ApiError> {
+        let is_missing = |item: &mut Item<'_>| {
+            is_container(item.id()) && matches!(&item.todo, Todo::Apply(basis) if basis.absent)
+        };
+        let mut missing = Vec::from_iter(items.extract_if(.., is_missing));
+        self.apply(&mut missing, facts).await?;
+        items.append(&mut missing);
+        Ok(())
+    }
+
+    async fn apply(&self, items: &mut [Item<'_>], facts: &mut PassFacts) -> Result<(), ApiError> {
+        let HookObjects {
+            connection,
+            works,
+            watchers,
+        } = self.objects;
+        write_ahead_of_hooks(works, items, facts).await?;
+        WaveApplier {
+            connection,
+            watchers,
+            facts,
+        }
+        .run(items)
+        .await
+    }
+
+    /// Takes the hooks of the current phase one at a time, until one has not succeeded.
+    async fn run_phase<'m>(
+        &self,
+        hooks: &mut Hooks<'m>,
+        items: &mut Vec<Item<'m>>,
+        facts: &mut PassFacts,
+    ) -> Result<(), ApiError> {
+        let HookObjects {
+            connection,
+            works,
+            watchers,
+        } = self.objects;
+        let (Some(trigger), record) = (hooks.record.trigger(), &mut hooks.record) else {
+            return Ok(());
+        };
+        for item in &mut hooks.items {
+            if !Hooks::is_due(record, item) || record.succeeded.contains(item.id()) {
+                continue;
+            }
+            if item.problem.is_none() && runs(item.id()) {
+                self.objects.run(item, record, facts).await?;
+            } else {
+                let inspector = Inspector {
+                    connection,
+                    works,
+                    watchers,
+                    facts,
+                };
+                inspector.inspect(slice::from_mut(item)).await?;
+                self.apply(slice::from_mut(item), facts).await?;
+            }
+            rule_out_outage(connection, slice::from_mut(item)).await?;
+            if let Some(problem) = &item.problem {
+                let id = item.id().clone();
+                let (state, what) = match problem.reason {
+                    PreparingToProcess => (
+                        State::Running,
+                        format!("Waiting for the {trigger} hook {id}"),
+                    ),
+                    _ => (State::Failed, format!("The {trigger} hook {id} has failed")),
+                };
+                let (why, live) = (problem.message.clone(), item.live.clone());
+                hooks.obstacle = Some(Obstacle {
+                    id,
+                    state,
+                    what,
+                    why,
+                    live,
+                });
+                return Ok(());
+            }
+        }
+        record.advance();
+        hooks.release_permanent(items);
+        Ok(())
+    }
+
+    /// Deletes a hook that is used up. A Job that has not succeeded stays, so that its logs do.
+    async fn clean_up(&self, item: &mut Item<'_>, facts: &mut PassFacts) -> Result<(), ApiError> {
+        let (id, entry) = (&item.manifest.id, facts.inventory.get(item.id()));
+        let is_created = entry.is_some_and(|it| it.origin != Some(Origin::Adopted));
+        let Some(kind) = item.kind.as_ref().filter(|_| is_created) else {
+            return Ok(());
+        };
+        let live = self.objects.read(kind, id).await?;
+        if let Some(live) = live.filter(|it| is_owned_by(it, &facts.work_uid) && !is_going(it)) {
+            if annotation(&live, HOOK).is_none()
+                || runs(id) && State::of(id, &live) != State::Succeeded
+            {
+                return Ok(());
+            }
+            match self
+                .objects
+                .end(
+                    Found {
+                        kind,
+                        id,
+                        live: &live,
+                    },
+                    facts,
+                )
+                .await
+            {
+                Ok(None) => {}
+                Ok(Some(_)) => return Ok(()),
+                Err(ApiError::Rejected(why)) => {
+                    tracing::warn!(object = %id, why, "can't delete a hook that has succeeded");
+                    item.retry = Some(POLL * 12);
+                    return Ok(());
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        facts.inventory = std::mem::take(&mut facts.inventory).without(slice::from_ref(id));
+        Ok(())
+    }
+}
+
+/// No hook starts for a version that can't take its objects over: a migration would run under the old Pods.
+fn refused_takeover(hooks: &Hooks<'_>, items: &[Item<'_>]) -> Option<Obstacle> {
+    let record = &hooks.record;
+    let is_refused = |item: &&Item<'_>| {
+        let problem = item.problem.as_ref();
+        problem.is_some_and(|it| matches!(it.reason, FailedToTakeOver | NotTakenOver))
+    };
+    let refused = items
+        .iter()
+        .find(is_refused)
+        .filter(|_| record.started.is_none())?;
+    let first = hooks.items.iter().find(|it| Hooks::is_due(record, it))?;
+    Some(Obstacle {
+        id: first.id().clone(),
+        state: State::Running,
+        what: format!("The {} hooks have not started", record.trigger()?),
+        why: refused.problem.as_ref()?.message.clone(),
+        live: None,
+    })
+}

@@ -1,0 +1,190 @@
+//! The hooks of one pass, and what they mean for its result. [`crate::pass::hook_runner`] sends the requests.
+
+use std::sync::Arc;
+
+use kube::core::DynamicObject;
+use serde_json::Value;
+use windlass_api::collections::StableSort;
+use windlass_api::conditions::ManifestReason;
+use windlass_cluster::discovery::KnownKind;
+use windlass_render::availability::Availability;
+use windlass_render::cause::{Diagnoses, Diagnosis, Workload};
+use windlass_render::hooks::record::HookRecord;
+use windlass_render::hooks::{Hook, HookReport, Lifetime, Phase, State};
+use windlass_render::manifest::ManifestId;
+
+use crate::pass::facts::PassFacts;
+use crate::pass::item::{Item, Todo};
+use crate::rules::waves::wave;
+use crate::watch::causes::WorkloadState;
+
+/// The event of a pass.
+pub(crate) struct Hooks<'a> {
+    pub record: HookRecord,
+    /// The hooks in their order. A permanent one joins the ordinary items once its phase has finished.
+    pub items: Vec<Item<'a>>,
+    /// The hook of an earlier event that may still run.
+    pub earlier: Option<(KnownKind, ManifestId)>,
+    /// The `pre-delete` hooks of the desired version.
+    pub on_delete: Vec<Value>,
+    pub obstacle: Option<Obstacle>,
+}
+
+/// Why an event doesn't go on.
+pub(crate) struct Obstacle {
+    pub id: ManifestId,
+    /// Running or Failed.
+    pub state: State,
+    /// The start of the sentence that the status shows.
+    pub what: String,
+    pub why: String,
+    pub live: Option<Arc<DynamicObject>>,
+}
+
+impl<'a> Hooks<'a> {
+    /// Takes the hooks out of the items.
+    pub fn take(items: &mut Vec<Item<'a>>, record: HookRecord, facts: &mut PassFacts) -> Self {
+        let mut own = Vec::from_iter(items.extract_if(.., |item| item.hook.is_some()));
+        own.stable_sort_by_key(|item| {
+            let position = item.hook.as_ref().map(|hook| hook.position(item.id()));
+            (position, wave(item.id()))
+        });
+        facts.hooks = own.iter().map(|item| item.id().clone()).collect();
+        let mut hooks = Self {
+            record,
+            items: own,
+            earlier: None,
+            on_delete: Vec::new(),
+            obstacle: None,
+        };
+        hooks.release_permanent(items);
+        hooks
+    }
+
+    /// Whether the event still has to run or apply a hook.
+    pub fn is_pending(record: &HookRecord, item: &Item<'_>) -> bool {
+        let is_due = |hook: &Hook| record.remaining().any(|at| hook.is_due(at));
+        item.hook.as_ref().is_some_and(is_due)
+    }
+
+    /// Whether a hook belongs to the current phase.
+    pub fn is_due(record: &HookRecord, item: &Item<'_>) -> bool {
+        let hook = item.hook.as_ref().zip(record.trigger());
+        hook.is_some_and(|(hook, at)| hook.is_due(at))
+    }
+
+    /// Whether a hook was created, and must be deleted now that nothing needs it.
+    pub fn is_used_up(record: &HookRecord, item: &Item<'_>, facts: &PassFacts) -> bool {
+        let is_temporary = |hook: &Hook| hook.lifetime == Lifetime::Temporary;
+        item.hook.as_ref().is_some_and(is_temporary)
+            && !Self::is_pending(record, item)
+            && facts.inventory.get(item.id()).is_some()
+    }
+
+    /// Makes the permanent hooks ordinary items, unless they wait for their phase.
+    pub fn release_permanent(&mut self, items: &mut Vec<Item<'a>>) {
+        let record = &self.record;
+        let is_free = |item: &mut Item<'_>| !item.is_transient() && !Self::is_pending(record, item);
+        items.extend(self.items.extract_if(.., is_free));
+    }
+
+    /// Whether the pass writes something for the hooks.
+    pub fn writes(&self, facts: &PassFacts) -> bool {
+        self.record.phase.is_some() || self.record.on_delete != self.on_delete || {
+            let mut items = self.items.iter();
+            items.any(|item| Self::is_used_up(&self.record, item, facts))
+        }
+    }
+
+    /// The kinds whose changes the event waits for.
+    pub fn kinds(&self, facts: &PassFacts) -> impl Iterator<Item = KnownKind> {
+        let matters = move |item: &&Item<'_>| {
+            Self::is_pending(&self.record, item) || Self::is_used_up(&self.record, item, facts)
+        };
+        let own = self.items.iter().filter(matters);
+        let own = own.filter_map(|item| item.kind.as_ref());
+        own.chain(self.earlier.iter().map(|(kind, _)| kind))
+            .cloned()
+    }
+
+    /// The Job that the event waits for, so that the hub looks for what is wrong with its Pods.
+    pub fn workload(&self) -> Option<WorkloadState> {
+        let Obstacle { id, live, .. } = self.obstacle.as_ref()?;
+        Some(WorkloadState {
+            workload: Workload::of(id, live.as_deref()?)?,
+            id: id.clone(),
+            is_applied_now: true,
+        })
+    }
+
+    /// None if there is nothing to say: the version has no hooks, or ordinary objects hold the event up.
+    pub fn report(&self, facts: &PassFacts, diagnoses: &Diagnoses) -> Option<HookReport> {
+        let Some(obstacle) = &self.obstacle else {
+            let has_succeeded = self.record.phase.is_none() && !facts.hooks.is_empty();
+            return has_succeeded.then(|| HookReport {
+                state: State::Succeeded,
+                message: format!("The hooks of the {} have succeeded", self.record.event),
+                hook: None,
+                finding: None,
+            });
+        };
+        let finding = diagnoses.get(&obstacle.id).and_then(Diagnosis::finding);
+        let cause = finding
+            .map(|it| format!("it {}; ", it.text))
+            .unwrap_or_default();
+        Some(HookReport {
+            state: obstacle.state,
+            message: format!("{}: {cause}{}", obstacle.what, obstacle.why),
+            hook: Some(obstacle.id.clone()),
+            finding: finding.cloned(),
+        })
+    }
+
+    /// Returns the hooks to the items, in the order of the manifests. A pre hook keeps the version from being applied,
+    /// and a post hook keeps it from being available.
+    pub fn give_back(self, items: &mut Vec<Item<'a>>) {
+        let is_pre = self.record.phase == Some(Phase::Pre);
+        for mut item in self.items {
+            let obstacle = self.obstacle.as_ref().filter(|it| it.id == *item.id());
+            match obstacle {
+                Some(_) if is_pre && item.problem.is_some() => {}
+                Some(Obstacle { state, why, .. }) => {
+                    item.problem = None;
+                    item.verdict = Some(match state {
+                        State::Failed => Availability::Failed(why.clone()),
+                        _ => Availability::NotYet(why.clone()),
+                    });
+                }
+                None => {
+                    let waits = Self::is_pending(&self.record, &item)
+                        && !item.applied
+                        && item.live.is_none()
+                        && !self.record.succeeded.contains(item.id());
+                    item.retry = item.retry.filter(|_| item.problem.is_none());
+                    (item.problem, item.listed_as, item.todo) = (None, None, Todo::Nothing);
+                    item.verdict = Some(match waits {
+                        true => Availability::NotYet("the hook waits for its turn".to_owned()),
+                        false => Availability::Available,
+                    });
+                }
+            }
+            items.push(item);
+        }
+        items.stable_sort_by_key(|item| item.ordinal);
+        if let Some(obstacle) = self.obstacle.filter(|_| is_pre) {
+            hold(items, &obstacle);
+        }
+    }
+}
+
+/// Reports the objects that wait for a pre hook. At least one does, or the version would count as applied.
+fn hold(items: &mut [Item<'_>], obstacle: &Obstacle) {
+    let is_due = |item: &Item<'_>| matches!(item.todo, Todo::Apply(_));
+    let is_unnoticed = !items.iter().any(|it| it.problem.is_some() || is_due(it));
+    for (at, item) in items.iter_mut().enumerate() {
+        if is_due(item) || is_unnoticed && at == 0 {
+            let message = format!("it waits for the hook {}", obstacle.id);
+            item.stop(ManifestReason::PreparingToProcess, message, item.retry);
+        }
+    }
+}

@@ -1,0 +1,82 @@
+//! The `clusterValues` of Addons, by snapshot. A master repeats them in an annotation, so a plan reads no content.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use kube_core::ResourceExt;
+use serde_json::json;
+use windlass_api::ObjectKey;
+use windlass_api::collections::CollectMap;
+use windlass_api::labels::ADDON_CLUSTER_VALUES;
+use windlass_api::member::MemberCluster;
+use windlass_render::manifest::Manifest;
+use windlass_render::variants::Table;
+
+use super::Resolved;
+use crate::snapshots::{Groups, annotation};
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Tables {
+    stored: BTreeMap<String, Vec<Table>>,
+    /// Those of the selection, whose snapshot may not exist yet.
+    selected: Vec<Table>,
+}
+
+impl Tables {
+    fn all(&self) -> impl Iterator<Item = &Table> {
+        self.stored.values().flatten().chain(&self.selected)
+    }
+
+    /// The selectors and variables of each table, as text.
+    pub fn rules_text(&self) -> impl Iterator<Item = String> {
+        self.all().flat_map(|table| {
+            let variables = table.variants.iter().flat_map(|it| &it.variables);
+            variables
+                .map(ToString::to_string)
+                .chain([json!(table.rules).to_string()])
+        })
+    }
+}
+
+impl Resolved {
+    /// Adds the variants of a placement's snapshots, and of the objects that it selects now.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_variants(
+        self,
+        placement: &ObjectKey,
+        groups: &Groups,
+        selected: &[Arc<Manifest>],
+        clusters: &[Arc<MemberCluster>],
+    ) -> Self {
+        let masters = || {
+            groups
+                .iter()
+                .filter_map(|(_, group)| group.master.as_deref())
+        };
+        let selected = Table::among(selected.iter());
+        if selected.is_empty() && masters().all(|it| annotation(it, ADDON_CLUSTER_VALUES).is_none())
+        {
+            return self;
+        }
+        let stored = masters().map(|master| {
+            let tables = annotation(master, ADDON_CLUSTER_VALUES)
+                .and_then(|it| serde_json::from_str(it).ok());
+            (master.name_any(), tables.unwrap_or_default())
+        });
+        Self {
+            tables: Tables {
+                stored: stored.collect_map(),
+                selected,
+            },
+            ..self.within(placement.clone(), clusters.to_vec())
+        }
+    }
+
+    pub(crate) fn tables(&self, snapshot: &str) -> &[Table] {
+        self.tables
+            .stored
+            .get(snapshot)
+            .unwrap_or(&self.tables.selected)
+    }
+}

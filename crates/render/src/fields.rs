@@ -1,0 +1,133 @@
+//! The texts in a manifest, by JSON pointer. The API stores some of them in base64.
+
+use std::collections::BTreeMap;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::{Map, Value};
+
+/// The value of an annotation.
+#[must_use]
+pub fn annotation<'a>(object: &'a Value, key: &str) -> Option<&'a str> {
+    object["metadata"]["annotations"][key].as_str()
+}
+
+/// Sets an annotation. An object whose metadata is malformed stays as it is.
+pub fn annotate(object: &mut Value, key: &str, text: &str) {
+    if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
+        let annotations = metadata.entry("annotations").or_insert(Value::Null);
+        if annotations.is_null() || annotations.is_object() {
+            annotations[key] = text.into();
+        }
+    }
+}
+
+/// Removes an annotation, and the map if it is empty then.
+pub fn unannotate(object: &mut Value, key: &str) {
+    let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) else {
+        return;
+    };
+    if let Some(Value::Object(annotations)) = metadata.get_mut("annotations") {
+        annotations.remove(key);
+    }
+    let is_empty = |it: &Value| it.is_null() || it.as_object().is_some_and(Map::is_empty);
+    if metadata.get("annotations").is_some_and(is_empty) {
+        metadata.remove("annotations");
+    }
+}
+
+#[must_use]
+pub fn is_secret(object: &Value) -> bool {
+    object["apiVersion"] == "v1" && object["kind"] == "Secret"
+}
+
+/// Moves the `stringData` of a Secret to `data`, as the API server does.
+pub fn store_strings(object: &mut Value) {
+    let fits = object["data"].is_null() || object["data"].is_object();
+    if is_secret(object)
+        && fits
+        && let Some(Value::Object(texts)) = object
+            .as_object_mut()
+            .and_then(|it| it.remove("stringData"))
+    {
+        for (key, value) in texts {
+            object["data"][key] = value.as_str().map_or(value.clone(), |it| encode(it).into());
+        }
+    }
+}
+
+#[must_use]
+pub fn encode(text: &str) -> String {
+    STANDARD.encode(text)
+}
+
+/// None unless the text is base64 of UTF-8. The API server ignores line breaks in it.
+#[must_use]
+pub fn decode(text: &str) -> Option<String> {
+    String::from_utf8(decode_bytes(text)?).ok()
+}
+
+#[must_use]
+pub fn decode_bytes(text: &str) -> Option<Vec<u8>> {
+    STANDARD.decode(text.replace(['\r', '\n'], "")).ok()
+}
+
+fn is_encoded(object: &Value, pointer: &str) -> bool {
+    is_secret(object) && pointer.starts_with("/data/") || pointer.ends_with("/caBundle")
+}
+
+/// The text of a field, decoded if possible.
+#[must_use]
+pub fn text(object: &Value, pointer: &str) -> Option<String> {
+    let stored = object.pointer(pointer)?.as_str()?;
+    let decoded = is_encoded(object, pointer).then(|| decode(stored));
+    Some(decoded.flatten().unwrap_or_else(|| stored.to_owned()))
+}
+
+/// Changes the text of a field, in the form that [`text`] returns.
+pub fn edit(object: &mut Value, pointer: &str, change: &dyn Fn(&str) -> String) {
+    let is_encoded = is_encoded(object, pointer);
+    let Some(Value::String(stored)) = object.pointer_mut(pointer) else {
+        return;
+    };
+    match is_encoded.then(|| decode(stored)).flatten() {
+        None => *stored = change(stored),
+        Some(decoded) => {
+            let changed = change(&decoded);
+            if changed != decoded {
+                *stored = encode(&changed);
+            }
+        }
+    }
+}
+
+/// All values that are neither maps nor lists, by pointer.
+#[must_use]
+pub fn leaves(object: &Value) -> BTreeMap<String, &Value> {
+    let mut found = BTreeMap::new();
+    collect(object, String::new(), &mut found);
+    found
+}
+
+fn collect<'a>(value: &'a Value, pointer: String, found: &mut BTreeMap<String, &'a Value>) {
+    match value {
+        Value::Object(fields) => {
+            for (key, field) in fields {
+                let key = key.replace('~', "~0").replace('/', "~1");
+                collect(field, format!("{pointer}/{key}"), found);
+            }
+        }
+        Value::Array(items) => {
+            for (at, item) in items.iter().enumerate() {
+                collect(item, format!("{pointer}/{at}"), found);
+            }
+        }
+        _ => drop(found.insert(pointer, value)),
+    }
+}
+
+/// Whether a field is an annotation of a Pod template. Charts put checksums there, to restart Pods.
+#[must_use]
+pub fn is_pod_annotation(pointer: &str) -> bool {
+    pointer.contains("/template/metadata/annotations/")
+}

@@ -1,0 +1,238 @@
+//! Keeps the values that a chart has generated, such as a password, as Helm's `lookup` would on each cluster.
+//!
+//! The hub marks the fields ([`Generated`]). Before an apply, [`adapt`] gives them the cluster's values:
+//!
+//! | field | on a cluster whose kept values are the hub's, or missing | on a cluster that has its own |
+//! |---|---|---|
+//! | kept: the chart looks it up | the hub's | the cluster's, until it is rotated |
+//! | a copy: it contains a kept or derived value | the hub's | the hub's, with the cluster's values inside |
+//! | derived in another way, such as a hash | the hub's | the cluster's; a conflict if it is missing or must change |
+//!
+//! Certificates and keys only fit each other. So it is also a conflict if a cluster has some of its own, and would get
+//! others from the hub.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use crate::fields::{self, annotate, annotation};
+use crate::object::ObjectId;
+
+/// Annotation of an object with generated values: a [`Generated`], as JSON.
+pub const GENERATED: &str = "windlass.dev/generated";
+/// A shorter value may be part of another one by chance, so nothing counts as its copy.
+pub const SHORTEST_COPIED: usize = 8;
+
+/// The generated fields of one object, as JSON pointers.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct Generated {
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub kept: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub copies: Vec<String>,
+    /// Each with a short digest of the hub's value.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub derived: BTreeMap<String, String>,
+    /// With derived fields: a short digest of all kept values on the hub.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub derived_from: String,
+    /// With derived fields: the sum of all rotations.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub rotations: u64,
+    /// A higher number than the cluster's replaces the kept values. So no rollback does.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub rotation: u64,
+}
+
+#[expect(
+    clippy::trivially_copy_pass_by_ref,
+    reason = "serde passes a reference"
+)]
+const fn is_zero(number: &u64) -> bool {
+    *number == 0
+}
+
+impl Generated {
+    #[must_use]
+    pub fn of(object: &Value) -> Option<Self> {
+        serde_json::from_str(annotation(object, GENERATED)?).ok()
+    }
+
+    pub fn write_to(&self, object: &mut Value) {
+        annotate(object, GENERATED, &json!(self).to_string());
+    }
+
+    /// Whether [`adapt`] needs the object on the cluster.
+    #[must_use]
+    pub fn needs_live(&self) -> bool {
+        !self.kept.is_empty() || !self.derived.is_empty()
+    }
+}
+
+/// An object with generated fields.
+pub struct Marked {
+    /// The manifest, which [`adapt`] changes.
+    pub object: Value,
+    pub generated: Generated,
+    pub live: Option<Live>,
+}
+
+/// An object on the cluster.
+pub struct Live {
+    pub object: Value,
+    /// Whether the placement has applied it before. Taking an object over never rotates it.
+    pub is_ours: bool,
+}
+
+/// The cluster's text for each of the hub's that differs.
+#[derive(Default)]
+pub struct Replacements(Vec<(String, String)>);
+
+impl Replacements {
+    pub fn add(&mut self, hub: &str, own: &str) {
+        if hub.len() >= SHORTEST_COPIED && hub != own {
+            self.0.push((fields::encode(hub), fields::encode(own)));
+            // A template may drop the line break at the end of a certificate.
+            self.0.push((hub.trim().to_owned(), own.trim().to_owned()));
+        }
+    }
+
+    #[must_use]
+    pub fn apply(&self, text: &str) -> String {
+        let all = self.0.iter();
+        all.fold(text.to_owned(), |text, (hub, own)| text.replace(hub, own))
+    }
+}
+
+#[must_use]
+pub fn is_pem(text: &str) -> bool {
+    text.contains("-----BEGIN ")
+}
+
+impl Marked {
+    fn field(&self, pointer: &str) -> String {
+        format!("{pointer} of {}", ObjectId::of(&self.object))
+    }
+
+    fn recorded(&self) -> Option<Generated> {
+        Generated::of(&self.live.as_ref()?.object)
+    }
+
+    fn is_rotated(&self) -> bool {
+        let recorded = self.recorded().map(|it| it.rotation);
+        let is_ours = self.live.as_ref().is_some_and(|it| it.is_ours);
+        let recorded = recorded.or(is_ours.then_some(0));
+        recorded.is_some_and(|it| self.generated.rotation > it)
+    }
+
+    /// Gives a field the cluster's value. Returns whether that differs; none if the cluster has no value.
+    fn take_own(&mut self, pointer: &str, replacements: &mut Replacements) -> Option<bool> {
+        let live = &self.live.as_ref()?.object;
+        let own = fields::text(live, pointer).filter(|it| !it.is_empty())?;
+        let hub = fields::text(&self.object, pointer)?;
+        if hub != own {
+            *self.object.pointer_mut(pointer)? = live.pointer(pointer)?.clone();
+            replacements.add(&hub, &own);
+        }
+        Some(hub != own)
+    }
+
+    /// Whether the hub's value of a derived field has changed in a way that the cluster's must follow.
+    fn must_change(&self, pointer: &str) -> bool {
+        let new = &self.generated;
+        self.recorded().is_some_and(|old| {
+            let before = old.derived.get(pointer);
+            let has_other_input =
+                old.derived_from == new.derived_from && before != new.derived.get(pointer);
+            before.is_some() && (new.rotations > old.rotations || has_other_input)
+        })
+    }
+
+    /// Keeps the highest rotations that the cluster has had, so that the version after a rollback repeats none.
+    fn remember_rotations(&mut self) {
+        let Some(old) = self.recorded() else { return };
+        let mut new = self.generated.clone();
+        (new.rotation, new.rotations) = (
+            new.rotation.max(old.rotation),
+            new.rotations.max(old.rotations),
+        );
+        if new != self.generated {
+            new.write_to(&mut self.object);
+        }
+    }
+}
+
+/// Gives the generated fields of a version the values that the cluster has, by the module's table.
+///
+/// # Errors
+/// Values that belong together would not match. The message has no value in it.
+pub fn adapt(all: &mut [Marked]) -> Result<(), String> {
+    let mut replacements = Replacements::default();
+    if let Some(own) = keep(all, &mut replacements)? {
+        for marked in all.iter_mut() {
+            keep_derived(marked, &own, &mut replacements)?;
+        }
+    }
+    for marked in all {
+        for pointer in &marked.generated.copies {
+            fields::edit(&mut marked.object, pointer, &|it| replacements.apply(it));
+        }
+        marked.remember_rotations();
+    }
+    Ok(())
+}
+
+/// Handles the kept fields. Returns the first one in which the cluster has its own value.
+fn keep(all: &mut [Marked], replacements: &mut Replacements) -> Result<Option<String>, String> {
+    let (mut own, mut own_pem, mut new_pem) = (None, None, None);
+    for marked in all {
+        let is_rotated = marked.is_rotated();
+        for pointer in marked.generated.kept.clone() {
+            let is_pem = fields::text(&marked.object, &pointer).is_some_and(|it| is_pem(&it));
+            let differs = (!is_rotated).then(|| marked.take_own(&pointer, replacements));
+            let field = || Some(marked.field(&pointer));
+            match differs.flatten() {
+                Some(true) if is_pem => own_pem = own_pem.or_else(field),
+                Some(true) => own = own.or_else(field),
+                None if is_pem => new_pem = new_pem.or_else(field),
+                Some(false) | None => {}
+            }
+        }
+    }
+    match (own_pem, new_pem) {
+        (Some(own), Some(new)) => Err(format!(
+            "the cluster has its own certificate or key in {own}, and the hub's in {new} would not match it; to give \
+             the cluster the hub's, delete the first object there, or raise spec.rotations for all certificates"
+        )),
+        (own_pem, _) => Ok(own_pem.or(own)),
+    }
+}
+
+fn keep_derived(
+    marked: &mut Marked,
+    own: &str,
+    replacements: &mut Replacements,
+) -> Result<(), String> {
+    for pointer in marked.generated.derived.clone().into_keys() {
+        let (what, advice) = if marked.must_change(&pointer) {
+            let advice =
+                format!("update that field there, and remove the object's annotation {GENERATED}");
+            ("has changed in this version", advice)
+        } else if marked.take_own(&pointer, replacements).is_none() {
+            ("is missing on the cluster", "create it there".to_owned())
+        } else {
+            continue;
+        };
+        return Err(format!(
+            "the cluster has its own generated value in {own}, but {} is derived from such values and {what}; \
+             {advice}, or raise spec.rotations to give all clusters new values",
+            marked.field(&pointer)
+        ));
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;

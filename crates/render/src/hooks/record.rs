@@ -1,0 +1,148 @@
+//! Which event a cluster is in, and which of its hooks have finished. An annotation of the AppliedWork stores it.
+//!
+//! | on the cluster, first match | event |
+//! |---|---|
+//! | the record has this content | the recorded one continues, or has finished |
+//! | the recorded install has never finished | install |
+//! | it has another version, and the hub rolls back | rollback |
+//! | it has another version, or one of the version's workloads exists | upgrade |
+//! | otherwise | install |
+
+use std::sync::Arc;
+
+use kube_core::ResourceExt;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use windlass_api::division::{COUNT_OVERRIDDEN, DIVIDED_FIELD};
+use windlass_api::hooks::RECORD;
+use windlass_api::work::AppliedWork;
+use windlass_status::digest::Digest;
+
+use super::{Event, Phase, Trigger};
+use crate::fields::unannotate;
+use crate::manifest::{Manifest, ManifestId};
+use crate::replicas::divided_field;
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct HookRecord {
+    /// The result of [`content`]; empty in a removal.
+    pub content: String,
+    /// Counts the events, because a cluster can get the same content twice.
+    pub serial: u64,
+    pub event: Event,
+    /// None once the event has finished.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub phase: Option<Phase>,
+    /// The Jobs and Pods of this phase that have succeeded.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub succeeded: Vec<ManifestId>,
+    /// The Job or Pod that was started last, until it has succeeded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub started: Option<ManifestId>,
+    /// The `pre-delete` hooks of the version that runs. Its snapshot may be gone when they are needed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub on_delete: Vec<Value>,
+}
+
+/// What a cluster has of a placement before an event.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Before {
+    Nothing,
+    /// A workload from elsewhere, such as a Helm release or another placement.
+    Workload,
+    Version,
+}
+
+/// Which way the hub moves a cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Direction {
+    Forward,
+    Back,
+}
+
+/// Identifies a cluster's manifests, without their order and without divided replica counts.
+#[must_use]
+pub fn content(manifests: &[Arc<Manifest>]) -> String {
+    let undivided = |manifest: &Arc<Manifest>| {
+        let Some(field) = divided_field(&manifest.object) else {
+            return manifest.digest;
+        };
+        let mut object = manifest.object.clone();
+        object.pointer_mut(field).map(Value::take);
+        unannotate(&mut object, COUNT_OVERRIDDEN);
+        unannotate(&mut object, DIVIDED_FIELD);
+        Digest::of_json(&object)
+    };
+    // An agent doesn't get the content of a manifest that can't be delivered.
+    let delivered = manifests.iter().filter(|it| it.problem.is_none());
+    let mut digests = Vec::from_iter(delivered.map(undivided));
+    digests.sort_unstable();
+    Digest::of_json(&json!(digests)).to_string()[..16].to_owned()
+}
+
+impl HookRecord {
+    #[must_use]
+    pub fn of(work: &AppliedWork) -> Option<Self> {
+        serde_json::from_str(work.annotations().get(RECORD)?).ok()
+    }
+
+    #[must_use]
+    pub fn text(&self) -> String {
+        json!(self).to_string()
+    }
+
+    /// The event for new content, by the module's table.
+    #[must_use]
+    pub fn event_after(last: Option<&Self>, before: Before, direction: Direction) -> Event {
+        let is_installing = last.is_some_and(|it| it.event == Event::Install && it.phase.is_some());
+        match (before, direction) {
+            _ if is_installing => Event::Install,
+            (Before::Nothing, _) => Event::Install,
+            (Before::Version, Direction::Back) => Event::Rollback,
+            (Before::Version | Before::Workload, _) => Event::Upgrade,
+        }
+    }
+
+    /// The record at the start of an event.
+    #[must_use]
+    pub fn begin(last: Option<Self>, content: String, event: Event) -> Self {
+        Self {
+            content,
+            serial: last.as_ref().map_or(1, |it| it.serial.saturating_add(1)),
+            event,
+            phase: Some(Phase::Pre),
+            succeeded: Vec::new(),
+            started: None,
+            on_delete: last.map(|it| it.on_delete).unwrap_or_default(),
+        }
+    }
+
+    /// The moment whose hooks are next; none once the event has finished.
+    #[must_use]
+    pub fn trigger(&self) -> Option<Trigger> {
+        Some(Trigger::new(self.phase?, self.event))
+    }
+
+    /// The moments that have not finished, in order.
+    pub fn remaining(&self) -> impl Iterator<Item = Trigger> + use<> {
+        let (current, event) = (self.phase, self.event);
+        let all = [Phase::Pre, Phase::Post].into_iter();
+        all.filter(move |it| current.is_some_and(|current| *it >= current))
+            .map(move |phase| Trigger::new(phase, event))
+    }
+
+    /// Records that all hooks of the current phase have succeeded.
+    pub fn advance(&mut self) {
+        let has_post = self.phase == Some(Phase::Pre) && self.event != Event::Delete;
+        self.phase = has_post.then_some(Phase::Post);
+        (self.succeeded, self.started) = (Vec::new(), None);
+    }
+
+    /// The annotation of the Jobs and Pods that the current phase creates.
+    #[must_use]
+    pub fn mark(&self) -> String {
+        let trigger = self.trigger().map(|it| it.to_string()).unwrap_or_default();
+        format!("{trigger}/{}/{}", self.serial, self.content)
+    }
+}

@@ -1,0 +1,293 @@
+//! Chooses the variant of an Addon's render for one cluster, and fills in its variables.
+//!
+//! A render with `clusterValues` has a [`Table`] among its objects. An object that all variants share, and that has no
+//! placeholder, is stored as it is. Any other names its variants in the annotation [`VARIANTS`]. Earlier hubs reject
+//! the table's kind, so they never place all variants at once.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use windlass_api::addon::extended::{VariantState, variant_name};
+use windlass_api::class;
+use windlass_scheduler::selector::matches;
+use windlass_status::digest::Digest;
+
+use crate::Cluster;
+use crate::envelope::is_vouched;
+use crate::fields::{self, annotation};
+use crate::manifest::Manifest;
+use crate::variables::Variable;
+
+/// Annotation of an object in an Addon's envelope: the IDs of the variants that have it, with spaces between.
+pub const VARIANTS: &str = "addons.windlass.dev/variants";
+/// The placeholder for a digest of all of a cluster's variables.
+pub const CHECKSUM: &str = "wlvchecksumx";
+const KIND: &str = "ClusterValues";
+
+/// The rules and the variants of one render. It is part of the version, so an old version chooses by its own rules.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Table {
+    pub addon: String,
+    pub rules: Vec<Rule>,
+    pub variants: Vec<Variant>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Rule {
+    pub name: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub label_selector: Option<LabelSelector>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Variant {
+    /// Names of the rules that its clusters match.
+    pub rules: Vec<String>,
+    pub variables: Vec<Variable>,
+    pub state: VariantState,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
+}
+
+/// The text for each placeholder on one cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+pub struct Filling(BTreeMap<String, String>);
+
+/// What one cluster gets of a render.
+#[derive(Serialize)]
+struct Choice {
+    variant: String,
+    filling: Filling,
+}
+
+/// What Helm sees instead of a variable. It is valid wherever YAML and Kubernetes expect a name.
+#[must_use]
+pub fn placeholder(variable: &Variable) -> String {
+    let digest = Digest::of_bytes(variable.to_string().as_bytes()).to_string();
+    format!("wlv{}x", &digest[..10])
+}
+
+/// False if filling in can't change an object.
+#[must_use]
+pub fn may_have_placeholder(object: &Value) -> bool {
+    Filling([("wlv".to_owned(), String::new())].into()).fill(object) != *object
+}
+
+/// The names of the rules that a cluster matches.
+///
+/// # Errors
+/// A selector is not valid.
+pub fn matching(rules: &[Rule], cluster: Cluster<'_>) -> Result<Vec<String>, String> {
+    let mut names = Vec::new();
+    for Rule {
+        name,
+        label_selector,
+    } in rules
+    {
+        let selector = label_selector.as_ref();
+        let is_match = selector.map_or(Ok(true), |it| matches(it, cluster.labels));
+        if is_match.map_err(|why| format!("the labelSelector of rule {name}: {why}"))? {
+            names.push(name.clone());
+        }
+    }
+    Ok(names)
+}
+
+impl Filling {
+    /// # Errors
+    /// The cluster lacks a label or value, or one could break a configuration file that a string contains.
+    pub fn of(variables: &[Variable], cluster: Cluster<'_>) -> Result<Self, String> {
+        let mut texts = BTreeMap::new();
+        for variable in variables {
+            let text = variable.on(cluster)?;
+            if text.is_empty() || text.contains(|c: char| c.is_control() || "\"'\\".contains(c)) {
+                return Err(format!(
+                    "the value of {variable} is empty, or has a line break, a quote or a backslash; change it on the \
+                     MemberCluster"
+                ));
+            }
+            texts.insert(placeholder(variable), text.to_owned());
+        }
+        let checksum = Digest::of_json(&json!(texts)).to_string();
+        texts.insert(CHECKSUM.to_owned(), checksum[..16].to_owned());
+        Ok(Self(texts))
+    }
+
+    /// The texts of the variables.
+    pub fn texts(&self) -> impl Iterator<Item = &str> {
+        let variables = self.0.iter().filter(|(key, _)| *key != CHECKSUM);
+        variables.map(|(_, text)| text.as_str())
+    }
+
+    /// Replaces the placeholders in strings and keys, and inside the `data` of a Secret.
+    #[must_use]
+    pub fn fill(&self, object: &Value) -> Value {
+        let mut filled = self.in_value(object);
+        if fields::is_secret(&filled) {
+            let data = Vec::from_iter(fields::leaves(&filled["data"]).into_keys());
+            for key in data {
+                fields::edit(&mut filled, &format!("/data{key}"), &|it| self.in_text(it));
+            }
+        }
+        filled
+    }
+
+    fn in_value(&self, value: &Value) -> Value {
+        match value {
+            Value::String(text) => self.in_text(text).into(),
+            Value::Array(items) => items.iter().map(|it| self.in_value(it)).collect(),
+            Value::Object(fields) => {
+                let filled = fields.iter();
+                filled
+                    .map(|(key, it)| (self.in_text(key), self.in_value(it)))
+                    .collect()
+            }
+            Value::Null | Value::Bool(_) | Value::Number(_) => value.clone(),
+        }
+    }
+
+    /// One pass from left to right, so that an inserted value is never searched.
+    fn in_text(&self, mut rest: &str) -> String {
+        let mut done = String::with_capacity(rest.len());
+        while let Some(at) = rest.find("wlv") {
+            done.push_str(&rest[..at]);
+            rest = &rest[at..];
+            let found = self.0.iter().find(|(key, _)| rest.starts_with(*key));
+            let (key, text) = found.map_or(("wlv", "wlv"), |(key, text)| (&**key, &**text));
+            done.push_str(text);
+            rest = &rest[key.len()..];
+        }
+        done + rest
+    }
+}
+
+impl Table {
+    /// The form in which an envelope stores the table.
+    #[must_use]
+    pub fn to_object(&self) -> Value {
+        json!({
+            "apiVersion": format!("{}/v1alpha1", class::GROUP),
+            "kind": KIND,
+            "metadata": {"name": self.addon},
+            "spec": self,
+        })
+    }
+
+    /// Reverses [`Self::to_object`]; none for any other object.
+    #[must_use]
+    pub fn of(object: &Value) -> Option<Self> {
+        Self::deserialize(is_table(object).then(|| &object["spec"])?).ok()
+    }
+
+    /// The tables in the envelopes among some selected objects.
+    pub fn among<'a>(selected: impl Iterator<Item = &'a Arc<Manifest>>) -> Vec<Self> {
+        let envelopes = selected.filter(|it| is_vouched(&it.object));
+        let data = envelopes.filter_map(|it| it.object["data"].as_object());
+        data.flat_map(|it| it.values())
+            .filter_map(Self::of)
+            .collect()
+    }
+
+    /// The tables among the manifests of an opened snapshot.
+    #[must_use]
+    pub fn opened(manifests: &[Arc<Manifest>]) -> Vec<Self> {
+        let vouched = manifests.iter().filter(|it| it.vouched);
+        vouched.filter_map(|it| Self::of(&it.object)).collect()
+    }
+
+    /// What objects name a variant by. Several Addons can share a placement, so it depends on the Addon.
+    #[must_use]
+    pub fn id(&self, rules: &[String]) -> String {
+        Digest::of_json(&json!([self.addon, rules])).to_string()[..12].to_owned()
+    }
+
+    fn choose(&self, cluster: Cluster<'_>) -> Result<Choice, String> {
+        let rules = matching(&self.rules, cluster)?;
+        let name = variant_name(&rules);
+        let absent = || {
+            format!(
+                "this version has no variant {name} of clusterValues; roll out the next version, or see why there is \
+                 none: windlass status addon/{}",
+                self.addon
+            )
+        };
+        let variant = self.variants.iter().find(|it| it.rules == rules);
+        let variant = variant.ok_or_else(absent)?;
+        let filling = Filling::of(&variant.variables, cluster)?;
+        match (variant.state, &variant.error) {
+            (VariantState::Rendered, _) => Ok(Choice {
+                variant: self.id(&rules),
+                filling,
+            }),
+            (_, Some(error)) => Err(format!("variant {name} has failed: {error}")),
+            (_, None) => Err(absent()),
+        }
+    }
+}
+
+#[must_use]
+pub fn is_table(object: &Value) -> bool {
+    let group = object["apiVersion"]
+        .as_str()
+        .and_then(|it| it.split_once('/'));
+    object["kind"] == KIND && group.is_some_and(|(group, _)| group == class::GROUP)
+}
+
+/// Whether an object of a render belongs to a variant.
+#[must_use]
+pub fn is_in(object: &Value, variant: &str) -> bool {
+    let named = annotation(object, VARIANTS);
+    !is_table(object) && named.is_none_or(|all| all.split(' ').any(|it| it == variant))
+}
+
+/// Adds a cluster's variants and variables to the effects of its overrides ([`crate::effects`]).
+pub fn add_effects(tables: &[Table], cluster: Cluster<'_>, effects: &mut BTreeMap<String, String>) {
+    for table in tables {
+        let digest = Digest::of_json(&json!(table.choose(cluster)));
+        effects.insert(format!("variant {}", table.addon), digest.to_string());
+    }
+}
+
+/// The manifests of a cluster's variants, with its variables filled in.
+///
+/// # Errors
+/// The cluster lacks a label or value, or the version lacks its variant. That never means "no objects".
+pub fn choose(
+    manifests: &Arc<[Arc<Manifest>]>,
+    cluster: Cluster<'_>,
+) -> Result<Arc<[Arc<Manifest>]>, String> {
+    let is_own_table = |it: &Manifest| it.vouched && is_table(&it.object);
+    let mut choices = Vec::new();
+    for manifest in manifests.iter().filter(|it| is_own_table(it)) {
+        let table = Table::of(&manifest.object);
+        let choice = table.ok_or_else(|| "this hub can't read its clusterValues".to_owned());
+        choices.push(choice.and_then(|it| it.choose(cluster)).map_err(|why| {
+            format!(
+                "cluster {}, Addon {}: {why}",
+                cluster.name, manifest.id.name
+            )
+        })?);
+    }
+    if choices.is_empty() {
+        return Ok(Arc::clone(manifests));
+    }
+    let chosen = |manifest: &Arc<Manifest>| {
+        if !manifest.vouched || annotation(&manifest.object, VARIANTS).is_none() {
+            return (!is_own_table(manifest)).then(|| Arc::clone(manifest));
+        }
+        let choice = choices
+            .iter()
+            .find(|it| is_in(&manifest.object, &it.variant))?;
+        let mut object = choice.filling.fill(&manifest.object);
+        fields::unannotate(&mut object, VARIANTS);
+        Some(Arc::new(manifest.with_object(object)))
+    };
+    Ok(manifests.iter().filter_map(chosen).collect())
+}
+
+#[cfg(test)]
+mod tests;
