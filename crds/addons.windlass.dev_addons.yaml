@@ -96,6 +96,85 @@ spec:
                 - name
                 - repository
                 type: object
+              clusterValues:
+                description: |-
+                  Values for some clusters, or with variables. Every rule that matches a cluster applies, in order, on top of
+                  `values`.
+                items:
+                  description: Values for the clusters that a selector matches.
+                  properties:
+                    labelSelector:
+                      description: Selects clusters by their labels. Defaults to all clusters.
+                      properties:
+                        matchExpressions:
+                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                          items:
+                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
+                            properties:
+                              key:
+                                description: key is the label key that the selector applies to.
+                                type: string
+                              operator:
+                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                type: string
+                              values:
+                                description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                items:
+                                  type: string
+                                type: array
+                                x-kubernetes-list-type: atomic
+                            required:
+                            - key
+                            - operator
+                            type: object
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        matchLabels:
+                          additionalProperties:
+                            type: string
+                          description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                          type: object
+                      type: object
+                      x-kubernetes-map-type: atomic
+                    name:
+                      description: Name of the rule in statuses.
+                      maxLength: 63
+                      minLength: 1
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                      type: string
+                    values:
+                      description: |-
+                        The values. Strings and keys can contain `${MEMBER-CLUSTER-NAME}`, `${MEMBER-CLUSTER-LABEL-KEY-key}` and
+                        `${MEMBER-CLUSTER-VALUE-key}`.
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                  required:
+                  - name
+                  - values
+                  type: object
+                maxItems: 32
+                type: array
+                x-kubernetes-list-type: atomic
+                x-kubernetes-validations:
+                - message: each rule needs its own name
+                  rule: self.all(a, self.exists_one(b, a.name == b.name))
+              crds:
+                description: |-
+                  Whether the files in the chart's folder `crds/` are placed. CRDs among the templates always are. Defaults to
+                  Place.
+                enum:
+                - Place
+                - Skip
+                type: string
+              hooks:
+                description: |-
+                  Whether the chart's hooks run on the clusters. `Run` runs those of installs, upgrades and rollbacks.
+                  `RunWithDelete` also runs `pre-delete` hooks, which may delete data. Defaults to Skip.
+                enum:
+                - Skip
+                - Run
+                - RunWithDelete
+                type: string
               namespace:
                 description: |-
                   Namespace to render the chart for, on the hub and on the members. The hub creates it if it does not exist, and
@@ -589,6 +668,15 @@ spec:
                 x-kubernetes-validations:
                 - message: reservedNamespaces must not name the hub's own namespaces (fleet-*, windlass-*)
                   rule: self.all(n, !n.startsWith('fleet-') && !n.startsWith('windlass-'))
+              rotations:
+                additionalProperties:
+                  minimum: 0
+                  type: integer
+                description: |-
+                  A number for each Secret whose generated values you rotate, by its name. Raise the number to replace the
+                  values on all clusters.
+                maxProperties: 50
+                type: object
               timeout:
                 description: |-
                   Time limit for the Addon to become available on every cluster, such as `30m`. After that, Ready is False with
@@ -609,6 +697,12 @@ spec:
                 description: Values that override the chart's defaults.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
+              valuesSchema:
+                description: Whether the values are checked against the chart's `values.schema.json`. Defaults to Check.
+                enum:
+                - Check
+                - Skip
+                type: string
             required:
             - chart
             - namespace
@@ -733,6 +827,11 @@ spec:
                   type: object
                 maxItems: 1000
                 type: array
+              generatedValues:
+                description: Objects with generated values that each cluster keeps, as `kind/name`. Lists at most 50.
+                items:
+                  type: string
+                type: array
               helmVersion:
                 description: Version of Helm that rendered the chart.
                 type: string
@@ -778,6 +877,39 @@ spec:
                 description: Chart hooks that the hub skipped, as `kind/name (events)`. Lists at most 50.
                 items:
                   type: string
+                type: array
+              uncheckedSchema:
+                description: What the hub could not check of the chart's `values.schema.json`.
+                type: string
+              variants:
+                description: The combinations of `spec.clusterValues` that the hub has rendered, or has tried to.
+                items:
+                  description: The clusters that match the same rules of `spec.clusterValues`.
+                  properties:
+                    clusters:
+                      description: Number of member clusters that match exactly these rules, whether the placement selects them or not.
+                      format: int32
+                      type: integer
+                    error:
+                      description: Why the variant has failed.
+                      type: string
+                    rules:
+                      description: Names of the rules, in order.
+                      items:
+                        type: string
+                      type: array
+                    state:
+                      description: Rendered, Failed, or WaitingForValues while no cluster has all the labels and values that the rules use.
+                      enum:
+                      - Rendered
+                      - Failed
+                      - WaitingForValues
+                      type: string
+                  required:
+                  - rules
+                  - clusters
+                  - state
+                  type: object
                 type: array
               version:
                 description: Chart version that the hub rendered and passed to the placement, as it appears in the repository.

@@ -103,6 +103,8 @@ discover:
   selector: ""
   # Keys of the labels that MemberClusters get from their sources.
   copyLabels: []
+  # Values that MemberClusters get from annotations of their sources, as KEY=ANNOTATION.
+  copyValues: []
   # RBAC rules for the hub or the agent on a new member. Default: all rights.
   rights: []
   # Install an agent on each new member. It reaches the hub's API server at the URL in hubServer.

@@ -18,6 +18,7 @@ spec:
   namespace: web
   values:
     replicaCount: 2
+  hooks: Run
   updatePolicy: Manual
   placement:
     inline:

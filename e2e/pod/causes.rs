@@ -14,6 +14,7 @@ const PROGRAM: &str = r#"
 #include <unistd.h>
 int main(int count, char **args) {
   if (count == 1) return pause();
+  if (!strcmp(args[1], "succeed")) return 0;
   if (!strcmp(args[1], "eat")) for (int i = 0; i < 256; i++) memset(malloc(1 << 20), 1, 1 << 20);
   puts("hunter2");
   return 3;
@@ -22,11 +23,11 @@ int main(int count, char **args) {
 /// A hub, and a cluster with a node.
 struct Fleets {
     hub: Fleet,
-    _cluster: Fleet,
+    cluster: Fleet,
 }
 
 pub(super) fn tests() -> Group {
-    scenarios! { set_up; hub_reports_the_cause_of_each_pod_failure, }.build()
+    scenarios! { set_up; hub_reports_the_cause_of_each_pod_failure, hook_job_decides_whether_the_app_is_applied, }.build()
 }
 
 fn set_up() -> Fleets {
@@ -53,10 +54,7 @@ fn set_up() -> Fleets {
         member.display()
     );
     drop(pages::run(&hub, &join));
-    Fleets {
-        hub,
-        _cluster: cluster,
-    }
+    Fleets { hub, cluster }
 }
 
 /// A workload in its own namespace, with its own placement.
@@ -272,4 +270,40 @@ fn hub_reports_the_cause_of_each_pod_failure(Fleets { hub, .. }: &Fleets) {
     });
     let everything = hub.kubectl("hub", "get clusterresourcebindings,crp,events -A -o json");
     assert!(!everything.contains("hunter2") && !hub.log().contains("hunter2"));
+}
+
+fn hook_job_decides_whether_the_app_is_applied(Fleets { hub, cluster }: &Fleets) {
+    let api = "placement.kubernetes-fleet.io/v1beta1";
+    let send = |argument: &str| {
+        let container =
+            json!({"name": "app", "image": "localhost/app:1", "command": ["/app", argument]});
+        let job = json!({"apiVersion": "batch/v1", "kind": "Job",
+            "metadata": {"name": "migrate", "namespace": "hook", "annotations": {"windlass.dev/hook": "pre-install"}},
+            "spec": {"backoffLimit": 0, "ttlSecondsAfterFinished": 0,
+                "template": {"spec": {"hostNetwork": true, "restartPolicy": "Never", "containers": [container]}}}});
+        let config = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "app", "namespace": "hook"}});
+        let all = [
+            json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "hook"}}),
+            json!({"apiVersion": api, "kind": "ResourceEnvelope", "metadata": {"name": "app", "namespace": "hook"},
+                "data": {"job": job, "config": config}}),
+            json!({"apiVersion": api, "kind": "ClusterResourcePlacement", "metadata": {"name": "hook"},
+                "spec": {"resourceSelectors": [{"group": "", "version": "v1", "kind": "Namespace", "name": "hook"}]}}),
+        ];
+        hub.apply("hub", &all.map(|it| it.to_string()).join("\n---\n"));
+    };
+    let exists = |what: &str| {
+        !cluster
+            .get("hub", &format!("{what} -n hook"), "{.metadata.uid}")
+            .is_empty()
+    };
+    send("fail");
+    within(Duration::from_secs(120), "the hook has failed", || {
+        hub.get("hub", "crp hook", "{.status.conditions}")
+            .contains("hook Job hook/migrate has failed")
+    });
+    assert!(exists("job migrate") && !exists("configmap app"));
+    send("succeed");
+    within(Duration::from_secs(120), "the hook has succeeded", || {
+        exists("configmap app") && !exists("job migrate")
+    });
 }

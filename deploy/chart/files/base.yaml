@@ -397,6 +397,7 @@ rules:
   - clusterresourceplacements
   verbs:
   - create
+  - delete
 - apiGroups:
   - cluster.kubernetes-fleet.io
   resources:

@@ -18,6 +18,7 @@
 {{- $args = concat $args (include "windlass.flags" (dict "Values" $values) | fromJsonArray) }}
 {{- with $values.selector }}{{ $args = append $args (print "--selector=" .) }}{{ end }}
 {{- with $values.copyLabels }}{{ $args = append $args (print "--copy-label=" (join "," .)) }}{{ end }}
+{{- range $values.copyValues }}{{ $args = append $args (print "--copy-value=" .) }}{{ end }}
 {{- if $values.pull }}{{ $args = concat $args (list "--pull" (print "--hub-server=" $values.hubServer)) }}{{ end }}
 {{- $volumes := $values.extraVolumes | default list }}
 {{- $mounts := $values.extraVolumeMounts | default list }}

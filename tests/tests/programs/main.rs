@@ -6,6 +6,7 @@
     reason = "a test that can't continue fails"
 )]
 
+mod addon_charts;
 mod addon_gates;
 mod addon_repositories;
 mod chart;
@@ -21,6 +22,7 @@ mod upgrade;
 
 fn main() -> std::process::ExitCode {
     windlass_tests::run_suites([
+        addon_charts::tests(),
         addon_gates::tests(),
         addon_repositories::tests(),
         chart::tests(),

@@ -27,6 +27,7 @@ mod fleets;
 mod gates_cli;
 mod health;
 mod health_rules;
+mod hooks;
 mod jobs;
 mod join_pull;
 mod lifecycle;
@@ -79,6 +80,7 @@ fn main() -> std::process::ExitCode {
         gates_cli::tests(),
         health::tests(),
         health_rules::tests(),
+        hooks::tests(),
         jobs::tests(),
         join_pull::tests(),
         lifecycle::tests(),

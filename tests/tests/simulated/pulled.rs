@@ -17,6 +17,7 @@ pub(crate) fn tests() -> Vec<Group> {
         pulled(crate::fleet::tests(), &[]),
         pulled(crate::health::tests(), &[]),
         pulled(crate::health_rules::tests(), &[]),
+        pulled(crate::hooks::tests(), &[]),
         pulled(crate::jobs::tests(), &[]),
         pulled(crate::lifecycle::tests(), &[]),
         pulled(crate::member::tests(), &[]),

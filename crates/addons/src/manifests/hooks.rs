@@ -120,3 +120,59 @@ fn without_settings(hook: &Value) -> Value {
     }
     hook
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The name and the events of what is placed, if a chart renders one name twice.
+    fn twins(kind: &str, events: [&str; 2]) -> Vec<(bool, String)> {
+        let mut objects = Vec::new();
+        for events in events {
+            let version = if kind == "Job" { "batch/v1" } else { "v1" };
+            let mut object = json!({"apiVersion": version, "kind": kind, "metadata": {"name": "a", "annotations": {HELM_HOOK: events}}});
+            assert!(translate(&mut object, HookPolicy::RunWithDelete, "a.yaml").is_placed);
+            add(&mut objects, object);
+        }
+        let summary = |it: &Value| {
+            (
+                it["metadata"]["name"] == "a",
+                annotation(it, HOOK).unwrap_or_default().to_owned(),
+            )
+        };
+        objects.iter().map(summary).collect()
+    }
+
+    #[test]
+    fn objects_that_share_a_name_in_helm_become_distinct_or_one() {
+        for (kind, events, expected) in [
+            (
+                "Secret",
+                ["", "pre-install"],
+                json!([[true, "pre-install"]]),
+            ),
+            (
+                "Secret",
+                ["post-install,pre-delete", ""],
+                json!([[true, ""]]),
+            ),
+            (
+                "Secret",
+                ["pre-install", "pre-upgrade"],
+                json!([[true, "pre-install,pre-upgrade"]]),
+            ),
+            (
+                "Job",
+                ["pre-install", "pre-upgrade"],
+                json!([[true, "pre-install"], [false, "pre-upgrade"]]),
+            ),
+            (
+                "Job",
+                ["pre-install", ""],
+                json!([[false, "pre-install"], [true, ""]]),
+            ),
+        ] {
+            assert_eq!(json!(twins(kind, events)), expected, "{kind} {events:?}");
+        }
+    }
+}

@@ -1,1 +1,140 @@
+use serde_json::json;
 
+use super::record::{Before, Direction, HookRecord, content};
+use super::*;
+
+fn manifest(kind: &str, annotations: &Value) -> Arc<Manifest> {
+    let version = if kind == "Job" { "batch/v1" } else { "v1" };
+    let metadata = json!({"name": "a", "namespace": "n", "annotations": annotations});
+    Arc::new(Manifest::of_snapshot(
+        json!({"apiVersion": version, "kind": kind, "metadata": metadata}),
+    ))
+}
+
+#[test]
+fn kind_and_policy_decide_how_long_a_hook_exists() {
+    use Lifetime::{Permanent, Temporary, UntilNextRun};
+    for (kind, events, policy, expected) in [
+        ("Job", "pre-install", "", UntilNextRun),
+        ("Job", "pre-install", "hook-failed", UntilNextRun),
+        (
+            "Pod",
+            " Post-Upgrade ,",
+            "before-hook-creation, HOOK-SUCCEEDED",
+            Temporary,
+        ),
+        (
+            "ServiceAccount",
+            "pre-install",
+            "before-hook-creation",
+            Permanent,
+        ),
+        ("ServiceAccount", "pre-install", "hook-succeeded", Temporary),
+        ("ServiceAccount", "pre-delete", "", Temporary),
+        (
+            "PersistentVolumeClaim",
+            "pre-install",
+            "hook-succeeded",
+            Permanent,
+        ),
+        ("Secret", "pre-delete", "hook-succeeded", Permanent),
+    ] {
+        let hook = Hook::in_manifest(&manifest(
+            kind,
+            &json!({HOOK: events, DELETE_POLICY: policy}),
+        ));
+        assert_eq!(
+            hook.map(|it| it.lifetime),
+            Some(expected),
+            "{kind} {events} {policy}"
+        );
+    }
+}
+
+#[test]
+fn hooks_sort_by_weight_and_jobs_come_last() {
+    let hooks = [
+        ("Job", " -5"),
+        ("Secret", "0"),
+        ("Job", "heavy"),
+        ("Secret", "2"),
+        ("Secret", "10"),
+    ];
+    let positions = hooks.map(|(kind, weight)| {
+        let manifest = manifest(kind, &json!({HOOK: "pre-install", WEIGHT: weight}));
+        Hook::in_manifest(&manifest).unwrap().position(&manifest.id)
+    });
+    assert!(positions.is_sorted_by(|a, b| a < b));
+}
+
+#[test]
+fn version_with_an_unknown_event_or_too_many_hooks_is_refused() {
+    for (events, count, is_valid) in [
+        ("pre-install,post-rollback", MOST, true),
+        ("pre-install", MOST + 1, false),
+        ("pre-install,PreSync", 1, false),
+        ("post-delete", 1, false),
+        ("", 1, false),
+    ] {
+        let manifests = vec![manifest("Job", &json!({HOOK: events})); count];
+        assert_eq!(check(&manifests).is_ok(), is_valid, "{events} {count}");
+    }
+}
+
+#[test]
+fn each_cluster_decides_its_event() {
+    let installing = HookRecord::begin(None, "a".to_owned(), Event::Install);
+    let installed = HookRecord {
+        phase: None,
+        ..installing.clone()
+    };
+    for (last, before, direction, expected) in [
+        (None, Before::Nothing, Direction::Forward, Event::Install),
+        (None, Before::Nothing, Direction::Back, Event::Install),
+        (None, Before::Workload, Direction::Back, Event::Upgrade),
+        (None, Before::Version, Direction::Forward, Event::Upgrade),
+        (
+            Some(&installing),
+            Before::Version,
+            Direction::Back,
+            Event::Install,
+        ),
+        (
+            Some(&installed),
+            Before::Version,
+            Direction::Forward,
+            Event::Upgrade,
+        ),
+        (
+            Some(&installed),
+            Before::Version,
+            Direction::Back,
+            Event::Rollback,
+        ),
+    ] {
+        assert_eq!(
+            HookRecord::event_after(last, before, direction),
+            expected,
+            "{before:?} {direction:?}"
+        );
+    }
+}
+
+#[test]
+fn order_and_divided_replicas_are_no_new_content() {
+    let scaled = |replicas: u32, annotations: &Value| {
+        let mut object = manifest("Job", annotations).object.clone();
+        object["spec"]["replicas"] = replicas.into();
+        Arc::new(Manifest::of_snapshot(object))
+    };
+    let (divided, plain) = (
+        json!({windlass_api::division::DIVIDED_FIELD: "/spec/replicas"}),
+        json!({}),
+    );
+    let other = manifest("Secret", &plain);
+    assert_eq!(
+        content(&[scaled(1, &divided), Arc::clone(&other)]),
+        content(&[other, scaled(2, &divided)])
+    );
+    assert_ne!(content(&[scaled(1, &plain)]), content(&[scaled(2, &plain)]));
+}

@@ -1,5 +1,7 @@
 //! The manifests that users write for an app.
 
+mod charts;
+
 use std::time::Duration;
 
 use serde_json::{Value, json};
@@ -185,6 +187,8 @@ impl Wish {
         );
         let mut all = vec![when(true, self.namespace())];
         all.extend(self.overrides());
+        all.extend(self.variants());
+        all.extend(self.hooks());
         all.extend([
             when(
                 image.quality == Quality::BadEnvelope,

@@ -9,11 +9,13 @@
 //! | `silence` | an edit of the policy moves nothing because a cluster is silent |
 //! | `rest` | at rest, either `Ready` is True or the status tells the truth about why not |
 //! | `objects`, `deletions` | nothing is deleted unless a user asked for it; `deletions` is for shared objects |
+//! | `charts` | no workload changes before its pre hook has succeeded, and each cluster gets its own variant |
 //! | `conduct` | our agent deletes only what the hub allows |
 //!
 //! `view` reads the servers, and `recorder` turns what it sees into the `history` that `gates` judges.
 
 mod availability;
+mod charts;
 pub mod conduct;
 pub mod deletions;
 mod gates;
@@ -410,7 +412,7 @@ impl Oracle {
     /// Describes how an app differs from its desired state, if it does.
     pub fn lack(&self, fleet: &Fleet, app: &str) -> Option<String> {
         self.at_rest(fleet, app, |watched, scene| {
-            rest::lack(scene, &watched.availability)
+            rest::lack(scene, &watched.availability).or_else(|| charts::lack(scene))
         })
     }
 
@@ -473,6 +475,9 @@ impl Watched {
         });
         let mut events = Vec::from_iter(deployed);
         self.objects.judge(&scene, verdicts);
+        if look.sight != Sight::Backup {
+            charts::judge(&scene, &self.copies, verdicts);
+        }
         self.statuses.note_versions(&self.objects);
         self.availability
             .judge_copies(&scene, &self.copies, &self.objects, verdicts);

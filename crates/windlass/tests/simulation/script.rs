@@ -164,6 +164,10 @@ pub enum Feature {
     DoubtingOperator,
     /// It already runs on the first cluster, without a placement.
     Running,
+    /// Jobs run before and after each change. KubeFleet's agent gets no such app.
+    Hooks,
+    /// It includes the render of an Addon with variants and a variable. That needs a ClusterResourcePlacement.
+    Variants,
     /// A step places it.
     Late,
 }

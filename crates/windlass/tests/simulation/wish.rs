@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::fleet::MEMBERS;
+use crate::fleet::{Delivery, MEMBERS};
 use crate::script::{App, ClassState, Feature, Member, Name, Quality, Script, Tuning};
 
 /// What a cluster runs: the tag of the image, and the highest number that an override has set. Both come from one
@@ -44,7 +44,17 @@ pub struct Wish {
 
 impl Wish {
     pub fn new(name: Name, script: &Script) -> Self {
-        let app = script.apps[&name].clone();
+        let mut app = script.apps[&name].clone();
+        if script
+            .members
+            .iter()
+            .any(|it| it.delivery == Delivery::KubeFleet)
+        {
+            app.with.remove(&Feature::Hooks);
+        }
+        if app.has(Feature::Namespaced) {
+            app.with.remove(&Feature::Variants);
+        }
         let (tag, quality) = (1, Quality::Good);
         Self {
             name: name.text(),

@@ -31,6 +31,8 @@ pub enum Rule {
     NotRolledBack,
     RollbackWaits,
     WrongVersion,
+    WrongVariant,
+    HookSkipped,
     UnsoundRun,
     FailsWithoutCause,
     // No step of the hub lowers what is available below what the user asked for.

@@ -60,6 +60,18 @@ pub fn script(seed: u64, focus: Focus) -> Script {
         }
     }
     (0..steps).for_each(|_| draw.steps());
+    // These take no random number, so that they leave the rest of each seed as it is.
+    if let Some(web) = draw
+        .script
+        .apps
+        .get_mut(&Name::Web)
+        .filter(|_| seed.is_multiple_of(2))
+    {
+        web.with
+            .extend(seed.is_multiple_of(3).then_some(Feature::Hooks));
+        web.with
+            .extend(seed.is_multiple_of(5).then_some(Feature::Variants));
+    }
     draw.script
 }
 

@@ -69,6 +69,10 @@ impl World {
                 true => self.stage.fleet.apply(&path(&object), &object),
                 false => self.stage.fleet.delete(&path(&object)),
             }
+            if let Some(status) = object.get("status") {
+                let status = serde_json::json!({ "status": status });
+                crate::fleet::merge(self.hub(), &(path(&object) + "/status"), &status);
+            }
         }
     }
 

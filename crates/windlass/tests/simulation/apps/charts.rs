@@ -1,0 +1,65 @@
+//! What a chart adds to an app: hooks, and variants as the hub renders them. Helm can't run in a simulation.
+
+use serde_json::{Value, json};
+use windlass_api::addon::extended::VariantState;
+use windlass_render::variables::Variable;
+use windlass_render::variants::{Rule, Table, VARIANTS, Variant, placeholder};
+use windlass_status::Digest;
+
+use super::{API, Manifest, when};
+use crate::oracle::rules::STAGES;
+use crate::script::Feature;
+use crate::wish::Wish;
+
+impl Wish {
+    /// The Job `migrate` stays after it has run, so the oracle can see it.
+    pub(super) fn hooks(&self) -> Option<Manifest> {
+        let job = |name, phase: &str, policy| {
+            let container = json!({ "name": "c", "image": format!("i:{}", self.image().tag) });
+            let spec = json!({ "spec": { "template": { "spec": { "restartPolicy": "Never", "containers": [container] } } } });
+            let mut job = self.object("batch/v1", "Job", name, spec);
+            let events = ["install", "upgrade", "rollback"].map(|it| format!("{phase}-{it}"));
+            job["metadata"]["annotations"] = json!({ "windlass.dev/hook": events.join(","), "windlass.dev/hook-delete-policy": policy });
+            job
+        };
+        let data = json!({ "data": { "a": job("migrate", "pre", ""), "b": job("announce", "post", "hook-succeeded") } });
+        let envelope = self.object(API, "ResourceEnvelope", "hooks", data);
+        self.has(Feature::Hooks).then(|| when(true, envelope))
+    }
+
+    /// An Addon with its status, and its envelope. The ConfigMap `variant` names its cluster and its rules.
+    pub(super) fn variants(&self) -> Vec<Manifest> {
+        if !self.has(Feature::Variants) {
+            return Vec::new();
+        }
+        let variant = |rules: &[&str]| Variant {
+            rules: rules.iter().map(ToString::to_string).collect(),
+            variables: vec![Variable::Name],
+            state: VariantState::Rendered,
+            error: None,
+        };
+        let selector = json!({ "matchLabels": { "stage": STAGES[0] } });
+        let table = Table {
+            addon: self.name.to_owned(),
+            rules: vec![Rule {
+                name: "canary".to_owned(),
+                label_selector: serde_json::from_value(selector).ok(),
+            }],
+            variants: vec![variant(&[]), variant(&["canary"])],
+        };
+        let config = |variant: &Variant| -> Value {
+            let data = json!({ "data": { "cluster": placeholder(&Variable::Name), "rules": variant.rules.concat() } });
+            let mut config = self.object("v1", "ConfigMap", "variant", data);
+            config["metadata"]["annotations"] = json!({ VARIANTS: table.id(&variant.rules) });
+            config
+        };
+        let data = json!({ "table": table.to_object(), "a": config(&table.variants[0]), "b": config(&table.variants[1]) });
+        let listed = json!({ "namespace": self.name, "name": "render", "digest": Digest::of_json(&data).to_string() });
+        let addon = json!({ "apiVersion": "addons.windlass.dev/v1alpha1", "kind": "Addon", "metadata": { "name": self.name },
+            "spec": { "chart": { "repository": "none", "name": "none" }, "namespace": self.name, "placement": { "ref": { "name": self.name } } },
+            "status": { "envelopes": [listed] } });
+        let mut envelope = self.object(API, "ResourceEnvelope", "render", json!({ "data": data }));
+        envelope["metadata"]["labels"]["addons.windlass.dev/addon"] = json!(self.name);
+        vec![when(true, addon), when(true, envelope)]
+    }
+}

@@ -1,0 +1,32 @@
+//! Small charts with the features of common add-ons, rendered by the real Helm.
+
+mod bed;
+mod generated;
+mod installs;
+mod variants;
+
+use windlass_tests::{Group, scenarios};
+
+use self::bed::Bed;
+
+pub(crate) fn tests() -> Vec<Group> {
+    let scenarios = scenarios! { Bed::up;
+        generated::password_survives_changes_versions_and_a_rollback,
+        generated::takeover_keeps_the_clusters_own_values_together,
+        generated::cluster_whose_certificates_would_not_match_is_held,
+        generated::rotation_replaces_a_value_once,
+        generated::hub_that_has_lost_everything_keeps_the_clusters_values,
+        generated::secret_of_an_install_hook_matches_its_webhook,
+        installs::hooks_are_skipped_and_reported_until_the_addon_runs_them,
+        installs::addon_can_live_in_kube_system,
+        installs::addons_share_or_skip_a_crd,
+        installs::schema_is_checked_without_leaving_the_chart,
+        installs::deletion_returns_when_the_objects_are_gone,
+        variants::rules_and_variables_give_each_cluster_its_values,
+        variants::one_clusters_problem_stays_there,
+        variants::claim_stays_when_a_label_selects_a_variant_without_it,
+        variants::rollback_restores_each_clusters_values,
+    };
+    let large = scenarios! { Bed::up_large; variants::helm_runs_per_variant_and_not_per_cluster, };
+    vec![scenarios.build(), large.build()]
+}

@@ -1,0 +1,214 @@
+//! A hub, a member in push mode, a member with our agent, and a repository.
+
+use std::os::unix::fs::PermissionsExt;
+
+use serde_json::{Value, json};
+use windlass_tests::charts::{Helm, Web};
+use windlass_tests::pages::run;
+use windlass_tests::{Fleet, eventually};
+
+pub const MEMBERS: [&str; 2] = ["member-1", "member-2"];
+pub const DEPLOYMENT: &str = r#"
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: {{ .Release.Name }}}
+spec:
+  replicas: {{ .Values.replicas | default 1 }}
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata:
+      labels: {app: web}
+      annotations: {checksum: {{ .Values.text | default "" | sha256sum | quote }}}
+    spec: {containers: [{name: c, image: "app:{{ .Chart.Version }}"}]}
+"#;
+
+pub struct Bed {
+    pub fleet: Fleet,
+    pub web: Web,
+    helm: Helm,
+}
+
+/// An Addon on all clusters. Its namespace has its name.
+#[derive(Clone, Copy)]
+pub struct Addon<'a> {
+    bed: &'a Bed,
+    pub name: &'a str,
+    chart: &'a str,
+}
+
+impl Bed {
+    pub fn up() -> Self {
+        let bed = Self::start("addon-charts");
+        bed.fleet.join_pull(MEMBERS[1], &[]);
+        bed.healthy(MEMBERS[1]);
+        bed
+    }
+
+    pub fn up_large() -> Self {
+        Self::start("addon-charts-large")
+    }
+
+    fn start(suite: &str) -> Self {
+        let mut fleet = Fleet::up(suite, 2);
+        fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
+        let (helm, web) = (Helm::new(suite), Web::start());
+        std::fs::create_dir_all(helm.path("charts")).unwrap();
+        web.serve("/charts", &helm.path("charts"));
+        let charts = [
+            super::generated::charts(),
+            super::installs::charts(&web.url()),
+            super::variants::charts(),
+        ];
+        charts
+            .iter()
+            .flatten()
+            .for_each(|chart| drop(helm.pack("charts", chart)));
+        helm.index("charts");
+        let (counter, runs, real) = (helm.path("counter"), helm.path("runs"), Helm::binary());
+        let script = format!(
+            "#!/bin/sh\necho $1 >>{}\nexec {} \"$@\"\n",
+            runs.display(),
+            real.display()
+        );
+        std::fs::write(&counter, script).unwrap();
+        std::fs::set_permissions(&counter, PermissionsExt::from_mode(0o755)).unwrap();
+        fleet.start_hub_with(&[&format!("--helm-binary={}", counter.display())]);
+        fleet.join(MEMBERS[0]);
+        let repository = json!({"apiVersion": "addons.windlass.dev/v1alpha1", "kind": "AddonRepository",
+            "metadata": {"name": "charts"}, "spec": {"url": format!("{}/charts", web.url())}});
+        fleet.apply("hub", &repository.to_string());
+        let bed = Self { fleet, web, helm };
+        bed.healthy(MEMBERS[0]);
+        bed
+    }
+
+    fn healthy(&self, member: &str) {
+        let path = r#"{.status.conditions[?(@.type=="Healthy")].status}"#;
+        eventually("the member is healthy", || {
+            self.fleet.get("hub", &format!("cluster {member}"), path) == "True"
+        });
+    }
+
+    pub const fn addon<'a>(&'a self, name: &'a str, chart: &'a str) -> Addon<'a> {
+        Addon {
+            bed: self,
+            name,
+            chart,
+        }
+    }
+
+    /// How often Helm has rendered.
+    pub fn helm_runs(&self) -> usize {
+        std::fs::read_to_string(self.helm.path("runs"))
+            .unwrap_or_default()
+            .matches("template")
+            .count()
+    }
+}
+
+impl Addon<'_> {
+    /// Applies the Addon with these fields in its spec.
+    pub fn apply(self, version: &str, fields: &Value) {
+        let strategy =
+            json!({"rollingUpdate": {"maxUnavailable": 2, "unavailablePeriodSeconds": 0}});
+        let mut spec = json!({"chart": {"repository": "charts", "name": self.chart, "version": version},
+            "namespace": self.name, "placement": {"inline": {"strategy": strategy}}});
+        spec.as_object_mut()
+            .unwrap()
+            .extend(fields.as_object().unwrap().clone());
+        let addon = json!({"apiVersion": "addons.windlass.dev/v1alpha1", "kind": "Addon",
+            "metadata": {"name": self.name}, "spec": spec});
+        self.bed.fleet.apply("hub", &addon.to_string());
+    }
+
+    pub fn install(self, version: &str, fields: &Value) {
+        self.apply(version, fields);
+        self.says("Available", "");
+    }
+
+    pub fn get(self, path: &str) -> String {
+        self.bed
+            .fleet
+            .get("hub", &format!("addon {}", self.name), path)
+    }
+
+    /// Waits until the condition Ready of the current generation has this reason and these words.
+    pub fn says(self, reason: &str, words: &str) {
+        let mut last = String::new();
+        eventually(&format!("addon {}: {reason}: {words}", self.name), || {
+            let addon: Value = serde_json::from_str(
+                &self
+                    .bed
+                    .fleet
+                    .kubectl("hub", &format!("get addon {} -o json", self.name)),
+            )
+            .unwrap();
+            let conditions = addon["status"]["conditions"]
+                .as_array()
+                .into_iter()
+                .flatten();
+            let ready = conditions
+                .into_iter()
+                .find(|it| it["type"] == "Ready")
+                .unwrap_or(&Value::Null);
+            if last != ready.to_string() {
+                last = ready.to_string();
+                println!("{}: {} {}", self.name, ready["reason"], ready["message"]);
+            }
+            ready["observedGeneration"] == addon["metadata"]["generation"]
+                && ready["reason"] == reason
+                && ready["message"]
+                    .as_str()
+                    .is_some_and(|it| it.contains(words))
+        });
+    }
+
+    /// Waits until the status of the placement has these words.
+    pub fn placement_says(self, words: &str) {
+        let bindings = format!(
+            "clusterresourcebindings -l kubernetes-fleet.io/parent-CRP=addon-{}",
+            self.name
+        );
+        eventually(&format!("a binding of {} says: {words}", self.name), || {
+            self.bed
+                .fleet
+                .get("hub", &bindings, "{.items[*].status}")
+                .contains(words)
+        });
+    }
+
+    pub fn status(self) -> String {
+        run(
+            &self.bed.fleet,
+            &format!("windlass status addon/{}", self.name),
+        )
+    }
+
+    /// A field of an object on each member.
+    pub fn on_members(self, what: &str, path: &str) -> [String; 2] {
+        MEMBERS.map(|member| {
+            self.bed
+                .fleet
+                .get(member, &format!("{what} -n {}", self.name), path)
+        })
+    }
+
+    pub fn members_get(self, what: &str, path: &str, expected: [&str; 2]) {
+        eventually(&format!("{path} of {what} is {expected:?}"), || {
+            self.on_members(what, path) == expected
+        });
+    }
+
+    pub fn roll_back(self) {
+        drop(run(
+            &self.bed.fleet,
+            &format!("windlass rollback addon/{}", self.name),
+        ));
+    }
+
+    pub fn delete(self) {
+        self.bed
+            .fleet
+            .kubectl("hub", &format!("delete addon {} --timeout=60s", self.name));
+    }
+}

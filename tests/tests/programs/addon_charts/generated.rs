@@ -1,0 +1,197 @@
+//! Passwords and certificates that a chart generates.
+
+use serde_json::json;
+use windlass_tests::charts::Chart;
+use windlass_tests::eventually;
+
+use super::bed::{Addon, Bed, DEPLOYMENT, MEMBERS};
+
+const PASSWORD: &str = r#"
+{{- $old := (lookup "v1" "Secret" .Release.Namespace "db").data | default dict }}
+{{- $password := $old.password | default (randAlphaNum 16 | b64enc) | b64dec }}
+{{- $absent := lookup "example.com/v1" "Gadget" "" "" }}
+{apiVersion: v1, kind: Secret, metadata: {name: db}, data: {password: {{ $password | b64enc }}}}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: client}
+data: {url: "db://app:{{ $password }}@{{ .Values.host | default "db" }}"}
+"#;
+const WEBHOOK: &str = r#"
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata: {name: {{ .Release.Name }}}
+webhooks:
+  - {name: a.example.com, sideEffects: None, admissionReviewVersions: [v1], failurePolicy: Ignore,
+     clientConfig: {caBundle: {{ $ca }}, service: {name: web, namespace: {{ .Release.Namespace }}}}}
+"#;
+const LOOKED_UP: &str = r#"
+{{- $new := genCA "ca" 365 }}
+{{- $old := (lookup "v1" "Secret" .Release.Namespace "tls").data | default dict }}
+{{- $ca := get $old "ca.crt" | default ($new.Cert | b64enc) }}
+{apiVersion: v1, kind: Secret, metadata: {name: tls},
+ data: {ca.crt: {{ $ca }}, ca.key: {{ get $old "ca.key" | default ($new.Key | b64enc) }}}}
+"#;
+const IN_HOOK: &str = r#"
+{{- $ca := (genCA "ca" 365).Cert | b64enc }}
+{apiVersion: v1, kind: Secret, metadata: {name: tls, annotations: {helm.sh/hook: pre-install}}, data: {ca.crt: {{ $ca }}}}
+"#;
+/// `own-password` in base64.
+const OWN: &str = "b3duLXBhc3N3b3Jk";
+/// `-----BEGIN OWN` in base64.
+const OWN_PEM: &str = "LS0tLS1CRUdJTiBPV04=";
+
+pub fn charts() -> Vec<Chart> {
+    let templates = [
+        ("db", PASSWORD.to_owned()),
+        ("webhook", [LOOKED_UP, WEBHOOK].concat()),
+        ("hooked-webhook", [IN_HOOK, WEBHOOK].concat()),
+    ];
+    let versions = templates.iter().flat_map(|(name, template)| {
+        ["1.0.0", "2.0.0"].map(|it| {
+            Chart::new(name, it)
+                .file("templates/a.yaml", template)
+                .file("templates/b.yaml", DEPLOYMENT)
+        })
+    });
+    versions.collect()
+}
+
+fn passwords(addon: Addon<'_>) -> [String; 2] {
+    addon.on_members("secret db", "{.data.password}")
+}
+
+/// The CA on each member, after checking that its webhook has the same one.
+fn authorities(addon: Addon<'_>) -> [String; 2] {
+    let own = addon.on_members("secret tls", r"{.data.ca\.crt}");
+    let webhook = format!("validatingwebhookconfiguration {}", addon.name);
+    assert_eq!(
+        addon.on_members(&webhook, "{.webhooks[0].clientConfig.caBundle}"),
+        own
+    );
+    own
+}
+
+fn runs(addon: Addon<'_>, version: &str) {
+    let (what, image) = (
+        format!("deployment {}", addon.name),
+        format!("app:{version}"),
+    );
+    addon.members_get(
+        &what,
+        "{.spec.template.spec.containers[0].image}",
+        [&image; 2],
+    );
+}
+
+/// What a release of Helm has left on the first member.
+fn preinstall(bed: &Bed, namespace: &str, name: &str, data: &serde_json::Value) {
+    let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name, "namespace": namespace}, "data": data});
+    let namespace =
+        json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": namespace}});
+    bed.fleet
+        .apply(MEMBERS[0], &format!("{namespace}\n---\n{secret}"));
+}
+
+pub fn password_survives_changes_versions_and_a_rollback(bed: &Bed) {
+    let addon = bed.addon("stays", "db");
+    addon.apply("1.0.0", &json!({}));
+    addon.says("Available", "all new clusters get the same");
+    assert!(addon.status().contains("\nSecret/db\n"));
+    let first = passwords(addon);
+    assert!(!first[0].is_empty() && first[0] == first[1]);
+    addon.install("1.0.0", &json!({"values": {"replicas": 2}}));
+    addon.install("2.0.0", &json!({"values": {"replicas": 2}}));
+    assert_eq!(passwords(addon), first);
+    let envelope = bed
+        .fleet
+        .get("hub", "resourceenvelope stays-0 -n stays", "{.data}");
+    assert!(
+        envelope.contains(&first[0]),
+        "a new cluster gets the same password"
+    );
+    addon.roll_back();
+    runs(addon, "1.0.0");
+    assert_eq!(passwords(addon), first);
+}
+
+pub fn takeover_keeps_the_clusters_own_values_together(bed: &Bed) {
+    preinstall(bed, "own", "db", &json!({"password": OWN}));
+    let addon = bed.addon("own", "db");
+    for host in ["one", "two"] {
+        addon.install("1.0.0", &json!({"values": {"host": host}}));
+        assert_eq!(passwords(addon).map(|it| it == OWN), [true, false]);
+        let urls = addon.on_members("configmap client", "{.data.url}");
+        assert_eq!(
+            urls.map(|it| it == format!("db://app:own-password@{host}")),
+            [true, false]
+        );
+    }
+    preinstall(
+        bed,
+        "own-ca",
+        "tls",
+        &json!({"ca.crt": OWN_PEM, "ca.key": OWN_PEM}),
+    );
+    let addon = bed.addon("own-ca", "webhook");
+    for version in ["1.0.0", "2.0.0"] {
+        addon.install(version, &json!({}));
+        assert_eq!(authorities(addon).map(|it| it == OWN_PEM), [true, false]);
+    }
+}
+
+pub fn cluster_whose_certificates_would_not_match_is_held(bed: &Bed) {
+    preinstall(bed, "half", "tls", &json!({"ca.crt": OWN_PEM}));
+    let addon = bed.addon("half", "webhook");
+    addon.apply("1.0.0", &json!({}));
+    addon.placement_says("would not match");
+    addon.members_get("deployment half", "{.metadata.name}", ["", "half"]);
+    bed.fleet.kubectl(MEMBERS[0], "delete secret tls -n half");
+    addon.says("Available", "");
+    assert_ne!(authorities(addon)[0], OWN_PEM);
+}
+
+pub fn rotation_replaces_a_value_once(bed: &Bed) {
+    preinstall(bed, "rotated", "db", &json!({"password": OWN}));
+    let addon = bed.addon("rotated", "db");
+    addon.apply("1.0.0", &json!({"rotations": {"typo": 1}}));
+    addon.says("Available", "has no effect on typo");
+    let old = passwords(addon);
+    addon.install("2.0.0", &json!({"rotations": {"db": 1}}));
+    let new = passwords(addon);
+    assert!(new[0] == new[1] && !old.contains(&new[0]));
+    addon.roll_back();
+    runs(addon, "1.0.0");
+    assert_eq!(passwords(addon), new);
+}
+
+pub fn hub_that_has_lost_everything_keeps_the_clusters_values(bed: &Bed) {
+    let (addon, hub) = (bed.addon("lost", "db"), |args: &str| {
+        bed.fleet.kubectl("hub", args)
+    });
+    let abandons =
+        json!({"inline": {"strategy": {"deleteStrategy": {"propagationPolicy": "Abandon"}}}});
+    addon.install("1.0.0", &json!({"placement": abandons}));
+    let first = passwords(addon);
+    addon.delete();
+    eventually("the hub has no render", || {
+        !hub("get resourceenvelopes -n lost").contains("lost-0")
+    });
+    addon.install("2.0.0", &json!({}));
+    assert!(!hub("get resourceenvelopes -n lost -o json").contains(&first[0]));
+    assert_eq!(passwords(addon), first);
+}
+
+/// argo-cd#9830.
+pub fn secret_of_an_install_hook_matches_its_webhook(bed: &Bed) {
+    let addon = bed.addon("in-hook", "hooked-webhook");
+    addon.install("1.0.0", &json!({"hooks": "Run"}));
+    let first = authorities(addon);
+    assert_ne!(first[0], "");
+    addon.install("2.0.0", &json!({"hooks": "Run"}));
+    assert_eq!(authorities(addon), first);
+    addon.roll_back();
+    runs(addon, "1.0.0");
+    assert_eq!(authorities(addon), first);
+}

@@ -1,0 +1,151 @@
+//! Hooks, reserved namespaces, shared CRDs, schemas and deletion.
+
+use serde_json::json;
+use windlass_tests::charts::Chart;
+
+use super::bed::{Bed, DEPLOYMENT, MEMBERS};
+
+const JOBS: &str = r#"
+{{- range list "pre-install" "Post-Upgrade " "pre-delete" "post-delete" "test" }}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  {{ if eq . "pre-install" }}generateName: init-{{ else }}name: {{ lower . }}{{ end }}
+  annotations: {helm.sh/hook: {{ quote . }}}
+spec:
+  suspend: {{ eq . "pre-delete" }}
+  template: {spec: {restartPolicy: Never, containers: [{name: c, image: "app:1"}]}}
+{{- end }}
+"#;
+const CRD: &str = "
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: widgets.example.com}
+spec:
+  group: example.com
+  scope: Namespaced
+  names: {kind: Widget, plural: widgets}
+  versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]
+";
+
+pub fn charts(url: &str) -> Vec<Chart> {
+    let chart = |name| Chart::new(name, "1.0.0").file("templates/a.yaml", DEPLOYMENT);
+    let schema = json!({"$schema": format!("{url}/meta.json"), "$defs": {"count": {"type": "integer"}},
+        "properties": {"replicas": {"$ref": "#/$defs/count"}, "other": {"$ref": format!("{url}/other.json")}}});
+    vec![
+        chart("plain"),
+        chart("hooks").file("templates/jobs.yaml", JOBS),
+        chart("crd").file("crds/crd.yaml", CRD),
+        chart("schema").file("values.schema.json", &schema.to_string()),
+    ]
+}
+
+pub fn hooks_are_skipped_and_reported_until_the_addon_runs_them(bed: &Bed) {
+    let names = "{.items[*].metadata.name}";
+    let skipped = bed.addon("skipped", "hooks");
+    skipped.apply("1.0.0", &json!({}));
+    skipped.says("Available", "set spec.hooks: Run");
+    assert!(skipped.status().contains("\nJob/init- (pre-install)\n"));
+    assert_eq!(skipped.on_members("jobs", names), ["", ""]);
+    skipped.apply("1.0.0", &json!({"hooks": "Run"}));
+    skipped.says("Available", "set spec.hooks: RunWithDelete");
+    assert_eq!(skipped.on_members("jobs", names), ["post-upgrade"; 2]);
+    skipped.delete();
+
+    let run = bed.addon("run", "hooks");
+    run.apply("1.0.0", &json!({"hooks": "RunWithDelete"}));
+    run.says(
+        "Available",
+        "Job/post-delete (post-delete); Windlass does not",
+    );
+    assert!(
+        run.on_members("jobs", names)
+            .iter()
+            .all(|it| it.starts_with("init-") && !it.contains(' '))
+    );
+    bed.fleet.kubectl("hub", "delete addon run --wait=false");
+    run.members_get("job pre-delete", "{.kind}", ["Job"; 2]);
+    run.says("Deleting", "");
+    assert_eq!(
+        run.on_members("deployment run", "{.kind}"),
+        ["Deployment"; 2]
+    );
+    bed.fleet.kubectl(
+        "hub",
+        "annotate addon run windlass.dev/skip-delete-hooks=true",
+    );
+    run.members_get("deployment run", "{.kind}", ["", ""]);
+}
+
+pub fn addon_can_live_in_kube_system(bed: &Bed) {
+    let addon = bed.addon("system", "plain");
+    let on_members =
+        |what| MEMBERS.map(|it| bed.fleet.get(it, what, "{.metadata.resourceVersion}"));
+    let namespaces = on_members("namespace kube-system");
+    addon.apply("1.0.0", &json!({"namespace": "kube-system"}));
+    addon.says("NamespaceReserved", "spec.reservedNamespaces");
+    addon.install(
+        "1.0.0",
+        &json!({"namespace": "kube-system", "reservedNamespaces": ["kube-system"]}),
+    );
+    assert!(!on_members("deployment system -n kube-system").contains(&String::new()));
+    addon.delete();
+    assert_eq!(on_members("deployment system -n kube-system"), ["", ""]);
+    assert_eq!(on_members("namespace kube-system"), namespaces);
+}
+
+pub fn addons_share_or_skip_a_crd(bed: &Bed) {
+    let [first, second, third] = ["crd-a", "crd-b", "crd-c"].map(|name| bed.addon(name, "crd"));
+    let uids = || {
+        first.on_members(
+            "customresourcedefinition widgets.example.com",
+            "{.metadata.uid}",
+        )
+    };
+    third.install("1.0.0", &json!({"crds": "Skip"}));
+    assert_eq!(uids(), ["", ""]);
+    first.install("1.0.0", &json!({}));
+    let created = uids();
+    second.install("1.0.0", &json!({}));
+    first.delete();
+    second.install("1.0.0", &json!({"values": {"replicas": 2}}));
+    assert!(uids() == created && !created.contains(&String::new()));
+}
+
+pub fn schema_is_checked_without_leaving_the_chart(bed: &Bed) {
+    let addon = bed.addon("schema", "schema");
+    addon.apply("1.0.0", &json!({"values": {"replicas": "2", "other": 1}}));
+    addon.says("ChartRejected", "replicas");
+    addon.install(
+        "1.0.0",
+        &json!({"values": {"replicas": "2"}, "valuesSchema": "Skip"}),
+    );
+    addon.install("1.0.0", &json!({"values": {"replicas": 3, "other": 1}}));
+    assert!(addon.status().contains("/other.json"));
+    assert_eq!(
+        bed.web.requests("/other.json").len() + bed.web.requests("/meta.json").len(),
+        0
+    );
+}
+
+pub fn deletion_returns_when_the_objects_are_gone(bed: &Bed) {
+    let placement = json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ClusterResourcePlacement",
+        "metadata": {"name": "mine"},
+        "spec": {"resourceSelectors": [{"group": "", "version": "v1", "kind": "Namespace", "name": "by-ref"}],
+                 "strategy": {"rollingUpdate": {"unavailablePeriodSeconds": 0}}}});
+    bed.fleet.apply("hub", &placement.to_string());
+    for (name, fields) in [
+        ("inline", json!({})),
+        ("by-ref", json!({"placement": {"ref": {"name": "mine"}}})),
+    ] {
+        let addon = bed.addon(name, "plain");
+        addon.install("1.0.0", &fields);
+        addon.delete();
+        assert_eq!(
+            addon.on_members(&format!("deployment {name}"), "{.kind}"),
+            ["", ""],
+            "{name}"
+        );
+    }
+}
