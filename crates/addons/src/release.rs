@@ -123,6 +123,14 @@ impl Order<'_> {
         let Some(table) = self.previous_table() else {
             return self.previous.to_vec();
         };
+        // What all earlier variants shared is not this one's.
+        if !table
+            .variants
+            .iter()
+            .any(|it| it.rules == rules && it.state == VariantState::Rendered)
+        {
+            return Vec::new();
+        }
         let id = table.id(rules);
         let own = self.previous.iter().filter(|it| is_in(it, &id));
         let mut own = Vec::from_iter(own.cloned());
@@ -163,7 +171,8 @@ impl Order<'_> {
             let mut variant = group.unrendered();
             if group.can_render() {
                 match variant::render(self, chart, group, &self.previous_of(&group.rules)).await {
-                    Ok(made) => {
+                    Ok(mut made) => {
+                        variant.rejected = std::mem::take(&mut made.rejected);
                         variant.state = VariantState::Rendered;
                         store.add(table.id(&group.rules), release.absorb(made));
                     }

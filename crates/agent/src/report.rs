@@ -249,7 +249,8 @@ mod tests {
             summary(agents[1].conditions.as_ref()),
             [
                 "Joined True InternalMemberClusterJoined Some(3)",
-                "Healthy True WindlassAgentHealthy Some(3)"
+                "Healthy True WindlassAgentHealthy Some(3)",
+                "RunsHooks True RunsHooks Some(3)"
             ]
         );
         assert_eq!(
@@ -290,7 +291,8 @@ mod tests {
             summary(agents[0].conditions.as_ref()),
             [
                 "Joined False InternalMemberClusterLeft Some(3)",
-                "Healthy False WindlassAgentUnhealthy Some(3)"
+                "Healthy False WindlassAgentUnhealthy Some(3)",
+                "RunsHooks True RunsHooks Some(3)"
             ]
         );
     }

@@ -4,6 +4,9 @@ use crate::text;
 
 /// The namespace of the hub's credentials and lease.
 pub const HUB_NAMESPACE: &str = "fleet-system";
+/// Prefix of the name of a placement that the hub creates for an Addon.
+#[doc(hidden)]
+pub const ADDON_PLACEMENT_PREFIX: &str = "addon-";
 /// Name of the hub's ServiceAccount, ClusterRole and ClusterRoleBinding on a member.
 pub const SERVICE_ACCOUNT: &str = "windlass-hub";
 /// Name of the ValidatingAdmissionPolicy that keeps users from deleting AppliedWorks, and with them all their objects.

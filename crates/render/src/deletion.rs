@@ -92,7 +92,9 @@ impl fmt::Display for Cause {
         f.write_str(match self {
             Self::Removed => "it was deleted on the hub, or is no longer selected",
             Self::Replaced => "a new object replaces it, because an immutable field differs",
-            Self::Override => "an override of type Delete applies to it",
+            Self::Override => {
+                "an override of type Delete applies to it, or its cluster's variant lacks it"
+            }
             Self::PlacementDeleted => "its placement was deleted",
             Self::Deselected => "the policy no longer selects the cluster",
             Self::Evicted => "the placement was evicted from the cluster",

@@ -4,7 +4,7 @@
 //!
 //! | field | on a cluster whose kept values are the hub's, or missing | on a cluster that has its own |
 //! |---|---|---|
-//! | kept: the chart looks it up | the hub's | the cluster's, until it is rotated |
+//! | kept: the chart looks it up | the hub's | the cluster's, until it is rotated; a conflict if the chart changes it |
 //! | a copy: it contains a kept or derived value | the hub's | the hub's, with the cluster's values inside |
 //! | derived in another way, such as a hash | the hub's | the cluster's; a conflict if it is missing or must change |
 //!
@@ -15,6 +15,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+
+use windlass_status::digest::Digest;
 
 use crate::fields::{self, annotate, annotation};
 use crate::object::ObjectId;
@@ -30,6 +32,13 @@ pub const SHORTEST_COPIED: usize = 8;
 pub struct Generated {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub kept: Vec<String>,
+    /// A short digest of the hub's text of each kept field.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub digests: BTreeMap<String, String>,
+    /// The same in all renders that have looked each other up. If a kept field differs between two of them, the chart
+    /// has changed it on purpose.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub lineage: String,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub copies: Vec<String>,
     /// Each with a short digest of the hub's value.
@@ -94,6 +103,8 @@ impl Replacements {
     pub fn add(&mut self, hub: &str, own: &str) {
         if hub.len() >= SHORTEST_COPIED && hub != own {
             self.0.push((fields::encode(hub), fields::encode(own)));
+            self.0
+                .extend((hub != hub.trim()).then(|| (hub.to_owned(), own.to_owned())));
             // A template may drop the line break at the end of a certificate.
             self.0.push((hub.trim().to_owned(), own.trim().to_owned()));
         }
@@ -104,6 +115,12 @@ impl Replacements {
         let all = self.0.iter();
         all.fold(text.to_owned(), |text, (hub, own)| text.replace(hub, own))
     }
+}
+
+/// Too short to help in guessing a value.
+#[must_use]
+pub fn short_digest(value: &Value) -> String {
+    Digest::of_json(value).to_string()[..6].to_owned()
 }
 
 #[must_use]
@@ -125,6 +142,35 @@ impl Marked {
         let is_ours = self.live.as_ref().is_some_and(|it| it.is_ours);
         let recorded = recorded.or(is_ours.then_some(0));
         recorded.is_some_and(|it| self.generated.rotation > it)
+    }
+
+    /// Whether the chart has changed a kept field, such as the host in a URL with a password.
+    ///
+    /// # Errors
+    /// It has, and the cluster has its own text there.
+    fn is_edited(&self, pointer: &str) -> Result<bool, String> {
+        let old = self
+            .recorded()
+            .filter(|it| it.lineage == self.generated.lineage);
+        let digests = old
+            .as_ref()
+            .and_then(|it| it.digests.get(pointer))
+            .zip(self.generated.digests.get(pointer));
+        let Some((before, now)) = digests.filter(|(before, now)| before != now) else {
+            return Ok(false);
+        };
+        let own = self
+            .live
+            .as_ref()
+            .and_then(|it| fields::text(&it.object, pointer));
+        match own.is_none_or(|it| [before, now].contains(&&short_digest(&json!(it)))) {
+            true => Ok(true),
+            false => Err(format!(
+                "this version changes {}, but the cluster has its own generated value in it; update that field there, \
+                 and remove the object's annotation {GENERATED}",
+                self.field(pointer)
+            )),
+        }
     }
 
     /// Gives a field the cluster's value. Returns whether that differs; none if the cluster has no value.
@@ -190,6 +236,9 @@ fn keep(all: &mut [Marked], replacements: &mut Replacements) -> Result<Option<St
     for marked in all {
         let is_rotated = marked.is_rotated();
         for pointer in marked.generated.kept.clone() {
+            if !is_rotated && marked.is_edited(&pointer)? {
+                continue;
+            }
             let is_pem = fields::text(&marked.object, &pointer).is_some_and(|it| is_pem(&it));
             let differs = (!is_rotated).then(|| marked.take_own(&pointer, replacements));
             let field = || Some(marked.field(&pointer));

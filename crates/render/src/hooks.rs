@@ -14,7 +14,7 @@ use windlass_status::digest::Digest;
 
 use crate::availability::holds;
 use crate::cause::Finding;
-use crate::deletion::{holds_data, is_job, is_kept};
+use crate::deletion::{holds_data, is_container, is_job, is_kept};
 use crate::fields::{annotation, is_secret};
 use crate::manifest::{Manifest, ManifestId};
 
@@ -125,7 +125,7 @@ impl Hook {
         let triggers = Some(Vec::from_iter(triggers)).filter(|it| !it.is_empty())?;
         let mut policies = words(annotation(object, DELETE_POLICY).unwrap_or_default());
         let is_deleted = policies.any(|it| it == "hook-succeeded")
-            || object["spec"]["ttlSecondsAfterFinished"].is_number()
+            || is_job(id) && object["spec"]["ttlSecondsAfterFinished"].is_number()
             || triggers == [Trigger::PRE_DELETE];
         // The record on the cluster would reveal a Secret to everybody who can read AppliedWorks.
         let is_confidential = is_secret(object) && triggers.contains(&Trigger::PRE_DELETE);
@@ -170,10 +170,10 @@ impl Hook {
         self.lifetime != Lifetime::Permanent
     }
 
-    /// Sorts the hooks of one moment. At equal weight, Jobs and Pods come last, because they need the others.
+    /// Sorts the hooks of one moment. Namespaces and CRDs come first. At equal weight, Jobs and Pods come last, because they need the others.
     #[must_use]
     pub fn position(&self, id: &ManifestId) -> impl Ord + use<> {
-        (self.weight, runs(id), id.name.clone())
+        (!is_container(id), self.weight, runs(id), id.name.clone())
     }
 }
 

@@ -51,6 +51,9 @@ pub struct Variant {
     pub state: VariantState,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
+    /// Why the chart rejects the values of some clusters, by [`Filling::checksum`].
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub rejected: BTreeMap<String, String>,
 }
 
 /// The text for each placeholder on one cluster.
@@ -115,6 +118,12 @@ impl Filling {
         let checksum = Digest::of_json(&json!(texts)).to_string();
         texts.insert(CHECKSUM.to_owned(), checksum[..16].to_owned());
         Ok(Self(texts))
+    }
+
+    /// Identifies the texts.
+    #[must_use]
+    pub fn checksum(&self) -> &str {
+        self.0.get(CHECKSUM).map_or("", String::as_str)
     }
 
     /// The texts of the variables.
@@ -218,6 +227,9 @@ impl Table {
         let variant = self.variants.iter().find(|it| it.rules == rules);
         let variant = variant.ok_or_else(absent)?;
         let filling = Filling::of(&variant.variables, cluster)?;
+        if let Some(why) = variant.rejected.get(filling.checksum()) {
+            return Err(format!("the chart rejects the cluster's values: {why}"));
+        }
         match (variant.state, &variant.error) {
             (VariantState::Rendered, _) => Ok(Choice {
                 variant: self.id(&rules),

@@ -14,6 +14,8 @@ pub(crate) fn tests() -> Vec<Group> {
         generated::password_survives_changes_versions_and_a_rollback,
         generated::takeover_keeps_the_clusters_own_values_together,
         generated::cluster_whose_certificates_would_not_match_is_held,
+        generated::value_that_only_an_install_generates_stays,
+        generated::setting_beside_a_password_can_change,
         generated::rotation_replaces_a_value_once,
         generated::hub_that_has_lost_everything_keeps_the_clusters_values,
         generated::secret_of_an_install_hook_matches_its_webhook,
@@ -24,6 +26,7 @@ pub(crate) fn tests() -> Vec<Group> {
         installs::deletion_returns_when_the_objects_are_gone,
         variants::rules_and_variables_give_each_cluster_its_values,
         variants::one_clusters_problem_stays_there,
+        variants::value_that_the_chart_rejects_holds_only_its_cluster,
         variants::claim_stays_when_a_label_selects_a_variant_without_it,
         variants::rollback_restores_each_clusters_values,
     };

@@ -1,6 +1,7 @@
 //! Hooks of any placement. A comment names the report in another project that a scenario comes from.
 
 mod app;
+mod meeting;
 
 use std::collections::BTreeSet;
 
@@ -28,11 +29,19 @@ pub(crate) fn tests() -> Vec<Group> {
         pre_delete_hook_runs_before_the_workload_goes,
         failed_pre_delete_hook_holds_the_removal_until_it_is_skipped,
         hand_over_runs_no_pre_delete_hook,
+        meeting::timeout_names_the_hook_that_hangs,
+        meeting::what_a_hook_writes_is_no_drift_and_holds_no_removal,
+        meeting::placement_that_returns_during_its_removal_installs_again,
+        meeting::abandon_and_report_diff_run_no_hook,
+        meeting::plan_lists_the_hooks_of_an_install,
     };
     let crashes = scenarios! { || fleets::with_crds("hooks-crashes", 1);
         each_hook_runs_once_although_its_process_crashes,
     };
-    vec![list.build(), crashes.build()]
+    let kubefleet = scenarios! { || fleets::joined("hooks-kubefleet", &[]);
+        meeting::kubefleets_agent_gets_no_hooks_and_keeps_generated_values,
+    };
+    vec![list.build(), crashes.build(), kubefleet.build()]
 }
 
 /// argo-cd#6456 and #7536.
@@ -65,8 +74,8 @@ fn each_event_runs_only_its_own_hooks(fleet: &Fleet) {
     assert_eq!(app.uid("job pre-upgrade"), uid, "a repair is no event");
 
     drop(run(fleet, "windlass rollback events"));
-    app.ready("app:1");
     app.started("post-rollback", "app:1");
+    assert_eq!(app.image("deployment web"), "app:1");
     assert_eq!(
         images(),
         ["app:1", "app:1", "app:2", "app:2", "app:1", "app:1"]
@@ -292,6 +301,7 @@ fn install_and_upgrade(app: App<'_>, survive: &mut dyn FnMut(&mut dyn FnMut() ->
             deployment(image),
             job("a", BEFORE, image),
             job("b", "post-install,post-upgrade", image),
+            temporary(job("c", BEFORE, image)),
         ]);
         survive(&mut || {
             let is_changed = app.image("deployment web") == image;
@@ -305,7 +315,7 @@ fn install_and_upgrade(app: App<'_>, survive: &mut dyn FnMut(&mut dyn FnMut() ->
                     .into_iter()
                     .filter(|it| !it.is_empty()),
             );
-            app.is_ready(image) && app.image("job b") == image
+            app.is_ready(image) && app.image("job b") == image && app.uid("job c").is_empty()
         });
     }
     runs.extend([app.uid("job a"), app.uid("job b")]);

@@ -17,7 +17,10 @@ pub(crate) fn tests() -> Vec<Group> {
         pulled(crate::fleet::tests(), &[]),
         pulled(crate::health::tests(), &[]),
         pulled(crate::health_rules::tests(), &[]),
-        pulled(crate::hooks::tests(), &[]),
+        pulled(
+            crate::hooks::tests(),
+            &["kubefleets_agent_gets_no_hooks_and_keeps_generated_values"],
+        ),
         pulled(crate::jobs::tests(), &[]),
         pulled(crate::lifecycle::tests(), &[]),
         pulled(crate::member::tests(), &[]),

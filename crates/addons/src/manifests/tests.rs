@@ -70,7 +70,7 @@ fn hooks_are_skipped_and_non_test_hooks_reported() {
             false,
             Some("Job/x (post-install, post-upgrade)"),
         ),
-        ("test, pre-delete", false, Some("Job/x (test, pre-delete)")),
+        ("test, pre-delete", false, Some("Job/x (pre-delete)")),
         ("", true, None),
     ] {
         let text = format!(

@@ -30,6 +30,8 @@ pub(super) struct Chart {
     /// What is not checked, for the status.
     pub unchecked: Option<String>,
     pub mentions_lookup: bool,
+    /// A template generates or looks up values depending on whether Helm installs. For the hub, it always does.
+    pub generates_on_install: bool,
 }
 
 #[derive(Default)]
@@ -37,6 +39,7 @@ struct Scan {
     bytes: u64,
     has_schema: bool,
     mentions_lookup: bool,
+    generates_on_install: bool,
     ignored: BTreeSet<String>,
 }
 
@@ -69,6 +72,7 @@ impl Chart {
             checked,
             unchecked: unchecked.map(|it| text::shortened(&it, 500)),
             mentions_lookup,
+            generates_on_install: scan.generates_on_install,
         }
     }
 }
@@ -127,8 +131,17 @@ impl Scan {
                 Ok(schema.to_string().into_bytes())
             }
             _ => {
-                self.mentions_lookup |=
-                    words.contains(&"templates") && content.windows(7).any(|it| it == b"lookup ");
+                let template = words
+                    .contains(&"templates")
+                    .then(|| String::from_utf8_lossy(&content));
+                let mentions = |any: &[&str]| {
+                    template
+                        .as_ref()
+                        .is_some_and(|text| any.iter().any(|it| text.contains(it)))
+                };
+                self.mentions_lookup |= mentions(&["lookup "]);
+                self.generates_on_install |= mentions(&["Release.IsInstall", "Release.IsUpgrade"])
+                    && mentions(&["lookup ", "randA", "genCA"]);
                 Ok(content)
             }
         }

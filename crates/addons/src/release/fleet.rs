@@ -202,6 +202,7 @@ impl Group {
             variables: self.variables.clone(),
             state: VariantState::WaitingForValues,
             error: None,
+            rejected: BTreeMap::new(),
         }
     }
 }

@@ -18,19 +18,19 @@ use serde_json::{Value, json};
 use windlass_api::addon::extended::Options;
 use windlass_api::collections::CollectMap;
 use windlass_api::hooks::HELM_HOOK;
+use windlass_api::text;
 use windlass_render::fields::{self, annotation, leaves};
 use windlass_render::generated::{
-    Generated, Live, Marked, Replacements, SHORTEST_COPIED, adapt, is_pem,
+    Generated, Live, Marked, Replacements, SHORTEST_COPIED, adapt, is_pem, short_digest,
 };
 use windlass_render::hooks::{Hook, words};
 use windlass_render::manifest::Manifest;
-use windlass_status::Digest;
 
 use crate::manifests::Key;
 
 /// `spec.rotations`, and those that the last release has made.
 pub(super) struct Rotations {
-    asked: BTreeMap<String, u32>,
+    asked: BTreeMap<String, u64>,
     made: BTreeMap<Key, u64>,
 }
 
@@ -53,7 +53,7 @@ impl Rotations {
     fn number(&self, key: &Key) -> u64 {
         self.asked
             .get(&key.name)
-            .map_or(0, |it| u64::from(*it))
+            .map_or(0, |it| *it)
             .max(self.made(key))
     }
 
@@ -72,7 +72,7 @@ pub(super) struct Evidence<'a> {
     pub existing: &'a [Value],
     pub blind: Option<&'a [Value]>,
     pub looked_up: &'a BTreeSet<Key>,
-    /// This Helm can't look anything up, but the chart might want to.
+    /// The chart may keep values in a way that these runs don't show.
     pub has_unanswered_lookups: bool,
     pub rotations: &'a Rotations,
 }
@@ -97,13 +97,14 @@ struct Random {
 pub(super) fn mark(evidence: &Evidence<'_>, objects: &mut Vec<Value>) -> Result<(), String> {
     evidence.add_omitted(objects);
     let random = evidence.random_fields(objects);
-    let mut marks = classify(&random);
+    let mut marks = classify(&random, &fixed_secrets(objects, &random));
     for (at, mark) in &mut marks {
         fields::store_strings(&mut objects[*at]);
         if !mark.kept.is_empty() {
             mark.rotation = evidence.rotations.number(&Key::of(&objects[*at]));
         }
     }
+    evidence.check_rotation(objects, &marks)?;
     if random.iter().any(|it| it.is_source && !it.is_stable) {
         evidence.take_previous(objects, &marks)?;
     }
@@ -111,17 +112,65 @@ pub(super) fn mark(evidence: &Evidence<'_>, objects: &mut Vec<Value>) -> Result<
         .iter()
         .flat_map(|(at, mark)| mark.kept.iter().map(|it| objects[*at].pointer(it)));
     let derived_from = short_digest(&json!(Vec::from_iter(kept)));
-    let rotations = marks.values().map(|it| it.rotation).sum();
+    let rotations = marks
+        .values()
+        .map(|it| it.rotation)
+        .fold(0, u64::saturating_add);
     for (at, mut mark) in marks {
         if !mark.derived.is_empty() {
             (mark.derived_from, mark.rotations) = (derived_from.clone(), rotations);
         }
+        evidence.add_lineage(&objects[at], &mut mark);
         mark.write_to(&mut objects[at]);
     }
     Ok(())
 }
 
 impl Evidence<'_> {
+    fn previous_of(&self, object: &Value) -> Option<&Value> {
+        let key = Key::of(object);
+        self.previous.iter().find(|it| Key::of(it) == key)
+    }
+
+    fn add_lineage(&self, object: &Value, mark: &mut Generated) {
+        if !mark.kept.is_empty() {
+            let digests = mark
+                .kept
+                .iter()
+                .map(|it| (it.clone(), short_digest(&json!(fields::text(object, it)))));
+            mark.digests = digests.collect_map();
+            let previous = self
+                .previous_of(object)
+                .filter(|it| !self.rotations.is_due(it));
+            let inherited = previous.and_then(Generated::of).map(|it| it.lineage);
+            mark.lineage = inherited.unwrap_or_else(|| short_digest(&json!(mark.digests)));
+        }
+    }
+
+    /// One certificate may have signed another, so they are rotated together.
+    fn check_rotation(
+        &self,
+        objects: &[Value],
+        marks: &BTreeMap<usize, Generated>,
+    ) -> Result<(), String> {
+        let certified = marks.iter().filter(|(at, mark)| {
+            let mut texts = mark
+                .kept
+                .iter()
+                .filter_map(|it| fields::text(&objects[**at], it));
+            texts.any(|it| it.contains("-----BEGIN CERTIFICATE"))
+        });
+        let previous = certified.filter_map(|(at, _)| self.previous_of(&objects[*at]));
+        let (rotated, left): (Vec<_>, Vec<_>) = previous.partition(|it| self.rotations.is_due(it));
+        match rotated.is_empty() || left.is_empty() {
+            true => Ok(()),
+            false => Err(format!(
+                "The new certificates may not match those that stay; also raise spec.rotations for {}",
+                text::list(left.iter().map(|it| Key::of(it).name))
+            )),
+        }
+    }
+
     /// Some charts leave an object out once it exists. It must stay in the placement.
     fn add_omitted(&self, objects: &mut Vec<Value>) {
         let rendered = BTreeSet::from_iter(objects.iter().map(Key::of));
@@ -166,7 +215,8 @@ impl Evidence<'_> {
                     continue;
                 };
                 let is_stable = object.pointer(&pointer) == first.pointer(&pointer);
-                let is_source = is_made_once || is_stable && self.looked_up.contains(&key);
+                let is_source =
+                    is_made_once && !is_bcrypt(&text) || is_stable && self.looked_up.contains(&key);
                 if text != other {
                     all.push(Random {
                         at,
@@ -207,7 +257,7 @@ impl Evidence<'_> {
     }
 }
 
-fn classify(random: &[Random]) -> BTreeMap<usize, Generated> {
+fn classify(random: &[Random], fixed_secrets: &Value) -> BTreeMap<usize, Generated> {
     let sources = Vec::from_iter(random.iter().filter(|it| it.is_source));
     let has_pem = sources.iter().any(|it| is_pem(&it.text));
     let mut marks = BTreeMap::<usize, Generated>::new();
@@ -219,10 +269,7 @@ fn classify(random: &[Random]) -> BTreeMap<usize, Generated> {
         }
         let is_copy =
             field.text.len() >= SHORTEST_COPIED && replacements.apply(&field.text) == field.other;
-        let is_salted = has_pem && is_pem(&field.text)
-            || ["$2a$", "$2b$", "$2y$"]
-                .iter()
-                .any(|it| field.text.contains(it));
+        let is_salted = has_pem && is_pem(&field.text) || is_bcrypt(&field.text);
         let contains_source = replacements.apply(&field.text) != field.text;
         let pointer = field.pointer.clone();
         if is_copy || contains_source && !field.is_source && !field.is_stable && !is_salted {
@@ -230,7 +277,12 @@ fn classify(random: &[Random]) -> BTreeMap<usize, Generated> {
         } else if field.is_source {
             marks.entry(field.at).or_default().kept.push(pointer);
         } else if field.is_stable || is_salted {
-            let digest = short_digest(&json!(field.is_stable.then_some(&field.text)));
+            // A cluster with its own values is held when this changes.
+            let digest = short_digest(&match (field.is_stable, is_bcrypt(&field.text)) {
+                (true, _) => json!(field.text),
+                (false, true) => fixed_secrets.clone(),
+                (false, false) => Value::Null,
+            });
             marks
                 .entry(field.at)
                 .or_default()
@@ -256,9 +308,32 @@ fn stored(object: &Value) -> Value {
     object
 }
 
-/// Too short to help in guessing a value.
-fn short_digest(value: &Value) -> String {
-    Digest::of_json(value).to_string()[..6].to_owned()
+fn is_bcrypt(text: &str) -> bool {
+    ["$2a$", "$2b$", "$2y$"].iter().any(|it| text.contains(it))
+}
+
+/// The data of all Secrets that is not random. A password hash may be made from it.
+fn fixed_secrets(objects: &[Value], random: &[Random]) -> Value {
+    let secrets = objects
+        .iter()
+        .enumerate()
+        .filter(|(_, it)| fields::is_secret(it));
+    let texts = secrets.flat_map(|(at, secret)| {
+        let secret = stored(secret);
+        let is_fixed = |pointer: &String| {
+            pointer.starts_with("/data/")
+                && !random
+                    .iter()
+                    .any(|it| it.at == at && it.pointer == *pointer)
+        };
+        Vec::from_iter(
+            leaves(&secret)
+                .into_keys()
+                .filter(is_fixed)
+                .map(|it| fields::text(&secret, &it)),
+        )
+    });
+    texts.collect()
 }
 
 #[cfg(test)]

@@ -7,15 +7,18 @@
 //! | blind, if a `lookup` has found something | nothing | which fields come from a `lookup` |
 //! | samples, with the values of real clusters | the result | whether the chart only passes variables on |
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde_json::Value;
+use windlass_api::text;
 use windlass_render::hooks;
 use windlass_render::manifest::Manifest;
+use windlass_render::variants::may_have_placeholder;
 
 use super::Order;
 use super::chart::Chart;
-use super::fleet::Group;
+use super::fleet::{Group, Sample};
 use super::generated::{self, Evidence, Rotations};
 use super::proof::{self, Proof};
 use crate::manifests::{Content, Key};
@@ -25,6 +28,8 @@ use crate::render::{Output, RenderError, RenderFault, Run, can_look_up};
 pub(super) struct Made {
     pub content: Content,
     pub is_reproducible: bool,
+    /// See [`windlass_render::variants::Variant::rejected`].
+    pub rejected: BTreeMap<String, String>,
 }
 
 struct Helm<'a> {
@@ -54,6 +59,45 @@ impl Helm<'_> {
             return Err(RenderError::new(RenderFault::HelmFailed, what));
         }
         Ok(output)
+    }
+
+    /// Compares each sample. Returns the values that the chart rejects, unless it rejects all.
+    async fn try_samples(
+        &self,
+        samples: &[Sample],
+        base: Run<'_>,
+        proof: &mut Proof<'_>,
+    ) -> Result<BTreeMap<String, String>, Outcome> {
+        let mut rejected = BTreeMap::new();
+        for sample @ Sample { cluster, filling } in samples {
+            let fill = |all: &[Value]| Vec::from_iter(all.iter().map(|it| filling.fill(it)));
+            let (values, existing) = (fill(base.values), fill(base.existing));
+            match self
+                .run(Run {
+                    values: &values,
+                    existing: &existing,
+                    checks_schema: true,
+                    ..base
+                })
+                .await
+            {
+                Ok(real) => proof.compare(sample, &real.rendered.content.objects)?,
+                Err(error)
+                    if error.fault == RenderFault::ChartRejected
+                        && rejected.len() + 1 < samples.len() =>
+                {
+                    rejected.insert(
+                        filling.checksum().to_owned(),
+                        text::shortened(&error.message, 300),
+                    );
+                }
+                Err(error) => {
+                    let message = format!("With the values of cluster {cluster}: {error}");
+                    return Err(RenderError::new(error.fault, message).into());
+                }
+            }
+        }
+        Ok(rejected)
     }
 }
 
@@ -91,28 +135,27 @@ pub(super) async fn render(
     };
     let mut content = second.rendered.content;
     let is_reproducible = blind.as_ref().unwrap_or(&first) == &content.objects;
-    let samples = group
-        .samples
-        .iter()
-        .take(if blind.is_some() { 2 } else { 3 });
-    let mut proof = Proof::new(group, &first, &content.objects)?;
-    for sample in samples {
-        let fill = |all: &[Value]| Vec::from_iter(all.iter().map(|it| sample.filling.fill(it)));
-        let (values, existing) = (fill(&group.values), fill(&existing));
-        let real = helm.run(Run {
-            values: &values,
-            existing: &existing,
-            checks_schema: true,
-            ..base
-        });
-        let real = real.await.map_err(|error| {
-            RenderError::new(
-                error.fault,
-                format!("With the values of cluster {}: {error}", sample.cluster),
-            )
-        })?;
-        proof.compare(sample, &real.rendered.content.objects)?;
+    if content
+        .namespace
+        .as_ref()
+        .is_some_and(|it| !group.variables.is_empty() && may_have_placeholder(it))
+    {
+        let message = "The chart uses a variable in the release's Namespace, which is the same for all clusters; use \
+                       an override for that";
+        return Err(refused("VariableTransformed", message.to_owned()));
     }
+    let mut proof = Proof::new(group, &first, &content.objects)?;
+    let samples = &group.samples[..group.samples.len().min(if blind.is_some() { 2 } else { 3 })];
+    let rejected = helm
+        .try_samples(
+            samples,
+            Run {
+                existing: &existing,
+                ..base
+            },
+            &mut proof,
+        )
+        .await?;
     let checksums = proof.checksums;
     proof::mix_into(&checksums, &mut content.objects);
     let evidence = Evidence {
@@ -121,7 +164,8 @@ pub(super) async fn render(
         existing: &existing,
         blind: blind.as_deref(),
         looked_up: &second.looked_up,
-        has_unanswered_lookups: chart.mentions_lookup && !can_look_up(order.helm),
+        has_unanswered_lookups: chart.generates_on_install
+            || chart.mentions_lookup && !can_look_up(order.helm),
         rotations: &rotations,
     };
     generated::mark(&evidence, &mut content.objects)
@@ -130,6 +174,7 @@ pub(super) async fn render(
     Ok(Made {
         content,
         is_reproducible,
+        rejected,
     })
 }
 

@@ -50,7 +50,7 @@ pub struct Options {
     /// values on all clusters.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("maxProperties" = 50))]
-    pub rotations: Option<BTreeMap<String, u32>>,
+    pub rotations: Option<BTreeMap<String, u64>>,
 }
 
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Default, JsonSchema)]

@@ -428,7 +428,7 @@ fn secrets_of(spec: &RepositorySpec) -> impl Iterator<Item = &str> {
 pub fn name_of(addon: &Addon) -> String {
     match &addon.spec.placement.reference {
         Some(reference) => reference.name.clone(),
-        None => format!("addon-{}", addon.name_any()),
+        None => format!("{}{}", names::ADDON_PLACEMENT_PREFIX, addon.name_any()),
     }
 }
 

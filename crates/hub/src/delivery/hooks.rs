@@ -56,20 +56,32 @@ impl Delivery {
         sending: &Sending<'_>,
         kind: DeliveryKind,
     ) -> Result<Option<Next>, ApiError> {
-        let (binding, cluster) = (sending.binding, &sending.binding.spec.target_cluster);
+        let cluster = &sending.binding.spec.target_cluster;
         if self.runs_hooks(cluster, kind) || !hooks::any(&sending.manifests) {
             return Ok(None);
         }
-        self.pause_outdated_order(binding, sending.placement)
-            .await?;
-        let refusal = Refusal::Content(format!(
+        let why = format!(
             "this version has hooks, which the agent of cluster {cluster} can't run; install the Windlass agent of the \
              hub's release there, or do without hooks"
-        ));
-        let about = About::Refused(sending.digest, &sending.content);
-        self.write_status(binding, about, |report| report.refused(&refusal))
+        );
+        self.withhold(sending, why).await.map(Some)
+    }
+
+    /// Reports why a cluster keeps what it runs.
+    pub(super) async fn withhold(
+        &self,
+        sending: &Sending<'_>,
+        why: String,
+    ) -> Result<Next, ApiError> {
+        self.pause_outdated_order(sending.binding, sending.placement)
             .await?;
-        Ok(Some(Next::After(RECHECK)))
+        let (refusal, about) = (
+            Refusal::Content(why),
+            About::Refused(sending.digest, &sending.content),
+        );
+        self.write_status(sending.binding, about, |report| report.refused(&refusal))
+            .await?;
+        Ok(Next::After(RECHECK))
     }
 
     /// The apply strategy for an agent. One that can't keep generated values takes over only equal objects, so that it

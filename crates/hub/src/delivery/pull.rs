@@ -46,6 +46,10 @@ impl Delivery {
             .pull
             .with_placed(cluster, &content.placement, manifests)
             .await?;
+        let sent = match sent {
+            Ok(sent) => sent,
+            Err(why) => return self.withhold(sending, why).await,
+        };
         let mut desired = works_for(binding, Some(placement), Some(content), groups(&sent));
         desired.strategy = self.strategy_for(sending, DeliveryKind::KubeFleetAgent);
         desired.accepted = self.accepted(binding, placement, content);

@@ -5,12 +5,14 @@ use std::sync::Arc;
 
 use serde::Serialize;
 use windlass_api::collections::{CollectMap, StableSort};
+use windlass_api::labels::DELETION_PROTECTION;
 use windlass_api::scoped::Binding;
 use windlass_plan::overrides::resolved::Lists;
 use windlass_plan::planner::Goal;
 use windlass_plan::removal::{selected, skips_delete_hooks, wants_abandon};
 use windlass_render::hooks::{Event, Hook, Phase, Trigger};
 use windlass_render::manifest::Manifest;
+use windlass_status::defaults::EffectiveApply;
 
 use super::division::Records;
 use super::{HubState, variants};
@@ -38,6 +40,11 @@ pub fn of(live: &HubState) -> Vec<HookGroup> {
         return Vec::new();
     };
     let (picture, goal) = (&live.picture, Goal::of(&live.picture));
+    if EffectiveApply::of(picture.strategy().and_then(|it| it.apply_strategy.as_ref()))
+        .reports_diff()
+    {
+        return Vec::new();
+    }
     let content = variants::content(live, &goal.latest, selection);
     let is_deleted = picture.placement.metadata.deletion_timestamp.is_some();
     let wanted = goal.schedule.selected.iter().filter(|_| !is_deleted);
@@ -46,8 +53,15 @@ pub fn of(live: &HubState) -> Vec<HookGroup> {
     let bound: BTreeMap<&str, &Binding> = bound
         .map(|it| (&*it.spec.target_cluster, &**it))
         .collect_map();
+    let protection = picture
+        .placement
+        .metadata
+        .annotations
+        .as_ref()
+        .and_then(|it| it.get(DELETION_PROTECTION));
+    let is_protected = protection.is_some_and(|it| it != "false");
     let runs_delete_hooks = !skips_delete_hooks(&picture.placement)
-        && !(is_deleted && wants_abandon(picture.strategy()));
+        && !(is_deleted && (wants_abandon(picture.strategy()) || is_protected));
     let is_behind = |binding: &Binding| {
         let (spec, overrides) = (&binding.spec, &picture.overrides);
         spec.resource_snapshot_name != goal.latest.name

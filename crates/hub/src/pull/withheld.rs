@@ -1,5 +1,5 @@
 //! Objects in envelopes that the hub refuses to place, for example because of a new flag. An agent deletes every object
-//! that leaves its Works, so such an object stays there in its last version.
+//! that leaves its Works, so such an object stays there in its last version. Generated values stay there, too.
 
 use std::sync::Arc;
 
@@ -7,27 +7,31 @@ use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::pull::Work;
 use windlass_cluster::ApiError;
-use windlass_plan::works::withheld::{is_refused, keep_placed};
+use windlass_plan::works::withheld::{is_refused, keep_generated, keep_placed};
+use windlass_render::generated::Generated;
 use windlass_render::manifest::Manifest;
 
 use super::deliver::Pull;
 
 impl Pull {
     /// The manifests for the Works of a placement on a cluster. The cache has no specs, so the Works are read if any
-    /// manifest is refused.
+    /// manifest is refused or has generated values. The inner error says why those can't be kept.
     pub(crate) async fn with_placed(
         &self,
         cluster: &str,
         placement: &ObjectKey,
         manifests: &[Arc<Manifest>],
-    ) -> Result<Vec<Arc<Manifest>>, ApiError> {
+    ) -> Result<Result<Vec<Arc<Manifest>>, String>, ApiError> {
         let mut works = Vec::new();
-        if manifests.iter().any(|manifest| is_refused(manifest)) {
+        if manifests
+            .iter()
+            .any(|it| is_refused(it) || Generated::of(&it.object).is_some())
+        {
             for known in self.caches.works_of(cluster, placement) {
                 let (namespace, name) = (known.namespace(), known.name_any());
                 works.extend(self.writer.get::<Work>(namespace.as_deref(), &name).await?);
             }
         }
-        Ok(keep_placed(manifests, works))
+        Ok(keep_generated(manifests, &works).map(|all| keep_placed(&all, works)))
     }
 }

@@ -44,15 +44,24 @@ impl Preparation for DeleteHooks<'_> {
 
 impl DeleteHooks<'_> {
     async fn step(&self, mut work: AppliedWork, demand: &dyn Demand) -> Prepared {
-        let record = HookRecord::of(&work).filter(|it| !it.on_delete.is_empty());
-        let Some(mut record) = record.filter(|_| !demand.skips_delete_hooks()) else {
+        let Some(mut record) = HookRecord::of(&work) else {
             return Ok(Continue(work));
         };
-        if record.event == Event::Delete {
-            return self.run(work, record, demand).await;
+        let has_hooks = !record.on_delete.is_empty() && !demand.skips_delete_hooks();
+        match (record.event, has_hooks) {
+            (Event::Delete, true) => return self.run(work, record, demand).await,
+            (Event::Delete, false) => return Ok(Continue(work)),
+            _ => {}
         }
         match outlook(self.connection, &work, demand).await? {
-            Outlook::Deleted => self.run(work, record, demand).await,
+            Outlook::Deleted if has_hooks => self.run(work, record, demand).await,
+            // The AppliedWork may stay for retained data. If the placement returns, its hooks must run again.
+            Outlook::Deleted => {
+                let mut record = HookRecord::begin(Some(record), String::new(), Event::Delete);
+                (record.phase, record.on_delete) = (None, Vec::new());
+                self.works.put_hooks(&mut work, &record).await?;
+                Ok(Continue(work))
+            }
             Outlook::Held => Ok(Continue(work)),
             // The next step would no longer see the workloads that this one gives away.
             Outlook::Stays => {

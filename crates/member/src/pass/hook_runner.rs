@@ -11,7 +11,7 @@ use windlass_api::work::Origin;
 use windlass_cluster::ApiError;
 use windlass_render::deletion::{is_container, is_workload};
 use windlass_render::hooks::record::{Before, HookRecord, content};
-use windlass_render::hooks::{Phase, State, on_delete, runs};
+use windlass_render::hooks::{Event, Phase, State, on_delete, runs};
 use windlass_render::revision::Record;
 
 use crate::pass::apply::WaveApplier;
@@ -45,13 +45,23 @@ impl HookRunner<'_> {
         let mut hooks = match last {
             Some(last) if last.content == content => Hooks::take(items, last, facts),
             last => {
-                let before = self.found(items, facts).await?;
-                let event =
-                    HookRecord::event_after(last.as_ref(), before, facts.demand.direction());
+                let applied = Record::of(&facts.work);
+                let was_removed = last.as_ref().is_some_and(|it| it.event == Event::Delete);
+                let before = match was_removed || applied == Record::default() {
+                    true => self.found(items).await?,
+                    false => Before::Version,
+                };
+                let versions = applied.revision.as_ref().zip(facts.revision.as_ref());
+                let direction = facts.demand.direction().between(versions);
+                let event = HookRecord::event_after(last.as_ref(), before, direction);
                 let mut record = HookRecord::begin(last.clone(), content, event);
-                // An earlier release has applied this very version, with its hooks as ordinary objects.
-                let applied = Record::of(&facts.work).digest;
-                if last.is_none() && applied.is_some_and(|it| facts.digest.is(&it)) {
+                // An earlier release has applied this very version, or a restored hub has forgotten the next one.
+                let is_unchanged = last.is_none()
+                    || versions.is_some_and(|(has, wanted)| has.generation == wanted.generation);
+                if is_unchanged
+                    && !was_removed
+                    && applied.digest.is_some_and(|it| facts.digest.is(&it))
+                {
                     record.phase = None;
                 }
                 self.follow_on(last, record, items, facts).await?
@@ -77,10 +87,7 @@ impl HookRunner<'_> {
         Ok(hooks)
     }
 
-    async fn found(&self, items: &[Item<'_>], facts: &PassFacts) -> Result<Before, ApiError> {
-        if Record::of(&facts.work) != Record::default() {
-            return Ok(Before::Version);
-        }
+    async fn found(&self, items: &[Item<'_>]) -> Result<Before, ApiError> {
         for item in items
             .iter()
             .filter(|it| it.hook.is_none() && is_workload(it.id()))

@@ -30,6 +30,8 @@ pub(super) struct Asking<'a> {
     pub goes_on: bool,
     /// The objects that it owns only until the end of a retention.
     pub lingering: &'a [ManifestId],
+    /// The placement's programs may have created the objects of others ([`super::task::Task::leaves_traces`]).
+    pub leaves_traces: bool,
 }
 
 /// What is in a Namespace or CRD.
@@ -116,8 +118,12 @@ pub(super) async fn contents_of(
         }
     }
     let (heaviest, name, needs_controller) = found.into_inner();
+    let weight = match heaviest {
+        Some(Weight::Foreign) if asking.leaves_traces && namespace.is_some() => Weight::Staying,
+        other => other.unwrap_or(Weight::Nothing),
+    };
     Ok(Inside {
-        contents: heaviest.unwrap_or(Weight::Nothing).of(name),
+        contents: weight.of(name),
         is_empty: heaviest.is_none(),
         needs_controller: needs_controller && namespace.is_none(),
     })
@@ -346,6 +352,7 @@ mod tests {
                         .map(|kind| ("apps".to_owned(), kind.to_owned()));
                     Asker {
                         asking: Asking {
+                            leaves_traces: false,
                             work_uid: "us",
                             goes_on,
                             lingering: &[],

@@ -4,14 +4,17 @@
 use kube::ResourceExt;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork, Origin};
 use windlass_cluster::{ApiError, clock};
-use windlass_render::deletion::{Case, Hold, Verdict, decide, is_container, is_workload};
+use windlass_render::deletion::{
+    Case, Hold, Protection, Verdict, decide, is_container, is_workload,
+};
+use windlass_render::hooks::Hook;
 use windlass_render::manifest::ManifestId;
 
 use crate::client::connection::Connection;
 use crate::client::survey::Survey;
 use crate::removal::demand::{Demand, Freshness};
 use crate::rules::inventory::{HANDED_OVER, id_of, inventory_of};
-use crate::rules::marks::{annotation, as_json, co_owner, is_owned_by};
+use crate::rules::marks::{as_json, co_owner, is_owned_by};
 
 /// The variants are in the order of their precedence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -40,11 +43,15 @@ pub(crate) async fn outlook(
     let (survey, mut found) = (Survey::new(connection), Vec::new());
     for entry in inventory.entries().iter().filter(|it| counts(&id_of(it))) {
         let live = connection.locate(entry).await?.map(|(_, live)| live);
-        let is_hook = |live: &_| annotation(live, windlass_api::hooks::HOOK).is_some();
+        let is_hook =
+            |live: &_| Hook::of(&id_of(entry), &as_json(live)).is_some_and(|it| it.is_transient());
         if let Some(live) = live.filter(|live| is_owned_by(live, &uid) && !is_hook(live)) {
             let volumes = survey.taken(&id_of(entry), &live).await?.volumes;
             found.push((entry, live, volumes));
         }
+    }
+    if found.is_empty() && demand.protection() != Protection::Off {
+        return Ok(Outlook::Held);
     }
     let ids = Vec::from_iter(found.iter().map(|(entry, ..)| id_of(entry)));
     let assessments = demand.assess(&ids).await;

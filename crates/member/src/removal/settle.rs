@@ -203,6 +203,7 @@ impl Settler<'_> {
                 work_uid: self.task.work_uid(),
                 goes_on: matches!(self.task.fate, Fate::Pruned(..)),
                 lingering: self.lingering,
+                leaves_traces: self.task.leaves_traces(),
             };
             evidence.inside = contents_of(self.hand_over.connection, id, live, asking).await?;
             let is_unused = is_definition(id) && evidence.inside.is_empty;

@@ -3,10 +3,12 @@
 use std::collections::HashSet;
 use std::time::Duration;
 
+use windlass_api::names::ADDON_PLACEMENT_PREFIX;
 use windlass_api::work::AppliedWork;
 use windlass_cluster::ApiError;
 use windlass_render::data::Retained;
 use windlass_render::deletion::{Hold, Rollout};
+use windlass_render::hooks::record::HookRecord;
 use windlass_render::manifest::ManifestId;
 use windlass_status::digest::Digest;
 
@@ -74,6 +76,14 @@ impl<'a> Task<'a> {
     pub fn for_all(work: &'a AppliedWork, fate: Fate<'a>) -> Self {
         let about = Digest::of_bytes(b"removal");
         Self { work, fate, about }
+    }
+
+    /// Hooks and the programs of charts create objects that nobody owns, such as a webhook's Secret. Their Namespace
+    /// then stays, as under Helm, and doesn't hold the removal.
+    pub(super) fn leaves_traces(&self) -> bool {
+        let placement = self.fate.demand().map(Demand::placement);
+        let is_addon = placement.is_some_and(|it| it.name.starts_with(ADDON_PLACEMENT_PREFIX));
+        is_addon || HookRecord::of(self.work).is_some()
     }
 
     pub(super) fn work_name(&self) -> &'a str {

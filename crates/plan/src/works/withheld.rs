@@ -5,6 +5,9 @@ use std::sync::Arc;
 
 use windlass_api::conditions::ManifestReason;
 use windlass_api::pull::Work;
+use windlass_render::ObjectId;
+use windlass_render::fields::store_strings;
+use windlass_render::generated::{Generated, Live, Marked, adapt};
 use windlass_render::manifest::Manifest;
 
 /// Whether a manifest is withheld from the agent. If an object is also in another Work, the agent reports that
@@ -31,4 +34,48 @@ pub fn keep_placed(manifests: &[Arc<Manifest>], works: Vec<Work>) -> Vec<Arc<Man
         }
     };
     manifests.iter().map(kept).collect()
+}
+
+/// Gives generated fields the values that the Works have, because KubeFleet's agent doesn't keep them.
+///
+/// # Errors
+/// See [`adapt`].
+#[doc(hidden)]
+pub fn keep_generated(
+    manifests: &[Arc<Manifest>],
+    works: &[Work],
+) -> Result<Vec<Arc<Manifest>>, String> {
+    let placed = |manifest: &Manifest| {
+        let lists = works
+            .iter()
+            .filter_map(|it| it.spec.workload.as_ref()?.manifests.as_ref());
+        let mut object = lists
+            .flatten()
+            .find(|it| ObjectId::of(&it.0) == ObjectId::of(&manifest.object))?
+            .0
+            .clone();
+        store_strings(&mut object);
+        Some(Live {
+            object,
+            is_ours: true,
+        })
+    };
+    let found = manifests.iter().enumerate().filter_map(|(at, it)| {
+        let generated = Generated::of(&it.object)?;
+        Some((
+            at,
+            Marked {
+                object: it.object.clone(),
+                generated,
+                live: placed(it),
+            },
+        ))
+    });
+    let (positions, mut marked): (Vec<_>, Vec<_>) = found.unzip();
+    adapt(&mut marked)?;
+    let mut adapted = manifests.to_vec();
+    for (at, marked) in positions.into_iter().zip(marked) {
+        adapted[at] = Arc::new(manifests[at].with_object(marked.object));
+    }
+    Ok(adapted)
 }

@@ -92,3 +92,24 @@ fn certificates_of_the_hub_and_of_a_cluster_are_never_mixed() {
     assert!(adapted([own(), marked(&kept(0), "-----BEGIN key", None)]).is_err());
     assert!(adapted([own(), marked(&kept(0), "a-password", None)]).is_ok());
 }
+
+#[test]
+fn chart_changes_a_kept_field_only_in_its_own_lineage() {
+    let marks = |lineage: &str, hub: &str| json!({"kept": ["/data/v"], "lineage": lineage, "digests": {"/data/v": short_digest(&json!(hub))}});
+    for (lineage, own, expected) in [
+        ("a", "old", Some("new")),
+        ("b", "old", Some("old")),
+        ("a", "own", None),
+    ] {
+        let result = adapted([marked(
+            &marks(lineage, "new"),
+            "new",
+            Some((own, &marks("a", "old"))),
+        )]);
+        assert_eq!(
+            result.ok(),
+            expected.map(|it| [it.to_owned()]),
+            "{lineage} {own}"
+        );
+    }
+}

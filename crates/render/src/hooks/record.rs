@@ -22,6 +22,7 @@ use super::{Event, Phase, Trigger};
 use crate::fields::unannotate;
 use crate::manifest::{Manifest, ManifestId};
 use crate::replicas::divided_field;
+use crate::revision::Revision;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -59,6 +60,22 @@ pub enum Before {
 pub enum Direction {
     Forward,
     Back,
+}
+
+impl Direction {
+    /// The direction for a cluster that has the first version and gets the second. One that has missed versions may
+    /// move forward in a rollback, and needs its migrations then.
+    #[must_use]
+    pub fn between(self, versions: Option<(&Revision, &Revision)>) -> Self {
+        match versions {
+            Some((has, wanted))
+                if has.placement_uid == wanted.placement_uid && has.index < wanted.index =>
+            {
+                Self::Forward
+            }
+            _ => self,
+        }
+    }
 }
 
 /// Identifies a cluster's manifests, without their order and without divided replica counts.

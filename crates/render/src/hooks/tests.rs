@@ -54,6 +54,7 @@ fn kind_and_policy_decide_how_long_a_hook_exists() {
 #[test]
 fn hooks_sort_by_weight_and_jobs_come_last() {
     let hooks = [
+        ("Namespace", "7"),
         ("Job", " -5"),
         ("Secret", "0"),
         ("Job", "heavy"),
@@ -137,4 +138,23 @@ fn order_and_divided_replicas_are_no_new_content() {
         content(&[other, scaled(2, &divided)])
     );
     assert_ne!(content(&[scaled(1, &plain)]), content(&[scaled(2, &plain)]));
+}
+
+#[test]
+fn cluster_that_has_missed_the_target_of_a_rollback_upgrades() {
+    let at = |index| crate::revision::Revision {
+        index,
+        ..Default::default()
+    };
+    for (has, expected) in [
+        (1, Direction::Forward),
+        (2, Direction::Back),
+        (3, Direction::Back),
+    ] {
+        assert_eq!(
+            Direction::Back.between(Some((&at(has), &at(2)))),
+            expected,
+            "{has}"
+        );
+    }
 }

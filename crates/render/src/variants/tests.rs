@@ -62,6 +62,7 @@ fn cluster_without_a_rendered_variant_gets_an_error() {
         variables: Vec::new(),
         state,
         error: error.map(str::to_owned),
+        rejected: BTreeMap::new(),
     };
     let rule = |name: &str| json!({"name": name, "labelSelector": {"matchLabels": {name: "yes"}}});
     let table = Table {

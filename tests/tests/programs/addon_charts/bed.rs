@@ -134,7 +134,6 @@ impl Addon<'_> {
 
     /// Waits until the condition Ready of the current generation has this reason and these words.
     pub fn says(self, reason: &str, words: &str) {
-        let mut last = String::new();
         eventually(&format!("addon {}: {reason}: {words}", self.name), || {
             let addon: Value = serde_json::from_str(
                 &self
@@ -151,10 +150,6 @@ impl Addon<'_> {
                 .into_iter()
                 .find(|it| it["type"] == "Ready")
                 .unwrap_or(&Value::Null);
-            if last != ready.to_string() {
-                last = ready.to_string();
-                println!("{}: {} {}", self.name, ready["reason"], ready["message"]);
-            }
             ready["observedGeneration"] == addon["metadata"]["generation"]
                 && ready["reason"] == reason
                 && ready["message"]

@@ -37,6 +37,17 @@ const IN_HOOK: &str = r#"
 {{- $ca := (genCA "ca" 365).Cert | b64enc }}
 {apiVersion: v1, kind: Secret, metadata: {name: tls, annotations: {helm.sh/hook: pre-install}}, data: {ca.crt: {{ $ca }}}}
 "#;
+const ON_INSTALL: &str = r#"
+apiVersion: v1
+kind: Secret
+metadata: {name: db}
+data:
+  password: {{ if .Release.IsInstall }}{{ randAlpha 16 | b64enc }}{{ else }}{{ (lookup "v1" "Secret" .Release.Namespace "db").data.password }}{{ end }}
+"#;
+const IN_URL: &str = r#"
+{{- $old := (lookup "v1" "ConfigMap" .Release.Namespace "db").data | default dict }}
+{apiVersion: v1, kind: ConfigMap, metadata: {name: db}, data: {url: "{{ $old.url | default (randAlpha 16) | trunc 16 }}@{{ .Values.host }}"}}
+"#;
 /// `own-password` in base64.
 const OWN: &str = "b3duLXBhc3N3b3Jk";
 /// `-----BEGIN OWN` in base64.
@@ -45,6 +56,8 @@ const OWN_PEM: &str = "LS0tLS1CRUdJTiBPV04=";
 pub fn charts() -> Vec<Chart> {
     let templates = [
         ("db", PASSWORD.to_owned()),
+        ("on-install", ON_INSTALL.to_owned()),
+        ("in-url", IN_URL.to_owned()),
         ("webhook", [LOOKED_UP, WEBHOOK].concat()),
         ("hooked-webhook", [IN_HOOK, WEBHOOK].concat()),
     ];
@@ -150,6 +163,25 @@ pub fn cluster_whose_certificates_would_not_match_is_held(bed: &Bed) {
     bed.fleet.kubectl(MEMBERS[0], "delete secret tls -n half");
     addon.says("Available", "");
     assert_ne!(authorities(addon)[0], OWN_PEM);
+}
+
+pub fn value_that_only_an_install_generates_stays(bed: &Bed) {
+    let addon = bed.addon("once", "on-install");
+    let [first, second] = ["1.0.0", "2.0.0"].map(|version| {
+        addon.install(version, &json!({}));
+        passwords(addon)
+    });
+    assert!(first == second && !first[0].is_empty());
+}
+
+pub fn setting_beside_a_password_can_change(bed: &Bed) {
+    let addon = bed.addon("url", "in-url");
+    let [first, second] = ["one", "two"].map(|host| {
+        addon.install("1.0.0", &json!({"values": {"host": host}}));
+        addon.on_members("configmap db", "{.data.url}")
+    });
+    assert!(first[0].ends_with("@one"));
+    assert_eq!(first.map(|it| it.replace("@one", "@two")), second);
 }
 
 pub fn rotation_replaces_a_value_once(bed: &Bed) {

@@ -19,6 +19,7 @@ metadata: {name: c}
 data:
   text: {{ if .Values.loud }}{{ upper .Values.text }}{{ else }}{{ .Values.text }}{{ end }}
   random: {{ randAlpha 8 | quote }}
+  {{- if eq .Values.text "TODO" }}{{ fail "text is not set" }}{{ end }}
   more: {{ toJson .Values.more | quote }}
 {{- if .Values.claim }}
 ---
@@ -126,6 +127,16 @@ pub fn one_clusters_problem_stays_there(bed: &Bed) {
     texts_are(addon, ["three", "two"]);
 }
 
+pub fn value_that_the_chart_rejects_holds_only_its_cluster(bed: &Bed) {
+    let addon = bed.addon("todo", "varied");
+    set_values(bed, addon, ["TODO", "fine"]);
+    addon.apply("1.0.0", &rules(addon, &json!({})));
+    addon.placement_says("text is not set");
+    texts_are(addon, ["", "fine"]);
+    set_value(bed, addon, MEMBERS[0], "done");
+    texts_are(addon, ["done", "fine"]);
+}
+
 pub fn claim_stays_when_a_label_selects_a_variant_without_it(bed: &Bed) {
     let addon = bed.addon("claim", "varied");
     set_values(bed, addon, ["a", "b"]);
@@ -142,6 +153,17 @@ pub fn claim_stays_when_a_label_selects_a_variant_without_it(bed: &Bed) {
         ["data"; 2],
     );
     let uids = addon.on_members("persistentvolumeclaim data", "{.metadata.uid}");
+    for member in MEMBERS {
+        let patch = "patch persistentvolumeclaim data -n claim --type=merge";
+        bed.fleet.kubectl(
+            member,
+            &format!(r#"{patch} -p {{"spec":{{"volumeName":"data"}}}}"#),
+        );
+        bed.fleet.kubectl(
+            member,
+            &format!(r#"{patch} --subresource=status -p {{"status":{{"phase":"Bound"}}}}"#),
+        );
+    }
     MEMBERS
         .iter()
         .for_each(|member| label(bed, addon, member, "prdo"));

@@ -141,6 +141,14 @@ impl App<'_> {
         );
     }
 
+    pub fn set_strategy(self, strategy: &Value) {
+        let patch = json!({"spec": {"strategy": strategy}});
+        self.0.kubectl(
+            "hub",
+            &format!("patch crp {} --type=merge -p {patch}", self.1),
+        );
+    }
+
     pub fn delete(self, placement: &str) {
         self.0
             .kubectl("hub", &format!("delete crp {placement} --wait=false"));

@@ -37,6 +37,7 @@ impl Wish {
             variables: vec![Variable::Name],
             state: VariantState::Rendered,
             error: None,
+            rejected: [].into(),
         };
         let selector = json!({ "matchLabels": { "stage": STAGES[0] } });
         let table = Table {

@@ -1,0 +1,171 @@
+//! Hooks where they meet other features.
+
+use serde_json::{Value, json};
+use windlass_tests::agents::Agents;
+use windlass_tests::pages::run;
+use windlass_tests::{Fleet, condition, eventually};
+
+use super::app::{App, MEMBER, core, deployment, job, slow, temporary, with};
+use super::{BEFORE, with_delete_hook};
+
+/// helm#5098.
+pub fn timeout_names_the_hook_that_hangs(fleet: &Fleet) {
+    let app = App(fleet, "hangs");
+    app.send(&[deployment("app:1"), slow(job("sidecar", BEFORE, "app:1"))]);
+    app.set_strategy(&json!({"timeout": "1s"}));
+    eventually("the timeout names the hook", || {
+        let all = fleet.get(
+            "hub",
+            "crp hangs",
+            "{.status.placementStatuses[0].conditions}",
+        );
+        let all: Vec<Value> = serde_json::from_str(&all).unwrap_or_default();
+        all.iter()
+            .map(Value::to_string)
+            .any(|it| it.contains("Timeout") && it.contains("Job hangs/sidecar"))
+    });
+}
+
+/// A chart's hook creates a Secret, and fills in a field of a placed object.
+pub fn what_a_hook_writes_is_no_drift_and_holds_no_removal(fleet: &Fleet) {
+    let app = App(fleet, "writes");
+    for image in ["app:1", "app:2"] {
+        app.send(&[
+            deployment(image),
+            core("ConfigMap", "ca"),
+            temporary(job("a", BEFORE, image)),
+        ]);
+        app.ready(image);
+        if image == "app:1" {
+            fleet.kubectl(
+                MEMBER,
+                r#"patch configmap ca -n writes --type=merge -p {"data":{"ca":"own"}}"#,
+            );
+            let mut secret = core("Secret", "ca");
+            secret["metadata"]["namespace"] = json!("writes");
+            fleet.apply(MEMBER, &secret.to_string());
+        }
+    }
+    assert_eq!(app.get("configmap ca", "{.data.ca}"), "own");
+    app.delete("writes");
+    app.gone("writes");
+    assert_eq!(
+        [
+            app.uid("deployment web").is_empty(),
+            app.uid("secret ca").is_empty()
+        ],
+        [true, false]
+    );
+}
+
+pub fn placement_that_returns_during_its_removal_installs_again(fleet: &Fleet) {
+    let app = App(fleet, "returns");
+    app.send(&[
+        deployment("app:1"),
+        core("ConfigMap", "slow"),
+        job("init", "pre-install", "app:1"),
+    ]);
+    app.ready("app:1");
+    let first = app.uid("job init");
+    let finalizers = |list: &str| {
+        let patch = format!(r#"{{"metadata":{{"finalizers":{list}}}}}"#);
+        fleet.kubectl(
+            MEMBER,
+            &format!("patch configmap slow -n returns --type=merge -p {patch}"),
+        );
+    };
+    let select = |terms: Value| {
+        let required = json!({"requiredDuringSchedulingIgnoredDuringExecution": {"clusterSelectorTerms": terms}});
+        let patch = json!({"spec": {"policy": {"placementType": "PickAll", "affinity": {"clusterAffinity": required}}}});
+        fleet.kubectl("hub", &format!("patch crp returns --type=merge -p {patch}"));
+    };
+    finalizers(r#"["example.com/slow"]"#);
+    select(json!([{"labelSelector": {"matchLabels": {"no": "cluster"}}}]));
+    eventually("the removal waits", || {
+        !app.get("configmap slow", "{.metadata.deletionTimestamp}")
+            .is_empty()
+    });
+    select(json!([]));
+    eventually("the hook runs again", || {
+        ![String::new(), first.clone()].contains(&app.uid("job init"))
+    });
+    finalizers("null");
+    app.ready("app:1");
+}
+
+/// The hooks would never finish.
+pub fn abandon_and_report_diff_run_no_hook(fleet: &Fleet) {
+    let app = with_delete_hook(fleet, "abandoned");
+    app.set_strategy(&json!({"deleteStrategy": {"propagationPolicy": "Abandon"}}));
+    app.delete("abandoned");
+    app.gone("abandoned");
+    assert_eq!(
+        [app.image("deployment web"), app.uid("job clean")],
+        ["app:1", ""]
+    );
+
+    let app = App(fleet, "compared");
+    app.send(&[deployment("app:1"), temporary(job("a", BEFORE, "app:1"))]);
+    app.ready("app:1");
+    eventually("the hook is deleted", || app.uid("job a").is_empty());
+    app.set_strategy(&json!({"applyStrategy": {"type": "ReportDiff"}}));
+    eventually("differences are reported", || {
+        condition(fleet, "compared", "DiffReported", "status") == "True"
+    });
+    assert_eq!(
+        fleet.get(
+            "hub",
+            "crp compared",
+            "{.status.placementStatuses[0].diffedPlacements}"
+        ),
+        ""
+    );
+}
+
+pub fn plan_lists_the_hooks_of_an_install(fleet: &Fleet) {
+    let app = App(fleet, "planned");
+    app.send(&[
+        job("init", "pre-install", "app:1"),
+        job("migrate", "pre-upgrade", "app:1"),
+    ]);
+    let placement = fleet.kubectl("hub", "get crp planned -o json");
+    let spec = serde_json::from_str::<Value>(&placement).unwrap()["spec"].take();
+    let other = json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ClusterResourcePlacement",
+        "metadata": {"name": "unapplied"}, "spec": spec});
+    let plan = run(
+        fleet,
+        &format!("echo '{other}' | windlass plan -f - || true"),
+    );
+    assert!(
+        plan.contains("HOOKS\non member-1:\n  pre-install: Job planned/init\n")
+            && !plan.contains("pre-upgrade"),
+        "{plan}"
+    );
+}
+
+pub fn kubefleets_agent_gets_no_hooks_and_keeps_generated_values(fleet: &Fleet) {
+    let _agents = Agents::start(fleet);
+    let cluster = json!({"apiVersion": "cluster.kubernetes-fleet.io/v1beta1", "kind": "MemberCluster",
+        "metadata": {"name": "theirs"}, "spec": {"identity": {"kind": "User", "name": "theirs"}}});
+    fleet.apply("hub", &cluster.to_string());
+    let (app, works) = (App(fleet, "theirs"), || {
+        fleet.kubectl("hub", "get works -n fleet-member-theirs -o json")
+    });
+    let secret = |password: &str| {
+        let mut secret = with(
+            core("ConfigMap", "db"),
+            "generated",
+            r#"{"kept":["/data/password"]}"#,
+        );
+        secret["data"] = json!({"password": password});
+        secret
+    };
+    for (image, password) in [("app:1", "first-password"), ("app:2", "other-password")] {
+        app.send(&[deployment(image), secret(password)]);
+        eventually("the Work has the version", || works().contains(image));
+    }
+    assert!(works().contains("first-password") && !works().contains("other-password"));
+    app.send(&[deployment("app:3"), job("migrate", BEFORE, "app:3")]);
+    app.says("this version has hooks");
+    assert!(!works().contains("app:3"));
+}
