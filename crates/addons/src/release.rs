@@ -161,7 +161,7 @@ impl Order<'_> {
         };
         let mut store = Store::default();
         for kept in &table.variants {
-            store.add(table.id(&kept.rules), self.previous_of(&kept.rules));
+            store.add(&table.id(&kept.rules), self.previous_of(&kept.rules));
         }
         let mut first_failure = None;
         for group in &self.fleet.groups {
@@ -174,7 +174,7 @@ impl Order<'_> {
                     Ok(mut made) => {
                         variant.rejected = std::mem::take(&mut made.rejected);
                         variant.state = VariantState::Rendered;
-                        store.add(table.id(&group.rules), release.absorb(made));
+                        store.add(&table.id(&group.rules), release.absorb(made));
                     }
                     Err(Outcome::Refused(why)) if !RenderFault::is_of_helm(why.reason) => {
                         variant.state = VariantState::Failed;

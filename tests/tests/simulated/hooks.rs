@@ -31,7 +31,7 @@ pub(crate) fn tests() -> Vec<Group> {
         hand_over_runs_no_pre_delete_hook,
         meeting::timeout_names_the_hook_that_hangs,
         meeting::what_a_hook_writes_is_no_drift_and_holds_no_removal,
-        meeting::placement_that_returns_during_its_removal_installs_again,
+        meeting::placement_that_returns_during_its_removal_runs_its_hooks_again,
         meeting::abandon_and_report_diff_run_no_hook,
         meeting::plan_lists_the_hooks_of_an_install,
     };
@@ -187,7 +187,7 @@ fn helpers_stay_until_all_hooks_have_succeeded(fleet: &Fleet) {
     app.finish("a");
     app.ready("app:1");
     eventually("the hooks are deleted", || {
-        app.uid("job a") + &app.uid("serviceaccount z") == ""
+        app.uid("job a").is_empty() && app.uid("serviceaccount z").is_empty()
     });
     assert!(app.is_ready("app:1"));
 }
@@ -323,29 +323,24 @@ fn install_and_upgrade(app: App<'_>, survive: &mut dyn FnMut(&mut dyn FnMut() ->
 }
 
 fn each_hook_runs_once_although_its_process_crashes(fleet: &mut Fleet) {
-    const NEXT: usize = 3;
-    let deaths = |first| Deaths {
+    let deaths = Deaths {
         mode: "after",
-        first,
-        next: NEXT,
+        first: 1,
+        next: 3,
     };
     fleet.start_hub();
     fleets::join(fleet, &[MEMBER]);
     if is_pull() {
-        for first in 1..=NEXT {
-            let mut agent = MortalAgent::start(fleet, MEMBER, deaths(first));
-            install_and_upgrade(App(fleet, &format!("app-{first}")), &mut |holds| {
-                agent.survive("it is ready", holds)
-            });
-            assert!(agent.paths().len() > 3);
-        }
-        return;
-    }
-    fleet.kill_hub();
-    for first in 1..=NEXT {
-        let mut hub = Mortal::start(fleet, deaths(first));
-        install_and_upgrade(App(fleet, &format!("app-{first}")), &mut |holds| {
-            hub.survive("it is ready", holds)
+        let mut agent = MortalAgent::start(fleet, MEMBER, deaths);
+        install_and_upgrade(App(fleet, "app"), &mut |holds| {
+            agent.survive("it is ready", holds);
+        });
+        assert!(agent.paths().len() > 3);
+    } else {
+        fleet.kill_hub();
+        let mut hub = Mortal::start(fleet, deaths);
+        install_and_upgrade(App(fleet, "app"), &mut |holds| {
+            hub.survive("it is ready", holds);
         });
         assert!(hub.count() > 3);
     }

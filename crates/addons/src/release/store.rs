@@ -23,21 +23,21 @@ struct Form {
 }
 
 impl Store {
-    pub fn add(&mut self, variant: String, objects: Vec<Value>) {
+    pub fn add(&mut self, variant: &str, objects: Vec<Value>) {
         self.variants += 1;
         for mut object in objects {
             // This also drops an empty map, as choosing a variant does. So a new variant changes no other's objects.
             unannotate(&mut object, VARIANTS);
             let forms = self.forms.entry(Key::of(&object)).or_default();
-            let is_repeated = forms.iter().any(|it| it.variants.contains(&variant));
+            let is_repeated = forms.iter().any(|it| it.variants.contains(variant));
             if is_repeated && object["kind"] == "CustomResourceDefinition" {
                 continue;
             }
             match forms.iter_mut().find(|it| it.object == object) {
-                Some(form) => drop(form.variants.insert(variant.clone())),
+                Some(form) => drop(form.variants.insert(variant.to_owned())),
                 None => forms.push(Form {
                     object,
-                    variants: [variant.clone()].into(),
+                    variants: [variant.to_owned()].into(),
                 }),
             }
         }

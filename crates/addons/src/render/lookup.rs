@@ -165,7 +165,8 @@ impl Store {
     fn read(&self, path: &str) -> Option<Value> {
         let words = Vec::from_iter(path.split('/'));
         let (api, rest) = match words.as_slice() {
-            ["api", version, rest @ ..] => ((*version).to_owned(), rest),
+            // For a kind that is not served, Helm asks for `api/NAME`.
+            ["api", "v1", rest @ ..] => ("v1".to_owned(), rest),
             ["apis", group, version, rest @ ..] => (format!("{group}/{version}"), rest),
             _ => return None,
         };

@@ -9,7 +9,7 @@ use super::bed::{Addon, Bed, DEPLOYMENT, MEMBERS};
 const PASSWORD: &str = r#"
 {{- $old := (lookup "v1" "Secret" .Release.Namespace "db").data | default dict }}
 {{- $password := $old.password | default (randAlphaNum 16 | b64enc) | b64dec }}
-{{- $absent := lookup "example.com/v1" "Gadget" "" "" }}
+{{- if or (lookup "example.com/v1" "Gadget" "" "") (lookup "v1" "Service" "a" "b") }}{{ fail "found" }}{{ end }}
 {apiVersion: v1, kind: Secret, metadata: {name: db}, data: {password: {{ $password | b64enc }}}}
 ---
 apiVersion: v1

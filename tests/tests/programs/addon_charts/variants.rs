@@ -215,7 +215,7 @@ pub fn helm_runs_per_variant_and_not_per_cluster(bed: &Bed) {
     let counts = |expected: &str| {
         eventually("all clusters count", || {
             addon.get("{.status.variants[*].clusters}") == expected
-        })
+        });
     };
     counts("167 167 166");
     let runs = bed.helm_runs();

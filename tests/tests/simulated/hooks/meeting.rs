@@ -58,12 +58,12 @@ pub fn what_a_hook_writes_is_no_drift_and_holds_no_removal(fleet: &Fleet) {
     );
 }
 
-pub fn placement_that_returns_during_its_removal_installs_again(fleet: &Fleet) {
+pub fn placement_that_returns_during_its_removal_runs_its_hooks_again(fleet: &Fleet) {
     let app = App(fleet, "returns");
     app.send(&[
         deployment("app:1"),
         core("ConfigMap", "slow"),
-        job("init", "pre-install", "app:1"),
+        job("init", BEFORE, "app:1"),
     ]);
     app.ready("app:1");
     let first = app.uid("job init");
