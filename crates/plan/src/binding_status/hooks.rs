@@ -5,7 +5,6 @@
 //! | pre | False | absent | the earlier one |
 //! | post | True | False | the new one |
 
-use windlass_api::binding::BindingStatus;
 use windlass_api::cause::{Cause, WORKLOAD_FAILING};
 use windlass_api::conditions::{ManifestReason, Stage, Status};
 use windlass_api::hooks::{HOOK_FAILED, HOOK_RUNNING, HOOKS_SUCCEEDED};
@@ -62,11 +61,4 @@ impl Report<'_> {
             );
         }
     }
-}
-
-/// Whether a pre hook keeps the version that a status is about from the cluster.
-pub(crate) fn holds_version(of: &BindingStatus) -> bool {
-    let conditions = of.conditions.as_deref().unwrap_or_default();
-    let is_false = |type_| find(conditions, type_).is_some_and(|it| status(it) == Status::False);
-    is_false(HOOKS_SUCCEEDED) && is_false(Stage::Applied.as_str())
 }

@@ -4,7 +4,7 @@ mod cause;
 pub mod clock;
 mod differences;
 pub mod health_rules;
-pub(crate) mod hooks;
+mod hooks;
 pub mod incomplete;
 pub mod kept;
 pub(crate) mod proven;

@@ -4,6 +4,7 @@ use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{
     BindingReason, REMOVAL_IN_PROGRESS, STATUS_REPORTED_BACK, Stage, Status,
 };
+use windlass_api::hooks::HOOKS_SUCCEEDED;
 use windlass_api::placement::IgnoredDifferences;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{Condition, text};
@@ -16,7 +17,7 @@ use windlass_status::conditions::{NewCondition, find};
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 
-use super::{differences, hooks};
+use super::differences;
 use crate::lists::{self, Omitted};
 use crate::overrides::permission::Effect;
 use crate::owner::named_by;
@@ -230,7 +231,7 @@ impl Report<'_> {
 /// The condition that reports whether applying or comparing a version succeeded on the cluster.
 pub(super) fn result(status: &BindingStatus) -> Option<&Condition> {
     use BindingReason::{ApplyInProgress, DiffReportInProgress, Timeout};
-    if hooks::holds_version(status) {
+    if holds_version(status) {
         return None;
     }
     status.conditions.iter().flatten().find(|condition| {
@@ -280,4 +281,12 @@ impl Report<'_> {
             self.condition(stage, status, reason, message);
         }
     }
+}
+
+/// Whether a pre hook keeps the version that a status is about from the cluster.
+pub(crate) fn holds_version(of: &BindingStatus) -> bool {
+    let conditions = of.conditions.as_deref().unwrap_or_default();
+    let is_false =
+        |type_| find(conditions, type_).is_some_and(|it| it.status == Status::False.as_str());
+    is_false(HOOKS_SUCCEEDED) && is_false(Stage::Applied.as_str())
 }

@@ -12,8 +12,8 @@ use windlass_status::ready::{Facts, Readiness, classify};
 
 use super::picture::Picture;
 use super::version::{Version, Versions};
-use crate::binding_status::hooks;
 use crate::binding_status::replicas::{Observed, Reported};
+use crate::binding_status::report::holds_version;
 use crate::binding_status::{proven, refused};
 use crate::record::{BindingRecord, PinnedLabels};
 use crate::shares;
@@ -183,11 +183,7 @@ impl<'a> StoredBinding<'a> {
         let has_failed = match runs == Some(&self.binding.spec.resource_snapshot_name) {
             true => refused::is_refused(self.binding),
             false => refused::why(self.binding).is_some(),
-        } || self
-            .binding
-            .status
-            .as_ref()
-            .is_some_and(hooks::holds_version);
+        } || self.binding.status.as_ref().is_some_and(holds_version);
         let previous = self.record.previous_version.as_ref();
         has_failed && previous.is_some_and(|it| it.resource_snapshot_name.as_deref() == runs)
     }
