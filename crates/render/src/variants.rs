@@ -12,11 +12,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use windlass_api::addon::extended::{VariantState, variant_name};
 use windlass_api::class;
+use windlass_api::labels::ADDON_VOUCHED;
 use windlass_scheduler::selector::matches;
 use windlass_status::digest::Digest;
 
 use crate::Cluster;
-use crate::envelope::is_vouched;
 use crate::fields::{self, annotation};
 use crate::manifest::Manifest;
 use crate::variables::Variable;
@@ -194,7 +194,7 @@ impl Table {
 
     /// The tables in the envelopes among some selected objects.
     pub fn among<'a>(selected: impl Iterator<Item = &'a Arc<Manifest>>) -> Vec<Self> {
-        let envelopes = selected.filter(|it| is_vouched(&it.object));
+        let envelopes = selected.filter(|it| annotation(&it.object, ADDON_VOUCHED).is_some());
         let data = envelopes.filter_map(|it| it.object["data"].as_object());
         data.flat_map(|it| it.values())
             .filter_map(Self::of)

@@ -1,5 +1,6 @@
 //! Checks the requests of agents. An agent may delete an object only after the hub has answered its question about
 //! that object, and an AppliedWork only after the hub has ordered its removal. A missing Work is neither.
+//! An order with hooks also allows it to delete these hooks.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -26,7 +27,7 @@ type Spot = (String, String, String, String);
 pub struct Conduct {
     /// When the hub last answered a question about each object.
     answered: BTreeMap<Spot, Instant>,
-    /// Objects that the hub has allowed to recreate.
+    /// Objects that the hub has allowed to recreate, and hooks that it has ordered.
     replaced: BTreeSet<Spot>,
     /// AppliedWorks whose removal the hub has ordered.
     removed: BTreeSet<Spot>,
@@ -101,6 +102,14 @@ impl Conduct {
             if has_task(&work, "Remove") {
                 let applied = format!("/appliedworks/{}", text(&work, "/metadata/name"));
                 self.removed.insert(spot_of_path(member, &applied));
+            }
+            for object in items(&work["spec"]["workload"]["manifests"]) {
+                let metadata = &object["metadata"];
+                if metadata["annotations"]["windlass.dev/hook"].is_string() {
+                    let id = serde_json::json!({ "kind": object["kind"], "namespace": metadata["namespace"] });
+                    self.replaced
+                        .insert(spot(member, &id, text(metadata, "/name")));
+                }
             }
             if path.ends_with(text(&work, "/metadata/name")) {
                 self.note_answer(member, &work);
