@@ -259,9 +259,10 @@ fn hub_account_has_only_the_rights_it_needs(fleet: &Fleet) {
         ),
         ("create addons.addons.windlass.dev", "no"),
         ("delete addonrepositories.addons.windlass.dev", "no"),
+        // The hub deletes an Addon's placement itself, so that the Addon can wait for it.
         (
             "delete clusterresourceplacements.placement.kubernetes-fleet.io",
-            "no",
+            "yes",
         ),
         (
             "patch clusterresourceplacements.placement.kubernetes-fleet.io",
