@@ -1,6 +1,6 @@
 # Restricts the hub's own rights by name prefix, which RBAC can't do. The hub may change and delete only member
 # namespaces. It may grant rights to members' agents in those namespaces, and may grant no rights elsewhere. It may
-# create other namespaces, because Addons need them.
+# create other namespaces, because Addons need them. Of all placements, it may delete only those of Addons.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -18,6 +18,10 @@ spec:
         apiVersions: ["*"]
         operations: [CREATE, UPDATE, DELETE]
         resources: [roles, rolebindings]
+      - apiGroups: [placement.kubernetes-fleet.io]
+        apiVersions: ["*"]
+        operations: [DELETE]
+        resources: [clusterresourceplacements]
   matchConditions:
     - name: by-the-hub
       expression: request.userInfo.username == 'system:serviceaccount:fleet-system:windlass'
@@ -32,8 +36,17 @@ spec:
         request.resource.resource == 'namespaces' && request.operation == 'CREATE' &&
         !['fleet-', 'kube-', 'windlass-'].exists(prefix, variables.place.startsWith(prefix)) &&
         !object.metadata.?labels[?'windlass.dev/allow-workloads'].hasValue()
+    - name: isPlacement
+      expression: request.resource.resource == 'clusterresourceplacements'
   validations:
-    - expression: variables.place.startsWith('fleet-member-') || variables.isForAnAddon
+    - expression: >-
+        !variables.isPlacement || oldObject.metadata.name.startsWith('addon-') &&
+        oldObject.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind == 'Addon')
+      reason: Forbidden
+      messageExpression: >-
+        'the hub may not DELETE the placement ' + oldObject.metadata.name +
+        ': it deletes only those of Addons (docs/operations/security.md, guard rails)'
+    - expression: variables.isPlacement || variables.place.startsWith('fleet-member-') || variables.isForAnAddon
       reason: Forbidden
       messageExpression: >-
         'the hub may not ' + request.operation + ' ' + request.resource.resource + ' of ' + variables.place +

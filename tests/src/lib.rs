@@ -43,7 +43,7 @@ pub use scenarios::{Concurrent, Group, Scenarios, pulled, run as run_suites};
 pub use waiting::{eventually, unchanged_for, within};
 
 /// The hub is idle when it has written nothing for this long.
-const QUIET: Duration = Duration::from_secs(4);
+pub const QUIET: Duration = Duration::from_secs(4);
 
 /// The kubectl errors that mean "doesn't exist", as opposed to a failed request.
 const NOTHING_THERE: [&str; 3] = [

@@ -118,20 +118,16 @@ impl Order<'_> {
         self.previous.iter().find_map(Table::of)
     }
 
-    /// The objects that a variant had in the last release.
+    /// The objects that the clusters of a variant had in the last release.
     fn previous_of(&self, rules: &[String]) -> Vec<Value> {
         let Some(table) = self.previous_table() else {
             return self.previous.to_vec();
         };
-        // What all earlier variants shared is not this one's.
-        if !table
-            .variants
-            .iter()
-            .any(|it| it.rules == rules && it.state == VariantState::Rendered)
-        {
+        // The values of any other variant are not meant for these clusters.
+        let Some(variant) = self.fleet.predecessor(&table, rules) else {
             return Vec::new();
-        }
-        let id = table.id(rules);
+        };
+        let id = table.id(&variant.rules);
         let own = self.previous.iter().filter(|it| is_in(it, &id));
         let mut own = Vec::from_iter(own.cloned());
         own.iter_mut().for_each(|it| unannotate(it, VARIANTS));

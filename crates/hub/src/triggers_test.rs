@@ -197,7 +197,11 @@ async fn own_status_writes_of_other_kinds_trigger_no_reconcile() {
     only_others_trigger(Triggers::eviction, |new| new.status.as_ref(), &eviction);
     let addon =
         of(json!({"chart": {"repository": "r", "name": "c"}, "namespace": "n", "placement": {}}));
-    only_others_trigger(Triggers::addon, |new| new.status.as_ref(), &addon);
+    only_others_trigger(
+        |all| caches::addons::enqueue_changed(&all.queues),
+        |new| new.addon.status.as_ref(),
+        &addon,
+    );
     let addons = Cache::detached("add-ons", Default::default());
     let repository = of(json!({"url": "https://127.0.0.1"}));
     only_others_trigger(

@@ -8,9 +8,9 @@ use serde_json::Value;
 use windlass_api::collections::StableSort;
 use windlass_api::names::is_hub_namespace;
 use windlass_api::placement::{EnvelopeIdentifier, EnvelopeType};
-use windlass_api::{CLUSTER_GROUP, PLACEMENT_GROUP, class, labels};
+use windlass_api::{CLUSTER_GROUP, PLACEMENT_GROUP, class};
 
-use crate::fields::annotation;
+use crate::fields::{annotation, is_vouched};
 use crate::hooks;
 use crate::object::{ObjectId, is_cluster_scoped};
 use crate::variants::{VARIANTS, is_table};
@@ -241,13 +241,6 @@ fn fault(envelope: &EnvelopeIdentifier, id: &ObjectId<'_>) -> Option<String> {
             )),
         },
     }
-}
-
-/// Whether the hub rendered this envelope from an Addon. Only the hub can set the annotation that says so.
-#[must_use]
-pub fn is_vouched(object: &Value) -> bool {
-    let annotations = object.pointer("/metadata/annotations");
-    annotations.is_some_and(|all| all.get(labels::ADDON_VOUCHED).is_some())
 }
 
 /// Whether an Addon's ClusterResourceEnvelope may contain this namespaced object. Addons need this for reserved

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Map, Value};
+use windlass_api::labels;
 
 /// The value of an annotation.
 #[must_use]
@@ -34,6 +35,13 @@ pub fn unannotate(object: &mut Value, key: &str) {
     if metadata.get("annotations").is_some_and(is_empty) {
         metadata.remove("annotations");
     }
+}
+
+/// Whether the hub rendered this envelope from an Addon. Only the hub can set the annotation that says so.
+#[must_use]
+pub fn is_vouched(object: &Value) -> bool {
+    let annotations = object.pointer("/metadata/annotations");
+    annotations.is_some_and(|all| all.get(labels::ADDON_VOUCHED).is_some())
 }
 
 #[must_use]

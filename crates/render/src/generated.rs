@@ -5,13 +5,14 @@
 //! | field | on a cluster whose kept values are the hub's, or missing | on a cluster that has its own |
 //! |---|---|---|
 //! | kept: the chart looks it up | the hub's | the cluster's, until it is rotated; a conflict if the chart changes it |
-//! | a copy: it contains a kept or derived value | the hub's | the hub's, with the cluster's values inside |
+//! | a copy: it contains a kept or derived value, or its SHA-256 | the hub's | the hub's, with the cluster's values inside |
 //! | derived in another way, such as a hash | the hub's | the cluster's; a conflict if it is missing or must change |
 //!
 //! Certificates and keys only fit each other. So it is also a conflict if a cluster has some of its own, and would get
 //! others from the hub.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -19,6 +20,7 @@ use serde_json::{Value, json};
 use windlass_status::digest::Digest;
 
 use crate::fields::{self, annotate, annotation};
+use crate::manifest::Manifest;
 use crate::object::ObjectId;
 
 /// Annotation of an object with generated values: a [`Generated`], as JSON.
@@ -39,6 +41,10 @@ pub struct Generated {
     /// has changed it on purpose.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub lineage: String,
+    /// For kept and derived fields: a short digest of the words that are not random, such as the host in a URL. It
+    /// shows a change between renders whose random values differ.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub settings: BTreeMap<String, String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub copies: Vec<String>,
     /// Each with a short digest of the hub's value.
@@ -73,6 +79,17 @@ impl Generated {
         annotate(object, GENERATED, &json!(self).to_string());
     }
 
+    /// Sets [`Self::digests`].
+    pub fn note_texts(&mut self, object: &Value) {
+        let digest = |it: &String| (it.clone(), short_digest(&json!(fields::text(object, it))));
+        self.digests = self.kept.iter().map(digest).collect();
+    }
+
+    fn has_other_settings(&self, old: &Self, pointer: &str) -> bool {
+        let both = self.settings.get(pointer).zip(old.settings.get(pointer));
+        both.is_some_and(|(now, before)| now != before)
+    }
+
     /// Whether [`adapt`] needs the object on the cluster.
     #[must_use]
     pub fn needs_live(&self) -> bool {
@@ -89,6 +106,7 @@ pub struct Marked {
 }
 
 /// An object on the cluster.
+#[derive(Clone)]
 pub struct Live {
     pub object: Value,
     /// Whether the placement has applied it before. Taking an object over never rotates it.
@@ -105,6 +123,8 @@ impl Replacements {
             self.0.push((fields::encode(hub), fields::encode(own)));
             self.0
                 .extend((hub != hub.trim()).then(|| (hub.to_owned(), own.to_owned())));
+            let sha256 = |it: &str| Digest::of_bytes(it.as_bytes()).to_string();
+            self.0.push((sha256(hub), sha256(own)));
             // A template may drop the line break at the end of a certificate.
             self.0.push((hub.trim().to_owned(), own.trim().to_owned()));
         }
@@ -128,6 +148,14 @@ pub fn is_pem(text: &str) -> bool {
     text.contains("-----BEGIN ")
 }
 
+/// The name of the list item that has a field, such as a variable's. Its position may differ between versions.
+fn item_name<'a>(object: &'a Value, pointer: &str) -> Option<&'a Value> {
+    let (item, _) = pointer.rsplit_once('/')?;
+    let (list, _) = item.rsplit_once('/')?;
+    let is_item = object.pointer(list)?.is_array();
+    object.pointer(item)?.get("name").filter(|_| is_item)
+}
+
 impl Marked {
     fn field(&self, pointer: &str) -> String {
         format!("{pointer} of {}", ObjectId::of(&self.object))
@@ -149,25 +177,30 @@ impl Marked {
     /// # Errors
     /// It has, and the cluster has its own text there.
     fn is_edited(&self, pointer: &str) -> Result<bool, String> {
-        let old = self
-            .recorded()
-            .filter(|it| it.lineage == self.generated.lineage);
-        let digests = old
-            .as_ref()
-            .and_then(|it| it.digests.get(pointer))
-            .zip(self.generated.digests.get(pointer));
-        let Some((before, now)) = digests.filter(|(before, now)| before != now) else {
+        let (Some(old), new) = (self.recorded(), &self.generated) else {
             return Ok(false);
         };
-        let own = self
-            .live
-            .as_ref()
-            .and_then(|it| fields::text(&it.object, pointer));
-        match own.is_none_or(|it| [before, now].contains(&&short_digest(&json!(it)))) {
+        let [before, now] = [&old, new].map(|it| it.digests.get(pointer));
+        let is_related = old.lineage == new.lineage;
+        let is_edited = match is_related {
+            true => before.zip(now).is_some_and(|(before, now)| before != now),
+            false => new.has_other_settings(&old, pointer),
+        };
+        if !is_edited {
+            return Ok(false);
+        }
+        let live = self.live.as_ref();
+        let own = live.and_then(|it| fields::text(&it.object, pointer));
+        let is_the_hubs = |own: String| {
+            Some(&own) == fields::text(&self.object, pointer).as_ref()
+                || is_related && before == Some(&short_digest(&json!(own)))
+        };
+        match own.is_none_or(is_the_hubs) {
             true => Ok(true),
             false => Err(format!(
-                "this version changes {}, but the cluster has its own generated value in it; update that field there, \
-                 and remove the object's annotation {GENERATED}",
+                "this version changes {}, but the cluster has its own generated value in it; update that field there \
+                 and remove the object's annotation {GENERATED}, or raise spec.rotations to give all clusters a new \
+                 value",
                 self.field(pointer)
             )),
         }
@@ -176,6 +209,9 @@ impl Marked {
     /// Gives a field the cluster's value. Returns whether that differs; none if the cluster has no value.
     fn take_own(&mut self, pointer: &str, replacements: &mut Replacements) -> Option<bool> {
         let live = &self.live.as_ref()?.object;
+        if item_name(live, pointer) != item_name(&self.object, pointer) {
+            return None;
+        }
         let own = fields::text(live, pointer).filter(|it| !it.is_empty())?;
         let hub = fields::text(&self.object, pointer)?;
         if hub != own {
@@ -192,6 +228,7 @@ impl Marked {
             let before = old.derived.get(pointer);
             let has_other_input =
                 old.derived_from == new.derived_from && before != new.derived.get(pointer);
+            let has_other_input = has_other_input || new.has_other_settings(&old, pointer);
             before.is_some() && (new.rotations > old.rotations || has_other_input)
         })
     }
@@ -230,10 +267,43 @@ pub fn adapt(all: &mut [Marked]) -> Result<(), String> {
     Ok(())
 }
 
+/// The manifests after [`adapt`]. `live` returns the cluster's object for a manifest with generated fields.
+///
+/// # Errors
+/// See [`adapt`].
+pub fn adapted(
+    manifests: &[Arc<Manifest>],
+    mut live: impl FnMut(&Manifest) -> Option<Live>,
+) -> Result<Vec<Arc<Manifest>>, String> {
+    let found = manifests.iter().enumerate().filter_map(|(at, manifest)| {
+        let marked = Marked {
+            generated: Generated::of(&manifest.object)?,
+            object: manifest.object.clone(),
+            live: live(manifest),
+        };
+        Some((at, marked))
+    });
+    let (positions, mut marked): (Vec<_>, Vec<_>) = found.unzip();
+    adapt(&mut marked)?;
+    let mut adapted = manifests.to_vec();
+    for (at, marked) in positions.into_iter().zip(marked) {
+        adapted[at] = Arc::new(manifests[at].with_object(marked.object));
+    }
+    Ok(adapted)
+}
+
+/// Whether any manifest has generated fields.
+#[must_use]
+pub fn any(manifests: &[Arc<Manifest>]) -> bool {
+    let mut objects = manifests.iter().map(|it| &it.object);
+    objects.any(|it| annotation(it, GENERATED).is_some())
+}
+
 /// Handles the kept fields. Returns the first one in which the cluster has its own value.
 fn keep(all: &mut [Marked], replacements: &mut Replacements) -> Result<Option<String>, String> {
     let (mut own, mut own_pem, mut new_pem) = (None, None, None);
-    for marked in all {
+    let mut lacking = Vec::new();
+    for (at, marked) in all.iter_mut().enumerate() {
         let is_rotated = marked.is_rotated();
         for pointer in marked.generated.kept.clone() {
             if !is_rotated && marked.is_edited(&pointer)? {
@@ -246,9 +316,14 @@ fn keep(all: &mut [Marked], replacements: &mut Replacements) -> Result<Option<St
                 Some(true) if is_pem => own_pem = own_pem.or_else(field),
                 Some(true) => own = own.or_else(field),
                 None if is_pem => new_pem = new_pem.or_else(field),
+                None if !is_rotated => lacking.push((at, pointer)),
                 Some(false) | None => {}
             }
         }
+    }
+    // A new field may repeat a value that the cluster has in another one.
+    for (at, pointer) in lacking {
+        fields::edit(&mut all[at].object, &pointer, &|it| replacements.apply(it));
     }
     match (own_pem, new_pem) {
         (Some(own), Some(new)) => Err(format!(

@@ -183,6 +183,17 @@ pub fn runs(id: &ManifestId) -> bool {
     is_job(id) || id.group.is_empty() && id.kind == "Pod"
 }
 
+/// Whether a hook is a Pod that is pending, and in which no container runs.
+#[must_use]
+pub fn is_unstarted_pod(id: &ManifestId, live: &DynamicObject) -> bool {
+    let status = &live.data["status"];
+    let lists = ["initContainerStatuses", "containerStatuses"].map(|it| status[it].as_array());
+    let mut containers = lists.into_iter().flatten().flatten();
+    !is_job(id)
+        && status["phase"].as_str().is_none_or(|it| it == "Pending")
+        && containers.all(|it| it["state"]["running"].is_null())
+}
+
 /// Gives a hook with `generateName` a name from that prefix and its content.
 pub fn complete_name(object: &mut Value) {
     let is_unnamed = object["metadata"]["name"]

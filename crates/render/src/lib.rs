@@ -58,8 +58,9 @@ use serde_json::Value;
 use windlass_api::placement::EnvelopeIdentifier;
 
 pub use confine::Confinement;
-pub use envelope::{Opened, OpenedPart, envelopes, is_vouched, open, open_in_key_order, placed};
+pub use envelope::{Opened, OpenedPart, envelopes, open, open_in_key_order, placed};
 pub use error::{OverrideName, RenderError};
+pub use fields::is_vouched;
 pub use idle::Placed;
 pub use object::{ObjectId, is_cluster_scoped};
 pub use overrides::{Override, effects};

@@ -12,12 +12,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use windlass_api::addon::extended::{VariantState, variant_name};
 use windlass_api::class;
-use windlass_api::labels::ADDON_VOUCHED;
 use windlass_scheduler::selector::matches;
 use windlass_status::digest::Digest;
 
 use crate::Cluster;
 use crate::fields::{self, annotation};
+use crate::generated::Generated;
 use crate::manifest::Manifest;
 use crate::variables::Variable;
 
@@ -194,7 +194,7 @@ impl Table {
 
     /// The tables in the envelopes among some selected objects.
     pub fn among<'a>(selected: impl Iterator<Item = &'a Arc<Manifest>>) -> Vec<Self> {
-        let envelopes = selected.filter(|it| annotation(&it.object, ADDON_VOUCHED).is_some());
+        let envelopes = selected.filter(|it| fields::is_vouched(&it.object));
         let data = envelopes.filter_map(|it| it.object["data"].as_object());
         data.flat_map(|it| it.values())
             .filter_map(Self::of)
@@ -296,6 +296,11 @@ pub fn choose(
             .find(|it| is_in(&manifest.object, &it.variant))?;
         let mut object = choice.filling.fill(&manifest.object);
         fields::unannotate(&mut object, VARIANTS);
+        // A variable may be in the same field as a generated value.
+        if let Some(mut generated) = Generated::of(&object) {
+            generated.note_texts(&object);
+            generated.write_to(&mut object);
+        }
         Some(Arc::new(manifest.with_object(object)))
     };
     Ok(manifests.iter().filter_map(chosen).collect())

@@ -600,8 +600,23 @@ spec:
       resources:
       - roles
       - rolebindings
+    - apiGroups:
+      - placement.kubernetes-fleet.io
+      apiVersions:
+      - '*'
+      operations:
+      - DELETE
+      resources:
+      - clusterresourceplacements
   validations:
-  - expression: variables.place.startsWith('fleet-member-') || variables.isForAnAddon
+  - expression: '!variables.isPlacement || oldObject.metadata.name.startsWith(''addon-'')
+      && oldObject.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind
+      == ''Addon'')'
+    messageExpression: '''the hub may not DELETE the placement '' + oldObject.metadata.name
+      + '': it deletes only those of Addons (docs/operations/security.md, guard rails)'''
+    reason: Forbidden
+  - expression: variables.isPlacement || variables.place.startsWith('fleet-member-')
+      || variables.isForAnAddon
     messageExpression: '''the hub may not '' + request.operation + '' '' + request.resource.resource
       + '' of '' + variables.place + '': it manages only member namespaces, fleet-member-*
       (docs/operations/security.md, guard rails)'''
@@ -614,6 +629,8 @@ spec:
       'CREATE' && !['fleet-', 'kube-', 'windlass-'].exists(prefix, variables.place.startsWith(prefix))
       && !object.metadata.?labels[?'windlass.dev/allow-workloads'].hasValue()
     name: isForAnAddon
+  - expression: request.resource.resource == 'clusterresourceplacements'
+    name: isPlacement
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy

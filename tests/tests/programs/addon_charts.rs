@@ -24,10 +24,12 @@ pub(crate) fn tests() -> Vec<Group> {
         installs::addons_share_or_skip_a_crd,
         installs::schema_is_checked_without_leaving_the_chart,
         installs::deletion_returns_when_the_objects_are_gone,
+        installs::deletion_with_a_users_placement_waits_for_finalizers,
         variants::rules_and_variables_give_each_cluster_its_values,
         variants::one_clusters_problem_stays_there,
         variants::value_that_the_chart_rejects_holds_only_its_cluster,
         variants::claim_stays_when_a_label_selects_a_variant_without_it,
+        variants::setting_beside_a_password_follows_a_variable_or_holds_its_cluster,
         variants::rollback_restores_each_clusters_values,
     };
     let large = scenarios! { Bed::up_large; variants::helm_runs_per_variant_and_not_per_cluster, };

@@ -21,6 +21,7 @@ pub(crate) fn tests() -> Vec<Group> {
         failovers::failovers_continue_after_an_upgrade_during_the_outage,
         failovers::apps_return_after_an_upgrade_during_the_recovery,
         agent::earlier_agent_places_changes_repairs_and_removes,
+        agent::earlier_agent_keeps_its_version_while_the_next_has_hooks,
     };
     vec![list.build()]
 }

@@ -25,14 +25,20 @@ pub(crate) fn tests() -> Vec<Group> {
         helpers_stay_until_all_hooks_have_succeeded,
         permanent_hook_is_never_created_again,
         takeover_is_an_upgrade,
+        pod_runs_until_its_phase_ends_it,
+        pod_that_never_starts_does_not_hold_the_next_version,
+        refused_object_does_not_turn_the_next_upgrade_into_an_install,
         mistyped_event_places_nothing,
         pre_delete_hook_runs_before_the_workload_goes,
         failed_pre_delete_hook_holds_the_removal_until_it_is_skipped,
         hand_over_runs_no_pre_delete_hook,
+        refused_takeover_runs_no_pre_delete_hook,
         meeting::timeout_names_the_hook_that_hangs,
         meeting::what_a_hook_writes_is_no_drift_and_holds_no_removal,
         meeting::placement_that_returns_during_its_removal_runs_its_hooks_again,
         meeting::abandon_and_report_diff_run_no_hook,
+        meeting::hook_that_applies_a_placed_crd_starts_no_fight,
+        meeting::failed_hook_counts_at_once_for_a_failure_threshold,
         meeting::plan_lists_the_hooks_of_an_install,
     };
     let crashes = scenarios! { || fleets::with_crds("hooks-crashes", 1);
@@ -229,6 +235,85 @@ fn takeover_is_an_upgrade(fleet: &Fleet) {
         [app.image("job init"), app.image("job migrate")],
         ["", "app:2"]
     );
+}
+
+/// Sends a version whose hook is a Pod that stays pending, and waits for that Pod.
+fn send_pod(app: App<'_>, image: &str) {
+    let mut pod = with(core("Pod", "check"), "hook", BEFORE);
+    pod["spec"] = job("", "", image)["spec"]["template"]["spec"].take();
+    pod["spec"]["schedulerName"] = json!("none");
+    app.send(&[deployment(image), pod]);
+    eventually("the Pod exists", || {
+        app.get("pod check", "{.spec.containers[0].image}") == image
+    });
+}
+
+fn pod_that_never_starts_does_not_hold_the_next_version(fleet: &Fleet) {
+    let app = App(fleet, "pending");
+    send_pod(app, "typo:1");
+    app.says("hook Pod pending/check: it has not started");
+    send_pod(app, "app:1");
+}
+
+fn refused_object_does_not_turn_the_next_upgrade_into_an_install(fleet: &Fleet) {
+    let app = App(fleet, "partly");
+    let unknown =
+        json!({"apiVersion": "example.com/v1", "kind": "Monitor", "metadata": {"name": "web"}});
+    for image in ["app:1", "app:2"] {
+        let hook = job("migrate", "pre-upgrade", image);
+        app.send(&[deployment(image), hook, unknown.clone()]);
+        eventually("the Deployment is applied", || {
+            app.image("deployment web") == image && app.hooks("reason") == "HooksSucceeded"
+        });
+    }
+    assert_eq!(app.image("job migrate"), "app:2");
+}
+
+/// The hook would never finish, so the removal shows that it did not run.
+fn refused_takeover_runs_no_pre_delete_hook(fleet: &Fleet) {
+    let app = App(fleet, "foreign");
+    let mut running = deployment("app:1");
+    running["metadata"]["namespace"] = json!(app.1);
+    fleet.apply(
+        MEMBER,
+        &format!("{}\n---\n{running}", core("Namespace", app.1)),
+    );
+    let hook = slow(job("clean", "pre-delete", "app:2"));
+    app.write(&[deployment("app:2"), core("ConfigMap", "new"), hook]);
+    app.place_with(
+        app.1,
+        &json!({"strategy": {"applyStrategy": {"whenToTakeOver": "Never"}}}),
+    );
+    eventually("the takeover is refused", || {
+        condition(fleet, app.1, "Applied", "status") == "False"
+            && !app.uid("configmap new").is_empty()
+    });
+    app.delete(app.1);
+    app.gone(app.1);
+    assert_eq!(
+        [app.image("deployment web"), app.uid("job clean")],
+        ["app:1", ""]
+    );
+}
+
+fn pod_runs_until_its_phase_ends_it(fleet: &Fleet) {
+    let app = App(fleet, "pod");
+    let run = |image: &str, phase: &str| {
+        send_pod(app, image);
+        assert_ne!(app.image("deployment web"), image);
+        let patch = json!({"status": {"phase": phase}});
+        fleet.kubectl(
+            MEMBER,
+            &format!("patch pod check -n pod --subresource=status --type=merge -p {patch}"),
+        );
+    };
+    run("app:1", "Succeeded");
+    app.ready("app:1");
+    run("app:2", "Failed");
+    app.says("The pre-upgrade hook Pod pod/check has failed");
+    assert_eq!(app.image("deployment web"), "app:1");
+    run("app:3", "Succeeded");
+    app.ready("app:3");
 }
 
 fn mistyped_event_places_nothing(fleet: &Fleet) {

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use windlass_api::addon::extended::{Details, ValuesRule, VariantState, variant_name};
 use windlass_render::Cluster;
 use windlass_render::variables::{Variable, substitute_with};
-use windlass_render::variants::{Filling, Rule, Variant, matching, placeholder};
+use windlass_render::variants::{Filling, Rule, Table, Variant, matching, placeholder};
 use windlass_status::Digest;
 
 use super::MOST_VARIANTS;
@@ -86,6 +86,26 @@ impl Fleet {
 
     pub(super) fn group(&self, rules: &[String]) -> Option<&Group> {
         self.groups.iter().find(|it| it.rules == rules)
+    }
+
+    /// The rendered variant of an earlier table that the clusters with these rules had, if the rules leave no doubt. A
+    /// rule is the same if it has the same name, or else the same selector.
+    pub(super) fn predecessor<'t>(
+        &self,
+        table: &'t Table,
+        rules: &[String],
+    ) -> Option<&'t Variant> {
+        let fits = |variant: &&Variant| {
+            table.rules.iter().all(|old| {
+                let mut all = self.rules.iter();
+                let named = all.clone().find(|it| it.name == old.name);
+                let same = named.or_else(|| all.find(|it| it.label_selector == old.label_selector));
+                same.is_none_or(|it| rules.contains(&it.name) == variant.rules.contains(&old.name))
+            })
+        };
+        let mut candidates = table.variants.iter().filter(fits);
+        let first = candidates.next().filter(|_| candidates.next().is_none());
+        first.filter(|it| it.state == VariantState::Rendered)
     }
 
     /// A digest of what a render would try that the last one lacks; none if it lacks nothing.

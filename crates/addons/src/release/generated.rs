@@ -10,13 +10,13 @@
 //! | of a hook that only an install creates | kept |
 //! | elsewhere, and equal in two runs that look up the same | derived |
 //! | a certificate or a password hash, which differs each time even for the same input | derived |
+//! | any other in a Secret or ConfigMap, if no `lookup` holds a kept value still, so that no run can show what follows from it | derived |
 //! | any other | none: it changes with each render, as under Helm |
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 use windlass_api::addon::extended::Options;
-use windlass_api::collections::CollectMap;
 use windlass_api::hooks::HELM_HOOK;
 use windlass_api::text;
 use windlass_render::fields::{self, annotation, leaves};
@@ -35,13 +35,18 @@ pub(super) struct Rotations {
 }
 
 impl Rotations {
+    /// `previous` has the objects of all variants. A cluster that changes its variant must not find a higher number.
     pub fn of(options: &Options, previous: &[Value]) -> Self {
-        let made = previous
-            .iter()
-            .filter_map(|it| Some((Key::of(it), Generated::of(it)?.rotation)));
+        let mut made = BTreeMap::new();
+        for object in previous {
+            if let Some(generated) = Generated::of(object) {
+                let highest = made.entry(Key::of(object)).or_default();
+                *highest = generated.rotation.max(*highest);
+            }
+        }
         Self {
             asked: options.rotations.clone().unwrap_or_default(),
-            made: made.collect_map(),
+            made,
         }
     }
 
@@ -66,6 +71,8 @@ impl Rotations {
 
 /// What the runs of one variant have shown ([`super::variant`]).
 pub(super) struct Evidence<'a> {
+    /// The Addon's values, and those of the variant's rules.
+    pub values: &'a [Value],
     pub previous: &'a [Value],
     pub first: &'a [Value],
     /// What the second run could look up.
@@ -90,6 +97,24 @@ struct Random {
     is_source: bool,
 }
 
+impl Random {
+    /// See [`Generated::settings`]. None for a certificate or a time, whose words are equal in two runs by chance.
+    fn settings(&self) -> Option<String> {
+        let words = |text| {
+            let words = str::split(text, |it: char| {
+                !it.is_alphanumeric() && !"+/=.$_-".contains(it)
+            });
+            words.filter(|it| it.len() > 1)
+        };
+        let others = BTreeSet::from_iter(words(&self.other));
+        let (common, random): (Vec<_>, Vec<_>) =
+            words(&self.text).partition(|it| others.contains(it));
+        let mut characters = random.iter().flat_map(|it| it.chars());
+        let is_time = characters.all(|it| it.is_ascii_digit() || "TZm=.+-".contains(it));
+        (!is_time && !is_pem(&self.text)).then(|| short_digest(&json!(common)))
+    }
+}
+
 /// Marks the objects of the second run, and gives them the previous values that `lookup` could not.
 ///
 /// # Errors
@@ -97,28 +122,22 @@ struct Random {
 pub(super) fn mark(evidence: &Evidence<'_>, objects: &mut Vec<Value>) -> Result<(), String> {
     evidence.add_omitted(objects);
     let random = evidence.random_fields(objects);
-    let mut marks = classify(&random, &fixed_secrets(objects, &random));
-    for (at, mark) in &mut marks {
+    let mut marks = classify(&random, &given_passwords(evidence.values));
+    evidence.add_rotations(objects, &mut marks);
+    for at in marks.keys() {
         fields::store_strings(&mut objects[*at]);
-        if !mark.kept.is_empty() {
-            mark.rotation = evidence.rotations.number(&Key::of(&objects[*at]));
-        }
     }
     evidence.check_rotation(objects, &marks)?;
     if random.iter().any(|it| it.is_source && !it.is_stable) {
-        evidence.take_previous(objects, &marks)?;
+        evidence.take_previous(objects, &marks, &random)?;
     }
     let kept = marks
         .iter()
         .flat_map(|(at, mark)| mark.kept.iter().map(|it| objects[*at].pointer(it)));
     let derived_from = short_digest(&json!(Vec::from_iter(kept)));
-    let rotations = marks
-        .values()
-        .map(|it| it.rotation)
-        .fold(0, u64::saturating_add);
     for (at, mut mark) in marks {
         if !mark.derived.is_empty() {
-            (mark.derived_from, mark.rotations) = (derived_from.clone(), rotations);
+            mark.derived_from.clone_from(&derived_from);
         }
         evidence.add_lineage(&objects[at], &mut mark);
         mark.write_to(&mut objects[at]);
@@ -132,17 +151,33 @@ impl Evidence<'_> {
         self.previous.iter().find(|it| Key::of(it) == key)
     }
 
+    /// A Secret or ConfigMap keeps its number while the values set its password. Otherwise, removing that password from
+    /// the values would repeat the rotation.
+    fn add_rotations(&self, objects: &[Value], marks: &mut BTreeMap<usize, Generated>) {
+        for (at, object) in objects.iter().enumerate() {
+            let number = self.rotations.number(&Key::of(object));
+            let may_keep = fields::is_secret(object)
+                || object["kind"] == "ConfigMap"
+                || marks.get(&at).is_some_and(|it| !it.kept.is_empty());
+            if number > 0 && may_keep {
+                marks.entry(at).or_default().rotation = number;
+            }
+        }
+        let sources = marks.values().filter(|it| !it.kept.is_empty());
+        let sum = sources.map(|it| it.rotation).fold(0, u64::saturating_add);
+        for mark in marks.values_mut().filter(|it| !it.derived.is_empty()) {
+            mark.rotations = sum;
+        }
+    }
+
     fn add_lineage(&self, object: &Value, mark: &mut Generated) {
         if !mark.kept.is_empty() {
-            let digests = mark
-                .kept
-                .iter()
-                .map(|it| (it.clone(), short_digest(&json!(fields::text(object, it)))));
-            mark.digests = digests.collect_map();
+            mark.note_texts(object);
             let previous = self
                 .previous_of(object)
                 .filter(|it| !self.rotations.is_due(it));
             let inherited = previous.and_then(Generated::of).map(|it| it.lineage);
+            let inherited = inherited.filter(|it| !it.is_empty());
             mark.lineage = inherited.unwrap_or_else(|| short_digest(&json!(mark.digests)));
         }
     }
@@ -232,20 +267,30 @@ impl Evidence<'_> {
         all
     }
 
-    /// Treats the last release like a cluster.
+    /// Treats the last release like a cluster, for the values that `lookup` has not taken from it.
     fn take_previous(
         &self,
         objects: &mut [Value],
         marks: &BTreeMap<usize, Generated>,
+        random: &[Random],
     ) -> Result<(), String> {
-        let previous = Key::index(self.previous);
-        let marked = marks.iter().map(|(at, mark)| Marked {
-            object: objects[*at].clone(),
-            generated: mark.clone(),
-            live: previous.get(&Key::of(&objects[*at])).map(|it| Live {
-                object: stored(it),
-                is_ours: true,
-            }),
+        let marked = marks.iter().map(|(at, mark)| {
+            let (mut generated, previous) = (mark.clone(), self.previous_of(&objects[*at]));
+            for taken in random.iter().filter(|it| it.at == *at && it.is_stable) {
+                generated.kept.retain(|it| *it != taken.pointer);
+                generated.derived.remove(&taken.pointer);
+            }
+            // The kept values stay, so a derived field with another digest has other inputs.
+            let recorded = previous.and_then(Generated::of);
+            generated.derived_from = recorded.map(|it| it.derived_from).unwrap_or_default();
+            Marked {
+                object: objects[*at].clone(),
+                generated,
+                live: previous.map(|it| Live {
+                    object: stored(it),
+                    is_ours: true,
+                }),
+            }
         });
         let mut marked = Vec::from_iter(marked);
         adapt(&mut marked)
@@ -257,9 +302,10 @@ impl Evidence<'_> {
     }
 }
 
-fn classify(random: &[Random], fixed_secrets: &Value) -> BTreeMap<usize, Generated> {
+fn classify(random: &[Random], given_passwords: &Value) -> BTreeMap<usize, Generated> {
     let sources = Vec::from_iter(random.iter().filter(|it| it.is_source));
     let has_pem = sources.iter().any(|it| is_pem(&it.text));
+    let is_blind = sources.iter().any(|it| !it.is_stable);
     let mut marks = BTreeMap::<usize, Generated>::new();
     for field in random.iter().filter(|_| !sources.is_empty()) {
         let mut replacements = Replacements::default();
@@ -274,20 +320,25 @@ fn classify(random: &[Random], fixed_secrets: &Value) -> BTreeMap<usize, Generat
         let pointer = field.pointer.clone();
         if is_copy || contains_source && !field.is_source && !field.is_stable && !is_salted {
             marks.entry(field.at).or_default().copies.push(pointer);
-        } else if field.is_source {
-            marks.entry(field.at).or_default().kept.push(pointer);
-        } else if field.is_stable || is_salted {
+        } else if field.is_source
+            || field.is_stable
+            || is_salted
+            || is_blind && pointer.starts_with("/data/")
+        {
+            let mark = marks.entry(field.at).or_default();
+            mark.settings
+                .extend(field.settings().map(|it| (pointer.clone(), it)));
+            if field.is_source {
+                mark.kept.push(pointer);
+                continue;
+            }
             // A cluster with its own values is held when this changes.
             let digest = short_digest(&match (field.is_stable, is_bcrypt(&field.text)) {
                 (true, _) => json!(field.text),
-                (false, true) => fixed_secrets.clone(),
+                (false, true) => given_passwords.clone(),
                 (false, false) => Value::Null,
             });
-            marks
-                .entry(field.at)
-                .or_default()
-                .derived
-                .insert(pointer, digest);
+            mark.derived.insert(pointer, digest);
         }
     }
     marks
@@ -312,28 +363,12 @@ fn is_bcrypt(text: &str) -> bool {
     ["$2a$", "$2b$", "$2y$"].iter().any(|it| text.contains(it))
 }
 
-/// The data of all Secrets that is not random. A password hash may be made from it.
-fn fixed_secrets(objects: &[Value], random: &[Random]) -> Value {
-    let secrets = objects
-        .iter()
-        .enumerate()
-        .filter(|(_, it)| fields::is_secret(it));
-    let texts = secrets.flat_map(|(at, secret)| {
-        let secret = stored(secret);
-        let is_fixed = |pointer: &String| {
-            pointer.starts_with("/data/")
-                && !random
-                    .iter()
-                    .any(|it| it.at == at && it.pointer == *pointer)
-        };
-        Vec::from_iter(
-            leaves(&secret)
-                .into_keys()
-                .filter(is_fixed)
-                .map(|it| fields::text(&secret, &it)),
-        )
-    });
-    texts.collect()
+/// The passwords among the values, judged by their keys. A password hash may be made from one of them.
+fn given_passwords(values: &[Value]) -> Value {
+    let all = values.iter().flat_map(leaves);
+    let passwords =
+        all.filter(|(pointer, it)| it.is_string() && pointer.to_lowercase().contains("pass"));
+    passwords.map(|(_, it)| it.clone()).collect()
 }
 
 #[cfg(test)]

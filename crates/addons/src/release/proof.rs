@@ -110,18 +110,19 @@ impl<'a> Proof<'a> {
             let text = our.and_then(Value::as_str).unwrap_or_default();
             let is_unquoted = helm.is_some_and(|it| it.is_number() || it.is_boolean())
                 && sample.filling.texts().any(|it| it == text);
-            if our == helm
-                || our != first.pointer(pointer)
-                || is_unquoted && needs_string(object, pointer)
-            {
+            if our == helm || is_unquoted && needs_string(object, pointer) {
                 continue;
             }
+            // A checksum may cover both a variable and a random value.
             let is_checksum = text.len() >= 8 && text.bytes().all(|it| it.is_ascii_hexdigit());
             if is_checksum && fields::is_pod_annotation(pointer) && helm.is_some() {
                 self.checksums.insert(Field {
                     object: Key::of(object),
                     pointer: pointer.clone(),
                 });
+                continue;
+            }
+            if our != first.pointer(pointer) {
                 continue;
             }
             let place = format!(

@@ -8,6 +8,7 @@
 //! | samples, with the values of real clusters | the result | whether the chart only passes variables on |
 
 use std::collections::BTreeMap;
+use std::slice;
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -112,7 +113,7 @@ pub(super) async fn render(
         values: &group.values,
         ..Run::default()
     };
-    let rotations = Rotations::of(order.options, previous);
+    let rotations = Rotations::of(order.options, order.previous);
     let seen = Vec::from_iter(previous.iter().filter(|it| !rotations.is_due(it)).cloned());
     let first = Run {
         existing: &seen,
@@ -159,6 +160,7 @@ pub(super) async fn render(
     let checksums = proof.checksums;
     proof::mix_into(&checksums, &mut content.objects);
     let evidence = Evidence {
+        values: &[slice::from_ref(&order.request.values), &group.values].concat(),
         previous,
         first: &first,
         existing: &existing,

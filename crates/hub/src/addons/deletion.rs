@@ -8,6 +8,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use kube::ResourceExt;
 use windlass_addons::placed::{Outcome, Placed, Why};
@@ -17,7 +18,9 @@ use windlass_api::addon::extended::ExtendedAddon;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_cluster::ApiError;
+use windlass_plan::binding_status::pruning::may_have_dropped_objects;
 use windlass_plan::removal::{ORPHAN, confirm};
+use windlass_plan::snapshots::Group;
 
 use super::addon::AddonActor;
 use super::envelopes::{resource, unlisted};
@@ -27,6 +30,10 @@ use super::status::Known;
 use crate::caches::addons::name_of;
 use crate::caches::scoped::get_live;
 use crate::installed::{crd_of, is_kind_deleted};
+use crate::worker::Next;
+
+/// The status of a large placement omits details, so it may not change when a binding has finished its deletions.
+const RECHECK: Duration = Duration::from_secs(20);
 
 impl AddonActor {
     /// Adds the finalizer to the Addon. If the hub lacks permission to do so, deleting the CustomResourceDefinition
@@ -56,9 +63,9 @@ impl AddonActor {
 
     /// Removes the resources of a deleted Addon, or the owner references if the CustomResourceDefinition is being
     /// deleted. Lets the Addon go when nothing is left to wait for.
-    pub(super) async fn end(&self, mut addon: Arc<ExtendedAddon>) -> Result<(), ApiError> {
+    pub(super) async fn end(&self, mut addon: Arc<ExtendedAddon>) -> Result<Next, ApiError> {
         if !is_held(&addon) {
-            return Ok(());
+            return Ok(Next::Event);
         }
         let placement = self.placement_of(&addon).await?;
         let is_own = |it: &Placement| is_owned_by(it, &addon);
@@ -88,14 +95,13 @@ impl AddonActor {
                 name = addon.name_any(),
                 "the deletion of the Addon waits for its clusters"
             );
-        } else if let Some(live) = self
-            .writer
-            .remove_finalizers(&*addon, &[labels::ADDON_FINALIZER])
-            .await?
-        {
+            return Ok(Next::After(RECHECK));
+        }
+        let ours = [labels::ADDON_FINALIZER];
+        if let Some(live) = self.writer.remove_finalizers(&*addon, &ours).await? {
             self.world.addons.observe(&live);
         }
-        Ok(())
+        Ok(Next::Event)
     }
 
     /// Returns the placement if the Addon must wait for it.
@@ -127,7 +133,8 @@ impl AddonActor {
         Ok(Some(placement))
     }
 
-    /// Whether the placement's last version, or one on a cluster, contains a render of the Addon.
+    /// Whether the placement's last version, or one on a cluster, contains a render of the Addon, or a cluster may
+    /// not have deleted an earlier one yet.
     fn has_render(&self, addon: &Addon) -> bool {
         let key = ObjectKey::cluster(name_of(addon));
         let (groups, bindings) = (self.world.groups_of(&key), self.world.bindings_of(&key));
@@ -143,15 +150,15 @@ impl AddonActor {
         let in_use = BTreeSet::from_iter(names)
             .into_iter()
             .filter_map(|it| groups.by_name(it));
-        let masters = in_use
-            .chain(groups.latest())
-            .filter_map(|(_, group)| group.master.as_ref());
-        let renders =
-            masters.filter_map(|it| it.metadata.annotations.as_ref()?.get(labels::ADDON_RENDERS));
         let prefix = format!("{}=", addon.name_any());
-        renders
-            .flat_map(|it| it.split(','))
-            .any(|it| it.starts_with(&prefix))
+        let is_rendered = |group: &Group| {
+            let annotations = group.master.as_ref().map(|it| it.annotations());
+            let renders = annotations.and_then(|it| it.get(labels::ADDON_RENDERS));
+            renders.is_some_and(|all| all.split(',').any(|it| it.starts_with(&prefix)))
+        };
+        in_use.chain(groups.latest()).any(|(_, it)| is_rendered(it))
+            || groups.iter().any(|(_, it)| is_rendered(it))
+                && bindings.iter().any(|it| may_have_dropped_objects(it))
     }
 
     /// The placement of an Addon. The watch of placements may lag behind that of Addons.

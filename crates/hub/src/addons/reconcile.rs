@@ -66,11 +66,12 @@ impl AddonActor {
         let addon = match found {
             Some(addon) if addon.metadata.deletion_timestamp.is_none() => self.hold(addon).await?,
             ended => {
-                if let Some(addon) = ended {
-                    self.end(addon).await?;
-                }
+                let next = match ended {
+                    Some(addon) => self.end(addon).await?,
+                    None => Next::Event,
+                };
                 self.forget(name);
-                return Ok(Next::Event);
+                return Ok(next);
             }
         };
         let mut known = Known::of(&addon);

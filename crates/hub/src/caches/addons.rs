@@ -390,7 +390,7 @@ impl Wanted {
 }
 
 /// Whether a change of an Addon can matter to its actor.
-pub(crate) fn concerns_actor(old: Option<&Addon>, new: Option<&Addon>) -> bool {
+fn concerns_actor(old: Option<&Addon>, new: Option<&Addon>) -> bool {
     let (Some(old), Some(new)) = (old, new) else {
         return true;
     };
@@ -403,7 +403,8 @@ pub(crate) fn concerns_actor(old: Option<&Addon>, new: Option<&Addon>) -> bool {
         || old.status != new.status
 }
 
-fn enqueue_changed(queues: &Queues) -> OnChange<ExtendedAddon> {
+/// Wakes the actor of an Addon.
+pub(crate) fn enqueue_changed(queues: &Queues) -> OnChange<ExtendedAddon> {
     let queues = queues.clone();
     Arc::new(move |change| {
         let [old, new] = [&change.old, &change.new].map(|it| it.as_deref().map(|it| &it.addon));

@@ -1,5 +1,6 @@
-//! Hooks and generated values need the apply engine of this release. KubeFleet's agent, and earlier releases of ours,
-//! don't have it.
+//! What the hub does for agents that lack this release's apply engine: KubeFleet's, and earlier releases of ours. They
+//! get no version with hooks, and overwrite no generated value in a takeover. [`crate::pull`] keeps such values in the
+//! Works of KubeFleet's agent.
 
 use std::time::Duration;
 
@@ -10,10 +11,8 @@ use windlass_cluster::ApiError;
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::record::ROLLED_BACK;
 use windlass_plan::render::Refusal;
-use windlass_render::fields::annotation;
-use windlass_render::generated::GENERATED;
-use windlass_render::hooks;
 use windlass_render::hooks::record::Direction;
+use windlass_render::{generated, hooks};
 use windlass_status::conditions::is_true;
 use windlass_status::defaults::EffectiveApply;
 
@@ -93,10 +92,9 @@ impl Delivery {
     ) -> Option<ApplyStrategy> {
         let spec = &sending.binding.spec;
         let mut apply = EffectiveApply::of(spec.apply_strategy.as_ref());
-        let mut objects = sending.manifests.iter().map(|it| &it.object);
         if apply.when_to_take_over != WhenToTakeOver::Always
             || self.runs_hooks(&spec.target_cluster, kind)
-            || objects.all(|it| annotation(it, GENERATED).is_none())
+            || !generated::any(&sending.manifests)
         {
             return spec.apply_strategy.clone();
         }

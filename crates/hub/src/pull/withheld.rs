@@ -8,7 +8,7 @@ use windlass_api::ObjectKey;
 use windlass_api::pull::Work;
 use windlass_cluster::ApiError;
 use windlass_plan::works::withheld::{is_refused, keep_generated, keep_placed};
-use windlass_render::generated::Generated;
+use windlass_render::generated;
 use windlass_render::manifest::Manifest;
 
 use super::deliver::Pull;
@@ -23,10 +23,7 @@ impl Pull {
         manifests: &[Arc<Manifest>],
     ) -> Result<Result<Vec<Arc<Manifest>>, String>, ApiError> {
         let mut works = Vec::new();
-        if manifests
-            .iter()
-            .any(|it| is_refused(it) || Generated::of(&it.object).is_some())
-        {
+        if manifests.iter().any(|it| is_refused(it)) || generated::any(manifests) {
             for known in self.caches.works_of(cluster, placement) {
                 let (namespace, name) = (known.namespace(), known.name_any());
                 works.extend(self.writer.get::<Work>(namespace.as_deref(), &name).await?);

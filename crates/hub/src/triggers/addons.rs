@@ -12,7 +12,7 @@ use windlass_plan::selection::renders::Listing;
 
 use super::Triggers;
 use crate::caches;
-use crate::caches::addons::{BY_REPOSITORY, BY_SECRET, Meta, Wanted, concerns_actor, name_of};
+use crate::caches::addons::{BY_REPOSITORY, BY_SECRET, Meta, Wanted, name_of};
 use crate::queues::enqueue;
 
 impl caches::addons::Triggers for Triggers {
@@ -30,14 +30,6 @@ impl caches::addons::Triggers for Triggers {
                     let placement = ObjectKey::cluster(name);
                     enqueue(&this.queues.placements, placement, change.initial);
                 }
-            }
-            if concerns_actor(change.old.as_deref(), change.new.as_deref())
-                && !this
-                    .queues
-                    .own
-                    .caused(change, |addon| addon.status.as_ref())
-            {
-                enqueue(&this.queues.addons, change.key.name.clone(), change.initial);
             }
         })
     }

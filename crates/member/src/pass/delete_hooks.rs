@@ -63,6 +63,7 @@ impl DeleteHooks<'_> {
                 Ok(Continue(work))
             }
             Outlook::Held => Ok(Continue(work)),
+            Outlook::Unknown if !has_hooks => Ok(Continue(work)),
             // The next step would no longer see the workloads that this one gives away.
             Outlook::Stays => {
                 record.on_delete.clear();

@@ -1,11 +1,12 @@
 //! Reads the generated values that a cluster keeps, and puts them into the manifests ([`windlass_render::generated`]).
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use kube::ResourceExt;
 use windlass_api::work::AppliedWork;
 use windlass_cluster::ApiError;
-use windlass_render::generated::{Generated, Live, Marked, adapt};
+use windlass_render::generated::{self, Generated, Live};
 use windlass_render::manifest::{Manifest, ManifestId};
 
 use crate::client::connection::Connection;
@@ -23,32 +24,18 @@ pub(crate) async fn with_own_values(
     work: &AppliedWork,
     manifests: &Arc<[Arc<Manifest>]>,
 ) -> Result<Adapted, ApiError> {
-    let (mut positions, mut marked) = (Vec::new(), Vec::new());
-    for (at, manifest) in manifests.iter().enumerate() {
-        let Some(generated) = Generated::of(&manifest.object) else {
-            continue;
-        };
-        let live = match generated.needs_live() && manifest.problem.is_none() {
-            true => read(connection, watches, work, &manifest.id).await?,
-            false => None,
-        };
-        positions.push(at);
-        marked.push(Marked {
-            object: manifest.object.clone(),
-            generated,
-            live,
-        });
-    }
-    if marked.is_empty() {
+    if !generated::any(manifests) {
         return Ok(Ok(Arc::clone(manifests)));
     }
-    Ok(adapt(&mut marked).map(|()| {
-        let mut adapted = manifests.to_vec();
-        for (at, Marked { object, .. }) in positions.into_iter().zip(marked) {
-            adapted[at] = Arc::new(manifests[at].with_object(object));
+    let mut found = HashMap::new();
+    for manifest in manifests.iter().filter(|it| it.problem.is_none()) {
+        if Generated::of(&manifest.object).is_some_and(|it| it.needs_live()) {
+            let live = read(connection, watches, work, &manifest.id).await?;
+            found.insert(&manifest.id, live);
         }
-        adapted.into()
-    }))
+    }
+    let live = |it: &Manifest| found.get(&it.id).cloned().flatten();
+    Ok(generated::adapted(manifests, live).map(Arc::from))
 }
 
 async fn read(

@@ -25,7 +25,7 @@ use windlass_render::cause::Diagnosis;
 use windlass_render::deletion::{Case, Cause, Hold, Verdict, decide};
 use windlass_render::fields::annotate;
 use windlass_render::hooks::record::HookRecord;
-use windlass_render::hooks::{State, runs};
+use windlass_render::hooks::{State, is_unstarted_pod, runs};
 use windlass_render::manifest::ManifestId;
 
 use crate::client::applier::{Application, Refusal};
@@ -107,7 +107,11 @@ impl HookObjects<'_> {
                 item.stop(PreparingToProcess, why, Some(POLL));
             }
             State::Running if is_current => {
-                item.stop(PreparingToProcess, "it has not finished".to_owned(), poll);
+                let why = match is_unstarted_pod(item.id(), &live) {
+                    true => "it has not started; kubectl describe on the cluster shows why",
+                    false => "it has not finished",
+                };
+                item.stop(PreparingToProcess, why.to_owned(), poll);
             }
             State::Failed if is_current => {
                 let why = match assess(item.id(), &live) {
@@ -262,6 +266,9 @@ impl HookObjects<'_> {
     pub fn is_working(&self, found: Found<'_>, facts: &PassFacts) -> bool {
         use Trouble::{ClaimNotBound, ConfigMissing, ImagePull, PodRejected, Unschedulable};
         if !runs(found.id) || State::of(found.id, found.live) != State::Running {
+            return false;
+        }
+        if is_unstarted_pod(found.id, found.live) {
             return false;
         }
         let diagnoses = self.watchers.causes.diagnoses(facts.work_name());

@@ -108,23 +108,17 @@ impl HookRunner<'_> {
         items: &mut Vec<Item<'m>>,
         facts: &mut PassFacts,
     ) -> Result<(), ApiError> {
-        if hooks.record.phase == Some(Phase::Pre) {
-            hooks.obstacle = self.earlier_hook(hooks, facts).await?;
-            hooks.obstacle = hooks
-                .obstacle
-                .take()
-                .or_else(|| refused_takeover(hooks, items));
-            if hooks.obstacle.is_some() {
-                let poll = items.iter_mut().chain(&mut hooks.items).next();
-                poll.into_iter()
-                    .for_each(|it| it.retry = it.retry.or(Some(POLL)));
-                return Ok(());
-            }
-            if hooks
-                .items
-                .iter()
-                .any(|it| Hooks::is_due(&hooks.record, it))
-            {
+        let is_pre = hooks.record.phase == Some(Phase::Pre);
+        let earlier = self.earlier_hook(hooks, facts).await?;
+        hooks.obstacle = earlier.or_else(|| refused_takeover(hooks, items).filter(|_| is_pre));
+        if hooks.obstacle.is_some() {
+            let poll = items.iter_mut().chain(&mut hooks.items).next();
+            poll.into_iter()
+                .for_each(|it| it.retry = it.retry.or(Some(POLL)));
+            return Ok(());
+        }
+        if is_pre {
+            if hooks.has_due() {
                 self.objects
                     .works
                     .put_hooks(&mut facts.work, &hooks.record)
@@ -133,8 +127,8 @@ impl HookRunner<'_> {
             }
             self.run_phase(hooks, items, facts).await?;
         }
-        if hooks.record.phase != Some(Phase::Pre) {
-            hooks.record.on_delete.clone_from(&hooks.on_delete);
+        if hooks.record.event == Event::Delete && hooks.record.phase.is_none() {
+            hooks.record.on_delete.clear();
         }
         self.objects
             .works
@@ -149,13 +143,20 @@ impl HookRunner<'_> {
         items: &mut Vec<Item<'m>>,
         facts: &mut PassFacts,
     ) -> Result<(), ApiError> {
-        if hooks.record.phase.is_some() && items.iter().all(|it| it.problem.is_none()) {
-            self.run_phase(hooks, items, facts).await?;
-            self.objects
-                .works
-                .put_hooks(&mut facts.work, &hooks.record)
-                .await?;
+        let is_running = has_its_workloads(items);
+        // A `pre-delete` hook must not run against workloads that the placement has failed to take over.
+        if is_running {
+            hooks.record.on_delete.clone_from(&hooks.on_delete);
         }
+        // If a refused object kept the install from ending, the next version would run no migration.
+        let may_end = is_running && !hooks.has_due();
+        if may_end || items.iter().all(|it| it.problem.is_none()) {
+            self.run_phase(hooks, items, facts).await?;
+        }
+        self.objects
+            .works
+            .put_hooks(&mut facts.work, &hooks.record)
+            .await?;
         for item in &mut hooks.items {
             if Hooks::is_used_up(&hooks.record, item, facts) {
                 self.clean_up(item, facts).await?;
@@ -337,16 +338,28 @@ impl HookRunner<'_> {
     }
 }
 
+/// Whether the built-in workloads are applied, and no custom resource is somebody else's. Without such workloads, all
+/// objects must be applied.
+fn has_its_workloads(items: &[Item<'_>]) -> bool {
+    let is_built_in = |it: &Item<'_>| is_workload(it.id()) && !it.id().group.contains('.');
+    let has_any = items.iter().any(is_built_in);
+    items.iter().all(|it| match is_built_in(it) || !has_any {
+        true => it.problem.is_none(),
+        false => !(is_workload(it.id()) && is_not_taken_over(it)),
+    })
+}
+
+fn is_not_taken_over(item: &Item<'_>) -> bool {
+    let problem = item.problem.as_ref();
+    problem.is_some_and(|it| matches!(it.reason, FailedToTakeOver | NotTakenOver))
+}
+
 /// No hook starts for a version that can't take its objects over: a migration would run under the old Pods.
 fn refused_takeover(hooks: &Hooks<'_>, items: &[Item<'_>]) -> Option<Obstacle> {
     let record = &hooks.record;
-    let is_refused = |item: &&Item<'_>| {
-        let problem = item.problem.as_ref();
-        problem.is_some_and(|it| matches!(it.reason, FailedToTakeOver | NotTakenOver))
-    };
     let refused = items
         .iter()
-        .find(is_refused)
+        .find(|it| is_not_taken_over(it))
         .filter(|_| record.started.is_none())?;
     let first = hooks.items.iter().find(|it| Hooks::is_due(record, it))?;
     Some(Obstacle {

@@ -73,6 +73,11 @@ impl<'a> Hooks<'a> {
         hook.is_some_and(|(hook, at)| hook.is_due(at))
     }
 
+    /// Whether the current phase has any hook.
+    pub fn has_due(&self) -> bool {
+        self.items.iter().any(|it| Self::is_due(&self.record, it))
+    }
+
     /// Whether a hook was created, and must be deleted now that nothing needs it.
     pub fn is_used_up(record: &HookRecord, item: &Item<'_>, facts: &PassFacts) -> bool {
         let is_temporary = |hook: &Hook| hook.lifetime == Lifetime::Temporary;
@@ -143,7 +148,8 @@ impl<'a> Hooks<'a> {
     /// Returns the hooks to the items, in the order of the manifests. A pre hook keeps the version from being applied,
     /// and a post hook keeps it from being available.
     pub fn give_back(self, items: &mut Vec<Item<'a>>) {
-        let is_pre = self.record.phase == Some(Phase::Pre);
+        // Without an event, only the hook of another version can be an obstacle.
+        let is_pre = self.record.phase != Some(Phase::Post);
         for mut item in self.items {
             let obstacle = self.obstacle.as_ref().filter(|it| it.id == *item.id());
             match obstacle {

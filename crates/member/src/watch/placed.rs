@@ -71,7 +71,8 @@ impl Scope {
                     || Workload::of(id, was) != Workload::of(id, is)
                     || has_earlier_pods(id, was) != has_earlier_pods(id, is)
                     || annotation(is, RUN).is_some()
-                        && hooks::State::of(id, was) != hooks::State::of(id, is)
+                        && (hooks::State::of(id, was) != hooks::State::of(id, is)
+                            || hooks::is_unstarted_pod(id, was) != hooks::is_unstarted_pod(id, is))
             },
         }
     }

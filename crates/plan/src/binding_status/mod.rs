@@ -8,6 +8,8 @@ mod hooks;
 pub mod incomplete;
 pub mod kept;
 pub(crate) mod proven;
+#[doc(hidden)]
+pub mod pruning;
 pub mod refused;
 #[doc(hidden)]
 pub mod replicas;

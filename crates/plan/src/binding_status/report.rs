@@ -18,6 +18,7 @@ use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 
 use super::differences;
+use super::pruning::PRUNING;
 use crate::lists::{self, Omitted};
 use crate::overrides::permission::Effect;
 use crate::owner::named_by;
@@ -180,6 +181,10 @@ impl Report<'_> {
         self.reading(reading, &[]);
         self.check_against(found);
         self.leftovers(stuck);
+        if leftovers.len() > stuck.len() {
+            let message = "Objects that are no longer placed have not been deleted yet";
+            self.add(PRUNING, Status::True, "DeletionPending", message.to_owned());
+        }
     }
 
     /// Objects that are no longer placed but stay on the cluster, with the reason.

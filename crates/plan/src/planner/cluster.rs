@@ -84,12 +84,19 @@ pub(super) enum Origin {
     Inherited,
 }
 
+/// Which way a run moves its clusters.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Course {
+    Forward,
+    /// The run was created to return to an earlier version.
+    Back,
+    /// The run has failed, and takes its own changes back.
+    Undoing,
+}
+
 pub(super) struct RunOrigin {
     pub uid: String,
-    /// The run takes its own changes back.
-    pub is_rollback: bool,
-    /// That, or it is a rollback from its start.
-    pub goes_back: bool,
+    pub course: Course,
     /// The cluster's labels when the run started.
     pub labels: Labels,
 }
@@ -212,7 +219,7 @@ impl<'a> ClusterPlan<'a> {
     /// The labels that a run gives it. A rollback restores those from before the run.
     pub fn labels_in<'b>(&'b self, run: &'b RunOrigin) -> &'b Labels {
         let pinned = self.stored.and_then(StoredBinding::pinned_labels);
-        let Some(pinned) = pinned.filter(|_| run.is_rollback) else {
+        let Some(pinned) = pinned.filter(|_| run.course == Course::Undoing) else {
             return &run.labels;
         };
         let is_moved = self.record.update_run.as_ref() == Some(&run.uid);

@@ -31,7 +31,7 @@ pub use self::facts::{
 use self::gates::GatedRun;
 pub(crate) use self::planner::RunPlanner;
 pub(crate) use self::planner::run_binding;
-use super::cluster::{Clusters, Origin, Role, RunOrigin};
+use super::cluster::{Clusters, Course, Origin, Role, RunOrigin};
 use super::context::Context;
 use super::decisions::needs_pause;
 use super::draft::Draft;
@@ -126,8 +126,11 @@ fn follow(context: &Context<'_>, step: &RunStep, clusters: &mut Clusters<'_>) {
         }
     }
     let mut recorded = pinned::of_run(&step.run);
-    let is_undoing = step.plan.status.rollback_status.is_some();
-    let goes_back = is_undoing || is_rollback(&step.run, &context.picture.bindings);
+    let course = match step.plan.status.rollback_status {
+        Some(_) => Course::Undoing,
+        None if is_rollback(&step.run, &context.picture.bindings) => Course::Back,
+        None => Course::Forward,
+    };
     for change in &step.plan.moves {
         let Some(cluster) = by_binding.get_mut(&*change.binding) else {
             continue;
@@ -135,8 +138,7 @@ fn follow(context: &Context<'_>, step: &RunStep, clusters: &mut Clusters<'_>) {
         let labels = recorded.remove(&cluster.name);
         let run = RunOrigin {
             uid: step.run.uid().unwrap_or_default(),
-            is_rollback: is_undoing,
-            goes_back,
+            course,
             labels: labels.unwrap_or_else(|| context.labels_and_values(&cluster.name).into_owned()),
         };
         let to = &change.target;

@@ -11,7 +11,7 @@ use windlass_status::assignment::Assignment;
 use windlass_status::ready::Readiness;
 
 use super::bindings::{BindingPlan, apply_strategy, on};
-use super::cluster::{ClusterPlan, Origin, Role, RunOrigin, Update};
+use super::cluster::{ClusterPlan, Course, Origin, Role, RunOrigin, Update};
 use super::context::Context;
 use super::draft::Draft;
 use super::gates::hold::{Change, Hold};
@@ -138,7 +138,7 @@ impl<'a> Next<'a> {
         match (&update.origin, self.cluster.had()) {
             (_, None) => false,
             (Origin::RollingUpdate(change), _) => *change == Change::Rollback,
-            (Origin::Run(run), _) => run.goes_back,
+            (Origin::Run(run), _) => run.course != Course::Forward,
             (Origin::Inherited, Some(had)) => {
                 index(&update.version.snapshot).is_some_and(|it| Some(it) < index(&had.snapshot))
             }
@@ -181,7 +181,7 @@ impl<'a> Next<'a> {
         };
         let pinned = stored.pinned_labels();
         let old = pinned.map(|it| &it.labels);
-        let before = if run.is_rollback {
+        let before = if run.course == Course::Undoing {
             None
         } else if stored.still_runs_previous() {
             pinned.and_then(|it| it.before.as_ref()).or(old)

@@ -7,7 +7,7 @@ use windlass_api::conditions::ManifestReason;
 use windlass_api::pull::Work;
 use windlass_render::ObjectId;
 use windlass_render::fields::store_strings;
-use windlass_render::generated::{Generated, Live, Marked, adapt};
+use windlass_render::generated::{Live, adapted};
 use windlass_render::manifest::Manifest;
 
 /// Whether a manifest is withheld from the agent. If an object is also in another Work, the agent reports that
@@ -39,7 +39,7 @@ pub fn keep_placed(manifests: &[Arc<Manifest>], works: Vec<Work>) -> Vec<Arc<Man
 /// Gives generated fields the values that the Works have, because KubeFleet's agent doesn't keep them.
 ///
 /// # Errors
-/// See [`adapt`].
+/// See [`adapted`].
 #[doc(hidden)]
 pub fn keep_generated(
     manifests: &[Arc<Manifest>],
@@ -60,22 +60,5 @@ pub fn keep_generated(
             is_ours: true,
         })
     };
-    let found = manifests.iter().enumerate().filter_map(|(at, it)| {
-        let generated = Generated::of(&it.object)?;
-        Some((
-            at,
-            Marked {
-                object: it.object.clone(),
-                generated,
-                live: placed(it),
-            },
-        ))
-    });
-    let (positions, mut marked): (Vec<_>, Vec<_>) = found.unzip();
-    adapt(&mut marked)?;
-    let mut adapted = manifests.to_vec();
-    for (at, marked) in positions.into_iter().zip(marked) {
-        adapted[at] = Arc::new(manifests[at].with_object(marked.object));
-    }
-    Ok(adapted)
+    adapted(manifests, placed)
 }

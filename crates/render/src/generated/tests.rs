@@ -23,7 +23,7 @@ fn marked(marks: &Value, hub: &str, live: Option<(&str, &Value)>) -> Marked {
     }
 }
 
-fn adapted<const N: usize>(mut all: [Marked; N]) -> Result<[String; N], String> {
+fn after<const N: usize>(mut all: [Marked; N]) -> Result<[String; N], String> {
     adapt(&mut all)?;
     Ok(all.map(|it| fields::text(&it.object, "/data/v").unwrap()))
 }
@@ -49,7 +49,7 @@ fn cluster_keeps_its_value_and_its_copies_until_a_higher_rotation() {
         );
         let copy = marked(&json!({"copies": ["/data/v"]}), "a:hub-value@b", None);
         assert_eq!(
-            adapted([copy, source]),
+            after([copy, source]),
             Ok([format!("a:{expected}@b"), expected.to_owned()]),
             "{live:?}"
         );
@@ -72,7 +72,7 @@ fn derived_value_comes_from_where_its_source_does() {
         ("own-value", &old, None, Err("is missing")),
     ] {
         let source = marked(&kept(0), "hub-value", Some((own, &Value::Null)));
-        match (adapted([source, marked(marks, "hub-hash", live)]), expected) {
+        match (after([source, marked(marks, "hub-hash", live)]), expected) {
             (Ok([_, hash]), Ok(expected)) => assert_eq!(hash, expected),
             (Err(why), Err(words)) => assert!(why.contains(words) && !why.contains(own), "{why}"),
             other => panic!("{other:?}"),
@@ -89,8 +89,8 @@ fn certificates_of_the_hub_and_of_a_cluster_are_never_mixed() {
             Some(("-----BEGIN own", &Value::Null)),
         )
     };
-    assert!(adapted([own(), marked(&kept(0), "-----BEGIN key", None)]).is_err());
-    assert!(adapted([own(), marked(&kept(0), "a-password", None)]).is_ok());
+    assert!(after([own(), marked(&kept(0), "-----BEGIN key", None)]).is_err());
+    assert!(after([own(), marked(&kept(0), "a-password", None)]).is_ok());
 }
 
 #[test]
@@ -101,7 +101,7 @@ fn chart_changes_a_kept_field_only_in_its_own_lineage() {
         ("b", "old", Some("old")),
         ("a", "own", None),
     ] {
-        let result = adapted([marked(
+        let result = after([marked(
             &marks(lineage, "new"),
             "new",
             Some((own, &marks("a", "old"))),
@@ -111,5 +111,58 @@ fn chart_changes_a_kept_field_only_in_its_own_lineage() {
             expected.map(|it| [it.to_owned()]),
             "{lineage} {own}"
         );
+    }
+}
+
+#[test]
+fn new_field_that_repeats_a_value_gets_the_clusters() {
+    let own = marked(&kept(0), "hub-value", Some(("own-value", &Value::Null)));
+    let [repeated, other] = ["hub-value", "other-value"].map(|it| marked(&kept(0), it, None));
+    assert_eq!(
+        after([repeated, own, other]).unwrap(),
+        ["own-value", "own-value", "other-value"]
+    );
+}
+
+#[test]
+fn changed_setting_holds_a_cluster_with_the_value_of_another_lineage() {
+    let marks = |lineage: &str, host: &str| json!({"kept": ["/data/v"], "lineage": lineage, "settings": {"/data/v": host}});
+    for (host, own, expected) in [
+        ("old", "own", Some("own")),
+        ("new", "own", None),
+        ("new", "hub", Some("hub")),
+    ] {
+        let live = Some((own, &marks("a", "old")));
+        let result = after([marked(&marks("b", host), "hub", live)]);
+        assert_eq!(
+            result.ok(),
+            expected.map(|it| [it.to_owned()]),
+            "{host} {own}"
+        );
+    }
+}
+
+#[test]
+fn checksum_of_a_kept_value_follows_it() {
+    let sha256 = |it: &str| Digest::of_bytes(it.as_bytes()).to_string();
+    let source = marked(&kept(0), "hub-value", Some(("own-value", &Value::Null)));
+    let copy = marked(&json!({"copies": ["/data/v"]}), &sha256("hub-value"), None);
+    assert_eq!(after([source, copy]).unwrap()[1], sha256("own-value"));
+}
+
+#[test]
+fn variable_never_gets_the_value_of_another_one_at_its_position() {
+    let pod = |name: &str, value: &str| json!({"env": [{"name": name, "value": value}]});
+    for (name, is_accepted) in [("HASH", true), ("OTHER", false)] {
+        let source = marked(&kept(0), "hub-value", Some(("own-value", &Value::Null)));
+        let derived = Marked {
+            object: pod("HASH", "hub"),
+            generated: serde_json::from_value(json!({"derived": {"/env/0/value": "1"}})).unwrap(),
+            live: Some(Live {
+                object: pod(name, "own"),
+                is_ours: false,
+            }),
+        };
+        assert_eq!(adapt(&mut [source, derived]).is_ok(), is_accepted);
     }
 }

@@ -137,14 +137,16 @@ impl Wish {
         json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": self.name, "labels": { "tuning": "0" } } })
     }
 
-    pub fn deployment(&self) -> Value {
+    fn image_name(&self) -> String {
         let image = self.image();
-        let name = if image.quality == Quality::Missing {
-            MISSING
-        } else {
-            "i"
-        };
-        let container = json!({ "name": "c", "image": format!("{name}:{}", image.tag), "resources": { "requests": { "cpu": "1" } } });
+        match image.quality {
+            Quality::Missing => format!("{MISSING}:{}", image.tag),
+            _ => format!("i:{}", image.tag),
+        }
+    }
+
+    pub fn deployment(&self) -> Value {
+        let container = json!({ "name": "c", "image": self.image_name(), "resources": { "requests": { "cpu": "1" } } });
         let spec = json!({ "spec": { "replicas": self.total, "selector": { "matchLabels": { "app": "app" } },
             "template": { "metadata": { "labels": { "app": "app", "tuning": "0" } }, "spec": { "containers": [container] } } } });
         let mut deployment = self.object("apps/v1", "Deployment", "app", spec);

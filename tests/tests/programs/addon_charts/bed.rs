@@ -64,7 +64,8 @@ impl Bed {
             .flatten()
             .for_each(|chart| drop(helm.pack("charts", chart)));
         helm.index("charts");
-        let (counter, runs, real) = (helm.path("counter"), helm.path("runs"), Helm::binary());
+        let (counter, runs) = (helm.path("counter"), helm.path("runs"));
+        let real = std::env::var_os("WINDLASS_TEST_HELM").map_or_else(Helm::binary, Into::into);
         let script = format!(
             "#!/bin/sh\necho $1 >>{}\nexec {} \"$@\"\n",
             runs.display(),

@@ -2,6 +2,7 @@
 
 use serde_json::json;
 use windlass_tests::charts::Chart;
+use windlass_tests::{QUIET, eventually, unchanged_for};
 
 use super::bed::{Bed, DEPLOYMENT, MEMBERS};
 
@@ -148,4 +149,37 @@ pub fn deletion_returns_when_the_objects_are_gone(bed: &Bed) {
             "{name}"
         );
     }
+}
+
+pub fn deletion_with_a_users_placement_waits_for_finalizers(bed: &Bed) {
+    let placement = json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ClusterResourcePlacement",
+        "metadata": {"name": "slow"},
+        "spec": {"resourceSelectors": [{"group": "", "version": "v1", "kind": "Namespace", "name": "slow"}],
+                 "strategy": {"rollingUpdate": {"maxUnavailable": 2, "unavailablePeriodSeconds": 0}}}});
+    bed.fleet.apply("hub", &placement.to_string());
+    let addon = bed.addon("slow", "plain");
+    addon.install("1.0.0", &json!({"placement": {"ref": {"name": "slow"}}}));
+    let set_finalizers = |member: &str, list: serde_json::Value| {
+        let patch = json!({"metadata": {"finalizers": list}});
+        let command = format!("patch deployment slow -n slow --type=merge -p {patch}");
+        bed.fleet.kubectl(member, &command);
+    };
+    for member in MEMBERS {
+        set_finalizers(member, json!(["example.com/slow"]));
+    }
+    bed.fleet.kubectl("hub", "delete addon slow --wait=false");
+    for member in MEMBERS {
+        eventually("a binding waits for the deletion", || {
+            let bindings = "clusterresourcebindings -l kubernetes-fleet.io/parent-CRP=slow";
+            let path = format!(r#"{{.items[?(@.spec.targetCluster=="{member}")].status}}"#);
+            bed.fleet
+                .get("hub", bindings, &path)
+                .contains("example.com/slow")
+        });
+    }
+    for member in MEMBERS {
+        assert_ne!(unchanged_for(QUIET, || addon.get("{.kind}")), "");
+        set_finalizers(member, json!(null));
+    }
+    eventually("the Addon is gone", || addon.get("{.kind}").is_empty());
 }

@@ -182,6 +182,27 @@ pub fn claim_stays_when_a_label_selects_a_variant_without_it(bed: &Bed) {
     );
 }
 
+pub fn setting_beside_a_password_follows_a_variable_or_holds_its_cluster(bed: &Bed) {
+    let addon = bed.addon("beside", "in-url");
+    let rules = |name: &str| {
+        json!({"clusterValues": [{"name": name, "values": {"host": "${MEMBER-CLUSTER-VALUE-beside}"}},
+            {"name": "prod", "labelSelector": {"matchLabels": {"beside": "prod"}}, "values": {"host": "prod"}}]})
+    };
+    set_values(bed, addon, ["one", "one"]);
+    addon.install("1.0.0", &rules("all"));
+    let [first, _] = addon.on_members("configmap db", "{.data.url}");
+    let changed = first.replace("@one", "@two");
+    set_value(bed, addon, MEMBERS[0], "two");
+    addon.members_get("configmap db", "{.data.url}", [&changed, &first]);
+
+    addon.install("2.0.0", &rules("renamed"));
+    set_value(bed, addon, MEMBERS[1], "two");
+    addon.members_get("configmap db", "{.data.url}", [&changed; 2]);
+
+    label(bed, addon, MEMBERS[1], "prod");
+    addon.placement_says("has its own generated value in it");
+}
+
 pub fn rollback_restores_each_clusters_values(bed: &Bed) {
     let addon = bed.addon("back", "varied");
     set_values(bed, addon, ["a", "b"]);

@@ -3,7 +3,7 @@
 use windlass_tests::eventually;
 
 use super::app::{App, ROLLING};
-use super::{PULLED, earlier_fleet, rest, upgrade};
+use super::{MEMBERS, PULLED, earlier_fleet, rest, upgrade};
 
 pub fn earlier_agent_places_changes_repairs_and_removes() {
     let mut fleet = earlier_fleet("agent");
@@ -67,4 +67,32 @@ pub fn earlier_agent_places_changes_repairs_and_removes() {
         });
     }
     rest(&fleet);
+}
+
+pub fn earlier_agent_keeps_its_version_while_the_next_has_hooks() {
+    let mut fleet = earlier_fleet("hooks");
+    let strategy = "strategy: {rollingUpdate: {maxUnavailable: 3, unavailablePeriodSeconds: 0}}";
+    App::new(&fleet, "app")
+        .place("", strategy)
+        .wait_for("Ready", "ResourceAvailable");
+    upgrade(&mut fleet, &[]);
+
+    let app = App::named(&fleet, "app");
+    fleet.apply(
+        "hub",
+        "{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ResourceEnvelope, metadata: {name: hook, namespace: app},
+          data: {job: {apiVersion: batch/v1, kind: Job,
+            metadata: {name: migrate, namespace: app, annotations: {windlass.dev/hook: pre-upgrade}},
+            spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: 'app:2'}]}}}}}}",
+    );
+    app.push("2").runs_versions("2 1 2");
+    eventually("the status says why", || {
+        let entries = fleet.get("hub", "crp app", "{.status.placementStatuses}");
+        entries.contains("which the agent of cluster member-2 can't run")
+    });
+    assert_eq!(app.read(&MEMBERS, "job migrate", "{.kind}"), "Job - Job");
+
+    fleet.kubectl("hub", "delete resourceenvelope hook -n app");
+    app.runs_versions("2 2 2");
+    app.wait_for("Ready", "ResourceAvailable");
 }

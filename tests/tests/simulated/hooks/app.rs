@@ -5,7 +5,7 @@ use windlass_tests::pages::run;
 use windlass_tests::{Fleet, eventually};
 
 pub const MEMBER: &str = "member-1";
-const API: &str = "placement.kubernetes-fleet.io/v1beta1";
+pub const API: &str = "placement.kubernetes-fleet.io/v1beta1";
 
 /// The placement and the namespace have the same name.
 #[derive(Clone, Copy)]
@@ -49,6 +49,12 @@ pub fn deployment(image: &str) -> Value {
 impl App<'_> {
     /// Applies a version, and the placement.
     pub fn send(self, objects: &[Value]) {
+        self.write(objects);
+        self.place(self.1);
+    }
+
+    /// Applies a version.
+    pub fn write(self, objects: &[Value]) {
         let entries = objects.iter().enumerate().map(|(at, object)| {
             let mut object = object.clone();
             object["metadata"]["namespace"] = json!(self.1);
@@ -59,13 +65,20 @@ impl App<'_> {
         let namespace = core("Namespace", self.1);
         self.0
             .apply("hub", &format!("{namespace}\n---\n{envelope}"));
-        self.place(self.1);
     }
 
     pub fn place(self, name: &str) {
-        let placement = json!({"apiVersion": API, "kind": "ClusterResourcePlacement", "metadata": {"name": name},
-            "spec": {"resourceSelectors": [{"group": "", "version": "v1", "kind": "Namespace", "name": self.1}],
-                     "strategy": {"rollingUpdate": {"unavailablePeriodSeconds": 0}}}});
+        self.place_with(name, &json!({}));
+    }
+
+    /// Applies a placement in which `fields` replace those of the usual spec.
+    pub fn place_with(self, name: &str, fields: &Value) {
+        let mut spec = json!({"resourceSelectors": [{"group": "", "version": "v1", "kind": "Namespace", "name": self.1}],
+            "strategy": {"rollingUpdate": {"unavailablePeriodSeconds": 0}}});
+        for (key, value) in fields.as_object().unwrap() {
+            spec[key] = value.clone();
+        }
+        let placement = json!({"apiVersion": API, "kind": "ClusterResourcePlacement", "metadata": {"name": name}, "spec": spec});
         self.0.apply("hub", &placement.to_string());
     }
 

@@ -3,9 +3,9 @@
 use serde_json::{Value, json};
 use windlass_tests::agents::Agents;
 use windlass_tests::pages::run;
-use windlass_tests::{Fleet, condition, eventually};
+use windlass_tests::{Fleet, QUIET, condition, eventually, unchanged_for};
 
-use super::app::{App, MEMBER, core, deployment, job, slow, temporary, with};
+use super::app::{API, App, MEMBER, core, deployment, job, slow, temporary, with};
 use super::{BEFORE, with_delete_hook};
 
 /// helm#5098.
@@ -120,6 +120,99 @@ pub fn abandon_and_report_diff_run_no_hook(fleet: &Fleet) {
         ),
         ""
     );
+}
+
+/// Velero and kube-prometheus-stack upgrade their CRDs with a hook, because Helm doesn't.
+pub fn hook_that_applies_a_placed_crd_starts_no_fight(fleet: &Fleet) {
+    let (app, name) = (App(fleet, "defines"), "backups.hooks.example.com");
+    let definition = |description: &str| {
+        let schema = json!({"type": "object", "description": description});
+        json!({"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": name},
+            "spec": {"group": "hooks.example.com", "scope": "Namespaced", "names": {"kind": "Backup", "plural": "backups"},
+                "versions": [{"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": schema}}]}})
+    };
+    let placed = || {
+        let path = "{.spec.versions[0].schema.openAPIV3Schema.description}";
+        fleet.get(MEMBER, &format!("crd {name}"), path)
+    };
+    let version = |image| [deployment(image), slow(job("crds", BEFORE, image))];
+    let hook_applies = |image: &str| {
+        app.started("crds", image);
+        let apply = "apply --server-side --force-conflicts --field-manager=hook -f -";
+        let input = definition(image).to_string();
+        fleet.try_kubectl(MEMBER, apply, Some(&input)).unwrap();
+        app.finish("crds");
+        app.ready(image);
+    };
+    app.write(&version("app:1"));
+    fleet.apply("hub", &definition("app:1").to_string());
+    let selectors = json!([{"group": "", "version": "v1", "kind": "Namespace", "name": app.1},
+        {"group": "apiextensions.k8s.io", "version": "v1", "kind": "CustomResourceDefinition", "name": name}]);
+    app.place_with(app.1, &json!({"resourceSelectors": selectors}));
+    app.started("crds", "app:1");
+    assert_eq!(placed(), "app:1", "a missing CRD is created before hooks");
+    hook_applies("app:1");
+
+    // The running hook holds the next version back, so that it has the CRD and the hook together.
+    app.write(&version("app:2"));
+    app.started("crds", "app:2");
+    fleet.apply("hub", &definition("app:3").to_string());
+    app.write(&version("app:3"));
+    app.says("of the earlier version");
+    assert_eq!(placed(), "app:1", "an existing CRD waits for the hooks");
+    app.finish("crds");
+    hook_applies("app:3");
+    let revision = || {
+        fleet.get(
+            MEMBER,
+            &format!("crd {name}"),
+            "{.metadata.resourceVersion}",
+        )
+    };
+    unchanged_for(QUIET, revision);
+    assert_eq!(placed(), "app:3");
+    assert!(app.is_ready("app:3"));
+}
+
+/// A hook that has failed for good doesn't get the time that an unavailable workload does.
+pub fn failed_hook_counts_at_once_for_a_failure_threshold(fleet: &Fleet) {
+    let strategy = json!({"apiVersion": API, "kind": "ClusterStagedUpdateStrategy", "metadata": {"name": "all"},
+        "spec": {"stages": [{"name": "all", "labelSelector": {}}]}});
+    fleet.apply("hub", &strategy.to_string());
+    for (name, event) in [("pre-fails", "pre-upgrade"), ("post-fails", "post-upgrade")] {
+        let app = App(fleet, name);
+        let start = |index: &str| {
+            let snapshot = format!("clusterresourcesnapshot {name}-{index}-snapshot");
+            eventually("the version has a snapshot", || {
+                !fleet.get("hub", &snapshot, "{.metadata.uid}").is_empty()
+            });
+            let threshold =
+                json!({"maxFailures": 0, "unavailableAfter": "1h", "onExceeded": "Rollback"});
+            let run = json!({"apiVersion": API, "kind": "ClusterStagedUpdateRun", "metadata": {"name": format!("{name}-{index}")},
+                "spec": {"placementName": name, "resourceSnapshotIndex": index, "stagedRolloutStrategyName": "all",
+                    "state": "Run", "failureThreshold": threshold}});
+            fleet.apply("hub", &run.to_string());
+        };
+        let ends = |index: &str, status: &str| {
+            let path = r#"{.status.conditions[?(@.type=="Succeeded")].status}"#;
+            eventually("the run has ended", || {
+                fleet.get("hub", &format!("csur {name}-{index}"), path) == status
+            });
+        };
+        app.write(&[deployment("app:1"), job("undo", "pre-rollback", "app:1")]);
+        app.place_with(name, &json!({"strategy": {"type": "External"}}));
+        start("0");
+        ends("0", "True");
+        app.write(&[deployment("app:2"), slow(job("migrate", event, "app:2"))]);
+        start("1");
+        app.started("migrate", "app:2");
+        app.fail("migrate");
+        ends("1", "False");
+        app.started("undo", "app:1");
+        eventually("the cluster has the earlier version", || {
+            app.image("deployment web") == "app:1" && app.hooks("reason") == "HooksSucceeded"
+        });
+    }
 }
 
 pub fn plan_lists_the_hooks_of_an_install(fleet: &Fleet) {

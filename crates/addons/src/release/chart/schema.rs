@@ -7,6 +7,8 @@ const REFERENCES: [&str; 3] = ["$ref", "$dynamicRef", "$recursiveRef"];
 const BASES: [&str; 2] = ["$id", "id"];
 /// Without a reference, a schema accepts more. Under these keywords, that would reject valid values.
 const INVERTING: [&str; 3] = ["not", "oneOf", "if"];
+/// These reject what no other part of the schema has described.
+const UNEVALUATED: [&str; 2] = ["unevaluatedProperties", "unevaluatedItems"];
 /// Validators have these built in.
 const DRAFTS: [&str; 6] = [
     "schema",
@@ -24,7 +26,38 @@ pub(super) fn confine(schema: &mut Value) -> Vec<String> {
     }
     let mut removed = Vec::new();
     visit(schema, Base::Root, &mut removed);
+    if !removed.is_empty() {
+        loosen(schema);
+    }
     removed
+}
+
+/// Removes the keywords that may reject valid values because of a reference that is gone from another place.
+fn loosen(value: &mut Value) {
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(loosen),
+        Value::Object(fields) => fields.retain(|key, field| {
+            let may_invert = INVERTING.contains(&key.as_str()) && may_be_looser(field);
+            match field.as_object_mut().filter(|_| key == "properties") {
+                // These keys are names, and no keywords.
+                Some(properties) => properties.values_mut().for_each(loosen),
+                None => loosen(field),
+            }
+            !may_invert && !UNEVALUATED.contains(&key.as_str())
+        }),
+        _ => {}
+    }
+}
+
+fn may_be_looser(value: &Value) -> bool {
+    let is_affected = |key: &str| REFERENCES.contains(&key) || UNEVALUATED.contains(&key);
+    match value {
+        Value::Array(items) => items.iter().any(may_be_looser),
+        Value::Object(fields) => fields
+            .iter()
+            .any(|(key, it)| is_affected(key) || may_be_looser(it)),
+        _ => false,
+    }
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -129,5 +162,23 @@ mod tests {
             assert_eq!(confine(&mut schema).len(), removed, "{expected}");
             assert_eq!(schema, expected);
         }
+    }
+
+    #[test]
+    fn removed_reference_makes_no_other_keyword_stricter() {
+        let local = json!({"$ref": "#/$defs/a"});
+        let schema = |target: Value| {
+            json!({"$defs": {"a": target}, "oneOf": [{"oneOf": [local]}, {"type": "string"}], "not": {"type": "null"},
+            "properties": {"not": local}, "unevaluatedProperties": false})
+        };
+        let mut whole = schema(json!({}));
+        confine(&mut whole);
+        assert_eq!(whole, schema(json!({})));
+
+        let mut open = schema(json!({"$ref": "https://example.com/a"}));
+        confine(&mut open);
+        let expected =
+            json!({"$defs": {"a": {}}, "not": {"type": "null"}, "properties": {"not": local}});
+        assert_eq!(open, expected);
     }
 }

@@ -89,3 +89,45 @@ fn invalid_rules_and_too_many_variants_are_refused() {
     assert_eq!(reason(rules(), &labels[1..]), None);
     assert_eq!(reason(rules(), &labels), Some("TooManyVariants"));
 }
+
+#[test]
+fn variant_inherits_only_from_the_one_that_its_clusters_had() {
+    let rule = |name: &str, label: &str| json!({"name": name, "labelSelector": {"matchLabels": {label: "yes"}}, "values": {}});
+    let earlier = fleet(json!([rule("a", "a")]), &["", "a=yes"]).unwrap();
+    let rendered = |group: &Group| Variant {
+        state: VariantState::Rendered,
+        ..group.unrendered()
+    };
+    let table = Table {
+        addon: "app".to_owned(),
+        rules: earlier.rules.clone(),
+        variants: earlier.groups.iter().map(rendered).collect(),
+    };
+    for (what, rules, matched, expected) in [
+        ("the same", json!([rule("a", "a")]), "a", Some("a")),
+        ("edited", json!([rule("a", "x")]), "a", Some("a")),
+        ("renamed", json!([rule("b", "a")]), "b", Some("a")),
+        (
+            "added",
+            json!([rule("a", "a"), rule("b", "b")]),
+            "a b",
+            Some("a"),
+        ),
+        (
+            "added",
+            json!([rule("a", "a"), rule("b", "b")]),
+            "b",
+            Some(""),
+        ),
+        ("replaced", json!([rule("b", "b")]), "b", None),
+        ("removed", json!([]), "", None),
+    ] {
+        let matched = Vec::from_iter(matched.split_whitespace().map(str::to_owned));
+        let found = fleet(rules, &[]).unwrap().predecessor(&table, &matched);
+        assert_eq!(
+            found.map(|it| it.rules.concat()).as_deref(),
+            expected,
+            "{what}"
+        );
+    }
+}

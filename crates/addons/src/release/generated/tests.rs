@@ -24,6 +24,7 @@ fn evidence<'a>(
     rotations: &'a Rotations,
 ) -> Evidence<'a> {
     Evidence {
+        values: &[],
         previous: &[],
         first,
         existing: first,
@@ -92,5 +93,99 @@ fn random_secret_stays_only_if_the_chart_may_want_that() {
             expected
         );
         assert_eq!(objects[1]["data"]["url"], format!("db://{expected}@host"));
+        assert_eq!(objects[1]["data"]["hash"], short_digest(&json!(expected)));
     }
+}
+
+/// Marks the second of two runs of a chart whose `lookup` gets no answer.
+fn blindly(previous: &[Value], rotation: u64, runs: [Vec<Value>; 2]) -> Result<Vec<Value>, String> {
+    let options = Options {
+        rotations: Some([("db".to_owned(), rotation)].into()),
+        ..Options::default()
+    };
+    let ([first, mut objects], none) = (runs, BTreeSet::new());
+    let rotations = Rotations::of(&options, previous);
+    let evidence = Evidence {
+        previous,
+        has_unanswered_lookups: true,
+        ..evidence(&first, &none, &rotations)
+    };
+    mark(&evidence, &mut objects).map(|()| objects)
+}
+
+fn password_of(objects: &[Value]) -> String {
+    fields::text(&stored(&objects[0]), "/data/password").unwrap()
+}
+
+#[test]
+fn setting_beside_a_value_that_no_lookup_keeps_is_never_frozen() {
+    let runs =
+        |host: &str, random: [&str; 2]| random.map(|it| vec![secret(&format!("{it}@{host}"))]);
+    let previous = blindly(&[], 0, runs("one", ["random-1", "random-2"])).unwrap();
+    for (host, rotation, expected) in [
+        ("one", 0, Some("random-2@one")),
+        ("two", 0, None),
+        ("two", 1, Some("random-4@two")),
+    ] {
+        let next = blindly(&previous, rotation, runs(host, ["random-3", "random-4"]));
+        assert_eq!(next.ok().map(|it| password_of(&it)).as_deref(), expected);
+    }
+}
+
+#[test]
+fn password_from_the_values_does_not_make_a_rotation_due_again() {
+    let mut previous = Vec::new();
+    for (passwords, expected) in [
+        (["random-1", "random-2"], "random-2"),
+        (["by-value", "by-value"], "by-value"),
+        (["random-3", "random-4"], "by-value"),
+    ] {
+        previous = blindly(&previous, 1, passwords.map(|it| vec![secret(it)])).unwrap();
+        assert_eq!(password_of(&previous), expected);
+    }
+}
+
+#[test]
+fn new_variant_starts_with_the_highest_rotation_of_the_others() {
+    let previous = [2, 1].map(|rotation| {
+        let mut object = secret("password");
+        let generated = Generated {
+            rotation,
+            ..Generated::default()
+        };
+        generated.write_to(&mut object);
+        object
+    });
+    let rotations = Rotations::of(&Options::default(), &previous);
+    assert_eq!(rotations.number(&Key::of(&previous[0])), 2);
+}
+
+#[test]
+fn time_in_a_secret_is_no_setting() {
+    let runs = |minute: &str| {
+        ["01", "02"].map(|it| vec![secret(&format!("2026-01-01T10:{minute}:{it}Z"))])
+    };
+    let previous = blindly(&[], 0, runs("15")).unwrap();
+    assert!(blindly(&previous, 0, runs("16")).is_ok());
+}
+
+#[test]
+fn hash_that_stays_is_refused_only_if_a_given_password_changes() {
+    let (first, none) = (render("password-1", 1), BTreeSet::new());
+    let marked = |previous: &[Value], values: Value| {
+        let (rotations, values) = (Rotations::of(&Options::default(), previous), [values]);
+        let evidence = Evidence {
+            values: &values,
+            previous,
+            has_unanswered_lookups: true,
+            ..evidence(&first, &none, &rotations)
+        };
+        let mut objects = render("password-2", 2);
+        let marked = mark(&evidence, &mut objects);
+        marked.map(|()| objects)
+    };
+    let mut previous = marked(&[], json!({"adminPassword": "a"})).unwrap();
+    previous[0]["data"]["password"] = json!(fields::encode("password-0"));
+    assert!(marked(&previous, json!({"adminPassword": "a", "host": "b"})).is_ok());
+    assert!(marked(&previous, json!({"adminPassword": "b"})).is_err());
 }

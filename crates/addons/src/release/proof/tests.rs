@@ -48,7 +48,11 @@ fn unquoted(text: &str) -> Value {
 
 #[test]
 fn chart_may_pass_a_variable_on() {
-    let charts: [(Chart, usize); 5] = [
+    let charts: [(Chart, usize); 6] = [
+        (
+            |v, run| annotated(&Digest::of_json(&json!([v, run])).to_string()),
+            1,
+        ),
         (|v, _| one("a", &json!({v: [format!("--name={v}")]})), 0),
         (|v, run| one("a", &json!([v, run])), 0),
         (|v, run| one(&format!("a-{run}"), &json!(v)), 0),

@@ -12,10 +12,11 @@ use crate::script::Feature;
 use crate::wish::Wish;
 
 impl Wish {
-    /// The Job `migrate` stays after it has run, so the oracle can see it.
+    /// The Job `migrate` stays after it has run, so the oracle can see it. Hooks use the app's image, so a missing one
+    /// makes them hang.
     pub(super) fn hooks(&self) -> Option<Manifest> {
         let job = |name, phase: &str, policy| {
-            let container = json!({ "name": "c", "image": format!("i:{}", self.image().tag) });
+            let container = json!({ "name": "c", "image": self.image_name() });
             let spec = json!({ "spec": { "template": { "spec": { "restartPolicy": "Never", "containers": [container] } } } });
             let mut job = self.object("batch/v1", "Job", name, spec);
             let events = ["install", "upgrade", "rollback"].map(|it| format!("{phase}-{it}"));
