@@ -47,7 +47,8 @@ fn set_up() -> Fleets {
     drop(pages::run(&cluster, &script));
     let mut hub = Fleet::up("causes-hub", 0);
     hub.apply("hub", &hub.windlass(&["crds"]).unwrap());
-    hub.start_hub();
+    // The node has no Pod network, so the hook in an envelope needs the host's.
+    hub.start_hub_with(&["--allowed-in-namespaced-placements=pod-security"]);
     let member = cluster.kubeconfig("hub");
     let join = format!(
         "windlass join node --member-kubeconfig {}",
