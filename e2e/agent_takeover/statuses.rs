@@ -94,6 +94,8 @@ pub(super) fn cluster_has_the_status_of_kubefleets_agent(Fixture { fleet, .. }: 
     conditions.insert("CredentialsValid".to_owned(), valid);
     // The hub tells the two agents apart by this reason.
     expected["agents"][0][2]["Healthy"][1] = json!("WindlassAgentHealthy");
+    // The hub sends hooks only to an agent with this condition.
+    expected["agents"][0][2]["RunsHooks"] = json!(["True", "RunsHooks", true]);
     let ours = || cluster_status(&read(fleet, "hub", &cluster));
     assert_eq!(ours(), expected, "nothing outdated is left");
 
