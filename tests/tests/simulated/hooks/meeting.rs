@@ -160,7 +160,15 @@ pub fn hook_that_applies_a_placed_crd_starts_no_fight(fleet: &Fleet) {
     app.write(&version("app:3"));
     app.says("of the earlier version");
     assert_eq!(placed(), "app:1", "an existing CRD waits for the hooks");
-    app.finish("crds");
+    // The cluster may first get a version with only the new CRD, whose hook must finish too.
+    eventually("the last version's hook has started", || {
+        let resume = r#"patch job crds -n defines --type=merge -p {"spec":{"suspend":false}}"#;
+        let image = app.image("job crds");
+        if image == "app:2" {
+            drop(fleet.try_kubectl(MEMBER, resume, None));
+        }
+        image == "app:3"
+    });
     hook_applies("app:3");
     let revision = || {
         fleet.get(
