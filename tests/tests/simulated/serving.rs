@@ -77,7 +77,7 @@ fn remove(shop: &Shop<'_>) {
 
 fn lost_cluster_fails_over_past_a_full_candidate(fleet: &Fleet) {
     let shop = running(fleet, "full", &["member-1", "member-3"], "");
-    // The full cluster's copy goes after the next heartbeat of member-1, and by default that takes as long as a wait.
+    // The full cluster's copy goes after the next heartbeat of member-1, and the default period equals our timeout.
     let period = r#"{"spec":{"heartbeatPeriodSeconds":15}}"#;
     fleet.kubectl(
         "hub",

@@ -10,7 +10,7 @@
 //! | of a hook that only an install creates | kept |
 //! | elsewhere, and equal in two runs that look up the same | derived |
 //! | a certificate or a password hash, which differs each time even for the same input | derived |
-//! | any other in a Secret or ConfigMap, if no `lookup` holds a kept value still, so that no run can show what follows from it | derived |
+//! | any other in a Secret or ConfigMap, if a kept value differs in each run, which hides what depends on it | derived |
 //! | any other | none: it changes with each render, as under Helm |
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -148,7 +148,7 @@ impl<'a> Hooks<'a> {
     /// Returns the hooks to the items, in the order of the manifests. A pre hook keeps the version from being applied,
     /// and a post hook keeps it from being available.
     pub fn give_back(self, items: &mut Vec<Item<'a>>) {
-        // Without an event, only the hook of another version can be an obstacle.
+        // Outside an event, only the running hook of another version is an obstacle. It holds objects like a pre hook.
         let is_pre = self.record.phase != Some(Phase::Post);
         for mut item in self.items {
             let obstacle = self.obstacle.as_ref().filter(|it| it.id == *item.id());

@@ -39,7 +39,7 @@ fn loosen(value: &mut Value) {
         Value::Object(fields) => fields.retain(|key, field| {
             let may_invert = INVERTING.contains(&key.as_str()) && may_be_looser(field);
             match field.as_object_mut().filter(|_| key == "properties") {
-                // These keys are names, and no keywords.
+                // These keys are property names, not keywords.
                 Some(properties) => properties.values_mut().for_each(loosen),
                 None => loosen(field),
             }
