@@ -116,6 +116,11 @@ rules:
   - apiGroups: [apiregistration.k8s.io]
     resources: [apiservices]
     verbs: [get, list, watch]
+  # The hub places an administrator's envelope with a Role or a quota only while this policy is in force.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
+    resourceNames: [windlass-envelope-authors]
+    verbs: [get, list, watch]
   # A member's agent needs a namespace on the hub, rights in that namespace, and its instructions.
   - apiGroups: [""]
     resources: [namespaces]
@@ -215,6 +220,11 @@ rules:
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [get, create, update, delete]
+  # The parameters of the policy for the authors of envelopes.
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [windlass-envelope-authors]
+    verbs: [list, watch]
   # The hub publishes each member as a ClusterProfile if that kind is installed (--enable-cluster-inventory-apis).
   - apiGroups: [multicluster.x-k8s.io]
     resources: [clusterprofiles]

@@ -14,6 +14,7 @@ resources:
   - credentials.yaml
   - agent-accounts.yaml
   - workloads.yaml
+  - envelope-authors.yaml
   - hub.yaml
 patches:
   # Defines in one place who is exempt from the policies against tampering. These conditions follow each policy's own,

@@ -239,11 +239,19 @@ impl Content {
 }
 
 fn own_kinds(documents: &[Document]) -> HashMap<(String, String), KindScope> {
-    let kinds = documents.iter().filter_map(|document| {
-        if document.object.get("kind")? != "CustomResourceDefinition" {
+    defined_kinds(documents.iter().map(|it| &it.object))
+}
+
+/// The scopes of the kinds that the CRDs among some objects define, by group and kind.
+#[doc(hidden)]
+pub fn defined_kinds<'a>(
+    objects: impl Iterator<Item = &'a Map<String, Value>>,
+) -> HashMap<(String, String), KindScope> {
+    let kinds = objects.filter_map(|object| {
+        if object.get("kind")? != "CustomResourceDefinition" {
             return None;
         }
-        let spec = document.object.get("spec")?;
+        let spec = object.get("spec")?;
         let scope = match spec["scope"].as_str()? {
             "Cluster" => KindScope::Cluster,
             "Namespaced" => KindScope::Namespaced,
@@ -255,7 +263,12 @@ fn own_kinds(documents: &[Document]) -> HashMap<(String, String), KindScope> {
     kinds.collect()
 }
 
-fn identify(object: &Value) -> Result<(), String> {
+/// Checks that an object has an apiVersion, a kind and a name.
+///
+/// # Errors
+/// What it lacks.
+#[doc(hidden)]
+pub fn identify(object: &Value) -> Result<(), String> {
     let id = ObjectId::of(object);
     if id.version.is_empty() || id.kind.is_empty() {
         return Err("an object has no apiVersion or no kind".to_owned());
@@ -272,7 +285,9 @@ fn identify(object: &Value) -> Result<(), String> {
     })
 }
 
-fn settle(object: &mut Value, scope: KindScope, release: &str) {
+/// Gives a namespaced object without a namespace that of the `release`, and removes that of any other object.
+#[doc(hidden)]
+pub fn settle(object: &mut Value, scope: KindScope, release: &str) {
     let metadata = object.get_mut("metadata").and_then(Value::as_object_mut);
     // The object has a name, so it has metadata.
     let Some(metadata) = metadata else { return };

@@ -164,25 +164,61 @@ pub fn pack(
             ));
         }
     }
-    let base = base(addon);
-    let mut envelopes = Vec::new();
+    let (base, mut envelopes) = (format!("{}-", base(addon)), Vec::new());
     for (namespace, items) in by_namespace {
-        let mut leaves = Vec::new();
-        divide(items.into_values().collect(), 0, 0, &mut leaves)?;
-        leaves.sort_unstable_by_key(|(number, _)| *number);
-        envelopes.extend(leaves.into_iter().map(|(number, items)| {
-            Envelope {
-                namespace: namespace.clone(),
-                name: format!("{base}-{number}"),
-                data: items
-                    .into_iter()
-                    .map(|item| (item.key, item.object))
-                    .collect_map(),
-            }
-        }));
+        envelopes.extend(filled(
+            &base,
+            namespace.as_deref(),
+            items.into_values().collect(),
+        )?);
     }
     check(&envelopes, rules)?;
     Ok(envelopes)
+}
+
+/// Packs the different objects of an app into envelopes of one kind: ResourceEnvelopes if there is a `namespace`. Their
+/// names, such as `web-part0`, can't be those of an Addon's.
+///
+/// # Errors
+/// An object is too large for an envelope.
+#[doc(hidden)]
+pub fn pack_app(
+    app: &str,
+    namespace: Option<&str>,
+    objects: Vec<Value>,
+) -> Result<Vec<Envelope>, RenderError> {
+    let mut items = Vec::with_capacity(objects.len());
+    for object in objects {
+        let item = Item::of(&object, &ObjectId::of(&object), namespace.is_none())?;
+        // The key has the namespace, so many objects of one name can be split.
+        let bits = short_digest(&item.key);
+        items.push(Item {
+            bits,
+            object,
+            ..item
+        });
+    }
+    let base = shortened(app, LONGEST_NAME - NUMBER - "part".len());
+    filled(&format!("{base}-part"), namespace, items)
+}
+
+fn filled(
+    prefix: &str,
+    namespace: Option<&str>,
+    items: Vec<Item>,
+) -> Result<Vec<Envelope>, RenderError> {
+    let mut leaves = Vec::new();
+    divide(items, 0, 0, &mut leaves)?;
+    leaves.sort_unstable_by_key(|(number, _)| *number);
+    let envelopes = leaves.into_iter().map(|(number, items)| Envelope {
+        namespace: namespace.map(str::to_owned),
+        name: format!("{prefix}{number}"),
+        data: items
+            .into_iter()
+            .map(|item| (item.key, item.object))
+            .collect_map(),
+    });
+    Ok(envelopes.collect())
 }
 
 /// Returns the value of [`labels::ADDON`]: the Addon's name, shortened if it is too long for a label.

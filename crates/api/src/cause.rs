@@ -45,5 +45,11 @@ words! {
         Unreachable = "Unreachable",
         /// A hook has failed.
         HookFailed = "HookFailed",
+        /// A Pod waits for a scheduling gate, or for a scheduler that has not looked at it.
+        #[doc(hidden)]
+        NotScheduled = "NotScheduled",
+        /// A Deployment is paused.
+        #[doc(hidden)]
+        WorkloadPaused = "WorkloadPaused",
     }
 }

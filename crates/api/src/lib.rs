@@ -40,6 +40,8 @@ pub mod health;
 pub mod hooks;
 pub mod key;
 pub mod labels;
+#[doc(hidden)]
+pub mod marks;
 pub mod member;
 pub mod moves;
 pub mod names;

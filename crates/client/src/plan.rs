@@ -1,15 +1,20 @@
 //! Previews what a new, changed or deleted placement would do. It only reads.
 
+mod changes;
 pub mod deletions;
 pub mod ending;
 pub mod files;
 pub mod gates;
 pub mod input;
 pub mod left_out;
+mod markdown;
 pub mod moves;
 mod names;
+mod objects;
 mod outline;
 pub mod proposal;
+#[doc(hidden)]
+pub mod review;
 mod switch;
 pub mod text;
 pub mod without;
@@ -61,6 +66,9 @@ pub struct View {
     /// The hooks that each cluster would run.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     hooks: Vec<HookGroup>,
+    /// How the objects on each cluster change, if the files have objects of the app.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    changes: Vec<changes::Group>,
     /// The objects that are deleted or recreated, and those that stay although the placement drops them.
     pub deletions: Vec<Deletion>,
     /// Warnings, such as unknown fields in the manifest and failed reads.
@@ -185,7 +193,12 @@ impl View {
         preview: Preview,
     ) -> Result<Self, Failure> {
         let placement = Arc::clone(&live.picture.placement);
-        let deletions = preview::deletions::read(client, Arc::new(live), others).await;
+        let live = Arc::new(live);
+        let changes = match live.filter.proposed().compares {
+            true => changes::read(client, Arc::clone(&live)).await?,
+            false => Vec::new(),
+        };
+        let deletions = preview::deletions::read(client, live, others).await;
         let deletions = deletions.map_err(|error| api_failure("reading the hub", &error))?;
         Ok(Self {
             preview,
@@ -194,6 +207,7 @@ impl View {
             moves: Moves::default(),
             switch_to_apply: Vec::new(),
             hooks: Vec::new(),
+            changes,
             deletions: deletions.objects,
             warnings: deletions.warnings,
             placement,
@@ -239,7 +253,8 @@ impl View {
                     + &self.switch_text()
             }
         };
-        Ok(text + &text::of_hooks(&self.hooks) + &deletions::text(&self.deletions, all))
+        let changes = changes::text(&self.changes, all);
+        Ok(text + &changes + &text::of_hooks(&self.hooks) + &deletions::text(&self.deletions, all))
     }
 
     /// Removes the manifests, which contain the values of Secrets.

@@ -1,6 +1,9 @@
 //! Reads manifests from files with kubectl's rules: UTF-8 or UTF-16, with or without a byte-order mark; several YAML
 //! documents or JSON objects; lists; and the booleans and numbers of YAML 1.1 ([`crate::yaml`]).
 
+#[doc(hidden)]
+pub mod located;
+
 use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
@@ -17,20 +20,36 @@ use crate::yaml;
 /// # Errors
 /// Why a file can't be read, with its name.
 pub fn read(path: &Path) -> Result<Vec<Value>, String> {
-    let named = |why: String| format!("{}: {why}", path.display());
-    let mut bytes = Vec::new();
-    let all = if path == Path::new("-") {
-        std::io::stdin().read_to_end(&mut bytes).map(drop)
-    } else if path.is_dir() {
-        let files = manifests_in(path).map_err(|error| named(error.to_string()))?;
+    if path != Path::new("-") && path.is_dir() {
+        let files = manifests_in(path).map_err(|error| format!("{}: {error}", path.display()))?;
         let all: Result<Vec<_>, _> = files.iter().map(|file| read(file)).collect();
         return Ok(all?.concat());
-    } else {
-        std::fs::read(path).map(|read| bytes = read)
+    }
+    Ok(read_file(path)?.into_iter().map(|it| it.value).collect())
+}
+
+/// A value, and the line on which its document starts.
+struct OnLine {
+    line: usize,
+    value: Value,
+}
+
+/// The values of a file, or of the standard input.
+fn read_file(path: &Path) -> Result<Vec<OnLine>, String> {
+    let mut bytes = Vec::new();
+    let most = yaml::LARGEST as u64;
+    let all = match path == Path::new("-") {
+        true => std::io::stdin().take(most + 1).read_to_end(&mut bytes),
+        false => {
+            std::fs::File::open(path).and_then(|file| file.take(most + 1).read_to_end(&mut bytes))
+        }
     };
-    all.map_err(|error| error.to_string())
-        .and_then(|()| decode(&bytes))
-        .map_err(named)
+    let read = match all {
+        Ok(size) if size > yaml::LARGEST => Err(format!("it is larger than {} MiB", most >> 20)),
+        Ok(_) => decode(&bytes),
+        Err(error) => Err(error.to_string()),
+    };
+    read.map_err(|why| format!("{}: {why}", path.display()))
 }
 
 /// The JSON and YAML files in a folder, without those in its subfolders.
@@ -48,11 +67,11 @@ fn manifests_in(folder: &Path) -> std::io::Result<BTreeSet<PathBuf>> {
 
 /// The values in a file's content. Comments can have any encoding. In values, kubectl would silently replace the bytes
 /// that are not UTF-8.
-fn decode(bytes: &[u8]) -> Result<Vec<Value>, String> {
-    let is_intact = |value: &Value| !value.to_string().contains(char::REPLACEMENT_CHARACTER);
+fn decode(bytes: &[u8]) -> Result<Vec<OnLine>, String> {
+    let is_intact = |it: &OnLine| !it.value.to_string().contains(char::REPLACEMENT_CHARACTER);
     match text(bytes.to_vec()) {
-        Ok(text) => values(&text),
-        Err(why) => values(&String::from_utf8_lossy(bytes))
+        Ok(text) => on_lines(&text, yaml::LARGEST),
+        Err(why) => on_lines(&String::from_utf8_lossy(bytes), yaml::LARGEST)
             .ok()
             .filter(|values| values.iter().all(is_intact))
             .ok_or(why),
@@ -91,20 +110,50 @@ pub fn values(text: &str) -> Result<Vec<Value>, String> {
 /// # Errors
 /// The position that is neither YAML nor JSON, or at which the values become too large.
 pub fn values_within(text: &str, largest: usize) -> Result<Vec<Value>, String> {
+    Ok(on_lines(text, largest)?
+        .into_iter()
+        .map(|it| it.value)
+        .collect())
+}
+
+fn on_lines(text: &str, largest: usize) -> Result<Vec<OnLine>, String> {
     let (mut read, end) = json(text);
     read.extend(yaml(text, end, largest)?);
-    let values = read.into_iter().flat_map(items);
-    Ok(values.filter(|value| !value.is_null()).collect())
+    let each = |OnLine { line, value }| {
+        items(value)
+            .into_iter()
+            .map(move |value| OnLine { line, value })
+    };
+    Ok(read
+        .into_iter()
+        .flat_map(each)
+        .filter(|it| !it.value.is_null())
+        .collect())
+}
+
+fn line_breaks(text: &str) -> usize {
+    text.matches('\n').count()
+}
+
+/// How many lines come before the content of a document.
+fn preamble(document: &str) -> usize {
+    let is_empty = |line: &&str| {
+        let rest = line.strip_prefix("---").unwrap_or(line).trim();
+        rest.is_empty() || rest.starts_with('#')
+    };
+    document.lines().take_while(is_empty).count()
 }
 
 /// The JSON objects at the start of a text, and where they end. What follows is YAML, which may start with a brace, too.
-fn json(text: &str) -> (Vec<Value>, usize) {
-    let (mut all, mut end) = (Vec::new(), 0);
+fn json(text: &str) -> (Vec<OnLine>, usize) {
+    let (mut all, mut end, mut before) = (Vec::new(), 0, 0);
     let mut stream = serde_json::Deserializer::from_str(text).into_iter();
-    while let Some(Ok(mut object @ Value::Object(_))) = stream.next() {
-        make_whole(&mut object);
-        all.push(object);
-        end = stream.byte_offset();
+    while let Some(Ok(mut value @ Value::Object(_))) = stream.next() {
+        make_whole(&mut value);
+        let document = text.get(end..stream.byte_offset()).unwrap_or_default();
+        let line = before + preamble(document) + 1;
+        all.push(OnLine { line, value });
+        (end, before) = (stream.byte_offset(), before + line_breaks(document));
     }
     (all, end)
 }
@@ -124,21 +173,22 @@ fn make_whole(value: &mut Value) {
 }
 
 /// The values in the text from an offset on.
-fn yaml(text: &str, from: usize, largest: usize) -> Result<Vec<Value>, String> {
+fn yaml(text: &str, from: usize, largest: usize) -> Result<Vec<OnLine>, String> {
     let left = Cell::new(largest);
-    let mut all = Vec::new();
+    let (mut all, mut counted, mut before) = (Vec::new(), 0, 0);
     for document in documents(text.get(from..).unwrap_or_default()) {
-        all.extend(yaml::read(&without_mark(document), &left).map_err(|error| {
-            let offset = document.as_ptr() as usize - text.as_ptr() as usize;
-            let before = text.get(..offset).unwrap_or_default().matches('\n').count();
-            match before {
-                0 => error.to_string(),
-                _ => format!(
-                    "in the document that starts on line {}: {error}",
-                    before + 1
-                ),
-            }
-        })?);
+        let offset = document.as_ptr() as usize - text.as_ptr() as usize;
+        before += line_breaks(text.get(counted..offset).unwrap_or_default());
+        counted = offset;
+        let values = yaml::read(&without_mark(document), &left).map_err(|error| match before {
+            0 => error.to_string(),
+            _ => format!(
+                "in the document that starts on line {}: {error}",
+                before + 1
+            ),
+        })?;
+        let line = before + preamble(document) + 1;
+        all.extend(values.into_iter().map(|value| OnLine { line, value }));
     }
     Ok(all)
 }

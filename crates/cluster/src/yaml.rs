@@ -224,6 +224,61 @@ pub(crate) fn float(value: f64) -> Option<Value> {
     Number::from_f64(value).map(Value::Number)
 }
 
+/// A value as YAML that kubectl reads as the same value. The serializer writes YAML 1.2, which leaves texts such as
+/// `yes` and `1_000` without quotes.
+///
+/// # Errors
+/// The serializer has failed.
+#[doc(hidden)]
+pub fn write(value: &Value) -> Result<String, yaml_serde::Error> {
+    let (whole, mut mark) = (value.to_string(), "quoted-".to_owned());
+    while whole.contains(&mark) {
+        mark.insert(0, 'q');
+    }
+    let mut texts = Vec::new();
+    let written = yaml_serde::to_string(&with_marks(value, &mark, &mut texts))?;
+    let mut parts = written.split(&mark);
+    let mut result = parts.next().unwrap_or_default().to_owned();
+    for (text, rest) in texts.iter().zip(parts) {
+        // The number keeps the marked keys of a map different.
+        result += &Value::from(*text).to_string();
+        result += rest.trim_start_matches(|c: char| c.is_ascii_digit());
+    }
+    Ok(result)
+}
+
+/// Replaces each text that needs quotes by a mark, in the order in which they are written.
+fn with_marks<'a>(value: &'a Value, mark: &str, texts: &mut Vec<&'a str>) -> yaml_serde::Value {
+    let marked = |text: &'a str, texts: &mut Vec<&'a str>| {
+        if !is_ambiguous(text) {
+            return yaml_serde::Value::from(text);
+        }
+        texts.push(text);
+        format!("{mark}{}", texts.len()).into()
+    };
+    match value {
+        Value::String(text) => marked(text, texts),
+        Value::Array(items) => items.iter().map(|it| with_marks(it, mark, texts)).collect(),
+        Value::Object(fields) => {
+            let each = fields
+                .iter()
+                .map(|(key, it)| (marked(key, texts), with_marks(it, mark, texts)));
+            yaml_serde::Value::Mapping(each.collect())
+        }
+        other => yaml_serde::to_value(other).unwrap_or_default(),
+    }
+}
+
+/// Whether YAML 1.1 may take a text for a boolean, a number, a time or a merge key.
+fn is_ambiguous(text: &str) -> bool {
+    let words = ["y", "n", "yes", "no", "on", "off", "<<", "="];
+    let is_numeric = |c: char| c.is_ascii_hexdigit() || "+-._:xXoOtTZ ".contains(c);
+    words.iter().any(|it| text.eq_ignore_ascii_case(it))
+        || text.starts_with(|c: char| c.is_ascii_digit() || "+.".contains(c) || c == '-')
+            && text.contains(|c: char| c.is_ascii_digit())
+            && text.chars().all(is_numeric)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

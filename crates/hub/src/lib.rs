@@ -7,6 +7,7 @@
 //! and [`preview`] shows what would happen.
 
 pub mod addons;
+mod authors;
 mod awaited;
 pub mod caches;
 mod checks;

@@ -21,6 +21,7 @@ use windlass_render::data::DEFAULT_RETENTION;
 
 use crate::addons::addon::AddonActor;
 use crate::addons::repository::RepositoryActor;
+use crate::authors::AuthorCheck;
 use crate::checks::CheckActor;
 use crate::contents::Contents;
 use crate::delivery::Delivery;
@@ -269,6 +270,7 @@ struct Hub {
     repositories: RepositoryActor,
     addons: AddonActor,
     checks: CheckActor,
+    authors: Arc<AuthorCheck>,
     delivery: Arc<Delivery>,
     placement_workers: usize,
 }
@@ -307,6 +309,11 @@ impl Hub {
             (*filter).clone(),
             Arc::new(move |placement: &ObjectKey| triggers.selected(placement)),
         );
+        let authors = Arc::new(AuthorCheck::new(
+            writer.clone(),
+            resources.clone(),
+            &confinement,
+        ));
         let report_back = ReportBack::new(writer.clone(), discovery.clone(), resources.clone());
         let renderer = Renderer::new(options.helm_binary, render_limits());
         renderer.sweep();
@@ -332,6 +339,7 @@ impl Hub {
             overrides: OverrideActor::new(world.clone(), writer.clone()),
             repositories: RepositoryActor::new(world.clone(), writer.clone()),
             addons,
+            authors,
             checks: CheckActor::new(world.clone(), writer.clone(), &setup.registry)?,
             delivery: Arc::new(
                 Delivery::new(
@@ -383,6 +391,7 @@ impl Controllers for Hub {
             self.repositories.clone().work()
         });
         workers.spawn_many("addons", ADDON_WORKERS, || self.addons.clone().work());
+        workers.spawn("envelope authors", Arc::clone(&self.authors).work());
         workers.spawn_many("checks", CHECK_WORKERS, || self.checks.clone().work());
         workers.spawn_many("placements", self.placement_workers, || {
             self.actor.clone().work()

@@ -147,6 +147,7 @@ impl Triggers {
                 AUTO_RUN_RECORD,
                 REBALANCE,
                 windlass_api::hooks::SKIP_DELETE_HOOKS,
+                windlass_api::marks::ALLOW_RECREATE,
             ]
             .iter()
             .chain(decisions::OF_PLACEMENT.into_iter().flatten())

@@ -24,6 +24,8 @@ pub mod packing;
 pub mod planner;
 #[doc(hidden)]
 pub mod record;
+#[doc(hidden)]
+pub mod related;
 pub mod removal;
 pub mod render;
 pub mod report_back;

@@ -11,6 +11,7 @@ use std::time::Duration;
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::hooks::SKIP_DELETE_HOOKS;
+use windlass_api::marks::ALLOW_RECREATE;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{DeletePropagationPolicy, RolloutStrategy, RolloutStrategyType};
 use windlass_api::scoped::{Binding, Placement};
@@ -274,6 +275,14 @@ pub fn skips_delete_hooks(placement: &Placement) -> bool {
         .annotations()
         .get(SKIP_DELETE_HOOKS)
         .is_some_and(|it| it == "true")
+}
+
+/// Whether a placement lets its objects be recreated when an immutable field changes.
+#[doc(hidden)]
+#[must_use]
+pub fn allows_recreation(placement: &Placement) -> bool {
+    let allows = placement.annotations().get(ALLOW_RECREATE);
+    allows.is_some_and(|it| it == "true")
 }
 
 #[cfg(test)]

@@ -18,10 +18,10 @@ use crate::identifier::identifier_in;
 use crate::overrides::missing::Missing;
 use crate::overrides::resolved::placement_key;
 use crate::overrides::version::Version;
-use crate::selection::authored;
 use crate::selection::former::Edition;
 use crate::selection::rules::ApiFilter;
 use crate::selection::sanitise::sanitise;
+use crate::selection::{authored, authors};
 use crate::snapshots::Group;
 
 /// How many errors a message lists.
@@ -108,6 +108,7 @@ pub(crate) fn open_by(
 ) -> Opened {
     let selected = objects.iter().map(identifier_in).collect();
     let vouched: Vec<bool> = objects.iter().map(windlass_render::is_vouched).collect();
+    let checked: Vec<bool> = objects.iter().map(authors::is_checked).collect();
     let refuses = |manifest: &Value| filter.refuses_in(edition, manifest);
     let opened = match edition {
         Edition::Second | Edition::Third => windlass_render::open_in_key_order(objects, &refuses),
@@ -123,7 +124,8 @@ pub(crate) fn open_by(
             }
             origin.source = None;
         }
-        let vouched = vouched.get(part.source).copied().unwrap_or_default();
+        let vouched = vouched.get(part.source) == Some(&true)
+            || checked.get(part.source) == Some(&true) && authors::privilege_for(&object).is_some();
         let mut manifest = Manifest::of_snapshot(object).from(origin.part, part.envelope);
         if let Some(message) = part.refused {
             manifest.problem = Some(Problem {

@@ -18,13 +18,14 @@ mod budgets;
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use windlass_api::collections::StableSort;
 use windlass_api::division::{DEFAULT_PATH, DIVIDE_REPLICAS};
 use windlass_api::labels::IGNORE_FIELDS;
 use windlass_api::placement::IgnoredDifferences;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::replicas::autoscaled;
 use windlass_render::{ObjectId, envelopes, ignore_rules, replicas};
 use windlass_status::digest::Digest;
 
@@ -318,26 +319,6 @@ fn enveloped(object: &Value) -> impl Iterator<Item = &Value> {
     let data = object["data"].as_object();
     let data = data.filter(|_| envelopes(std::iter::once(object)) > 0);
     data.into_iter().flat_map(|data| data.values())
-}
-
-fn autoscaled(object: &Value) -> Option<ManifestId> {
-    let id = ObjectId::of(object);
-    match (id.group, id.kind) {
-        ("autoscaling", "HorizontalPodAutoscaler") => replicas::target_of(id.namespace, object),
-        // KEDA creates an autoscaler on each cluster. Its reference has defaults.
-        ("keda.sh", "ScaledObject") => {
-            let mut target = json!({"apiVersion": "apps/v1", "kind": "Deployment"});
-            for (field, value) in object["spec"]["scaleTargetRef"]
-                .as_object()?
-                .iter()
-                .filter(|it| it.1 != "")
-            {
-                target[field] = value.clone();
-            }
-            replicas::target_of(id.namespace, &json!({"spec": {"scaleTargetRef": target}}))
-        }
-        _ => None,
-    }
 }
 
 #[cfg(test)]

@@ -4,6 +4,9 @@
 //! |---|---|
 //! | a StatefulSet or DaemonSet with OnDelete or a partition | when all Pods are available and need no update |
 //! | another kind with rules in KubeFleet's API, in version v1 | according to these rules |
+//! | an APIService | when its condition Available is True |
+//! | a kind of the Gateway API | see `gateway` |
+//! | a DaemonSet that has lost all its Pods to a new choice of nodes | not yet |
 //! | a tracked custom resource ([`health::is_tracked`]) that is Current | yes; marked if it is scaled to zero |
 //! | a tracked custom resource that is InProgress or being deleted | not yet |
 //! | a tracked custom resource that is Failed | no, it failed |
@@ -23,10 +26,13 @@
 //!
 //! [`crate::cause`] finds the reasons that are only in Pods and events.
 
+mod gateway;
+
 use jiff::Timestamp;
-use kube_core::DynamicObject;
+use kube_core::{DynamicObject, ResourceExt};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use windlass_api::marks::{ALLOW_NO_PODS, HAD_PODS};
 use windlass_api::text;
 use windlass_status::health;
 use windlass_status::kstatus::Status;
@@ -94,7 +100,7 @@ const DATA: [(&str, &str); 18] = [
 #[must_use]
 pub fn assess(id: &ManifestId, live: &DynamicObject) -> Availability {
     if health::is_custom(&id.group) {
-        return custom(&statement(id, live));
+        return gateway::assess(id, live).unwrap_or_else(|| custom(&statement(id, live)));
     }
     if id.version != "v1" {
         return Availability::NotTrackable;
@@ -106,6 +112,7 @@ pub fn assess(id: &ManifestId, live: &DynamicObject) -> Availability {
         ("apps", "ReplicaSet") => replica_set(live),
         ("", "Service") => service(live),
         ("apiextensions.k8s.io", "CustomResourceDefinition") => crd(live),
+        ("apiregistration.k8s.io", "APIService") => api_service(live),
         ("policy", "PodDisruptionBudget") => disruption_budget(live),
         ("batch", "Job") => job(live),
         pair if DATA.contains(&pair) => Availability::Available,
@@ -154,6 +161,9 @@ fn custom(summary: &Value) -> Availability {
 
 /// The hint for kinds whose status does not say why Pods are missing. It is constant, so it causes no extra events.
 const EVENTS: &str = "; if Pods are missing, check the object's events on the cluster";
+
+pub(crate) const PAUSED: &str =
+    "is paused; run kubectl rollout resume on the cluster, or remove spec.paused from its manifest";
 
 /// Maximum length of a reported reason, in bytes. PodSecurity uses about 500 for one container.
 pub const WHY_LIMIT: usize = 1024;
@@ -219,6 +229,12 @@ fn not_observed() -> Availability {
     Availability::NotYet("its controller has not seen the change yet".to_owned())
 }
 
+pub(crate) fn is_held_by_pause(live: &DynamicObject) -> bool {
+    let spec = &live.data["spec"];
+    spec["paused"] == true
+        && number(live, "/status/updatedReplicas") < spec["replicas"].as_i64().unwrap_or(1)
+}
+
 fn deployment(live: &DynamicObject) -> Availability {
     if !is_observed(live) {
         return not_observed();
@@ -232,7 +248,9 @@ fn deployment(live: &DynamicObject) -> Availability {
         && updated == wanted
         && number(live, "/status/unavailableReplicas") == 0;
     verdict(ready, || {
-        let why = refused(live).map_or(String::new(), |why| format!(": {why}"));
+        let paused = is_held_by_pause(live).then(|| format!("it {PAUSED}"));
+        let why = refused(live).or(paused);
+        let why = why.map_or(String::new(), |why| format!(": {why}"));
         let replicas = text::part_are(available, wanted, "replica");
         let are = text::agree(updated, "is", "are");
         format!("{replicas} available, {updated} {are} up to date{why}")
@@ -291,6 +309,15 @@ fn daemon_set(live: &DynamicObject) -> Availability {
         number(live, "/status/numberAvailable"),
         number(live, "/status/desiredNumberScheduled"),
     );
+    let mark = |key: &str| live.annotations().get(key).map(String::as_str);
+    if let Some(had) = mark(HAD_PODS).filter(|_| wanted == 0 && mark(ALLOW_NO_PODS) != Some("true"))
+    {
+        return Availability::NotYet(format!(
+            "it had {}, and now matches no node; correct its nodeSelector, affinity or tolerations, or annotate it \
+             with {ALLOW_NO_PODS}=true",
+            text::count(had.parse::<u32>().unwrap_or(1), "pod")
+        ));
+    }
     let is_settled = updates_on_delete(live)
         || number(live, "/status/currentNumberScheduled")
             == number(live, "/status/updatedNumberScheduled");
@@ -344,6 +371,20 @@ fn crd(live: &DynamicObject) -> Availability {
         holds(live, "Established") && holds(live, "NamesAccepted"),
         || "it is not established yet".to_owned(),
     )
+}
+
+fn items(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
+}
+
+/// The message is left out, because it has the addresses of Pods.
+fn api_service(live: &DynamicObject) -> Availability {
+    verdict(holds(live, "Available"), || {
+        match condition(live, "Available").and_then(|it| it["reason"].as_str()) {
+            Some(reason) => format!("the API server can't use its Service ({})", cut(reason)),
+            None => "the API server has not checked its Service yet".to_owned(),
+        }
+    })
 }
 
 fn disruption_budget(live: &DynamicObject) -> Availability {

@@ -27,6 +27,7 @@ use windlass_api::cause::Cause;
 use self::context::Context;
 pub use self::evidence::{Evidence, Source};
 pub use self::workload::{State, Workload};
+use crate::availability::PAUSED;
 use crate::manifest::ManifestId;
 
 /// The reason why a workload is not available.
@@ -116,7 +117,12 @@ pub fn diagnose(
         now,
     };
     let of_pods = pods.iter().flat_map(|pod| pod::findings(pod, &context));
-    let found = of_pods.chain(rejection(workload, &context)).min();
+    let paused = || Finding::new(Cause::WorkloadPaused, PAUSED);
+    let of_workload = [
+        rejection(workload, &context),
+        workload.is_held_by_pause.then(paused),
+    ];
+    let found = of_pods.chain(of_workload.into_iter().flatten()).min();
     // A Job may delete its Pods when it fails.
     let last = || {
         previous

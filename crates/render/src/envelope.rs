@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use windlass_api::collections::StableSort;
-use windlass_api::names::is_hub_namespace;
+use windlass_api::names::{is_hub_namespace, is_reserved_namespace};
 use windlass_api::placement::{EnvelopeIdentifier, EnvelopeType};
 use windlass_api::{CLUSTER_GROUP, PLACEMENT_GROUP, class};
 
@@ -45,7 +45,7 @@ pub struct OpenedPart {
 /// |---|---|
 /// | any envelope | a name of 64 characters or more; an envelope, or any other object in the hub's own API groups |
 /// | ClusterResourceEnvelope | an object with a namespace; a namespaced kind |
-/// | ClusterResourceEnvelope that the hub has rendered from an Addon | an object of a namespaced kind without a namespace; the hub's own namespaces |
+/// | ClusterResourceEnvelope from an Addon or from `windlass place` | an object of a namespaced kind without a namespace; the hub's own namespaces |
 /// | ResourceEnvelope | an object without a namespace, or not in the envelope's; a cluster-scoped kind |
 ///
 /// These manifests don't block the others: duplicates (in any API version), manifests without apiVersion, kind or name,
@@ -133,15 +133,16 @@ fn open_all(
 /// Returns the IDs of the selected objects, with each envelope replaced by its manifests. Does not validate envelopes.
 #[must_use]
 pub fn placed<'a>(selected: impl Iterator<Item = &'a Value>) -> Vec<ObjectId<'a>> {
-    let mut ids = Vec::new();
-    for object in selected {
-        if kind_of(object).is_none() {
-            ids.push(ObjectId::of(object));
-        } else if let Some(data) = object.get("data").and_then(Value::as_object) {
-            ids.extend(data.values().map(ObjectId::of));
-        }
-    }
-    ids
+    selected.flat_map(contents).map(ObjectId::of).collect()
+}
+
+/// The manifests of an envelope, or else the object itself.
+#[doc(hidden)]
+pub fn contents(object: &Value) -> impl Iterator<Item = &Value> {
+    let is_envelope = kind_of(object).is_some();
+    let data = object["data"].as_object().filter(|_| is_envelope);
+    let own = Some(object).filter(|_| !is_envelope);
+    data.into_iter().flat_map(|it| it.values()).chain(own)
 }
 
 /// Counts the envelopes among the selected objects.
@@ -223,8 +224,11 @@ fn fault(envelope: &EnvelopeIdentifier, id: &ObjectId<'_>) -> Option<String> {
     match &envelope.namespace {
         None => match (id.namespace, scope) {
             (Some(_), _) | (None, Some(false)) => Some(format!(
-                "{id} is namespaced, but a ClusterResourceEnvelope can contain only cluster-scoped objects; use a \
-                 ResourceEnvelope in its namespace"
+                "{id} is namespaced, but a ClusterResourceEnvelope can contain only cluster-scoped objects; {}",
+                match id.namespace.filter(|it| is_reserved_namespace(it)) {
+                    Some(reserved) => way_into(reserved),
+                    None => "use a ResourceEnvelope in its namespace".to_owned(),
+                }
             )),
             (None, _) => None,
         },
@@ -243,8 +247,21 @@ fn fault(envelope: &EnvelopeIdentifier, id: &ObjectId<'_>) -> Option<String> {
     }
 }
 
-/// Whether an Addon's ClusterResourceEnvelope may contain this namespaced object. Addons need this for reserved
-/// namespaces, which no placement can select.
+/// How to place objects in a reserved namespace, for the end of a message.
+#[doc(hidden)]
+#[must_use]
+pub fn way_into(namespace: &str) -> String {
+    match is_hub_namespace(namespace) {
+        true => "the hub itself uses that namespace, so use another one".to_owned(),
+        false => format!(
+            "an administrator can place objects in {namespace} with: windlass place NAME -f FILES \
+             --reserved-namespaces {namespace}"
+        ),
+    }
+}
+
+/// Whether a ClusterResourceEnvelope that the hub vouches for may contain this namespaced object. That is the only way
+/// into reserved namespaces, which no placement can select.
 fn may_be_anywhere(envelope: &EnvelopeIdentifier, id: &ObjectId<'_>) -> bool {
     let is_own = HUB_GROUPS.contains(&id.group);
     let is_placed = |name: &str| !name.is_empty() && !is_hub_namespace(name);

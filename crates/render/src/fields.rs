@@ -37,7 +37,8 @@ pub fn unannotate(object: &mut Value, key: &str) {
     }
 }
 
-/// Whether the hub rendered this envelope from an Addon. Only the hub can set the annotation that says so.
+/// Whether the hub vouches for an envelope: it is from an Addon, or an administrator's `windlass place`. Only the hub can
+/// set the annotation that says so.
 #[must_use]
 pub fn is_vouched(object: &Value) -> bool {
     let annotations = object.pointer("/metadata/annotations");

@@ -1,15 +1,16 @@
 //! Recognizes errors about immutable fields, and adds advice to them.
 
 use serde_json::Value;
+use windlass_api::marks::ALLOW_RECREATE;
 
-use crate::deletion::holds_data;
+use crate::deletion::{holds_data, is_job};
 use crate::manifest::ManifestId;
 
 /// Phrases with which API servers report that a field is immutable.
 const IMMUTABLE: [&str; 6] = [
     "immutable",
     "may not be changed in an update",
-    "updates to driverName are forbidden",
+    " are forbidden",
     "may not change once set",
     "cannot change roleRef",
     "updates to statefulset spec",
@@ -41,7 +42,15 @@ pub fn with_advice(id: &ManifestId, message: &str, applier: &str) -> String {
         ),
         _ => format!("delete the object on the cluster, and {applier} will recreate it"),
     };
-    format!("{message}; {advice}")
+    let has_data = holds_data(id, &Value::Null) || message.contains("with its data");
+    // KubeFleet's agent knows no such annotation.
+    match has_data || is_job(id) || applier == "the agent" || message.contains(ALLOW_RECREATE) {
+        true => format!("{message}; {advice}"),
+        false => format!(
+            "{message}; {advice}. To have that done on every cluster, annotate the placement or the object on the hub \
+             with {ALLOW_RECREATE}=true"
+        ),
+    }
 }
 
 #[cfg(test)]

@@ -59,6 +59,8 @@ use windlass_api::placement::EnvelopeIdentifier;
 
 pub use confine::Confinement;
 pub use envelope::{Opened, OpenedPart, envelopes, open, open_in_key_order, placed};
+#[doc(hidden)]
+pub use envelope::{contents, way_into};
 pub use error::{OverrideName, RenderError};
 pub use fields::is_vouched;
 pub use idle::Placed;

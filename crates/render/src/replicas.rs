@@ -1,10 +1,11 @@
 //! The replica count in a workload's manifest, and who else may set it.
 
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 use windlass_api::division::DIVIDED_FIELD;
 
 use crate::manifest::ManifestId;
+use crate::object::ObjectId;
 
 /// What a cluster runs of a placement's workloads.
 #[doc(hidden)]
@@ -94,6 +95,30 @@ pub fn covers(ignored: &str, field: &str) -> bool {
         name.is_some_and(|name| wanted == name || wanted == "*")
     };
     !ignored.is_empty() && ignored.split('/').all(matches)
+}
+
+/// The target of a HorizontalPodAutoscaler or of KEDA's ScaledObject, in any version. None for other objects.
+#[doc(hidden)]
+#[must_use]
+pub fn autoscaled(object: &Value) -> Option<ManifestId> {
+    let id = ObjectId::of(object);
+    match (id.group, id.kind) {
+        ("autoscaling", "HorizontalPodAutoscaler") => target_of(id.namespace, object),
+        ("keda.sh", "ScaledObject") => scaled_by_keda(id.namespace, object),
+        _ => None,
+    }
+}
+
+/// The target of a ScaledObject. Its reference has defaults.
+#[doc(hidden)]
+#[must_use]
+pub fn scaled_by_keda(namespace: Option<&str>, scaler: &Value) -> Option<ManifestId> {
+    let mut target = json!({"apiVersion": "apps/v1", "kind": "Deployment"});
+    let written = scaler["spec"]["scaleTargetRef"].as_object()?;
+    for (field, value) in written.iter().filter(|it| it.1 != "") {
+        target[field] = value.clone();
+    }
+    target_of(namespace, &json!({"spec": {"scaleTargetRef": target}}))
 }
 
 /// The target of an autoscaler, in any version.

@@ -5,6 +5,22 @@ use serde_json::{Map, Value};
 /// A set of fields in that format.
 pub type Fields = Map<String, Value>;
 
+/// Whether a field manager sends only what people have written.
+#[doc(hidden)]
+#[must_use]
+pub fn is_tool(manager: &str) -> bool {
+    let tools = [
+        "kubectl",
+        "helm",
+        "argocd",
+        "kustomize",
+        "terraform",
+        "pulumi",
+    ];
+    let lower = manager.to_ascii_lowercase();
+    tools.iter().any(|tool| lower.starts_with(tool))
+}
+
 /// Adds fields to a set of fields.
 pub fn unite(into: &mut Fields, more: &Fields) {
     for (key, value) in more {

@@ -19,6 +19,7 @@ mod migrate;
 mod operator;
 mod orphans;
 mod pause;
+mod place;
 mod plan;
 mod rebalance;
 mod recover;
@@ -74,7 +75,9 @@ pub enum Command {
     Orphans(orphans::Args),
     /// Keep a placement from rolling out new versions. Repairs, failovers and rollbacks go on.
     Pause(pause::Args),
-    /// Preview what a new or changed placement would do. Nothing is changed.
+    /// Place the manifests in files, a folder or a pipe on clusters, and wait until they run.
+    Place(Box<place::Args>),
+    /// Preview what a new or changed placement, app, override or Addon would do. Nothing is changed.
     Plan(plan::Args),
     /// Move a PickN placement to the clusters that its policy would choose now. It adds before it removes.
     Rebalance(rebalance::Args),
@@ -139,6 +142,7 @@ impl Command {
             Self::Operator(args) => operator::run(args).await,
             Self::Orphans(args) => orphans::run(args).await,
             Self::Pause(args) => pause::run(args).await,
+            Self::Place(args) => place::run(*args).await,
             Self::Plan(args) => plan::run(args).await,
             Self::Rebalance(args) => rebalance::run(args).await,
             Self::Recover(args) => recover::run(args).await,

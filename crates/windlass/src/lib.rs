@@ -5,6 +5,8 @@ mod exit;
 mod flags;
 mod fleet;
 mod kubernetes;
+mod plans;
+mod ready;
 mod restore;
 mod serve;
 mod terminal;

@@ -75,6 +75,7 @@ pub(super) struct Needs {
     pub data: Option<DataReport>,
     pub replicas: Option<ReplicaReport>,
     pub hooks: Option<HookReport>,
+    pub missing: Vec<ManifestId>,
 }
 
 impl Inquiry {
@@ -183,6 +184,8 @@ pub(super) struct HubDemand {
     counts: Option<Counts>,
     direction: Direction,
     skips_delete_hooks: bool,
+    allows_recreation: bool,
+    related: Vec<ManifestId>,
     knowledge: Knowledge,
     removals: Removals,
     needs: Mutex<Needs>,
@@ -202,6 +205,8 @@ impl HubDemand {
                 .and_then(|it| it.direction)
                 .unwrap_or(Direction::Forward),
             skips_delete_hooks: order.skips_delete_hooks,
+            allows_recreation: version.is_some_and(|it| it.allows_recreation),
+            related: version.map(|it| it.related.clone()).unwrap_or_default(),
             knowledge,
             removals,
             needs: Mutex::default(),
@@ -280,6 +285,18 @@ impl Demand for HubDemand {
 
     fn report_hooks(&self, report: HookReport) {
         self.needs.lock().hooks = Some(report);
+    }
+
+    fn allows_recreation(&self) -> bool {
+        self.allows_recreation
+    }
+
+    fn related(&self) -> &[ManifestId] {
+        &self.related
+    }
+
+    fn report_missing(&self, missing: Vec<ManifestId>) {
+        self.needs.lock().missing = missing;
     }
 
     fn ask_again(&self) {

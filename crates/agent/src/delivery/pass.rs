@@ -201,6 +201,7 @@ impl Engine {
         let mut report = AgentReport::new(loaded.id.text, attempt.state);
         (report.question, report.data, report.replicas) = (question, needs.data, needs.replicas);
         report.hooks = needs.hooks;
+        report.missing = needs.missing;
         report.deleted_claims.clone_from(&progress.deleted_claims);
         report.running = loaded.version().and_then(|version| {
             let uid = &version.known.wanted.placement_uid;

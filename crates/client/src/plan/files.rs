@@ -66,7 +66,7 @@ impl Files {
 }
 
 impl Others {
-    fn of(manifests: Vec<Value>) -> Result<Self, serde_json::Error> {
+    pub(super) fn of(manifests: Vec<Value>) -> Result<Self, serde_json::Error> {
         let mut others = Self::default();
         if manifests.is_empty() {
             return Ok(others);
@@ -111,7 +111,7 @@ impl Others {
     }
 }
 
-fn is_for_gates(value: &Value) -> bool {
+pub(super) fn is_for_gates(value: &Value) -> bool {
     let version = value["apiVersion"].as_str().unwrap_or_default();
     matches!(
         (version.split('/').next(), value["kind"].as_str()),
@@ -125,7 +125,7 @@ fn is_for_gates(value: &Value) -> bool {
 }
 
 /// The object as the API server would store it; none, with a warning, if it would reject it.
-fn admit<K: DeserializeOwned>(
+pub(super) fn admit<K: DeserializeOwned>(
     crds: &[Value],
     mut manifest: Value,
     warnings: &mut Vec<String>,

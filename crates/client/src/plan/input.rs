@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use kube::Client;
 use serde_json::Value;
 use windlass_api::ObjectKey;
+use windlass_api::labels::ADDON;
 
 use super::files::Others;
 use super::proposal::{Requested, named};
@@ -45,6 +46,17 @@ impl Input {
         (name, namespace): (Option<&str>, Option<&str>),
         default_namespace: &str,
     ) -> Result<Self, Failure> {
+        // The placements of rendered Addons may be among the manifests.
+        let is_beside = name.is_some_and(|name| {
+            manifests.iter().all(|it| it["metadata"]["name"] != name)
+                && manifests
+                    .iter()
+                    .any(|it| !it["metadata"]["labels"][ADDON].is_null())
+        });
+        if let Some(name) = name.filter(|_| is_beside) {
+            let key = ObjectKey::namespaced(namespace.unwrap_or_default(), name);
+            return Ok(Self::among(key, all(manifests, default_namespace)?));
+        }
         if manifests.len() < 2 {
             return Ok(Self {
                 subject: named(manifests.pop(), name, namespace, default_namespace)?,
@@ -68,6 +80,23 @@ impl Input {
             deletes: false,
             for_gates: Others::default(),
         })
+    }
+
+    /// The input for one of several placements that are applied together, or for an existing one beside them.
+    pub(super) fn among(key: ObjectKey, mut others: Vec<Requested>) -> Self {
+        let at = others.iter().position(|it| it.key == key);
+        Self {
+            subject: at.map_or(
+                Requested {
+                    key,
+                    manifest: None,
+                },
+                |at| others.remove(at),
+            ),
+            others,
+            deletes: false,
+            for_gates: Others::default(),
+        }
     }
 
     /// Creates the input for deleting the named placement after the manifests are applied.

@@ -14,11 +14,12 @@ use windlass_views::placement::is_external;
 use crate::Failure;
 
 /// The maximum number of placements in the input. Each placement costs requests.
-const MAX_PLACEMENTS: usize = 100;
+pub(super) const MAX_PLACEMENTS: usize = 100;
 /// The error message if the user gives neither a name nor a manifest.
 pub const UNNAMED: &str = "name a placement, or pass its manifest with --file";
 
 /// A placement that the user has named.
+#[derive(Clone)]
 pub(crate) struct Requested {
     pub key: ObjectKey,
     /// The placement's manifest, if the user gave one.
@@ -179,6 +180,23 @@ pub(crate) fn make(
         refused.join("; ")
     )
     .into())
+}
+
+/// Applies `set` to the manifest of a placement, and returns the placement as the API server would store it, with the
+/// warnings about it.
+#[doc(hidden)]
+pub fn admitted(
+    manifest: &mut Value,
+    existing: Option<&Placement>,
+    set: &[String],
+) -> Result<(Placement, Vec<String>), Failure> {
+    set.iter().try_for_each(|change| apply(manifest, change))?;
+    let made = make(
+        named(Some(manifest.clone()), None, None, "")?,
+        existing,
+        &[],
+    )?;
+    Ok((made.placement, made.warnings))
 }
 
 /// The annotations of a manifest. A missing value becomes an empty string.

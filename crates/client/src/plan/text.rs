@@ -227,7 +227,7 @@ fn of_fault(fault: &Fault, on: &[String], clusters: &[Cluster]) -> String {
     text
 }
 
-fn rollout(rollout: &Rollout, gates: Option<&Gates>) -> String {
+pub(super) fn rollout(rollout: &Rollout, gates: Option<&Gates>) -> String {
     let mut text = String::new();
     for (number, step) in rollout.steps.iter().enumerate() {
         let _ = writeln!(text, "{}. {}", number + 1, of_step(step));

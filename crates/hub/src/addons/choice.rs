@@ -52,7 +52,7 @@ pub(super) fn choose(
 }
 
 /// Like [`choose`], but takes the available versions as an argument.
-fn among(
+pub(super) fn among(
     addon: &Addon,
     known: &AddonStatus,
     versions: &[ChartVersion],

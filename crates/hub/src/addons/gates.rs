@@ -14,6 +14,7 @@ use windlass_api::conditions::Status;
 use windlass_api::decisions::{GATES_SKIPPED, PAUSED};
 use windlass_api::division::REPLICAS_DIVIDED;
 use windlass_api::hooks::SKIP_DELETE_HOOKS;
+use windlass_api::marks::ALLOW_RECREATE;
 use windlass_api::moves::MoveCondition;
 use windlass_api::placement::RolloutStrategyType;
 use windlass_api::scoped::Placement;
@@ -23,15 +24,16 @@ use windlass_status::defaults::rollout_type;
 
 use crate::caches::addons::name_of;
 
-const COPIED: [&str; 3] = [CLASS, DEPENDS_ON, SKIP_DELETE_HOOKS];
+const COPIED: [&str; 4] = [CLASS, DEPENDS_ON, SKIP_DELETE_HOOKS, ALLOW_RECREATE];
+/// Messages tell people to put these on the placement, so they stay there if the Addon lacks them.
+const ADVISED: [&str; 2] = [SKIP_DELETE_HOOKS, ALLOW_RECREATE];
 
 /// Gives a placement the annotations of its Addon, and removes those that the Addon lacks.
 pub(crate) fn copy(addon: &Addon, placement: &mut Placement) {
     for key in COPIED {
         match addon.annotations().get(key) {
             Some(value) => placement.annotations_mut().insert(key.into(), value.into()),
-            // Messages about a failed hook tell people to annotate the placement.
-            None if key == SKIP_DELETE_HOOKS => None,
+            None if ADVISED.contains(&key) => None,
             None => placement.annotations_mut().remove(key),
         };
     }
@@ -46,7 +48,7 @@ pub(super) fn updated(addon: &Addon, live: &Placement) -> Option<Placement> {
         && rollout_type(live.spec.strategy.as_ref()) != RolloutStrategyType::External;
     let differs = |key: &str| {
         let wanted = addon.annotations().get(key);
-        wanted != live.annotations().get(key) && (wanted.is_some() || key != SKIP_DELETE_HOOKS)
+        wanted != live.annotations().get(key) && (wanted.is_some() || !ADVISED.contains(&key))
     };
     if !becomes_external && !COPIED.into_iter().any(differs) {
         return None;

@@ -9,6 +9,8 @@ pub mod addon;
 mod catalogue;
 mod choice;
 pub mod deletion;
+#[doc(hidden)]
+pub mod draft;
 pub mod envelope_digests;
 mod envelopes;
 pub(crate) mod gates;

@@ -147,7 +147,7 @@ fn rejected(why: &str) -> Placed {
     Placed::Refused(Why::new("PlacementRejected", message))
 }
 
-fn wanted(
+pub(super) fn wanted(
     addon: &Addon,
     name: &str,
     inline: &InlinePlacement,

@@ -20,11 +20,9 @@ use windlass_addons::render::{RenderFault, RenderRequest};
 use windlass_api::ObjectKey;
 use windlass_api::addon::extended::{Details, ExtendedAddon};
 use windlass_api::addon::{Addon, AddonStatus, RenderedEnvelope};
-use windlass_api::values;
 use windlass_cluster::clock::Instant;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::selection::renders::identity;
-use windlass_render::Cluster;
 use windlass_status::conditions::time;
 use windlass_status::digest::Digest;
 
@@ -176,18 +174,10 @@ impl AddonActor {
     }
 
     fn fleet(&self, addon: &ExtendedAddon) -> Result<Fleet, Why> {
-        let rules = addon.options.rules();
-        let members = if rules.is_empty() {
-            Vec::new()
-        } else {
-            self.world.clusters.list()
-        };
-        let labels = Vec::from_iter(members.iter().map(|it| values::with_labels(it)));
-        let clusters = members.iter().zip(&labels).map(|(member, labels)| Cluster {
-            name: member.metadata.name.as_deref().unwrap_or_default(),
-            labels,
-        });
-        Fleet::of(rules, &Vec::from_iter(clusters))
+        match addon.options.rules().is_empty() {
+            true => rendering::fleet(addon, &[]),
+            false => rendering::fleet(addon, &self.world.clusters.list()),
+        }
     }
 
     /// Whether clusters need a variant that the hub has not tried to render with their values.

@@ -1,6 +1,7 @@
 //! From a selected version to envelopes: downloads the archive, renders it with Helm, and packs the objects.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use kube::ResourceExt;
 use serde_json::Value;
@@ -15,9 +16,12 @@ use windlass_addons::{Fault, Source, archive};
 use windlass_api::ObjectKey;
 use windlass_api::addon::extended::{Details, ExtendedAddon};
 use windlass_api::addon::{Addon, AddonStatus, RenderedEnvelope};
+use windlass_api::member::MemberCluster;
 use windlass_api::names::is_hub_namespace;
+use windlass_api::values;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::selection::rules::ApiFilter;
+use windlass_render::Cluster;
 use windlass_status::digest::Digest;
 
 use super::addon::AddonActor;
@@ -86,6 +90,16 @@ pub(super) fn input(addon: &Addon, known: &AddonStatus, chosen: &Chosen) -> Opti
         chosen.version.digest.clone()
     };
     Some(request(addon, digest?))
+}
+
+/// Groups the clusters by the values that an Addon's rules give them.
+pub(super) fn fleet(addon: &ExtendedAddon, members: &[Arc<MemberCluster>]) -> Result<Fleet, Why> {
+    let labels = Vec::from_iter(members.iter().map(|it| values::with_labels(it)));
+    let clusters = members.iter().zip(&labels).map(|(member, labels)| Cluster {
+        name: member.metadata.name.as_deref().unwrap_or_default(),
+        labels,
+    });
+    Fleet::of(addon.options.rules(), &Vec::from_iter(clusters))
 }
 
 /// Reason while other charts are being downloaded.
@@ -210,11 +224,15 @@ pub(super) async fn make(
             );
             release.is_reproducible &= known.not_reproducible != Some(true);
         }
-        packed(actor, &order, release)
+        packed(&actor.filter, &order, release)
     }))
 }
 
-fn packed(actor: &AddonActor, order: &Order<'_>, release: Release) -> Result<Made, Outcome> {
+pub(super) fn packed(
+    filter: &ApiFilter,
+    order: &Order<'_>,
+    release: Release,
+) -> Result<Made, Outcome> {
     let Content {
         objects,
         mut skipped_hooks,
@@ -226,8 +244,8 @@ fn packed(actor: &AddonActor, order: &Order<'_>, release: Release) -> Result<Mad
         return Err(Outcome::Refused(Why::new("NothingRendered", message)));
     }
     let rules = Rules {
-        refuses: &|object| actor.filter.refuses_enveloped(object),
-        is_reserved: &|namespace| actor.filter.is_reserved(namespace),
+        refuses: &|object| filter.refuses_enveloped(object),
+        is_reserved: &|namespace| filter.is_reserved(namespace),
         permitted: &order.request.reserved_namespaces,
     };
     skipped_hooks.truncate(HOOKS);
@@ -273,7 +291,7 @@ pub(super) fn namespace_refusal(addon: &Addon, filter: &ApiFilter) -> Option<Why
 
 /// Identifies the chart among others with the same name: by the digest from the repository, or from the archive
 /// itself.
-fn chart_digest(chosen: &Chosen, archive: &Archive) -> String {
+pub(super) fn chart_digest(chosen: &Chosen, archive: &Archive) -> String {
     chosen
         .version
         .digest

@@ -43,6 +43,15 @@ pub(super) async fn of(
     writer: &Writer,
     repository: &AddonRepository,
 ) -> Result<Result<Found, SourceError>, ApiError> {
+    read(Some(caches), writer, repository).await
+}
+
+/// As [`of`]. The caches, if there are any, save the request for a missing Secret.
+pub(super) async fn read(
+    caches: Option<&AddonCaches>,
+    writer: &Writer,
+    repository: &AddonRepository,
+) -> Result<Result<Found, SourceError>, ApiError> {
     let spec = &repository.spec;
     let references = [&spec.secret_ref, &spec.cert_secret_ref];
     let mut found = [None, None];
@@ -99,7 +108,7 @@ struct Content {
 }
 
 async fn secret(
-    caches: &AddonCaches,
+    caches: Option<&AddonCaches>,
     writer: &Writer,
     name: &str,
 ) -> Result<Result<Content, String>, ApiError> {
@@ -108,7 +117,7 @@ async fn secret(
         "Secret {name} does not exist in namespace {namespace}; create it there, or reference another one"
     );
     let key = ObjectKey::namespaced(namespace, name);
-    if caches.secrets.get(&key).is_none() {
+    if caches.is_some_and(|it| it.secrets.get(&key).is_none()) {
         return Ok(Err(missing));
     }
     let Some(secret) = writer.get::<Secret>(Some(namespace), name).await? else {

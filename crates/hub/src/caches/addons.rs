@@ -17,6 +17,7 @@ use windlass_api::addon::extended::ExtendedAddon;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository, RepositorySpec};
 use windlass_api::class::{CLASS, DEPENDS_ON};
 use windlass_api::hooks::SKIP_DELETE_HOOKS;
+use windlass_api::marks::ALLOW_RECREATE;
 use windlass_api::member::MemberCluster;
 use windlass_api::values;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, labels, names};
@@ -397,7 +398,7 @@ fn concerns_actor(old: Option<&Addon>, new: Option<&Addon>) -> bool {
     old.metadata.generation != new.metadata.generation
         || old.metadata.deletion_timestamp != new.metadata.deletion_timestamp
         || old.metadata.uid != new.metadata.uid
-        || [CLASS, DEPENDS_ON, SKIP_DELETE_HOOKS]
+        || [CLASS, DEPENDS_ON, SKIP_DELETE_HOOKS, ALLOW_RECREATE]
             .iter()
             .any(|key| old.annotations().get(*key) != new.annotations().get(*key))
         || old.status != new.status

@@ -146,6 +146,8 @@ impl Delivery {
         version.ignored = ignored(sending.placement);
         version.counts = sending.counts();
         version.direction = hooks::any(&sending.manifests).then(|| direction(sending.binding));
+        version.allows_recreation = removal::allows_recreation(sending.placement);
+        version.related = self.related(sending);
         version.health_rules = sending.rules.source();
         let parent = self.parent_named(sending.binding, plan);
         Order::new(
@@ -194,6 +196,7 @@ impl Delivery {
             diagnoses,
             replicas: report.replicas.unwrap_or_default(),
             hooks: report.hooks,
+            missing: report.missing,
         };
         self.report(binding, sending, outcome, &observed).await
     }

@@ -23,7 +23,8 @@ use windlass_cluster::ApiError;
 use windlass_member::demand::{Assessment, Demand};
 use windlass_plan::content::Content;
 use windlass_plan::planner::protection::level;
-use windlass_plan::removal::skips_delete_hooks;
+use windlass_plan::related;
+use windlass_plan::removal::{allows_recreation, skips_delete_hooks};
 use windlass_render::data::DataReport;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
 use windlass_render::hooks::HookReport;
@@ -55,6 +56,8 @@ pub(super) struct FleetDemand {
     data: Mutex<Option<DataReport>>,
     replicas: Mutex<ReplicaReport>,
     hooks: Mutex<Option<HookReport>>,
+    related: Vec<ManifestId>,
+    missing: Mutex<Vec<ManifestId>>,
 }
 
 impl Delivery {
@@ -72,8 +75,21 @@ impl Delivery {
         let occasion = Occasion::Version(Arc::clone(&sending.content));
         Arc::new(FleetDemand {
             counts: sending.counts(),
+            related: self.related(sending),
             ..self.new_demand(Arc::clone(sending.binding), occasion)
         })
+    }
+
+    /// The objects that belong to the app of a version, and that it lacks.
+    pub(super) fn related(&self, sending: &Sending<'_>) -> Vec<ManifestId> {
+        let Content {
+            placement, name, ..
+        } = &*sending.content;
+        let master = self
+            .world
+            .snapshots
+            .get(&ObjectKey::namespaced(&placement.namespace, name));
+        master.map(|it| related::recorded(&it)).unwrap_or_default()
     }
 
     fn new_demand(self: &Arc<Self>, binding: Arc<Binding>, occasion: Occasion) -> FleetDemand {
@@ -86,6 +102,8 @@ impl Delivery {
             data: Mutex::default(),
             replicas: Mutex::default(),
             hooks: Mutex::default(),
+            related: Vec::new(),
+            missing: Mutex::default(),
         }
     }
 }
@@ -97,6 +115,10 @@ impl FleetDemand {
 
     pub(super) fn take_hooks(&self) -> Option<HookReport> {
         self.hooks.lock().take()
+    }
+
+    pub(super) fn take_missing(&self) -> Vec<ManifestId> {
+        std::mem::take(&mut self.missing.lock())
     }
 
     /// What the apply engine has reported about the placement's data, if it got that far.
@@ -273,5 +295,18 @@ impl Demand for FleetDemand {
 
     fn report_hooks(&self, report: HookReport) {
         *self.hooks.lock() = Some(report);
+    }
+
+    fn allows_recreation(&self) -> bool {
+        let placement = self.delivery.world.placements.get(&self.placement);
+        placement.is_some_and(|it| allows_recreation(&it))
+    }
+
+    fn related(&self) -> &[ManifestId] {
+        &self.related
+    }
+
+    fn report_missing(&self, missing: Vec<ManifestId>) {
+        *self.missing.lock() = missing;
     }
 }

@@ -14,6 +14,7 @@ use windlass_plan::planner::protection::is_protected;
 use windlass_plan::{report_back, shares};
 use windlass_render::cause::Diagnoses;
 use windlass_render::hooks::HookReport;
+use windlass_render::manifest::ManifestId;
 use windlass_render::replicas::ReplicaReport;
 
 use super::{Delivery, Sending};
@@ -25,6 +26,7 @@ pub(super) struct Observed {
     pub diagnoses: Diagnoses,
     pub replicas: ReplicaReport,
     pub hooks: Option<HookReport>,
+    pub missing: Vec<ManifestId>,
 }
 
 impl Delivery {
@@ -72,6 +74,7 @@ impl Delivery {
             diagnoses: member.diagnoses(&desired.work_name),
             replicas: demand.take_replicas(),
             hooks: demand.take_hooks(),
+            missing: demand.take_missing(),
         };
         let binding = self
             .record_data(binding, demand.take_data().as_ref())
@@ -115,6 +118,7 @@ impl Delivery {
             diagnoses,
             replicas,
             hooks,
+            missing,
         } = observed;
         if let Some(error) = &outcome.error {
             return self.report_error(binding, sending, error).await;
@@ -149,6 +153,7 @@ impl Delivery {
                         report.diagnosed(manifests, differences, leftovers, stuck, diagnoses);
                         rules.report_push(report, manifests);
                         hooks.iter().for_each(|it| report.hooks(it));
+                        report.missing(missing);
                         if class_of(sending.placement).is_some() || !replicas.divided.is_empty() {
                             report.replicas(&sending.manifests, replicas, diagnoses);
                         }

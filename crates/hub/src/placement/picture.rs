@@ -15,6 +15,7 @@ use windlass_plan::planner::runs::wants_latest;
 use windlass_plan::planner::status::contents_shown;
 use windlass_plan::planner::status_copy::problem;
 use windlass_plan::planner::{self, Input};
+use windlass_plan::related;
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::left_out;
 use windlass_plan::selection::outcome::Selection;
@@ -74,7 +75,17 @@ impl Actor {
         if !matches!(known.outcome, Err(SelectError::Pending(_))) {
             state.timers.extend(known.wait());
         }
-        match known.outcome {
+        let latest = state.picture.groups.latest().map(|(_, group)| group);
+        let outcome = match known.outcome {
+            Ok(found) => {
+                let settled = self.resources.settled(placement, latest, found).await;
+                let is_unread = matches!(settled, Err(SelectError::Api { .. }));
+                state.timers.extend(is_unread.then_some(CONTENT_RETRY));
+                settled
+            }
+            failed => failed,
+        };
+        match outcome {
             Ok(found) => {
                 if let Some(mut memory) = self.memory.get_mut(&key) {
                     memory.unwritten_since = None;
@@ -120,6 +131,7 @@ impl Actor {
             picture,
             selected: None,
             workloads: None,
+            related: Vec::new(),
             class: None,
             gated: Default::default(),
             timers: status_wait.into_iter().chain(evictions_wait).collect(),
@@ -152,6 +164,7 @@ impl Actor {
                     let key = state.picture.key();
                     self.resources
                         .record_definitions(&key, &mut snapshots.create);
+                    related::record(&mut snapshots.create, &state.related);
                 }
                 return plan;
             };
@@ -273,6 +286,9 @@ impl Actor {
         let is_due = runs.any(|open| !is_initialized(&open.run) && wants_latest(&open.run));
         let outdated = latest.filter(|_| changed && stands.is_some() && !is_due);
         let wait = self.snapshot_wait(&key, outdated, &selected).await?;
+        if changed && wait.is_none() {
+            state.related = self.resources.related(&key, &selection).await?;
+        }
         picture.places = match latest {
             Some(group)
                 if changed

@@ -9,6 +9,7 @@ use windlass_plan::planner::gates::GatePlan;
 use windlass_plan::planner::picture::Picture;
 use windlass_plan::planner::protection::Protected;
 use windlass_plan::workloads::Workloads;
+use windlass_render::manifest::ManifestId;
 
 use super::clusters::Clusters;
 
@@ -23,6 +24,8 @@ pub(super) struct State {
     pub(super) selected: Option<Protected>,
     /// The selected workloads whose replicas the clusters share; `None` if the selection is unknown.
     pub(super) workloads: Option<Arc<Workloads>>,
+    /// The objects that belong to the app of a new version, and that it lacks.
+    pub(super) related: Vec<ManifestId>,
     /// The class for which the selection was prepared. A plan with a newer one could drop or miss counts.
     pub(super) class: Option<ReadClass>,
     /// What the last plan has decided for the placement's class.

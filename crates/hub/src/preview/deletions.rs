@@ -4,6 +4,8 @@
 //! [`read`] asks the hub, and no cluster. `dropped` compares what the bindings have delivered with the end of the
 //! rollout. The verdicts come from [`decide`], as in the hub.
 
+#[doc(hidden)]
+pub mod changes;
 mod dropped;
 mod read;
 mod retention;

@@ -29,7 +29,7 @@ use windlass_plan::planner::picture::Picture;
 use windlass_plan::planner::protection::{Protected, is_protected};
 use windlass_plan::planner::status_copy::{Target, problem, target};
 use windlass_plan::selection::error::SelectError;
-use windlass_plan::selection::left_out::{LeftOut, note};
+use windlass_plan::selection::left_out::{LeftOut, Reason, note};
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::selection::renders::{Listing, Renders};
 use windlass_plan::selection::rules::ApiFilter;
@@ -39,7 +39,7 @@ use windlass_render::manifest::Manifest;
 use windlass_rollout::run::is_over;
 
 use super::HubState;
-use crate::caches::addons::is_for;
+use crate::caches::addons::name_of;
 use crate::caches::overrides::Overrides;
 use crate::caches::overrides::without_effect::Meant;
 use crate::caches::scoped::{api_in, get_live};
@@ -92,7 +92,7 @@ pub(super) async fn read_with(
         Sight::Fleet => clusters(client, &bindings).await?,
         Sight::Namespace => stand_ins(&bindings, clock::now()),
     };
-    let filter = proposal.filter.with_renders(renders(client).await?);
+    let filter = with_renders(client, proposal.filter).await?;
     let (mut kept, mut held) = (None, Vec::new());
     let selection = match selected(client, &key, &placement, filter.clone(), &groups).await? {
         Ok(protected) => {
@@ -107,6 +107,7 @@ pub(super) async fn read_with(
     let (overrides, pending, meant) = match &selection {
         Ok(selection) => {
             let source = read_overrides(client, sight, &key).await?;
+            source.put_proposed(filter.proposed());
             let (resolved, pending, meant) =
                 overrides(&source, &key, selection, &held, &bindings, &clusters);
             (
@@ -251,17 +252,25 @@ fn readable<K>(found: Result<Vec<K>, ApiError>) -> Result<Vec<K>, ApiError> {
     }
 }
 
-/// The envelopes that the hub's Addons list, so that the preview selects them as the hub does.
-async fn renders(client: &Client) -> Result<Renders, ApiError> {
+/// Adds the envelopes that the hub's Addons list, so that the preview selects them as the hub does.
+async fn with_renders(client: &Client, filter: ApiFilter) -> Result<ApiFilter, ApiError> {
     let all = match list::<Addon>(&Api::all(client.clone()), None).await {
-        Err(ApiError::Rejected(_)) => return Ok(Renders::hidden()),
+        Err(ApiError::Rejected(_)) => return Ok(filter.with_renders(Renders::hidden())),
         Err(ApiError::NotFound(_)) => Vec::new(),
         other => other?,
     };
-    Ok(Renders::new(Arc::new(move |placement| {
-        let own = all.iter().filter(|addon| is_for(addon, placement));
-        own.map(|addon| Listing::of(addon)).collect()
-    })))
+    let mut listings = filter.proposed().renders.clone();
+    for addon in all {
+        if listings.iter().all(|it| it.1.addon != addon.name_any()) {
+            listings.push((name_of(&addon), Listing::of(&addon)));
+        }
+    }
+    Ok(filter.with_renders(Renders::new(Arc::new(move |placement| {
+        let own = listings
+            .iter()
+            .filter(|it| *placement == ObjectKey::cluster(&it.0));
+        own.map(|it| it.1.clone()).collect()
+    }))))
 }
 
 /// Lists objects, and skips those that can't be decoded, as the hub does.
@@ -282,7 +291,7 @@ where
     Ok(all.into_iter().map(Arc::new).collect())
 }
 
-async fn snapshots(
+pub(super) async fn snapshots(
     client: &Client,
     key: &ObjectKey,
     label: &str,
@@ -364,8 +373,14 @@ pub async fn left_out(
     });
     let label = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
     let groups = Groups::of(&readable(snapshots(client, &key, &label).await).map_err(failed)?);
-    let filter = filter.with_renders(renders(client).await.map_err(failed)?);
+    let filter = with_renders(client, filter).await.map_err(failed)?;
     let (resources, found, mut all) = find(client, &key, placement, filter, &groups).await?;
+    let related = resources.related(&key, &found).await.map_err(failed)?;
+    all.extend(
+        related
+            .into_iter()
+            .map(|id| LeftOut::object(id, Reason::NotSelected)),
+    );
     let completed = complete(&resources, placement, found, &groups).await;
     all.extend(completed.map_err(failed)?.1);
     all.extend(resources.of_excluded_kinds(&key).await.map_err(failed)?);
@@ -429,8 +444,16 @@ async fn find(
         let found = resources
             .select_and_list(key, selectors, &before, groups.renders())
             .await;
+        if resources.put_proposed(key) {
+            continue;
+        }
         let Err(SelectError::Pending(what)) = found else {
-            return found.map(|(selection, left_out)| (resources, selection, left_out));
+            let (found, left_out) = found?;
+            let latest = groups.latest().map(|(_, group)| group);
+            let settled = resources
+                .settled(placement, latest, Arc::new(found))
+                .await?;
+            return Ok((resources, Arc::unwrap_or_clone(settled), left_out));
         };
         tokio::select! {
             biased;

@@ -67,6 +67,8 @@ use self::moves::Moves;
 pub use self::runs::RunStep;
 use self::simulate::Broken;
 pub use self::simulate::{Change, End, Kind, Rollout};
+#[doc(hidden)]
+pub use self::stored::latest_objects;
 pub use self::timing::depends_on_timing;
 pub use self::variants::Rendered;
 use windlass_plan::planner::picture::Picture;

@@ -4,15 +4,18 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use kube::{Api, Client, ResourceExt};
+use serde_json::Value;
 use windlass_api::eviction::ClusterResourcePlacementDisruptionBudget as Budget;
 use windlass_api::scoped::Snapshot;
+use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once;
 use windlass_plan::content::{Content, hashes_of, sources_of};
 use windlass_plan::planner::Goal;
 use windlass_plan::render::{self, Origin};
-use windlass_plan::snapshots::Group;
+use windlass_plan::snapshots::{Group, Groups};
 
+use super::live::snapshots;
 use super::{HubState, variants};
 use crate::caches::scoped::api_in;
 
@@ -92,4 +95,23 @@ pub(super) async fn content(
     let hashes = hashes_of(&objects);
     let opened = render::open_stored(group, objects, &origins, &live.filter);
     Ok(opened.into_content(key, (index, group), hashes))
+}
+
+/// The selected objects of a placement's latest version; none if it has no version.
+///
+/// # Errors
+/// The hub did not answer, or refused.
+pub async fn latest_objects(client: &Client, key: &ObjectKey) -> Result<Vec<Value>, ApiError> {
+    let label = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
+    let groups = Groups::of(&snapshots(client, key, &label).await?);
+    let api: Api<Snapshot> = api_in(client.clone(), &key.namespace);
+    let mut objects = Vec::new();
+    for part in groups.latest().into_iter().flat_map(|it| it.1.objects()) {
+        let part = api
+            .get(&part.name_any())
+            .await
+            .map_err(ApiError::from_kube)?;
+        objects.extend(part.spec.selected_resources.into_iter().map(|raw| raw.0));
+    }
+    Ok(objects)
 }

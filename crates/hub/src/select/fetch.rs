@@ -19,7 +19,7 @@ use windlass_plan::selection::former::Former;
 use windlass_plan::selection::left_out::LeftOut;
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::selection::written::Written;
-use windlass_plan::selection::{authored, former, renders, sanitise};
+use windlass_plan::selection::{authored, counts, former, proposed, renders, sanitise};
 use windlass_render::manifest::{Manifest, ManifestId, Source};
 use windlass_status::digest::Digest;
 
@@ -45,6 +45,8 @@ pub(super) struct FetchedObject {
     /// Whether a person has written it. This matters only for objects that clusters usually create themselves.
     pub(super) is_hand_written: bool,
     pub(super) former: Option<Former>,
+    /// Whether it has one replica only because nobody has set a count.
+    has_default_count: bool,
     /// The object's fields that are not placed.
     pub(super) left_out: Vec<LeftOut>,
 }
@@ -104,8 +106,15 @@ impl Store {
         let mut requests = Vec::new();
         for of_kind in chosen {
             let mut missing = Vec::new();
+            let proposed = self
+                .filter
+                .proposed()
+                .of_kind(&of_kind.kind.group, &of_kind.kind.kind);
+            let proposed: HashMap<_, _> = proposed.map(|it| (ObjectKey::of(it), it)).collect();
             for meta in &of_kind.metas {
-                match self.known(of_kind, meta) {
+                let own = proposed.get(&ObjectKey::of(&**meta));
+                let own = own.map(|it| self.keep(&proposed::chosen(it), meta, it));
+                match own.or_else(|| self.known(of_kind, meta)) {
                     Some(entry) => found.push(entry),
                     None => missing.push(&**meta),
                 }
@@ -169,7 +178,8 @@ impl Store {
         held()
             .filter_map(|entry| {
                 let manifest = entry.manifest.as_ref()?;
-                let is_scaled = scaled.contains(&manifest.id.any_version());
+                let is_scaled =
+                    entry.has_default_count || scaled.contains(&manifest.id.any_version());
                 let object = HubObject {
                     generation: manifest.source.as_ref()?.generation,
                     digest: manifest.digest,
@@ -180,6 +190,16 @@ impl Store {
                 };
                 Some((manifest.id.clone(), object))
             })
+            .collect()
+    }
+
+    /// The last selected workloads of a placement that have one replica only because nobody has set a count.
+    pub(super) fn with_default_count(&self, placement: &ObjectKey) -> HashSet<ManifestId> {
+        let state = self.state.lock();
+        let held = state.held.get(placement).into_iter().flatten();
+        let defaulted = held.filter(|it| it.has_default_count);
+        defaulted
+            .filter_map(|it| Some(it.manifest.as_ref()?.id.clone()))
             .collect()
     }
 
@@ -358,6 +378,7 @@ impl Store {
             manifest: same.or(manifest),
             is_by_controllers: written.is_by_controllers(),
             is_hand_written,
+            has_default_count: counts::is_default(live),
             former,
             left_out,
         });

@@ -13,6 +13,10 @@
 //! | `kept` | the last selection, while it is valid |
 //! | `current` | whether that matches the API server |
 //! | [`renders`] | envelopes that Addons have created: only complete renders count |
+//! | [`listed`] | the same for the envelopes of `windlass place` |
+//! | `settled` | what the latest snapshot adds to a selection |
+//! | `related` | objects that belong to the app, and are not selected |
+//! | `proposed` | objects that a preview treats as applied |
 //! | `fetch` | the selected objects, fetched once per version |
 //! | `excluded` | objects of kinds that are not placed, for commands that list them |
 //! | `held` | objects of the latest snapshot that stay although the selectors no longer find them |
@@ -31,7 +35,10 @@ mod fetch;
 mod held;
 mod kept;
 mod pass;
+mod proposed;
+mod related;
 mod remembered;
+mod settled;
 mod stored;
 #[cfg(test)]
 mod tests;
@@ -56,7 +63,7 @@ use windlass_plan::selection::interest::{Interests, Object};
 use windlass_plan::selection::left_out::{LeftOut, Reason};
 use windlass_plan::selection::outcome::{Selection, hash_of};
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_plan::selection::{matcher, order, renders};
+use windlass_plan::selection::{listed, matcher, order, renders};
 use windlass_render::manifest::ManifestId;
 
 use self::divided::Divisions;
@@ -68,6 +75,7 @@ pub use self::kept::Known;
 use self::kept::{Basis, Kept};
 use self::pass::Pass;
 pub(crate) use self::remembered::remembered;
+use self::settled::Settled;
 use self::stored::Stored;
 pub(crate) use self::stored::waiting_in;
 use self::watches::Watches;
@@ -133,6 +141,7 @@ struct Inner {
     holds: Holds,
     earlier: Earlier,
     divisions: Divisions,
+    settled: Settled,
     settling: Mutex<Settling>,
     /// Number of selections so far.
     #[cfg(test)]
@@ -210,6 +219,7 @@ impl Resources {
                 holds: Holds::default(),
                 earlier: Earlier::default(),
                 divisions: Divisions::default(),
+                settled: Settled::default(),
                 settling: Mutex::default(),
                 #[cfg(test)]
                 selection_count: Default::default(),
@@ -306,7 +316,8 @@ impl Resources {
         let (found, former) = pass.placed(&entries);
         inner.store.hold(placement, entries);
         let renders = inner.filter.renders();
-        let mut manifests = renders::settle(placement, found.clone(), renders)?;
+        let manifests = renders::settle(placement, found.clone(), renders)?;
+        let mut manifests = listed::settle(selectors, manifests, &inner.filter)?;
         renders.none_lost(placement, placed)?;
         pass.note_unlisted(&found, &manifests);
         manifests.stable_sort_by_key(|manifest| order::key(&manifest.id));
@@ -343,6 +354,7 @@ impl Resources {
         self.inner.holds.forget(placement);
         self.inner.earlier.take(placement);
         self.inner.divisions.forget(placement);
+        self.inner.settled.forget(placement);
         self.inner.interests.lock().remove(placement);
         self.inner.watches.keep_only(placement, &HashSet::new());
         self.inner.store.hold(placement, Vec::new());

@@ -13,8 +13,10 @@ use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::interest::Interest;
 use windlass_plan::selection::left_out::{LeftOut, Reason};
 use windlass_plan::selection::matcher::{Choice, Term, is_namespace};
+use windlass_plan::selection::proposed;
 use windlass_plan::selection::rules::is_endpoints;
 use windlass_render::manifest::ManifestId;
+use windlass_render::way_into;
 
 use super::watches::Reliability;
 use super::{Inner, api_service_kind, crd_kind};
@@ -116,7 +118,8 @@ impl<'a> Pass<'a> {
             && self.inner.filter.is_reserved(own)
         {
             return Err(SelectError::User(format!(
-                "namespace {own} is reserved, so nothing can be placed from it; use another namespace"
+                "namespace {own} is reserved, so nothing can be placed from it; {}",
+                way_into(own)
             )));
         }
         let (terms, denied): (Vec<Term>, Vec<Term>) = terms
@@ -276,7 +279,8 @@ impl<'a> Pass<'a> {
         }
         Err(SelectError::User(format!(
             "{term}: namespace {namespace} is reserved and can't be placed; select other namespaces by name or by \
-             labels"
+             labels; {}",
+            way_into(namespace)
         )))
     }
 
@@ -400,6 +404,20 @@ impl<'a> Pass<'a> {
                 chosen.extend(self.pick(known, Some(namespace), term, &Choice::All));
             }
         }
+        let offered = groups_and_kinds(&kinds);
+        chosen.extend(
+            self.inner
+                .filter
+                .proposed()
+                .objects
+                .iter()
+                .filter_map(|object| {
+                    let (kind, namespace) = (proposed::kind_of(object), object.namespace()?);
+                    let is_new = !offered.contains(&(&kind.group, &kind.kind))
+                        && self.inner.filter.allows(&kind);
+                    (is_new && whole.contains_key(&namespace)).then(|| proposed::chosen(object))
+                }),
+        );
         Ok(chosen)
     }
 

@@ -12,7 +12,7 @@ use windlass_plan::binding_status::clock::{is_under_way, timeout_of};
 use windlass_plan::binding_status::report::ignored;
 use windlass_plan::owner::placement_of;
 use windlass_plan::planner::protection::{is_protected, level};
-use windlass_plan::removal::{is_confirmed, skips_delete_hooks};
+use windlass_plan::removal::{allows_recreation, is_confirmed, skips_delete_hooks};
 use windlass_plan::report_back;
 use windlass_status::freshness::is_unreported;
 
@@ -45,6 +45,7 @@ pub(super) fn bindings_concerned(
     if is_freed
         || is_held
         || level(old) != level(new)
+        || allows_recreation(old) != allows_recreation(new)
         || skips_delete_hooks(old) != skips_delete_hooks(new)
         || old.annotations().get(DELETE_RETAINED) != new.annotations().get(DELETE_RETAINED)
         || report_back::mode_of(old) != report_back::mode_of(new)

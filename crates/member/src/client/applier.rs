@@ -16,6 +16,9 @@ use crate::rules::marks::{annotation, as_json, is_managed_only_by};
 use crate::rules::schema::Schema;
 use crate::rules::{merge, ownership};
 
+/// How many outdated versions one apply removes from the managed fields.
+const MOST_VERSIONS: usize = 4;
+
 /// How an apply failed.
 #[derive(Debug)]
 pub enum Refusal {
@@ -113,24 +116,40 @@ impl Applier {
         }
     }
 
-    /// The server compares the object with the last applied one, in the version of that time. That version may lack
-    /// fields that the object now has, because a CustomResourceDefinition has got a new version. The patch then moves
-    /// the owned fields to the new version.
+    /// The server converts the object to each version in its managed fields. After a CustomResourceDefinition has
+    /// changed, such a version may be gone, or lack fields that the object now has. The entries then move to the
+    /// applied version. The server names one version at a time.
     async fn apply_in_new_version(
         &self,
         what: &Application<'_>,
-        error: ApiError,
+        mut error: ApiError,
     ) -> Result<DynamicObject, Refusal> {
-        let live = self.read(what).await?;
-        let manager = self.writer.field_manager();
-        let version = &what.kind.api_version;
-        let Some(patch) = live.and_then(|live| ownership::in_version(&live, manager, version))
-        else {
-            return Err(Refusal::Answer(error));
-        };
-        self.migrate(what, Some(&patch)).await?;
-        let applied = self.writer.apply_dyn(what.kind, what.object, what.force);
-        Ok(applied.await?)
+        let (manager, version) = (self.writer.field_manager(), &what.kind.api_version);
+        let mut object = what.object.clone();
+        for _ in 0..MOST_VERSIONS {
+            let Some(live) = self.read(what).await? else {
+                break;
+            };
+            let expected = &mut object.metadata.resource_version;
+            if expected.is_some() && *expected != live.metadata.resource_version {
+                return Err(Refusal::Raced);
+            }
+            let patch = match removed_version(&error) {
+                Some(gone) => ownership::with_version(&live, version, |entry| {
+                    entry.api_version.as_deref() == Some(gone)
+                }),
+                None => ownership::in_version(&live, manager, version),
+            };
+            let Some(moved_on) = self.migrate(what, patch.as_ref()).await? else {
+                break;
+            };
+            expected.iter_mut().for_each(|it| it.clone_from(&moved_on));
+            match self.writer.apply_dyn(what.kind, &object, what.force).await {
+                Err(next) if needs_last_version(&next) => error = next,
+                answer => return Ok(answer?),
+            }
+        }
+        Err(Refusal::Answer(error))
     }
 
     async fn read(&self, what: &Application<'_>) -> Result<Option<DynamicObject>, ApiError> {
@@ -202,24 +221,13 @@ pub(crate) fn repeats_a_key(error: &ApiError) -> bool {
         && error.message().contains("duplicate entries for key")
 }
 
-/// Whether the server can't compare the object with the last applied one, because the version of that time lacks a
-/// field.
+/// Whether the server can't convert the object to a version in its managed fields.
 pub(crate) fn needs_last_version(error: &ApiError) -> bool {
-    error.message().contains("to last applied version")
+    error.message().contains("to last applied version") || removed_version(error).is_some()
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn duplicate_key_errors_are_recognized() {
-        let text = "failed to create typed patch object: .spec.env: duplicate entries for key [name=\"A\"]";
-        assert!(repeats_a_key(&ApiError::transient(text)));
-        assert!(repeats_a_key(&ApiError::Rejected(text.into())));
-        assert!(!repeats_a_key(&ApiError::Conflict(text.into())));
-        assert!(!repeats_a_key(&ApiError::Rejected(
-            "field is immutable".into()
-        )));
-    }
+/// The version that an error names because its CustomResourceDefinition no longer has it.
+fn removed_version(error: &ApiError) -> Option<&str> {
+    let (_, rest) = error.message().split_once("invalid group/version: ")?;
+    rest.split([' ', ',', ':', '"']).next()
 }

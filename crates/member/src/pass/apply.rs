@@ -1,25 +1,24 @@
 //! Applies the objects that need it, wave by wave.
 
-use std::borrow::Cow;
 use std::sync::Arc;
 
 use futures::FutureExt;
 use kube::core::DynamicObject;
 use windlass_cluster::{ApiError, clock};
-use windlass_render::data::Volumes;
-use windlass_render::deletion::{Cause, Permit, Verdict, is_job};
-use windlass_render::immutable::{is_immutable, with_advice};
+use windlass_render::immutable::with_advice;
 use windlass_render::manifest::ManifestId;
 
 use crate::client::applier::{Application, Refusal, quotes_a_secret};
 use crate::client::connection::Connection;
-use crate::client::survey::Survey;
 use crate::pass::facts::PassFacts;
-use crate::pass::item::{Item, Todo};
+use crate::pass::item::{COMPARE_INTERVAL, Item, Todo};
 use crate::pass::overwrite::overwrite;
+use crate::pass::recreate::Rejected;
+use crate::pass::update::{Update, malformed};
+use crate::rules::daemon_sets;
 use crate::rules::field_path::Extent;
 use crate::rules::filled::left_to_cluster;
-use crate::rules::marks::{is_written_by_others, prepared, probe_name, state_of};
+use crate::rules::marks::{is_written_by_others, prepared, state_of};
 use crate::rules::waves::wave;
 use crate::watch::watchers::Watchers;
 
@@ -109,98 +108,69 @@ impl WaveApplier<'_> {
         else {
             return Err(Refusal::Raced);
         };
-        let live = item.live.as_deref().filter(|_| !basis.absent);
-        let manifest = live.map_or_else(
-            || left_to_cluster(item.wanted(), None, Extent::InManifest),
-            |live| item.manifest_for(live),
-        );
-        let mut object = prepared(&manifest, &self.facts.work)
-            .ok_or_else(|| ApiError::Rejected("the manifest's metadata is malformed".to_owned()))?;
-        let depends_on_live =
-            matches!(manifest, Cow::Owned(_)) || item.opening.manifest().is_some();
-        if item.is_conditional || depends_on_live {
-            // Make the apply conditional: the object or its ignored fields may have changed since it was read.
-            object.metadata.resource_version =
-                live.and_then(|live| live.metadata.resource_version.clone());
-        }
-        let application = Application {
-            kind,
-            id: item.id(),
-            object: &object,
-            live: item.live.as_deref(),
-            migration: basis.migration.as_ref(),
-            force: self.facts.takes_fields(),
+        let (id, force, work) = (item.id(), self.facts.takes_fields(), &self.facts.work);
+        let Some(live) = item.live.as_deref().filter(|_| !basis.absent) else {
+            let manifest = left_to_cluster(item.wanted(), None, Extent::InManifest);
+            let application = Application {
+                kind,
+                id,
+                object: &prepared(&manifest, work).ok_or_else(malformed)?,
+                live: item.live.as_deref(),
+                migration: basis.migration.as_ref(),
+                force,
+            };
+            return overwrite(self.connection, item, &application).await;
         };
-        let answer = overwrite(self.connection, item, &application).await;
-        match (answer, live) {
-            (Err(Refusal::Answer(ApiError::Conflict(why))), _) if why.contains(MODIFIED) => {
+        let mut update = Update::new(&self.connection.writer, kind, item, work, live);
+        update.migration = basis.migration.as_ref();
+        let object = &update.prepare().await?;
+        let application = &Application {
+            kind,
+            id,
+            object,
+            live: Some(&update.live),
+            migration: update.migration,
+            force,
+        };
+        let answer = match update.check_removals(object).await {
+            Ok(()) => overwrite(self.connection, item, application).await,
+            Err(error) => Err(error.into()),
+        };
+        match answer {
+            Err(Refusal::Answer(ApiError::Conflict(why))) if why.contains(MODIFIED) => {
                 Err(Refusal::Raced)
             }
-            (Err(Refusal::Answer(error @ ApiError::Rejected(_))), Some(live))
-                if is_immutable(error.message()) =>
+            Err(Refusal::Answer(ApiError::Rejected(why))) => {
+                let rejected = Rejected {
+                    connection: self.connection,
+                    facts: self.facts,
+                    item,
+                    application,
+                    live: &update.live,
+                };
+                Err(Box::pin(rejected.settle(why)).await?)
+            }
+            answer => answer,
+        }
+    }
+
+    /// Ends the watch over DaemonSets whose new choice of nodes has found some. A failure is tried again.
+    pub async fn unmark_daemon_sets(&self, items: &mut [Item<'_>]) {
+        for item in items.iter_mut().filter(|item| item.problem.is_none()) {
+            let live = item.live.as_deref();
+            let patch = live.and_then(|live| daemon_sets::unmarking(item.id(), live));
+            let (Some(patch), Some(kind)) = (patch, &item.kind) else {
+                continue;
+            };
+            let writer = &self.connection.writer;
+            match writer
+                .json_patch_dyn(&kind.resource, item.id(), &patch)
+                .await
             {
-                let taken = Survey::new(self.connection).taken(item.id(), live).await?;
-                let permit = recreation(item, live, taken.volumes, self.facts).await;
-                Err(match (permit, taken.claims.first()) {
-                    (Some(permit), _) => self.delete_former(&application, &permit, error).await,
-                    (None, Some((claim, _))) => Refusal::Answer(ApiError::Rejected(format!(
-                        "{}; deleting it also deletes {claim}, with its data",
-                        error.message()
-                    ))),
-                    (None, None) => Refusal::Answer(error),
-                })
+                Ok(live) => self.watchers.placed.observe(kind, live),
+                Err(_) => item.retry = Some(COMPARE_INTERVAL),
             }
-            (answer, _) => answer,
         }
-    }
-
-    /// Deletes an object so that it can be recreated with a new value in an immutable field. A dry run under another
-    /// name first checks that the cluster would accept the new object.
-    async fn delete_former(
-        &self,
-        application: &Application<'_>,
-        permit: &Permit,
-        refused: ApiError,
-    ) -> Refusal {
-        let mut probe = application.object.clone();
-        probe.metadata.name = Some(probe_name(application.id));
-        let writer = &self.connection.writer;
-        if writer
-            .check_create_dyn(application.kind, &probe)
-            .await
-            .is_err()
-        {
-            return Refusal::Answer(refused);
-        }
-        match writer.delete(application.kind, permit).await {
-            Ok(()) => {
-                self.facts.demand.deleted(permit);
-                // The next pass creates the new object.
-                Refusal::Raced
-            }
-            Err(error) => Refusal::Answer(error),
-        }
-    }
-}
-
-/// The permit to delete an object whose immutable field differs. Somebody must have replaced the hub's object since
-/// this one was applied. Jobs have their own rules ([`crate::pass::replace_jobs`]).
-async fn recreation(
-    item: &Item<'_>,
-    live: &DynamicObject,
-    volumes: Volumes,
-    facts: &PassFacts,
-) -> Option<Permit> {
-    let (entry, demand) = (facts.inventory.get(item.id())?, &facts.demand);
-    let (applied, source) = (entry.source_uid.as_ref()?, item.manifest.source.as_ref()?);
-    let is_replaced = !is_job(item.id())
-        && entry.uid == live.metadata.uid
-        && *applied != source.uid
-        && demand.is_replaced(item.id(), applied).await;
-    let cause = is_replaced.then_some(Cause::Replaced);
-    match item.replacement_verdict(live, facts, cause, volumes, false) {
-        Verdict::Delete(permit) => Some(permit),
-        _ => None,
     }
 }
 

@@ -4,12 +4,12 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 
 use kube::api::ListParams;
-use kube::core::DynamicObject;
+use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use kube::{Api, Client};
 use serde_json::Value;
 use windlass_cluster::ApiError;
 use windlass_render::manifest::ManifestId;
-use windlass_render::replicas::target_of;
+use windlass_render::replicas::{scaled_by_keda, target_of};
 
 use crate::pass::item::{Item, Todo};
 use crate::pass::planner::Planner;
@@ -69,17 +69,30 @@ pub(crate) async fn scaled_in(
     let Some(namespace) = namespace else {
         return Ok(HashSet::new());
     };
-    let api: Api<DynamicObject> = Api::namespaced_with(client.clone(), namespace, &kind());
-    let found = api.list(&ListParams::default()).await;
-    let found = match found.map_err(ApiError::from_kube) {
-        Err(ApiError::NotFound(_) | ApiError::Rejected(_)) => return Ok(HashSet::new()),
-        found => found?,
-    };
-    let targets = found.items.iter();
-    Ok(targets
-        .filter_map(|found| target_of(Some(namespace), &found.data))
-        .collect())
+    // KEDA deletes its HorizontalPodAutoscaler while a ScaledObject is paused.
+    let keda = ApiResource::from_gvk(&GroupVersionKind::gvk(
+        "keda.sh",
+        "v1alpha1",
+        "ScaledObject",
+    ));
+    let mut targets = HashSet::new();
+    for (kind, target) in [(kind(), target_of as Target), (keda, scaled_by_keda)] {
+        let api: Api<DynamicObject> = Api::namespaced_with(client.clone(), namespace, &kind);
+        let found = api.list(&ListParams::default()).await;
+        let found = match found.map_err(ApiError::from_kube) {
+            Err(ApiError::NotFound(_) | ApiError::Rejected(_)) => continue,
+            found => found?,
+        };
+        targets.extend(
+            found
+                .iter()
+                .filter_map(|it| target(Some(namespace), &it.data)),
+        );
+    }
+    Ok(targets)
 }
+
+type Target = fn(Option<&str>, &Value) -> Option<ManifestId>;
 
 /// Whether an existing object is about to be applied whose replicas differ from the manifest's.
 fn is_rescaled(item: &Item<'_>) -> bool {
@@ -89,9 +102,9 @@ fn is_rescaled(item: &Item<'_>) -> bool {
     let field = item.divided_field().unwrap_or(REPLICAS);
     let wanted = item.manifest.object.pointer(field);
     let found = live.data.pointer(field);
-    // If the number is removed from the manifest, the default applies.
-    let default = Value::from(1);
     !basis.absent
         && !item.ignored.pointers.contains(REPLICAS)
-        && found.is_some_and(|found| found != wanted.unwrap_or(&default))
+        && found
+            .zip(wanted)
+            .is_some_and(|(found, wanted)| found != wanted)
 }

@@ -31,9 +31,9 @@ use crate::pass::outcome::{Desired, Outcome};
 use crate::pass::prune::{dropped_kinds, prune};
 use crate::pass::record::{record_result, rule_out_deletion, write_ahead, writes};
 use crate::pass::replace_jobs::JobReplacer;
-use crate::pass::replicas;
 use crate::pass::report_only::report_diff;
 use crate::pass::share::Sharer;
+use crate::pass::{related, replicas};
 use crate::removal::demand::Demand;
 use crate::removal::release::ensure_work;
 use crate::removal::remover::{Removed, Remover};
@@ -255,7 +255,8 @@ impl Pass<'_> {
             }
             hooks.give_back(&mut items);
         }
-        let again = follow(watchers, &items, facts).await;
+        let related = related::check(connection, &watchers.unmarked, facts).await;
+        let again = follow(watchers, &items, &related, facts).await;
         let mut outcome = Outcome {
             leftovers: pruned.waits,
             stuck: pruned.stuck,
@@ -295,6 +296,7 @@ impl Pass<'_> {
             facts,
         };
         waves.run(items).await?;
+        waves.unmark_daemon_sets(items).await;
         let shared = Sharer {
             writer,
             works: self.works,

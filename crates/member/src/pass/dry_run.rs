@@ -32,6 +32,7 @@ use crate::rules::additions::Additions;
 use crate::rules::changed_fields::{between, comparable, estimate};
 use crate::rules::field_path::Extent;
 use crate::rules::ignored::REPLICAS;
+use crate::rules::kept_keys;
 use crate::rules::marks::{Marks, as_json, sendable};
 use crate::rules::schema::{Schema, counts_generations};
 use crate::rules::stamps::{Versions, unstamped};
@@ -137,7 +138,8 @@ impl Comparer<'_> {
             &item.kind.as_ref().ok_or_else(changing)?.resource,
         );
         let (writer, mut live) = (&self.connection.writer, Cow::Borrowed(live));
-        let lacks_managers = item.needs_managers() && live.metadata.managed_fields.is_none();
+        let lacks_managers = live.metadata.managed_fields.is_none()
+            && (item.needs_managers() || kept_keys::needs_managers(item.manifest, &live));
         let is_forced = matches!(against, Against::DryRun { force: true });
         for attempt in 0..TRIES {
             if attempt > 0 || lacks_managers {
@@ -184,9 +186,12 @@ impl Comparer<'_> {
         against: Against,
     ) -> Result<Cow<'m, Manifest>, ApiError> {
         let (id, mut ignored) = (item.id(), item.ignored.clone());
-        if !ignored.pointers.contains(REPLICAS)
-            && live.data.pointer(REPLICAS) != item.manifest.object.pointer(REPLICAS)
-        {
+        let wanted = item.manifest.object.pointer(REPLICAS);
+        let differs = !ignored.pointers.contains(REPLICAS) && live.data.pointer(REPLICAS) != wanted;
+        if differs && wanted.is_none() && matches!(against, Against::DryRun { .. }) {
+            // An apply leaves a count that the manifest has dropped.
+            ignored.is_scaled = true;
+        } else if differs {
             let scaled =
                 scaled_in(self.connection.writer.client(), id.namespace.as_deref()).await?;
             ignored.is_scaled = scaled.contains(&id.any_version());

@@ -53,6 +53,14 @@ impl PassFacts {
         }
     }
 
+    /// Identifies what a pass tries. A failure delays the next attempt only while this stays the same.
+    pub fn attempted(&self) -> Digest {
+        match self.demand.allows_recreation() {
+            true => Digest::of_bytes(self.digest.to_string().as_bytes()),
+            false => self.digest,
+        }
+    }
+
     /// The entries of the inventory that are neither among these objects nor hooks.
     pub fn surplus<'a>(
         &'a self,

@@ -9,6 +9,7 @@ use windlass_render::cause::Workload;
 use crate::pass::facts::PassFacts;
 use crate::pass::item::{COMPARE_INTERVAL, Item, WAIT};
 use crate::pass::outcome::Desired;
+use crate::pass::related::Related;
 use crate::pass::webhooks::follow_webhooks;
 use crate::watch::causes::WorkloadState;
 use crate::watch::placed::Watches;
@@ -88,6 +89,7 @@ pub(crate) fn follow_availability(
 pub(crate) async fn follow(
     watchers: &Watchers,
     items: &[Item<'_>],
+    related: &[Related],
     facts: &PassFacts,
 ) -> Option<Duration> {
     let comparisons = items.iter().filter_map(|item| {
@@ -107,6 +109,7 @@ pub(crate) async fn follow(
                 live: item.live.as_deref(),
             })
         })
+        .chain(related.iter().map(Related::as_read))
         .collect();
     let needs_polling = |item: &Item<'_>| {
         let reports_drift = !item.is_unmarked && (item.is_conditional || item.listed_as.is_some());

@@ -135,7 +135,7 @@ impl HookObjects<'_> {
     ) -> Result<(), ApiError> {
         let (memory, id) = (&self.watchers.memory, &item.manifest.id);
         if let Some((problem, left)) =
-            memory.held(facts.work_name(), id, facts.digest, clock::monotonic())
+            memory.held(facts.work_name(), id, facts.attempted(), clock::monotonic())
         {
             item.stop(problem.reason, problem.message, Some(left));
             return Ok(());

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::core::DynamicObject;
+use serde_json::Value;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::labels;
 use windlass_api::work::{AppliedResourceMeta, Origin};
@@ -203,7 +204,7 @@ impl Item<'_> {
         let wait = memory.failed(
             facts.work_name(),
             self.id(),
-            facts.digest,
+            facts.attempted(),
             &problem,
             error.retry_after(),
             clock::monotonic(),
@@ -243,14 +244,25 @@ impl Item<'_> {
         volumes: Volumes,
         has_dependents: bool,
     ) -> Verdict {
-        let (object, demand) = (as_json(live), &facts.demand);
-        let entry = facts.inventory.get(self.id());
-        let mut case = Case::new((self.id(), &object), demand.placement(), cause, &[]);
+        let object = as_json(live);
+        let mut case = self.replacement_case(&object, facts, volumes);
+        (case.cause, case.has_dependents) = (cause, has_dependents);
+        decide(&case)
+    }
+
+    /// The facts for that decision, without a cause.
+    pub fn replacement_case<'c>(
+        &'c self,
+        live: &'c Value,
+        facts: &'c PassFacts,
+        volumes: Volumes,
+    ) -> Case<'c> {
+        let (entry, demand) = (facts.inventory.get(self.id()), &facts.demand);
+        let mut case = Case::new((self.id(), live), demand.placement(), None, &[]);
         case.is_adopted = entry.and_then(|entry| entry.origin) != Some(Origin::Created);
         case.is_kept |= is_kept(&self.manifest.object);
-        case.protection = demand.protection();
-        (case.has_dependents, case.volumes) = (has_dependents, volumes);
-        decide(&case)
+        (case.protection, case.volumes) = (demand.protection(), volumes);
+        case
     }
 
     /// The manifest to apply now. It differs from the placement's while a new webhook fails open.

@@ -20,6 +20,7 @@ use crate::pass::item::{Basis, Item, Todo};
 use crate::rules::decision::{Action, Content, DesiredState, Found, Ownership, Refusal, decide};
 use crate::rules::inventory::{HANDED_OVER, origin_of_absent};
 use crate::rules::jobs::JobState;
+use crate::rules::kept_keys;
 use crate::rules::marks::{
     FIELD_MANAGER, annotation, as_json, finalizers, has_hash_of, has_label, is_going, is_ours,
     is_owned_by, prepared,
@@ -54,9 +55,12 @@ impl Planner<'_> {
         }
         item.ignored.is_scaled = self.memory.is_scaled(item.id());
         let now = clock::monotonic();
-        let held = self
-            .memory
-            .held(self.facts.work_name(), item.id(), self.facts.digest, now);
+        let held = self.memory.held(
+            self.facts.work_name(),
+            item.id(),
+            self.facts.attempted(),
+            now,
+        );
         // The cache has no managed fields. So an object is read completely if it is not in the inventory, or if it
         // must change and it matters who owns its fields.
         let is_handed_over = self
@@ -64,8 +68,11 @@ impl Planner<'_> {
             .inventory
             .get(item.id())
             .is_some_and(|entry| entry.ordinal == HANDED_OVER);
-        let needs_managers =
-            is_handed_over || shares_fields(item, self.facts) || item.needs_managers();
+        let has_new_keys = |live: &DynamicObject| kept_keys::needs_managers(item.manifest, live);
+        let needs_managers = is_handed_over
+            || shares_fields(item, self.facts)
+            || item.needs_managers()
+            || item.live.as_deref().is_some_and(has_new_keys);
         if let Some(live) = item.live.clone()
             && is_owned_by(&live, &self.facts.work_uid)
             && !is_going(&live)
@@ -232,7 +239,8 @@ impl Planner<'_> {
         let lacks_share = item
             .divided_field()
             .is_some_and(|it| live.data.pointer(it) != manifest.object.pointer(it));
-        if !has_hash_of(live, manifest) || !has_label(live) || lacks_share {
+        let lacks_marks = !has_label(live) || kept_keys::lacks_record(manifest, live);
+        if !has_hash_of(live, manifest) || lacks_marks || lacks_share {
             return false;
         }
         let is_equal = match &item.comparison {
@@ -401,7 +409,7 @@ impl Planner<'_> {
         let wait = self.memory.failed(
             self.facts.work_name(),
             item.id(),
-            self.facts.digest,
+            self.facts.attempted(),
             &problem,
             None,
             now,

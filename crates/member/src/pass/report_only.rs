@@ -36,7 +36,7 @@ pub(crate) async fn report_diff(
         let should_exist = item.deleted_job.is_none() && !item.is_transient();
         item.listed_as = (item.problem.is_none() && should_exist).then_some(DiffKind::Diff);
     }
-    let again = follow(watchers, &items, inspector.facts).await;
+    let again = follow(watchers, &items, &[], inspector.facts).await;
     Ok(outcome(&items, again))
 }
 

@@ -132,6 +132,22 @@ pub trait Demand: Send + Sync {
     /// Reports the state of a version's hooks after a pass, if it has any.
     #[doc(hidden)]
     fn report_hooks(&self, _report: HookReport) {}
+
+    /// Whether the placement lets its objects be recreated when an immutable field changes.
+    #[doc(hidden)]
+    fn allows_recreation(&self) -> bool {
+        false
+    }
+
+    /// The objects that belong to the app, and that the desired state lacks.
+    #[doc(hidden)]
+    fn related(&self) -> &[ManifestId] {
+        &[]
+    }
+
+    /// Reports which of those the cluster lacks, too.
+    #[doc(hidden)]
+    fn report_missing(&self, _missing: Vec<ManifestId>) {}
 }
 
 /// The demand for a caller that knows only one placement.

@@ -16,6 +16,7 @@ use std::collections::BTreeSet;
 use kube::core::DynamicObject;
 use serde_json::{Value, json};
 use windlass_api::labels;
+use windlass_api::marks::KEPT_KEYS;
 use windlass_api::placement::PatchDetail;
 use windlass_api::text::cut_counted;
 use windlass_render::differences::{FieldDiffs, redact};
@@ -31,7 +32,8 @@ use crate::rules::subset::{LIMIT, first_difference, same_scalar};
 pub const VALUE_BYTES: usize = 200;
 
 /// Labels and annotations that only tell the hub how to treat an object.
-const MARKS: [&str; 4] = [
+const MARKS: [&str; 5] = [
+    KEPT_KEYS,
     labels::PLACED,
     labels::CREATED_BY,
     labels::IGNORE_FIELDS,

@@ -13,9 +13,13 @@ use kube::core::DynamicObject;
 use serde_json::{Map, Value, json};
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::labels;
+use windlass_api::marks::{HAD_PODS, KEPT_KEYS};
+use windlass_status::managed_fields::is_tool;
 use windlass_status::managed_fields::{lookup, unite};
 
 use crate::rules::marks::{FIELD_MANAGER, as_json, is_unsent};
+use crate::rules::marks::{annotation, is_subresource};
+use crate::rules::ownership::owned_fields;
 use crate::rules::webhooks::without_opening;
 
 /// The manifest from which an object was applied; none if this manager owns nothing in it. `live` has its
@@ -52,6 +56,23 @@ pub fn manifest_of(live: &DynamicObject) -> Option<Value> {
     Some(manifest)
 }
 
+/// What people's tools have last applied of an object, as far as it records that. `live` has its managedFields.
+#[doc(hidden)]
+#[must_use]
+pub fn applied_by_tools(live: &DynamicObject) -> Option<Value> {
+    let fields = |of_tools: bool| {
+        owned_fields(live, |entry| {
+            let is_apply = entry.operation.as_deref() == Some("Apply") && !is_subresource(entry);
+            (is_apply && entry.manager.as_deref().is_some_and(is_tool)) == of_tools
+        })
+    };
+    let applied = fields(true);
+    match applied.is_empty() {
+        true => serde_json::from_str(annotation(live, labels::KUBECTL_LAST_APPLIED)?).ok(),
+        false => Some(owned(&applied, &fields(false), &as_json(live))),
+    }
+}
+
 /// The metadata that a manifest contains.
 fn metadata(owned: &Value, live: &Value) -> Value {
     let mut kept = Map::new();
@@ -60,7 +81,8 @@ fn metadata(owned: &Value, live: &Value) -> Value {
             kept.insert(field.to_owned(), value.clone());
         }
     }
-    let is_mark = |key: &str| key == labels::PLACED || is_unsent(key);
+    let is_mark =
+        |key: &str| [labels::PLACED, KEPT_KEYS, HAD_PODS].contains(&key) || is_unsent(key);
     for field in ["labels", "annotations"] {
         let mut map = owned.get(field).and_then(Value::as_object).cloned();
         if let Some(map) = &mut map {

@@ -14,12 +14,13 @@ use windlass_api::division::DIVIDE_REPLICAS;
 use windlass_api::labels::{IGNORE_FIELD_MANAGERS, IGNORE_FIELDS};
 use windlass_api::placement::IgnoredDifferences;
 use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::replicas::{covers, divided_field, target_of};
+use windlass_render::replicas::{autoscaled, covers, divided_field};
 use windlass_render::{ObjectId, ignore_rules};
 use windlass_status::digest::Digest;
 
 use crate::rules::field_path::{self, Extent};
 use crate::rules::filled::left_to_cluster;
+use crate::rules::kept_keys;
 use crate::rules::marks::{FIELD_MANAGER, as_json, as_stored, is_outdated};
 use crate::rules::ownership::owned_fields;
 use crate::rules::schema::Schema;
@@ -119,7 +120,11 @@ impl Ignored {
         live: &DynamicObject,
         extent: Extent,
     ) -> Cow<'a, Manifest> {
-        let changed = left_to_cluster(manifest, Some(live), extent);
+        let mut changed = left_to_cluster(manifest, Some(live), extent);
+        if extent == Extent::InManifest {
+            let kept = kept_keys::of(manifest, live, self.has_rules());
+            kept_keys::put(&kept, &mut changed, live);
+        }
         if self.is_empty() {
             return changed;
         }
@@ -168,10 +173,7 @@ impl Ignored {
 /// The targets of the autoscalers among some manifests, in any version.
 pub fn scaled<'a>(manifests: impl Iterator<Item = &'a Manifest>) -> HashSet<ManifestId> {
     manifests
-        .filter(|manifest| {
-            manifest.id.group == "autoscaling" && manifest.id.kind == "HorizontalPodAutoscaler"
-        })
-        .filter_map(|manifest| target_of(manifest.id.namespace.as_deref(), &manifest.object))
+        .filter_map(|manifest| autoscaled(&manifest.object))
         .collect()
 }
 

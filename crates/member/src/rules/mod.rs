@@ -5,13 +5,16 @@
 
 pub(crate) mod additions;
 pub mod changed_fields;
+pub(crate) mod daemon_sets;
 pub mod decision;
+pub(crate) mod dropped;
 pub mod extract;
 pub(crate) mod field_path;
 pub(crate) mod filled;
 pub mod ignored;
 pub mod inventory;
 pub(crate) mod jobs;
+pub(crate) mod kept_keys;
 pub mod marks;
 pub mod merge;
 pub mod ownership;

@@ -133,12 +133,22 @@ pub fn in_version(
     field_manager: &str,
     api_version: &str,
 ) -> Option<json_patch::Patch> {
+    with_version(live, api_version, |entry| {
+        entry.manager.as_deref() == Some(field_manager)
+            && entry.operation.as_deref() == Some("Apply")
+    })
+}
+
+/// A patch that gives the matching entries of the managed fields an API version. None if that changes nothing.
+pub(crate) fn with_version(
+    live: &DynamicObject,
+    api_version: &str,
+    matches: impl Fn(&ManagedFieldsEntry) -> bool,
+) -> Option<json_patch::Patch> {
     let mut entries = live.metadata.managed_fields.clone()?;
     let mut changes = false;
     for entry in &mut entries {
-        let is_ours = entry.manager.as_deref() == Some(field_manager)
-            && entry.operation.as_deref() == Some("Apply");
-        if is_ours && entry.api_version.as_deref() != Some(api_version) {
+        if matches(entry) && entry.api_version.as_deref() != Some(api_version) {
             entry.api_version = Some(api_version.to_owned());
             changes = true;
         }
@@ -148,6 +158,35 @@ pub fn in_version(
     }
     let entries = serde_json::to_value(entries).ok()?;
     patch(live, vec![managed_fields(entries.as_array()?)])
+}
+
+/// A patch after which a manager no longer owns a field of the spec, so that its applies leave the field alone. With
+/// `value`, it also sets the field. `live` has its managedFields.
+pub(crate) fn disowning(
+    live: &DynamicObject,
+    field_manager: &str,
+    field: &str,
+    value: Option<&Value>,
+) -> Option<json_patch::Patch> {
+    let mut entries = serde_json::to_value(live.metadata.managed_fields.as_ref()?).ok()?;
+    let entries = entries.as_array_mut()?;
+    for entry in entries
+        .iter_mut()
+        .filter(|it| it["manager"] == field_manager)
+    {
+        if let Some(Value::Object(spec)) = entry.pointer_mut("/fieldsV1/f:spec") {
+            spec.remove(&format!("f:{field}"));
+        }
+        // An empty set would mean that the manager owns the spec as a whole.
+        if let Some(fields) = entry["fieldsV1"].as_object_mut() {
+            fields.retain(|name, below| name != "f:spec" || *below != json!({}));
+        }
+    }
+    let set = value.map(|it| json!({"op": "add", "path": format!("/spec/{field}"), "value": it}));
+    patch(
+        live,
+        [managed_fields(entries)].into_iter().chain(set).collect(),
+    )
 }
 
 /// All fields of the matching managers.

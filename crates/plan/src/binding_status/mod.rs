@@ -7,6 +7,7 @@ pub mod health_rules;
 mod hooks;
 pub mod incomplete;
 pub mod kept;
+mod missing;
 pub(crate) mod proven;
 #[doc(hidden)]
 pub mod pruning;

@@ -24,6 +24,7 @@ use windlass_render::deletion::Protection;
 use windlass_render::manifest::{Manifest, ManifestId};
 
 use crate::selection::held::some_of;
+use crate::selection::listed::app_of;
 use crate::selection::order;
 use crate::selection::outcome::{Selection, hash_of};
 
@@ -151,20 +152,33 @@ impl Protected {
 pub fn missing(found: &[Arc<Manifest>], stored: &[Arc<Manifest>]) -> Vec<Arc<Manifest>> {
     let known: BTreeSet<ManifestId> = found.iter().map(|m| m.id.any_version()).collect();
     // If a new render of an Addon lacks an envelope, the envelope was replaced with all its content, not deleted.
-    let rendered: BTreeSet<&str> = found.iter().filter_map(|m| rendered_for(m)).collect();
+    let rendered: BTreeSet<_> = found.iter().filter_map(|m| rendered_for(m)).collect();
     stored
         .iter()
         .filter(|manifest| !known.contains(&manifest.id.any_version()))
-        .filter(|manifest| rendered_for(manifest).is_none_or(|addon| !rendered.contains(addon)))
+        .filter(|manifest| rendered_for(manifest).is_none_or(|it| !rendered.contains(&it)))
         .cloned()
         .collect()
 }
 
-/// The Addon whose render an envelope holds.
-fn rendered_for(manifest: &Manifest) -> Option<&str> {
+/// The Addon whose render an envelope holds, or its app.
+fn rendered_for(manifest: &Manifest) -> Option<Writer<'_>> {
+    if let Some(app) = app_of(&manifest.object) {
+        return Some(Writer::App(app));
+    }
     let metadata = manifest.object.get("metadata")?;
     metadata.get("annotations")?.get(labels::ADDON_VOUCHED)?;
-    metadata.get("labels")?.get(labels::ADDON)?.as_str()
+    metadata
+        .get("labels")?
+        .get(labels::ADDON)?
+        .as_str()
+        .map(Writer::Addon)
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Writer<'a> {
+    Addon(&'a str),
+    App(&'a str),
 }
 
 fn reported<'a>(kept: impl ExactSizeIterator<Item = &'a ManifestId>) -> String {

@@ -36,7 +36,8 @@ use super::{readiness, replicas, retention, slots};
 use crate::binding_status::running;
 use crate::cluster::is_push;
 use crate::identifier::identifier;
-use crate::removal::is_selected;
+use crate::related;
+use crate::removal::{is_selected, selected};
 use crate::report_back::{self, ReportBackMode};
 use crate::selection::error::SelectError;
 use crate::selection::held::some_of;
@@ -126,7 +127,7 @@ pub(super) fn decided(picture: &Picture, plan: &PlacementPlan, gates: &Report) -
         run: plan.runs.rolling.as_deref(),
     };
     let mut status = roll_up(picture, &outcome).status;
-    set_reported_back(picture, &mut status);
+    set_from_bindings(picture, &mut status);
     set_deletion_held(picture, &mut status);
     set_retained(picture, gates, &mut status);
     readiness::report(picture, plan, gates, &mut status);
@@ -187,7 +188,7 @@ pub(super) fn undecided(
         run: plan.runs.rolling.as_deref(),
     };
     let mut status = roll_up(picture, &outcome).status;
-    set_reported_back(picture, &mut status);
+    set_from_bindings(picture, &mut status);
     // Without a selection, the hub can't tell whether objects are still held, so it never clears the condition.
     if picture.kept.is_some() {
         set_deletion_held(picture, &mut status);
@@ -431,6 +432,15 @@ fn set_deletion_held(picture: &Picture, status: &mut PlacementStatus) {
             set(list, condition, picture.now);
         }
     }
+}
+
+fn set_from_bindings(picture: &Picture, status: &mut PlacementStatus) {
+    set_reported_back(picture, status);
+    let (list, generation) = (
+        status.conditions.get_or_insert_default(),
+        picture.placement.metadata.generation,
+    );
+    related::report(selected(&picture.bindings), list, generation, picture.now);
 }
 
 fn set_retained(picture: &Picture, gates: &Report, status: &mut PlacementStatus) {

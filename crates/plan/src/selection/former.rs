@@ -10,7 +10,7 @@ use windlass_status::digest::Digest;
 use super::left_out::{LeftOut, Reason};
 use super::rules::asks_for_token;
 use super::written::Written;
-use super::{authored, local};
+use super::{admitted, authored, local};
 pub use crate::compat::former::*;
 
 /// The number of the current selection rules. The annotation [`labels::SELECTION_RULES`] of a snapshot contains the
@@ -52,6 +52,8 @@ pub struct Former {
     first: Digest,
     second: Digest,
     third: Digest,
+    /// The form with values of the hub's admission, which earlier hubs stored under the current number of the rules.
+    admitted: Option<Digest>,
     /// The oldest rules that placed the object.
     since: Edition,
     /// The oldest rules that removed a field that is placed today. Later rules up to the third removed it, too.
@@ -65,6 +67,7 @@ impl Former {
             first: digest,
             second: digest,
             third: digest,
+            admitted: None,
             since: Edition::First,
             lacking_from: Edition::Latest,
         }
@@ -87,13 +90,13 @@ impl Former {
             Edition::First => self.first,
             Edition::Second => self.second,
             Edition::Third => self.third,
-            Edition::Latest => today,
+            Edition::Latest => self.admitted.unwrap_or(today),
         })
     }
 
     /// Whether `digest` is the object's digest under any edition of the rules.
     pub fn is(&self, digest: Digest) -> bool {
-        [self.first, self.second, self.third].contains(&digest)
+        [self.first, self.second, self.third].contains(&digest) || self.admitted == Some(digest)
     }
 
     /// Whether a snapshot of this edition lacks a part of the object that an author wrote.
@@ -149,7 +152,7 @@ pub fn forms(written: &Written, live: &Value, sanitised: Value) -> Forms {
     let (third, mut former) = keep(written, sanitised);
     let mut object = third.object.clone();
     let fields = authored::restore(written, live, &mut object);
-    let manifest = if object == third.object {
+    let mut manifest = if object == third.object {
         third
     } else {
         let forms = former.get_or_insert(Former::alike(third.digest));
@@ -160,6 +163,16 @@ pub fn forms(written: &Written, live: &Value, sanitised: Value) -> Forms {
         };
         Manifest::of_snapshot(object)
     };
+    if admitted::concerns(live) {
+        let mut object = manifest.object.clone();
+        admitted::forget(written, live, &mut object);
+        if object != manifest.object {
+            former
+                .get_or_insert(Former::alike(manifest.digest))
+                .admitted = Some(manifest.digest);
+            manifest = Manifest::of_snapshot(object);
+        }
+    }
     let field = |(field, reason): (String, Reason)| LeftOut {
         reason,
         id: manifest.id.clone(),

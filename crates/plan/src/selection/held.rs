@@ -26,6 +26,7 @@ use windlass_render::{is_cluster_scoped, is_vouched};
 use windlass_status::digest::Digest;
 
 use super::chosen::Meta;
+use super::listed::app_of;
 use super::matcher::Term;
 use super::rules::ApiFilter;
 use crate::identifier::{id_of, identifier_in};
@@ -161,7 +162,10 @@ impl<'a> Judge<'a> {
 
     /// The objects of the latest snapshot that the selectors no longer match, without those that an Addon rendered.
     pub(super) fn deselected(&self) -> impl Iterator<Item = (&ManifestId, Sighting)> {
-        let written = self.stored.iter().filter(|it| !is_vouched(&it.object));
+        let written = self
+            .stored
+            .iter()
+            .filter(|it| !is_vouched(&it.object) || app_of(&it.object).is_some());
         written.filter_map(|manifest| {
             let sighting = (self.look)(&manifest.id);
             let is_selected = self.selects(&manifest.id, &labels_now(manifest, &sighting));

@@ -43,6 +43,12 @@ pub enum Reason {
     Everywhere,
     /// The object is being deleted.
     Deleting,
+    /// The object is an envelope from `windlass place` that the placement doesn't list with this content.
+    #[doc(hidden)]
+    OfApp,
+    /// The object belongs to the app, and no selector matches it.
+    #[doc(hidden)]
+    NotSelected,
 }
 
 impl Reason {
@@ -84,6 +90,10 @@ impl Reason {
             }
             Self::Everywhere => "each cluster has its own",
             Self::Deleting => "it is being deleted on the hub",
+            Self::OfApp => "only the placement that lists its content places this envelope",
+            Self::NotSelected => {
+                "it belongs to the app, but is not selected; unless the clusters have it, add a selector for it"
+            }
         }
     }
 
@@ -94,6 +104,7 @@ impl Reason {
             self,
             Self::HelmRelease
                 | Self::OfAddon
+                | Self::OfApp
                 | Self::ByController
                 | Self::Everywhere
                 | Self::Deleting

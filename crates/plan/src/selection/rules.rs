@@ -1,6 +1,7 @@
 //! The kinds and namespaces that are never placed.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use kube_core::GroupVersionKind;
 use serde_json::Value;
@@ -8,6 +9,7 @@ use windlass_api::names::is_reserved_namespace;
 use windlass_api::{CLUSTER_GROUP, PLACEMENT_GROUP, class};
 use windlass_render::Confinement;
 
+use super::proposed::Proposed;
 use super::renders::Renders;
 
 /// Why the flags that list kinds are not valid.
@@ -65,6 +67,7 @@ pub struct ApiFilter {
     pub(super) hub_runs_workloads: bool,
     confinement: Confinement,
     renders: Renders,
+    proposed: Arc<Proposed>,
 }
 
 impl Default for ApiFilter {
@@ -75,6 +78,7 @@ impl Default for ApiFilter {
             hub_runs_workloads: false,
             confinement: Confinement::default(),
             renders: Renders::default(),
+            proposed: Arc::default(),
         }
     }
 }
@@ -142,6 +146,20 @@ impl ApiFilter {
     #[must_use]
     pub fn renders(&self) -> &Renders {
         &self.renders
+    }
+
+    /// Makes previews treat some objects as applied.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_proposed(mut self, proposed: Proposed) -> Self {
+        self.proposed = Arc::new(proposed);
+        self
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn proposed(&self) -> &Proposed {
+        &self.proposed
     }
 
     /// Whether objects of a kind can be placed.

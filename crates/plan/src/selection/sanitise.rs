@@ -2,7 +2,7 @@
 //! people have chosen.
 
 use serde_json::{Map, Value};
-use windlass_api::labels;
+use windlass_api::{labels, marks};
 use windlass_status::kubefleet::is_namespace;
 
 use super::renders::OWNED;
@@ -18,10 +18,11 @@ pub(super) const METADATA: [&str; 8] = [
     "managedFields",
     "ownerReferences",
 ];
-pub(super) const ANNOTATIONS: [&str; 5] = [
+pub(super) const ANNOTATIONS: [&str; 6] = [
     OWNED,
-    // Only the hub may set this annotation, and it does so later.
+    // Only the hub may set these two, and it does so later.
     labels::ADDON_VOUCHED,
+    marks::AUTHOR_CHECKED,
     labels::KUBECTL_LAST_APPLIED,
     "deployment.kubernetes.io/revision",
     "kubernetes.io/service-account.uid",

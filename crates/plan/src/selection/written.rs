@@ -18,7 +18,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube_core::DynamicObject;
 use serde_json::{Map, Value};
 use windlass_api::labels::KUBECTL_LAST_APPLIED;
-use windlass_status::managed_fields::{Fields, lookup, unite, without};
+use windlass_status::managed_fields::{Fields, is_tool, lookup, unite, without};
 
 /// Field managers of Kubernetes' own controllers. Some distributions run them in one program.
 const CONTROLLERS: [&str; 6] = [
@@ -42,15 +42,6 @@ const OF_A_VOLUME: [&str; 4] = [
 ];
 /// Field managers that are not authors: the API server, and its placeholder for fields that predate managed fields.
 const SERVER: [&str; 2] = ["kube-apiserver", "before-first-apply"];
-/// Lower-case name prefixes of field managers that send only what people have written.
-const TOOLS: [&str; 6] = [
-    "kubectl",
-    "helm",
-    "argocd",
-    "kustomize",
-    "terraform",
-    "pulumi",
-];
 
 /// Managers that send the stored object with changes, and so also send what the server has allocated.
 const EDITORS: [&str; 2] = ["kubectl-edit", "kubectl-patch"];
@@ -87,7 +78,7 @@ pub struct Written {
     sent: Fields,
     /// Fields that managers other than the cluster's own have set by server-side apply.
     authors_applied: Fields,
-    /// Fields that [`TOOLS`] have set.
+    /// Fields that people's tools have set.
     by_tools: Fields,
     /// Fields that [`EDITORS`] have set.
     edited: Fields,
@@ -111,8 +102,7 @@ impl Written {
             if manager == OPENSHIFT {
                 unite(&mut written.by_others, fields);
             }
-            let lower = manager.to_ascii_lowercase();
-            if TOOLS.iter().any(|tool| lower.starts_with(tool)) {
+            if is_tool(manager) {
                 unite(&mut written.by_tools, fields);
             }
             if EDITORS.contains(&manager) {
@@ -168,6 +158,13 @@ impl Written {
         } else {
             Evidence::None
         }
+    }
+
+    /// Whether any request has set a field, as opposed to admission.
+    pub(super) fn is_authored(&self, object: &Value, path: &[PathSegment<'_>]) -> bool {
+        self.is_recorded(object, path)
+            || owns(&self.applied, object, path)
+            || owns(&self.updated, object, path)
     }
 
     /// Whether a field comes from a tool that people use, and not from some operator.

@@ -55,6 +55,11 @@ partial! {
         init_containers: Vec<Container>,
         containers: Vec<Container>,
         volumes: Vec<Volume>,
+        scheduler_name: String,
+        scheduling_gates: Vec<Gate>,
+    }
+    Gate {
+        name: String,
     }
     Volume {
         name: String,

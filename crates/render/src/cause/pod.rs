@@ -1,6 +1,7 @@
 //! Diagnoses one Pod: scheduling, volumes, the sandbox, and failure of the whole Pod.
 
 use windlass_api::cause::Cause;
+use windlass_api::text;
 
 use super::context::{Context, SHORT_WAIT};
 use super::objects::{Event, Pod};
@@ -44,11 +45,14 @@ fn ended(pod: &Pod, context: &Context<'_>) -> Option<Finding> {
 
 fn unscheduled(pod: &Pod, context: &Context<'_>) -> Option<Finding> {
     let verdict = pod.condition("PodScheduled");
-    if verdict.is_some_and(|verdict| verdict.reason == "SchedulingGated") {
-        return None;
+    if !pod.spec.scheduling_gates.is_empty() {
+        let gates = pod.spec.scheduling_gates.iter().map(|it| &it.name);
+        let text = format!("waits for the scheduling gate {}", text::some_of(gates, 3));
+        return context.has_waited(pod, LONG_WAIT).then(|| waits(text));
     }
     let Some(verdict) = verdict.filter(|verdict| verdict.reason == "Unschedulable") else {
-        return unbound(pod, context).filter(|_| context.has_waited(pod, PROVISIONING));
+        let claim = unbound(pod, context).filter(|_| context.has_waited(pod, PROVISIONING));
+        return claim.or_else(|| unseen(pod, context));
     };
     let why = wording::scheduler(&verdict.message);
     let text = format!("can't be scheduled: {why}");
@@ -60,6 +64,20 @@ fn unscheduled(pod: &Pod, context: &Context<'_>) -> Option<Finding> {
     }
     let finding = unbound(pod, context).unwrap_or_else(|| Finding::new(Cause::ClaimNotBound, text));
     context.has_waited(pod, LONG_WAIT).then_some(finding)
+}
+
+/// Reports a Pod that asks for another scheduler, which has not reported on it.
+fn unseen(pod: &Pod, context: &Context<'_>) -> Option<Finding> {
+    let scheduler = &pod.spec.scheduler_name;
+    let is_other = !["", "default-scheduler"].contains(&scheduler.as_str());
+    let text = format!("has a Pod that no scheduler has looked at; check that {scheduler:?} runs");
+    (is_other && pod.condition("PodScheduled").is_none() && context.has_waited(pod, LONG_WAIT))
+        .then(|| waits(text))
+}
+
+/// A queue may hold a Pod on purpose, so this is not `Unschedulable`, which can start a failover.
+fn waits(text: String) -> Finding {
+    Finding::new(Cause::NotScheduled, text)
 }
 
 /// Reports the Pod's first claim that is missing or not bound.

@@ -4,7 +4,8 @@ use kube_core::DynamicObject;
 use serde_json::Value;
 
 use crate::availability::{
-    Availability, assess, condition, holds, is_observed, number, refused, updates_on_delete,
+    Availability, assess, condition, holds, is_held_by_pause, is_observed, number, refused,
+    updates_on_delete,
 };
 use crate::manifest::ManifestId;
 
@@ -32,6 +33,8 @@ pub struct Workload {
     labels: String,
     pub(super) state: State,
     pub(super) is_observed: bool,
+    /// A Deployment that is paused before its Pods are up to date.
+    pub(super) is_held_by_pause: bool,
     /// The controller has created fewer Pods than desired. Always false for a Deployment, which uses `rejection`.
     pub(super) lacks_pods: bool,
     pub(super) rejection: Option<String>,
@@ -90,6 +93,7 @@ impl Workload {
             labels: labels(&live.data["spec"]["selector"]["matchLabels"]),
             state,
             is_observed: kind == WorkloadKind::Job || is_observed(live),
+            is_held_by_pause: is_held_by_pause(live),
             lacks_pods,
             rejection: refused(live),
             failure: stalled.map(stall),

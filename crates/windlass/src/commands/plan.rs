@@ -1,18 +1,18 @@
 //! `windlass plan`: previews a change of a placement.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use kube::Client;
 use prometheus::Registry;
-use serde::Serialize;
 use serde_json::Value;
 use windlass_client::Failure;
 use windlass_client::plan::files::Files;
 use windlass_client::plan::input::Input;
+use windlass_client::plan::proposal;
+use windlass_client::plan::review::{Applying, Plan, Review};
 use windlass_client::plan::without::{Subject, WhatIf};
-use windlass_client::plan::{View, left_out, proposal};
-use windlass_views::naming::{self, fleet_name};
+use windlass_cluster::files::{self, located};
+use windlass_views::naming;
 use windlass_views::reference::{PLACEMENTS, Reference};
 
 use crate::exit::Exit;
@@ -21,11 +21,13 @@ use crate::flags::members::MemberAccess;
 use crate::flags::reference;
 use crate::flags::selection::SelectionFlags;
 use crate::kubernetes::connect::reader;
-use crate::terminal::output::Output;
+use crate::plans::{Format, Shown};
 
 #[derive(clap::Args)]
+#[allow(clippy::struct_excessive_bools, reason = "they are flags")]
 #[command(after_help = "Examples:
   windlass plan -f placement.yaml               preview a new or changed placement
+  windlass plan -R -f apps/ -o markdown         preview a pull request, for all placements that it changes
   windlass plan web --set spec.policy.numberOfClusters=5
   windlass plan web -n team -f changed.yaml -o json
   windlass plan web --delete -f renamed.yaml    preview the deletion of web, after renamed.yaml is applied
@@ -34,16 +36,25 @@ use crate::terminal::output::Output;
 The command changes nothing. It does not check rules that only the API server can check; for these, use
 kubectl apply --dry-run=server.")]
 pub struct Args {
-    /// An existing placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME. Not needed with --file, unless the file
-    /// contains several.
+    /// An existing placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME. Without it, the plan is about the placements
+    /// that --file has or changes.
     placement: Option<String>,
     /// Namespace of a ResourcePlacement; without it, PLACEMENT is a ClusterResourcePlacement.
     #[arg(long, short, env = "WINDLASS_NAMESPACE")]
     namespace: Option<String>,
-    /// Manifest of the new or changed placement, or a folder with manifests; - reads standard input. Can be repeated.
-    /// Classes, update strategies and dependencies in it count as applied.
+    /// A file or a folder with manifests; - reads standard input. Can be repeated. Placements, the app's objects,
+    /// envelopes, overrides, Addons, classes and update strategies in it count as applied.
     #[arg(long, short, env = "WINDLASS_FILE")]
     file: Vec<PathBuf>,
+    /// Also read the subfolders of folders.
+    #[arg(long, short = 'R')]
+    recursive: bool,
+    /// Treat the selected objects that the files lack as deleted from the hub, except for Namespaces and CRDs.
+    #[arg(long, requires = "file")]
+    prune: bool,
+    /// Path of the Helm binary that renders the charts of Addons. Default: `helm` in PATH.
+    #[arg(long, env = "WINDLASS_HELM_BINARY", value_name = "PATH")]
+    helm_binary: Option<PathBuf>,
     /// Change a field, such as spec.policy.numberOfClusters=5; can be repeated. The value is YAML; null removes the
     /// field.
     #[arg(long, value_name = "PATH=VALUE")]
@@ -60,7 +71,7 @@ pub struct Args {
     members: MemberAccess,
     /// Output format.
     #[arg(long, short, env = "WINDLASS_OUTPUT", default_value = "table")]
-    output: Output,
+    output: Format,
     /// Show the manifests as each cluster would get them.
     #[arg(long, env = "WINDLASS_MANIFESTS")]
     manifests: bool,
@@ -103,116 +114,128 @@ impl Args {
         let key = reference::key(named, chosen.unwrap_or_default(), &self.connection)?;
         Ok(Some(key.namespace).filter(|namespace| !namespace.is_empty()))
     }
-}
 
-/// The complete output for a placement.
-#[derive(Serialize)]
-struct Report<'a> {
-    #[serde(flatten)]
-    view: &'a View,
-    /// Objects that match the selectors, but are not placed.
-    #[serde(rename = "leftOut")]
-    left_out: Vec<left_out::Row>,
-    /// Requests that were sent to the hub, by verb.
-    requests: BTreeMap<String, u64>,
-}
-
-/// Connects, and finds out which placement the arguments mean.
-async fn input(args: &Args, registry: &Registry) -> Result<(Client, Input), Failure> {
-    let named = args
-        .placement
-        .as_deref()
-        .map(|word| reference::parse(word, &PLACEMENTS));
-    let named = named.transpose()?;
-    let files = Files::read(&args.file, named.is_some())?;
-    let manifests = files.placements;
-    let namespace = args.namespace(named.as_ref(), &manifests)?;
-    let is_namespaced = namespace.is_some()
-        || manifests
-            .iter()
-            .any(|manifest| manifest["kind"] == "ResourcePlacement");
-    let client = reader(&args.connection.files(), registry, is_namespaced).await?;
-    let which = (
-        named.as_ref().map(|named| &*named.name),
-        namespace.as_deref(),
-    );
-    let usual = client.default_namespace();
-    let input = match args.delete {
-        true => Input::deletion(manifests, which, usual)?,
-        false => Input::change(&client, manifests, which, usual).await?,
-    };
-    let key = input.key();
-    if named.is_some_and(|named| !named.matches(key)) {
-        return Err(format!(
-            "the manifest is for {}, which has another kind",
-            naming::placement_text(key)
-        )
-        .into());
+    fn named(&self) -> Result<Option<Reference>, Failure> {
+        let word = self.placement.as_deref();
+        Ok(word
+            .map(|word| reference::parse(word, &PLACEMENTS))
+            .transpose()?)
     }
-    Ok((client, input.with(files.others)))
+
+    fn review(&self) -> Result<Review, Failure> {
+        if self.file.is_empty() {
+            return Ok(Review::default());
+        }
+        let paths = if self.recursive {
+            located::files(&self.file)?
+        } else {
+            self.file.clone()
+        };
+        let values: Result<Vec<_>, _> = paths.iter().map(|path| files::read(path)).collect();
+        let names = Vec::from_iter(self.file.iter().map(|path| path.to_string_lossy()));
+        let review = Review::of(
+            values?.concat(),
+            self.placement.is_some() || !self.without.is_empty(),
+        );
+        Ok(review.map_err(|why| format!("{}: {why}", names.join(", ")))?)
+    }
+
+    async fn connect(&self, review: &Review, registry: &Registry) -> Result<Client, Failure> {
+        let manifests = &review.files.placements;
+        let is_namespaced = self.namespace(self.named()?.as_ref(), manifests)?.is_some()
+            || manifests.iter().any(|it| it["kind"] == "ResourcePlacement")
+            || self.placement.is_none() && manifests.is_empty();
+        reader(&self.connection.files(), registry, is_namespaced).await
+    }
+
+    /// Finds out which placement the arguments mean.
+    async fn input(&self, client: &Client, files: &Files) -> Result<Input, Failure> {
+        let (named, manifests) = (self.named()?, files.placements.clone());
+        let namespace = self.namespace(named.as_ref(), &manifests)?;
+        let which = (
+            named.as_ref().map(|named| &*named.name),
+            namespace.as_deref(),
+        );
+        let usual = client.default_namespace();
+        let input = match self.delete {
+            true => Input::deletion(manifests, which, usual)?,
+            false => Input::change(client, manifests, which, usual).await?,
+        };
+        let key = input.key();
+        if named.is_some_and(|named| !named.matches(key)) {
+            return Err(format!(
+                "the manifest is for {}, which has another kind",
+                naming::placement_text(key)
+            )
+            .into());
+        }
+        Ok(input.with(files.others.clone()))
+    }
 }
 
 /// Answers "what if these clusters fail?".
 async fn what_if(args: &Args) -> Result<(), Failure> {
-    let (registry, filter) = (Registry::new(), args.selection.filter()?);
-    let (client, subject) = if args.placement.is_some() {
-        let (client, input) = input(args, &registry).await?;
-        (client, Subject::One(input, args.set.clone()))
-    } else {
-        let files = Files::read(&args.file, true)?;
-        let client = reader(&args.connection.files(), &registry, true).await?;
-        let namespace = args.namespace.clone().filter(|it| !it.is_empty());
-        (client, Subject::Fleet(files, namespace))
+    let output = args
+        .output
+        .common()
+        .ok_or_else(|| Exit::usage("--without has no output in Markdown"))?;
+    let (registry, filter, review) = (Registry::new(), args.selection.filter()?, args.review()?);
+    let client = args.connect(&review, &registry).await?;
+    let subject = match args.placement {
+        Some(_) => Subject::One(args.input(&client, &review.files).await?, args.set.clone()),
+        None => Subject::Fleet(
+            review.files,
+            args.namespace.clone().filter(|it| !it.is_empty()),
+        ),
     };
     let answer = WhatIf::read(&client, &args.without, subject, &filter).await?;
-    let text = answer.text(args.all || args.output == Output::Wide);
-    args.output.print(&text, &answer, answer.names())
+    let text = answer.text(args.all || output.is_wide());
+    output.print(&text, &answer, answer.names())
 }
 
 pub async fn run(args: Args) -> Result<(), Failure> {
     if !args.without.is_empty() {
         return what_if(&args).await;
     }
-    let (registry, filter) = (Registry::new(), args.selection.filter()?);
-    let (client, input) = input(&args, &registry).await?;
-    let own = args.members.credentials(&args.connection.files(), None)?;
-    let mut view = View::read_with(&client, input, &args.set, filter.clone(), own).await?;
-    let left_out = view.read_left_out(&client, filter).await;
-
-    if !args.manifests {
-        view.leave_out_manifests();
-    }
-    let preview = &view.preview;
-
-    let all = args.all || args.output == Output::Wide;
-    let text = view.text(&left_out, args.delete, all)?;
-
-    let report = Report {
-        view: &view,
-        left_out,
-        requests: requests(&registry),
+    let (registry, filter, mut review) =
+        (Registry::new(), args.selection.filter()?, args.review()?);
+    let client = &args.connect(&review, &registry).await?;
+    let own = &args.members.credentials(&args.connection.files(), None)?;
+    let has_several = review.has_app() && args.placement.is_none() && args.set.is_empty();
+    let only_addons = args.placement.is_none() && review.files.placements.is_empty();
+    let namespace = args
+        .namespace
+        .as_deref()
+        .filter(|it| !it.is_empty())
+        .unwrap_or(client.default_namespace());
+    let how = Applying {
+        namespace,
+        prunes: args.prune,
+        compares: args.output == Format::Markdown,
+        helm: args.helm_binary.clone(),
     };
-    args.output
-        .print(&text, &report, [fleet_name(&preview.kind, &preview.name)])?;
-    if !view.is_decided() && preview.deleting.is_none() {
-        return Err("no decision is possible; the condition says why".into());
+    let filter = &review.apply(client, filter, how).await?;
+    let plans = match has_several {
+        true => review.plans(client, filter, namespace, own).await?,
+        false => vec![
+            Plan::read(
+                client,
+                args.input(client, &review.files).await?,
+                &args.set,
+                filter,
+                own,
+            )
+            .await?,
+        ],
+    };
+    if review.has_unrendered() && only_addons && plans.is_empty() {
+        return Err(Vec::from_iter(review.warnings()).join("; ").into());
     }
-    Ok(())
-}
-
-/// Counts the requests so far, by verb.
-fn requests(registry: &Registry) -> BTreeMap<String, u64> {
-    let mut sent = BTreeMap::new();
-    for family in registry.gather() {
-        for metric in family.get_metric() {
-            let verb = metric
-                .get_label()
-                .iter()
-                .find(|label| label.name() == "verb");
-            let verb = verb.map_or("other", |label| label.value()).to_owned();
-            // The cast is exact: the counts are whole numbers, far below a float's precision limit.
-            *sent.entry(verb).or_default() += metric.get_counter().get_value() as u64;
-        }
-    }
-    sent
+    let shown = Shown {
+        format: args.output,
+        all: args.all,
+        manifests: args.manifests,
+        deletes: args.delete,
+    };
+    shown.print(plans, review.warnings().collect(), &registry)
 }

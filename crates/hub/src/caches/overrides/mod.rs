@@ -35,8 +35,10 @@ use windlass_cluster::cache::OnChange;
 use windlass_cluster::{ApiError, Cache, CacheOptions, CacheSet, Change, Index, Unreadable};
 pub use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::{named_by, parent_of_named};
+use windlass_plan::selection::proposed::{Proposed, VERSION};
 
 use self::interest::{Asking, by_subject};
+use self::newest::Newest;
 use self::pending::StoreFailures;
 use super::scoped::ScopedCache;
 use crate::caches::overrides::cached::Cached;
@@ -150,6 +152,27 @@ impl Overrides {
             snapshots: caches.add(&ResourceOverrideSnapshot::plural(&()), snapshots),
             asking: Asking::default(),
             store_failures: StoreFailures::default(),
+        }
+    }
+
+    /// Adds the overrides that a preview treats as applied, with their snapshots. The watches must have ended.
+    pub(crate) fn put_proposed(&self, proposed: &Proposed) {
+        self.put::<ClusterResourceOverride>(proposed);
+        self.put::<ResourceOverride>(proposed);
+    }
+
+    fn put<K: Cached>(&self, proposed: &Proposed) {
+        let (overrides, snapshots) = K::caches(self);
+        for object in proposed.of_kind(&K::group(&()), &K::kind(&())) {
+            let Ok(one) = serde_json::to_value(object).and_then(serde_json::from_value::<K>) else {
+                continue;
+            };
+            if let Newest::Due(mut snapshot) = newest::newest(&one, snapshots) {
+                snapshot.meta_mut().resource_version = Some(VERSION.to_owned());
+                snapshot.meta_mut().uid = Some(VERSION.to_owned());
+                snapshots.observe(snapshot);
+            }
+            overrides.observe(one);
         }
     }
 

@@ -157,7 +157,7 @@ pub(super) fn reports_diff(live: &HubState) -> bool {
 
 /// The desired state at the end of the rollout.
 pub(super) struct Next {
-    content: Content,
+    pub content: Content,
     /// What each selected cluster gets.
     pub targets: BTreeMap<String, Rendered>,
 }
@@ -222,7 +222,7 @@ fn change<'a>(
 
 /// The objects of a snapshot that a binding has delivered. The hub has no record of a cluster's earlier labels. So if
 /// they have changed the effect of the overrides, every object counts: listing too many does less harm.
-fn delivered(
+pub(super) fn delivered(
     live: &HubState,
     member: &MemberCluster,
     binding: &Binding,

@@ -15,6 +15,7 @@ use windlass_api::{ObjectKey, PLACEMENT_GROUP};
 use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, Discovery, clock};
 use windlass_plan::render;
+use windlass_plan::selection::proposed::Proposed;
 use windlass_render::manifest::ManifestId;
 
 use super::super::HubState;
@@ -87,6 +88,10 @@ async fn find_deleted(
     let discovery = Discovery::new(client.clone());
     let (mut deleted, mut unread) = (BTreeSet::new(), BTreeSet::new());
     for id in asked {
+        if live.filter.proposed().deletes(id) {
+            deleted.insert(id.clone());
+            continue;
+        }
         match permitted(is_deleted(client, &discovery, id).await)? {
             Some(true) => drop(deleted.insert(id.clone())),
             // A tenant may not read its Namespace, whose deletion would end its placement anyway.
@@ -122,7 +127,7 @@ async fn is_deleted(
 }
 
 /// Runs a computation on a blocking thread, because rendering for a large fleet takes seconds.
-async fn compute<T: Send + 'static>(
+pub(super) async fn compute<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, ApiError> {
     let result = clock::spawn_blocking("deletions", work).await;
@@ -141,7 +146,7 @@ fn permitted<T>(answer: Result<T, ApiError>) -> Result<Option<T>, ApiError> {
     }
 }
 
-async fn earlier(client: &Client, live: &HubState) -> Result<Earlier, ApiError> {
+pub(super) async fn earlier(client: &Client, live: &HubState) -> Result<Earlier, ApiError> {
     let picture = &live.picture;
     let bindings = picture.bindings.iter().filter(|b| has_delivered(b));
     let mut names: BTreeSet<&String> = bindings.flat_map(|b| snapshots_on_cluster(b)).collect();
@@ -243,11 +248,16 @@ async fn existing(
             (None, Scope::Namespaced) => drop(unread.insert("ResourcePlacements".to_owned())),
         }
     }
+    // The files say nothing about the objects of other placements.
+    let filter = live.filter.clone().with_proposed(Proposed {
+        prunes: false,
+        ..live.filter.proposed().clone()
+    });
     let proposal = |placement: Placement| {
         let proposal = Proposal {
             placement,
             exists: true,
-            filter: live.filter.clone(),
+            filter: filter.clone(),
         };
         (ObjectKey::of(&proposal.placement), proposal)
     };

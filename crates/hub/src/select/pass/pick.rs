@@ -12,6 +12,7 @@ use windlass_cluster::discovery::KnownKind;
 use windlass_plan::selection::chosen::{Chosen, Meta};
 use windlass_plan::selection::former::Former;
 use windlass_plan::selection::left_out::{self, LeftOut, Reason};
+use windlass_plan::selection::listed::app_of;
 use windlass_plan::selection::local::Certificates;
 use windlass_plan::selection::matcher::{Choice, Term};
 use windlass_plan::selection::rules::is_endpoints;
@@ -163,7 +164,7 @@ impl Pass<'_> {
         (manifests, formers)
     }
 
-    /// Records the envelopes in `found` that were omitted because their Addons don't list them.
+    /// Records the envelopes in `found` that were omitted because their Addons, or the selectors, don't list them.
     pub(in crate::select) fn note_unlisted(
         &mut self,
         found: &[Arc<Manifest>],
@@ -174,7 +175,8 @@ impl Pass<'_> {
         }
         let settled: HashSet<&ManifestId> = settled.iter().map(|manifest| &manifest.id).collect();
         for manifest in found.iter().filter(|found| !settled.contains(&found.id)) {
-            self.leave_out(manifest.id.clone(), Reason::OfAddon);
+            let reason = app_of(&manifest.object).map_or(Reason::OfAddon, |_| Reason::OfApp);
+            self.leave_out(manifest.id.clone(), reason);
         }
     }
 

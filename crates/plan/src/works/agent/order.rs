@@ -86,6 +86,14 @@ pub struct Version {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub direction: Option<Direction>,
+    /// Objects may be recreated when an immutable field changes.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allows_recreation: bool,
+    /// The objects that belong to the app, and that the version lacks.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub related: Vec<ManifestId>,
 }
 
 /// One Work of a version.
@@ -249,6 +257,8 @@ impl Version {
             known,
             counts: None,
             direction: None,
+            allows_recreation: false,
+            related: Vec::new(),
         }
     }
 

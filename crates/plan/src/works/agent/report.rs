@@ -55,6 +55,10 @@ pub struct AgentReport {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hooks: Option<HookReport>,
+    /// The related objects of the order that the cluster lacks.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missing: Vec<ManifestId>,
 }
 
 impl AgentReport {
@@ -70,6 +74,7 @@ impl AgentReport {
             data: None,
             replicas: None,
             hooks: None,
+            missing: Vec::new(),
         }
     }
 

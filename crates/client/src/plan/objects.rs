@@ -1,0 +1,240 @@
+//! Finds out how the hub's API server would store the objects of an app, without storing them.
+//!
+//! Each manifest is merged into the existing object as `kubectl apply` would. A dry run then adds the server's defaults.
+//! Without the right for that, the merged object counts.
+
+use std::collections::BTreeSet;
+
+use futures::{FutureExt, StreamExt, stream};
+use kube::ResourceExt;
+use kube::core::{ApiResource, DynamicObject};
+use serde_json::{Value, json};
+use windlass_api::labels::KUBECTL_LAST_APPLIED;
+use windlass_api::{PLACEMENT_GROUP, crd, text};
+use windlass_cluster::{ApiError, Discovery, Writer};
+use windlass_member::compare::first_difference;
+use windlass_member::extract::applied_by_tools;
+use windlass_member::merge::three_way;
+use windlass_member::object::as_json;
+use windlass_member::schema::Schema;
+use windlass_plan::selection::proposed::VERSION;
+use windlass_render::fields::store_strings;
+use windlass_render::manifest::Manifest;
+use windlass_render::{ObjectId, is_cluster_scoped};
+use windlass_status::digest::Digest;
+
+/// The field manager of the dry runs. Selection then reads the result like that of `kubectl apply`.
+pub(super) const MANAGER: &str = "kubectl-client-side-apply";
+const AT_ONCE: usize = 16;
+
+/// Reads the hub for the objects of some files.
+pub(super) struct Storing<'a> {
+    pub hub: &'a Writer,
+    pub discovery: Discovery,
+    /// The namespace of objects without one.
+    pub namespace: &'a str,
+}
+
+/// How an object was found.
+enum Found {
+    Exactly(DynamicObject),
+    /// Without the server's defaults for what has changed.
+    Estimated(DynamicObject),
+    /// The server would reject the object; the text says so.
+    Rejected(String),
+}
+
+impl Storing<'_> {
+    /// The objects as they would be stored, and warnings. The last of two manifests for one object counts.
+    pub async fn all(
+        &self,
+        manifests: Vec<Value>,
+    ) -> Result<(Vec<DynamicObject>, Vec<String>), ApiError> {
+        let crds = crd::hub_crds().map_err(|it| ApiError::Rejected(it.to_string()))?;
+        let reads = manifests
+            .into_iter()
+            .rev()
+            .map(|it| self.one(it, &crds).boxed());
+        let mut answers = stream::iter(Vec::from_iter(reads)).buffered(AT_ONCE);
+        let (mut objects, mut warnings, mut seen, mut estimated) =
+            (Vec::new(), Vec::new(), BTreeSet::new(), 0);
+        while let Some(found) = answers.next().await {
+            let mut object = match found? {
+                Found::Rejected(why) => {
+                    warnings.push(why);
+                    continue;
+                }
+                Found::Estimated(object) => {
+                    estimated += 1;
+                    object
+                }
+                Found::Exactly(object) => object,
+            };
+            let kind = windlass_plan::selection::proposed::kind_of(&object);
+            let identity = json!([kind.group, kind.kind, object.namespace(), object.name_any()]);
+            object
+                .metadata
+                .uid
+                .get_or_insert_with(|| Digest::of_json(&identity).to_string());
+            object.metadata.resource_version = Some(VERSION.to_owned());
+            objects.extend(seen.insert(identity.to_string()).then_some(object));
+        }
+        if estimated > 0 {
+            warnings.push(format!(
+                "the hub refused a dry run for {}, so default values may show as changes; that needs the right to patch",
+                text::count(estimated, "changed object")
+            ));
+        }
+        Ok((objects, warnings))
+    }
+
+    async fn one(&self, mut manifest: Value, crds: &[Value]) -> Result<Found, ApiError> {
+        store_strings(&mut manifest);
+        let id = Manifest::of_snapshot(json!({
+            "apiVersion": manifest["apiVersion"], "kind": manifest["kind"], "metadata": manifest["metadata"],
+        }))
+        .id;
+        let known = self.discovery.kind(&id.gvk()).await?;
+        let is_namespaced = known
+            .as_ref()
+            .map_or(is_cluster_scoped(&id.group, &id.kind) != Some(true), |it| {
+                it.namespaced
+            });
+        let namespace = is_namespaced.then(|| id.namespace.as_deref().unwrap_or(self.namespace));
+        manifest["metadata"]["namespace"] = json!(namespace);
+        // The files may have its CRD, too.
+        let Some(kind) = known.map(|it| it.resource) else {
+            return Ok(found(manifest, Found::Exactly));
+        };
+        let live = match self.hub.get_dyn(&kind, namespace, &id.name).await {
+            Err(ApiError::Rejected(why)) => {
+                return Ok(Found::Rejected(format!("this preview ignores {id}: {why}")));
+            }
+            other => other?,
+        };
+        if id.group == PLACEMENT_GROUP {
+            return Ok(replacing(manifest, live.as_ref(), crds));
+        }
+        let applied = manifest.to_string();
+        let mut result = match live {
+            Some(live) => self.changed(&kind, manifest, live).await?,
+            None => self.created(&kind, manifest).await?,
+        };
+        // Selection tells from this record which values an author has chosen. An unchanged object has a version.
+        if let Found::Exactly(object) | Found::Estimated(object) = &mut result
+            && object.metadata.resource_version.is_none()
+        {
+            object
+                .annotations_mut()
+                .insert(KUBECTL_LAST_APPLIED.to_owned(), applied);
+        }
+        Ok(result)
+    }
+
+    async fn created(&self, kind: &ApiResource, manifest: Value) -> Result<Found, ApiError> {
+        let Found::Exactly(object) = found(manifest.clone(), Found::Exactly) else {
+            return Ok(found(manifest, Found::Exactly));
+        };
+        let answer = self.hub.check_apply_dyn(kind, &object, true).await;
+        // Nothing is compared with a new object, so its defaults don't matter.
+        after_dry_run(answer, &manifest, || Found::Exactly(object))
+    }
+
+    async fn changed(
+        &self,
+        kind: &ApiResource,
+        manifest: Value,
+        live: DynamicObject,
+    ) -> Result<Found, ApiError> {
+        let (wanted, before) = (Manifest::of_snapshot(manifest), as_json(&live));
+        let (schema, mut last) = (Schema::of(&wanted.id), applied_by_tools(&live));
+        last.iter_mut().for_each(store_strings);
+        let mut merged = three_way(schema, last.as_ref(), &before, &wanted.object);
+        if merged == before {
+            return Ok(Found::Exactly(live));
+        }
+        let id = &wanted.id;
+        let patch = json_patch::diff(&before, &merged);
+        let answer = self
+            .hub
+            .check_json_patch_dyn(kind, id.namespace.as_deref(), &id.name, &patch)
+            .await;
+        if answer.as_ref().is_ok_and(|it| {
+            it.data == live.data
+                && it.labels() == live.labels()
+                && it.annotations() == live.annotations()
+        }) {
+            return Ok(Found::Exactly(live));
+        }
+        after_dry_run(answer, &wanted.object, || {
+            let drops_nothing = merged == three_way(schema, None, &before, &wanted.object);
+            if drops_nothing && first_difference(&wanted, &live).is_none() {
+                return Found::Exactly(live);
+            }
+            merged["metadata"]["resourceVersion"] = Value::Null;
+            found(merged, Found::Estimated)
+        })
+    }
+}
+
+fn found(object: Value, how: fn(DynamicObject) -> Found) -> Found {
+    let what = ObjectId::of(&object).to_string();
+    // The error of the decoder may quote a Secret.
+    serde_json::from_value(object)
+        .map_or_else(|_| rejected(&what, "its metadata is malformed"), how)
+}
+
+fn rejected(what: &str, why: &str) -> Found {
+    Found::Rejected(format!(
+        "the API server would reject {what}, so this preview ignores it: {why}"
+    ))
+}
+
+/// `otherwise` is for a dry run that says nothing about the object: the right or the namespace is missing.
+fn after_dry_run(
+    answer: Result<DynamicObject, ApiError>,
+    manifest: &Value,
+    otherwise: impl FnOnce() -> Found,
+) -> Result<Found, ApiError> {
+    let id = ObjectId::of(manifest);
+    match answer {
+        Ok(mut object) => {
+            object.metadata.resource_version = None;
+            Ok(Found::Exactly(object))
+        }
+        Err(ApiError::Rejected(why)) if why.contains(" is forbidden: User ") => Ok(otherwise()),
+        Err(ApiError::NotFound(_) | ApiError::Conflict(_)) => Ok(otherwise()),
+        Err(error)
+            if matches!(error, ApiError::Rejected(_))
+                || error.message().contains("typed patch object") =>
+        {
+            let why = if id.kind == "Secret" {
+                "it is not a valid Secret"
+            } else {
+                error.message()
+            };
+            Ok(rejected(&id.to_string(), why))
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// An envelope or an override. Its manifest replaces the existing content, and its CRD has the defaults.
+fn replacing(mut manifest: Value, live: Option<&DynamicObject>, crds: &[Value]) -> Found {
+    let what = ObjectId::of(&manifest).to_string();
+    match crd::admit(crds, &mut manifest) {
+        Some(admitted) if !admitted.refused.is_empty() => {
+            return rejected(&what, &admitted.refused.join("; "));
+        }
+        _ => {}
+    }
+    let is_same = live.is_some_and(|it| {
+        ["spec", "data"]
+            .iter()
+            .all(|field| it.data[field] == manifest[field])
+    });
+    let generation = live.and_then(|it| it.metadata.generation).unwrap_or(0);
+    manifest["metadata"]["generation"] = json!(generation + i64::from(!is_same));
+    manifest["metadata"]["uid"] = json!(live.and_then(ResourceExt::uid));
+    found(manifest, Found::Exactly)
+}

@@ -1,0 +1,338 @@
+//! Previews all that some files would change: placements, an app's objects, envelopes, overrides and Addons.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use kube::core::DynamicObject;
+use kube::{Api, Client, ResourceExt};
+use serde::Serialize;
+use serde_json::{Value, json};
+use windlass_api::addon::extended::ExtendedAddon;
+use windlass_api::addon::{self, AddonRepository};
+use windlass_api::scoped::{Placement, Scope};
+use windlass_api::{CLUSTER_GROUP, ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, crd};
+use windlass_cluster::cache::once;
+use windlass_cluster::{ApiError, Discovery, Writer};
+use windlass_hub::ApiFilter;
+use windlass_hub::addons::draft::{Draft, Drafter};
+use windlass_hub::caches::scoped::api_in;
+use windlass_plan::selection::matcher;
+use windlass_plan::selection::proposed::{Proposed, kind_of};
+use windlass_render::ObjectId;
+
+use super::files::{Files, Others, admit, is_for_gates};
+use super::input::{self, Input};
+use super::objects::{MANAGER, Storing};
+use super::proposal::{MAX_PLACEMENTS, is_placement};
+use super::{View, left_out, markdown};
+use crate::member_credentials::Credentials;
+use crate::{Failure, api_failure};
+
+/// The content of the files.
+#[derive(Default)]
+pub struct Review {
+    pub files: Files,
+    /// The objects that placements may select, and the overrides.
+    objects: Vec<Value>,
+    addons: Vec<ExtendedAddon>,
+    repositories: Vec<AddonRepository>,
+    /// The placements of the Addons that change.
+    rendered: Vec<ObjectKey>,
+    /// Why Addons can't be rendered.
+    unrendered: Vec<String>,
+    warnings: Vec<String>,
+}
+
+/// How the files would be applied.
+pub struct Applying<'a> {
+    /// The namespace of objects without one.
+    pub namespace: &'a str,
+    /// The selected objects that the files lack would be deleted.
+    pub prunes: bool,
+    /// Compare the objects even if the files have none.
+    pub compares: bool,
+    pub helm: Option<PathBuf>,
+}
+
+fn unanswered(error: ApiError) -> Failure {
+    api_failure("reading the hub", &error)
+}
+
+impl Review {
+    /// Sorts the values of files. `is_named`: the arguments name a placement.
+    pub fn of(values: Vec<Value>, is_named: bool) -> Result<Self, String> {
+        let (objects, rest): (Vec<_>, Vec<_>) = values.into_iter().partition(is_of_an_app);
+        let (crds, mut review) = (
+            crd::hub_crds().map_err(|it| it.to_string())?,
+            Self::default(),
+        );
+        for value in rest
+            .iter()
+            .filter(|it| ObjectId::of(it).group == addon::GROUP)
+        {
+            match ObjectId::of(value).kind {
+                // The gates report the warnings about Addons.
+                "Addon" => review
+                    .addons
+                    .extend(admit(&crds, value.clone(), &mut Vec::new())),
+                "AddonRepository" => {
+                    review
+                        .repositories
+                        .extend(admit(&crds, value.clone(), &mut review.warnings))
+                }
+                _ => {}
+            }
+        }
+        review.objects = objects;
+        if review.has_app() && !rest.iter().any(is_placement) {
+            let for_gates = rest.into_iter().filter(is_for_gates).collect();
+            review.files.others = Others::of(for_gates).map_err(|it| it.to_string())?;
+        } else {
+            review.files = Files::of(rest, is_named)?;
+        }
+        Ok(review)
+    }
+
+    /// Whether the files have objects that can change what clusters get.
+    pub fn has_app(&self) -> bool {
+        !self.objects.is_empty() || !self.addons.is_empty()
+    }
+
+    /// Renders the Addons, and returns a filter with which previews treat all objects as applied.
+    pub async fn apply(
+        &mut self,
+        client: &Client,
+        filter: ApiFilter,
+        how: Applying<'_>,
+    ) -> Result<ApiFilter, Failure> {
+        let hub = &Writer::new(client.clone(), MANAGER);
+        let mut proposed = Proposed {
+            prunes: how.prunes,
+            compares: how.compares || self.has_app(),
+            ..Proposed::default()
+        };
+        let repositories = &std::mem::take(&mut self.repositories);
+        let drafter = Drafter {
+            hub,
+            filter: &filter,
+            repositories,
+            helm: how.helm,
+        };
+        for addon in std::mem::take(&mut self.addons) {
+            let name = addon.name_any();
+            match drafter.draft(addon).await {
+                Ok(Some(draft)) => self.add(draft, &mut proposed),
+                Ok(None) => {}
+                Err(why) => self
+                    .unrendered
+                    .push(format!("can't render Addon {name}: {why}")),
+            }
+        }
+        let storing = Storing {
+            hub,
+            discovery: Discovery::new(client.clone()),
+            namespace: how.namespace,
+        };
+        let (objects, warnings) = storing
+            .all(std::mem::take(&mut self.objects))
+            .await
+            .map_err(unanswered)?;
+        self.warnings.extend(warnings);
+        proposed.objects = objects;
+        Ok(filter.with_proposed(proposed))
+    }
+
+    fn add(&mut self, draft: Draft, proposed: &mut Proposed) {
+        let is_there = |name: &&String| {
+            self.objects
+                .iter()
+                .any(|it| it["kind"] == "Namespace" && it["metadata"]["name"] == **name)
+        };
+        let missing = draft.namespaces.iter().filter(|it| !is_there(it));
+        let bare = Vec::from_iter(missing.map(
+            |name| json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}),
+        ));
+        self.objects.extend(bare.into_iter().chain(draft.envelopes));
+        self.files.placements.extend(draft.manifest.map(|mut it| {
+            it["apiVersion"] = json!(format!("{PLACEMENT_GROUP}/{STORAGE_VERSION}"));
+            it["kind"] = json!("ClusterResourcePlacement");
+            it
+        }));
+        self.rendered.push(ObjectKey::cluster(&draft.placement));
+        proposed.renders.push((draft.placement, draft.listing));
+    }
+
+    /// The plans of all placements that the files have or change. `namespace` is for ResourcePlacements without one.
+    pub async fn plans(
+        &self,
+        client: &Client,
+        filter: &ApiFilter,
+        namespace: &str,
+        own: &Credentials,
+    ) -> Result<Vec<Plan>, Failure> {
+        let requested = input::all(self.files.placements.clone(), namespace)?;
+        let mut keys = Vec::from_iter(requested.iter().map(|it| it.key.clone()));
+        let mut concerned = concerned(client, filter.proposed(), namespace).await?;
+        concerned.extend(self.rendered.iter().cloned());
+        concerned.retain(|it| !keys.contains(it));
+        keys.extend(concerned.iter().cloned());
+        if keys.len() > MAX_PLACEMENTS {
+            return Err(format!(
+                "the files may change {} placements; name one of them: windlass plan NAME -f FILE",
+                keys.len()
+            )
+            .into());
+        }
+        let mut plans = Vec::new();
+        for key in keys {
+            let is_beside = concerned.contains(&key);
+            let input = Input::among(key, requested.clone()).with(self.files.others.clone());
+            let plan = Plan::read(client, input, &[], filter, own).await?;
+            plans.extend((!is_beside || plan.changes_anything()).then_some(plan));
+        }
+        Ok(plans)
+    }
+
+    /// The plan of the only placement in the files.
+    pub async fn only(
+        &self,
+        client: &Client,
+        filter: &ApiFilter,
+        own: &Credentials,
+    ) -> Result<Plan, Failure> {
+        let input = Input::change(client, self.files.placements.clone(), (None, None), "").await?;
+        Plan::read(client, input, &[], filter, own).await
+    }
+
+    /// The warnings about the files. An Addon that can't be rendered is one, too.
+    pub fn warnings(&self) -> impl Iterator<Item = String> {
+        self.unrendered.iter().chain(&self.warnings).cloned()
+    }
+
+    pub fn has_unrendered(&self) -> bool {
+        !self.unrendered.is_empty()
+    }
+}
+
+/// Whether a value is an object that is not for the hub's controllers, an envelope, or an override.
+fn is_of_an_app(value: &Value) -> bool {
+    let id = ObjectId::of(value);
+    let is_whole = !id.version.is_empty() && !id.kind.is_empty() && !id.name.is_empty();
+    match id.group {
+        PLACEMENT_GROUP => {
+            is_whole && (id.kind.ends_with("Envelope") || id.kind.ends_with("Override"))
+        }
+        CLUSTER_GROUP | addon::GROUP | windlass_api::class::GROUP => false,
+        group => is_whole && group != "kustomize.config.k8s.io",
+    }
+}
+
+/// The existing placements that may select one of the objects, or that one of the overrides may be for.
+async fn concerned(
+    client: &Client,
+    proposed: &Proposed,
+    namespace: &str,
+) -> Result<BTreeSet<ObjectKey>, Failure> {
+    let mut all = BTreeMap::new();
+    let apis = Scope::BOTH.map(|scope| Api::<Placement>::all_with(client.clone(), &scope));
+    let mut namespaces =
+        BTreeSet::from_iter(proposed.objects.iter().filter_map(ResourceExt::namespace));
+    namespaces.insert(namespace.to_owned());
+    let mut apis = Vec::from(apis);
+    while let Some(api) = apis.pop().filter(|_| !proposed.is_empty()) {
+        match once::list(&api, None).await {
+            Ok(listed) => all.extend(
+                listed
+                    .objects
+                    .into_iter()
+                    .map(|it| (ObjectKey::of(&it), it)),
+            ),
+            // A tenant may list the placements of its own namespaces.
+            Err(ApiError::Rejected(_)) => apis.extend(
+                std::mem::take(&mut namespaces)
+                    .iter()
+                    .map(|it| api_in(client.clone(), it)),
+            ),
+            Err(error) => return Err(unanswered(error)),
+        }
+    }
+    all.retain(|_, it| {
+        it.metadata.deletion_timestamp.is_none()
+            && proposed
+                .objects
+                .iter()
+                .any(|object| may_concern(it, object))
+    });
+    Ok(all.into_keys().collect())
+}
+
+fn may_concern(placement: &Placement, object: &DynamicObject) -> bool {
+    let (kind, name, namespace) = (kind_of(object), object.name_any(), object.namespace());
+    if placement
+        .namespace()
+        .is_some_and(|own| !own.is_empty() && Some(&own) != namespace.as_ref())
+    {
+        return false;
+    }
+    if kind.group == PLACEMENT_GROUP && kind.kind.ends_with("Override") {
+        return object.data["spec"]["placement"]["name"]
+            .as_str()
+            .is_none_or(|it| it == placement.name_any());
+    }
+    let status = placement.status.iter();
+    let mut selected = status.flat_map(|it| it.selected_resources.iter().flatten());
+    let terms = matcher::read(&placement.spec.resource_selectors).unwrap_or_default();
+    selected.any(|it| {
+        let is_it = it.kind == kind.kind
+            && it.name == name
+            && it.namespace.clone().filter(|it| !it.is_empty()) == namespace;
+        is_it || it.kind == "Namespace" && Some(&it.name) == namespace.as_ref()
+    }) || terms.iter().any(|term| {
+        (&term.kind.group, &term.kind.kind) == (&kind.group, &kind.kind)
+            && term.choice.picks(&name, object.labels())
+    })
+}
+
+/// All that is shown of one placement.
+#[derive(Serialize)]
+pub struct Plan {
+    #[serde(flatten)]
+    pub view: View,
+    /// Objects that match the selectors, but are not placed.
+    #[serde(rename = "leftOut")]
+    pub left_out: Vec<left_out::Row>,
+}
+
+impl Plan {
+    pub async fn read(
+        client: &Client,
+        input: Input,
+        set: &[String],
+        filter: &ApiFilter,
+        own: &Credentials,
+    ) -> Result<Self, Failure> {
+        let mut view = View::read_with(client, input, set, filter.clone(), own.clone()).await?;
+        let left_out = view.read_left_out(client, filter.clone()).await;
+        Ok(Self { view, left_out })
+    }
+
+    fn changes_anything(&self) -> bool {
+        let view = &self.view;
+        let decided = view.preview.decided.as_ref();
+        let version = decided
+            .map(|it| &it.snapshot)
+            .or(view.outline.as_ref().map(|it| &it.snapshot));
+        let has_faults = decided.is_some_and(|it| it.variants.iter().any(|it| it.fault.is_some()));
+        version.is_none_or(|it| it.new) || !view.changes.is_empty() || has_faults
+    }
+}
+
+/// Some plans as one comment on a pull request.
+pub fn comment(plans: &[Plan]) -> String {
+    let mut out = String::new();
+    for (at, plan) in plans.iter().enumerate() {
+        let room = markdown::LARGEST.saturating_sub(out.len()) / (plans.len() - at);
+        out += &plan.view.markdown(&plan.left_out, room);
+    }
+    out
+}

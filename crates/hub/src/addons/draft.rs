@@ -1,0 +1,253 @@
+//! Renders an Addon that nobody has applied yet, for previews. It takes the actor's steps, and writes nothing.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use k8s_openapi::api::core::v1::Namespace;
+use kube::{Api, ResourceExt};
+use serde_json::{Value, json};
+use windlass_addons::archive::{self, Archive};
+use windlass_addons::catalogue::{InUse, object_name};
+use windlass_addons::manifests::Scopes;
+use windlass_addons::pack::Mark;
+use windlass_addons::placed::{Outcome, Placed};
+use windlass_addons::release::{Order, Scope};
+use windlass_addons::render::{Limits, Renderer};
+use windlass_addons::{Before, Reading};
+use windlass_api::addon::extended::ExtendedAddon;
+use windlass_api::addon::{AddonChart, AddonRepository, AddonStatus};
+use windlass_api::member::MemberCluster;
+use windlass_cluster::cache::once;
+use windlass_cluster::{ApiError, Discovery, Writer};
+use windlass_plan::selection::renders::Listing;
+use windlass_plan::selection::rules::ApiFilter;
+use windlass_status::digest::Digest;
+
+use super::choice::{Chosen, among};
+use super::rendering::{self, Made};
+use super::{envelopes, placement, source};
+use crate::caches::addons::name_of;
+use crate::owner::owner_reference;
+
+/// What the hub would write for an Addon.
+pub struct Draft {
+    /// The name of its placement.
+    pub placement: String,
+    /// The manifest of that placement, if the hub creates it.
+    pub manifest: Option<Value>,
+    pub envelopes: Vec<Value>,
+    /// The namespaces that the hub would create.
+    pub namespaces: BTreeSet<String>,
+    pub listing: Listing,
+}
+
+pub struct Drafter<'a> {
+    /// Only its reads are used.
+    pub hub: &'a Writer,
+    pub filter: &'a ApiFilter,
+    /// The repositories that are applied with the Addon.
+    pub repositories: &'a [AddonRepository],
+    pub helm: Option<PathBuf>,
+}
+
+fn unanswered(error: ApiError) -> String {
+    error.message().to_owned()
+}
+
+fn explained(outcome: Outcome) -> String {
+    match outcome {
+        Outcome::Refused(why) | Outcome::Waits(why) | Outcome::Failed(why, _) => why.message,
+        Outcome::Rendered(Placed::Refused(why)) => why.message,
+        other => format!("{other:?}"),
+    }
+}
+
+impl Drafter<'_> {
+    /// None if the hub has the Addon with this spec.
+    ///
+    /// # Errors
+    /// Why the chart can't be rendered.
+    pub async fn draft(&self, mut addon: ExtendedAddon) -> Result<Option<Draft>, String> {
+        let live = self
+            .hub
+            .get::<ExtendedAddon>(None, &addon.name_any())
+            .await
+            .map_err(unanswered)?;
+        if live
+            .as_ref()
+            .is_some_and(|it| it.spec == addon.spec && it.options == addon.options)
+        {
+            return Ok(None);
+        }
+        addon.addon.metadata.uid = Some(
+            live.as_ref()
+                .and_then(ResourceExt::uid)
+                .unwrap_or_else(|| "new".to_owned()),
+        );
+        if let Some(why) = rendering::namespace_refusal(&addon, self.filter) {
+            return Err(why.message);
+        }
+        let known = live.and_then(|it| it.addon.status).unwrap_or_default();
+        let made = self.render(&addon, &known).await?;
+        let listed = envelopes::list(&made.envelopes);
+        if let Some(placed) = rendering::strays(&addon, &listed) {
+            return Err(explained(Outcome::Rendered(placed)));
+        }
+        let mark = Mark {
+            addon: addon.name_any(),
+            render: Digest::of_bytes(b"preview"),
+            owner: owner_reference(&addon.addon),
+        };
+        let name = name_of(&addon);
+        let inline = addon.spec.placement.inline.as_ref();
+        let namespaces = listed
+            .iter()
+            .filter_map(|it| it.namespace.clone())
+            .chain([addon.spec.namespace.clone()]);
+        let mut missing = BTreeSet::new();
+        for name in BTreeSet::from_iter(namespaces.filter(|it| !self.filter.is_reserved(it))) {
+            let live = self
+                .hub
+                .get::<Namespace>(None, &name)
+                .await
+                .map_err(unanswered)?;
+            missing.extend(live.is_none().then_some(name));
+        }
+        Ok(Some(Draft {
+            manifest: inline
+                .map(|it| json!(placement::wanted(&addon, &name, it, self.filter, &listed))),
+            placement: name,
+            envelopes: made
+                .envelopes
+                .iter()
+                .map(|it| it.object(&mark, listed.len()))
+                .collect(),
+            namespaces: missing,
+            listing: Listing {
+                addon: mark.addon,
+                envelopes: Some(listed),
+            },
+        }))
+    }
+
+    async fn render(&self, addon: &ExtendedAddon, known: &AddonStatus) -> Result<Made, String> {
+        let renderer = Renderer::new(self.helm.clone(), Limits::default());
+        let helm = renderer
+            .version()
+            .await
+            .map_err(|it| explained(it.into()))?;
+        let (chosen, archive) = self.archive(addon, known).await?;
+        let client = self.hub.client();
+        let members = once::list::<MemberCluster>(&Api::all(client.clone()), None)
+            .await
+            .map_err(unanswered)?;
+        let members = Vec::from_iter(members.objects.into_iter().map(Arc::new));
+        let scopes = Scopes::of(
+            Discovery::new(client.clone())
+                .preferred()
+                .await
+                .map_err(unanswered)?,
+        );
+        let order = Order {
+            renderer: &renderer,
+            helm: &helm,
+            addon: &addon.name_any(),
+            request: &rendering::request(addon, rendering::chart_digest(&chosen, &archive)),
+            options: &addon.options,
+            archive: &archive.bytes,
+            scope_of: &|group: &str, kind: &str| scopes.get(group, kind),
+            fleet: &rendering::fleet(addon, &members).map_err(|it| it.message)?,
+            previous: &self.previous(known).await.map_err(unanswered)?,
+            scope: Scope::All,
+        };
+        let release = order.render().await;
+        release
+            .and_then(|it| rendering::packed(self.filter, &order, it))
+            .map_err(explained)
+    }
+
+    /// The objects of the last render, whose generated values the next one keeps.
+    async fn previous(&self, known: &AddonStatus) -> Result<Vec<Value>, ApiError> {
+        let mut objects = Vec::new();
+        for listed in known.envelopes.iter().flatten() {
+            let kind = envelopes::resource(listed);
+            let live = self
+                .hub
+                .get_dyn(&kind, listed.namespace.as_deref(), &listed.name)
+                .await?;
+            let data = live.as_ref().and_then(|it| it.data["data"].as_object());
+            objects.extend(data.into_iter().flat_map(|it| it.values()).cloned());
+        }
+        Ok(objects)
+    }
+
+    async fn archive(
+        &self,
+        addon: &ExtendedAddon,
+        known: &AddonStatus,
+    ) -> Result<(Chosen, Archive), String> {
+        let asked = &addon.spec.chart;
+        let named = |why: &str| format!("AddonRepository {}: {why}", asked.repository);
+        let (repository, is_on_hub) = self.repository(&asked.repository).await?;
+        let found = source::read(None, self.hub, &repository)
+            .await
+            .map_err(|it| named(it.message()))?;
+        let source = found.map_err(|it| named(it.message()))?.source;
+        let chart = self
+            .hub
+            .get::<AddonChart>(None, &object_name(&asked.repository, &asked.name))
+            .await;
+        let chart = chart.map_err(unanswered)?.filter(|_| is_on_hub);
+        let chosen = match chart.and_then(|it| among(addon, known, &it.spec.versions).ok()) {
+            Some(chosen) => chosen,
+            // The hub may not have read a version that was published a moment ago.
+            None => {
+                let in_use =
+                    InUse::from([(asked.name.clone(), asked.version.iter().cloned().collect())]);
+                let reading = windlass_addons::read(&source, &in_use, &Before::default()).await;
+                let chart = match reading.map_err(|it| named(&it.to_string()))? {
+                    Reading::Read { mut catalogue, .. } => catalogue.charts.remove(&asked.name),
+                    Reading::Unchanged => None,
+                };
+                let chart =
+                    chart.ok_or_else(|| named(&format!("it offers no chart {}", asked.name)))?;
+                among(addon, known, &chart.versions).map_err(|it| it.to_string())?
+            }
+        };
+        let archive = archive::fetch(
+            &source,
+            &asked.name,
+            &chosen.version,
+            &archive::Limits::default(),
+        )
+        .await;
+        Ok((chosen, archive.map_err(|it| it.to_string())?))
+    }
+
+    /// A repository, and whether it is the hub's. Anybody can write a pull request, so a new address gets no Secrets.
+    async fn repository(&self, name: &str) -> Result<(AddonRepository, bool), String> {
+        let live = self
+            .hub
+            .get::<AddonRepository>(None, name)
+            .await
+            .map_err(unanswered)?;
+        let proposed = self.repositories.iter().find(|it| it.name_any() == name);
+        match (live, proposed.cloned()) {
+            (Some(live), proposed)
+                if proposed
+                    .as_ref()
+                    .is_none_or(|it| it.spec.url == live.spec.url) =>
+            {
+                Ok((live, true))
+            }
+            (_, Some(mut proposed)) => {
+                (proposed.spec.secret_ref, proposed.spec.cert_secret_ref) = (None, None);
+                Ok((proposed, false))
+            }
+            (_, None) => Err(format!(
+                "AddonRepository {name} does not exist; add it to the files"
+            )),
+        }
+    }
+}

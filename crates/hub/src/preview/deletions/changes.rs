@@ -1,0 +1,116 @@
+//! The objects that differ between what each cluster has got, and what it would get.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use kube::{Client, ResourceExt};
+use windlass_api::collections::{CollectMap, StableSort};
+use windlass_api::text;
+use windlass_cluster::ApiError;
+use windlass_render::manifest::{Manifest, ManifestId};
+
+use super::super::HubState;
+use super::dropped::{Earlier, Next, delivered, has_delivered, reports_diff, snapshots_on_cluster};
+use super::read::{compute, earlier};
+
+/// Clusters on which the same objects change in the same way.
+pub struct Group {
+    pub clusters: Vec<String>,
+    /// The clusters have nothing of the placement yet.
+    pub is_new: bool,
+    pub objects: Vec<Changed>,
+}
+
+/// An object that is added, changed or no longer placed.
+pub struct Changed {
+    pub id: ManifestId,
+    pub before: Option<Arc<Manifest>>,
+    pub after: Option<Arc<Manifest>>,
+}
+
+/// The changes on the selected clusters. Those whose version the user can't read are left out.
+///
+/// # Errors
+/// The hub did not answer.
+pub async fn read(client: &Client, live: Arc<HubState>) -> Result<Vec<Group>, ApiError> {
+    let earlier = earlier(client, &live).await?;
+    compute(move || groups(&live, &earlier)).await
+}
+
+fn groups(live: &HubState, earlier: &Earlier) -> Vec<Group> {
+    let Some(next) = Next::of(live).filter(|_| !reports_diff(live)) else {
+        return Vec::new();
+    };
+    let members: BTreeMap<_, _> = live
+        .picture
+        .clusters
+        .iter()
+        .map(|it| (it.name_any(), it))
+        .collect_map();
+    let bindings = live.picture.bindings.iter().filter(|it| has_delivered(it));
+    let bindings: BTreeMap<_, _> = bindings
+        .map(|it| (&it.spec.target_cluster, it))
+        .collect_map();
+    let mut groups: BTreeMap<_, Group> = BTreeMap::new();
+    for (cluster, target) in &next.targets {
+        let binding = bindings.get(cluster);
+        let before = match binding.and_then(|it| Some((it, snapshots_on_cluster(it).last()?))) {
+            None => Some(Arc::default()),
+            Some((binding, name)) => {
+                let content = earlier
+                    .contents
+                    .get(name)
+                    .or(Some(&next.content).filter(|it| it.name == *name));
+                content
+                    .zip(members.get(cluster))
+                    .map(|(content, member)| delivered(live, member, binding, content))
+            }
+        };
+        let (Some(before), Ok(after)) = (before, target) else {
+            continue;
+        };
+        let objects = between(&before, after);
+        let sides =
+            |it: &Changed| [&it.before, &it.after].map(|it| it.as_ref().map(|it| it.digest));
+        let group = groups.entry((before.is_empty(), Vec::from_iter(objects.iter().map(sides))));
+        let group = group.or_insert_with(|| Group {
+            clusters: Vec::new(),
+            is_new: before.is_empty(),
+            objects,
+        });
+        group.clusters.push(cluster.clone());
+    }
+    let mut groups = Vec::from_iter(groups.into_values().filter(|it| !it.objects.is_empty()));
+    for group in &mut groups {
+        group.clusters.stable_sort_by_key(|it| text::natural(it));
+    }
+    groups.stable_sort_by_key(|it| (it.is_new, it.clusters.first().map(|it| text::natural(it))));
+    groups
+}
+
+fn between(before: &[Arc<Manifest>], after: &[Arc<Manifest>]) -> Vec<Changed> {
+    let mut all: BTreeMap<ManifestId, Changed> = BTreeMap::new();
+    let sides = before
+        .iter()
+        .map(|it| (it, false))
+        .chain(after.iter().map(|it| (it, true)));
+    for (manifest, is_after) in sides {
+        let changed = all
+            .entry(manifest.id.any_version())
+            .or_insert_with(|| Changed {
+                id: manifest.id.clone(),
+                before: None,
+                after: None,
+            });
+        let side = if is_after {
+            &mut changed.after
+        } else {
+            &mut changed.before
+        };
+        side.get_or_insert_with(|| Arc::clone(manifest));
+    }
+    let digest = |it: &Option<Arc<Manifest>>| it.as_ref().map(|it| it.digest);
+    all.into_values()
+        .filter(|it| digest(&it.before) != digest(&it.after))
+        .collect()
+}

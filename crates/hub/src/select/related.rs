@@ -1,0 +1,83 @@
+//! Finds the objects that belong to a placement's app although it doesn't select them ([`windlass_plan::related`]).
+
+use std::collections::BTreeSet;
+
+use kube::api::ListParams;
+use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
+use kube::{Api, ResourceExt};
+use serde_json::{Value, json};
+use windlass_api::ObjectKey;
+use windlass_cluster::ApiError;
+use windlass_cluster::writer::escape_name;
+use windlass_plan::related::{App, cluster_role_of};
+use windlass_plan::selection::outcome::Selection;
+use windlass_render::manifest::ManifestId;
+
+use super::{Resources, crd_kind};
+
+const RBAC: &str = "rbac.authorization.k8s.io";
+/// How many ClusterRoles are read for one app.
+const MOST_ROLES: usize = 10;
+
+impl Resources {
+    /// Reads the hub only for a ClusterResourcePlacement with ServiceAccounts: a tenant must not learn of its objects.
+    ///
+    /// # Errors
+    /// The hub's API server did not answer. What the hub may not read is left out.
+    pub(crate) async fn related(
+        &self,
+        placement: &ObjectKey,
+        selection: &Selection,
+    ) -> Result<Vec<ManifestId>, ApiError> {
+        let app = App::of(&selection.manifests);
+        if !app.has_accounts() || !placement.namespace.is_empty() {
+            return Ok(app.related(&[], &[]));
+        }
+        let proposed = |kind| self.inner.filter.proposed().of_kind(RBAC, kind).cloned();
+        let listed = readable(
+            self.rbac("ClusterRoleBinding")
+                .list(&ListParams::default())
+                .await,
+        )?;
+        let bindings = listed
+            .into_iter()
+            .flatten()
+            .chain(proposed("ClusterRoleBinding"));
+        let bindings = bindings.filter(|it| app.is_bound_by(&it.data));
+        let mut on_hub = Vec::from_iter(bindings.map(|it| typed(it, "ClusterRoleBinding")));
+        let roles =
+            BTreeSet::from_iter(on_hub.iter().filter_map(cluster_role_of).map(str::to_owned));
+        for name in roles.iter().take(MOST_ROLES) {
+            let role = match proposed("ClusterRole").find(|it| it.name_any() == *name) {
+                None => readable(self.rbac("ClusterRole").get(&escape_name(name)).await)?,
+                role => role,
+            };
+            on_hub.extend(role.map(|it| typed(it, "ClusterRole")));
+        }
+        let watches = self.inner.watches.used_by(placement).into_iter();
+        let crds = watches
+            .filter(|(kind, ..)| *kind == crd_kind())
+            .flat_map(|(.., cache)| cache.list());
+        Ok(app.related(&on_hub, &Vec::from_iter(crds.map(|it| it.name_any()))))
+    }
+
+    fn rbac(&self, kind: &str) -> Api<DynamicObject> {
+        let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(RBAC, "v1", kind));
+        Api::all_with(self.inner.watches.client().clone(), &resource)
+    }
+}
+
+fn readable<T>(answer: kube::Result<T>) -> Result<Option<T>, ApiError> {
+    match answer.map_err(ApiError::from_kube) {
+        Err(ApiError::Rejected(_) | ApiError::NotFound(_)) => Ok(None),
+        other => other.map(Some),
+    }
+}
+
+/// Objects in lists lack their kind.
+fn typed(object: DynamicObject, kind: &str) -> Value {
+    let (name, mut value) = (object.name_any(), object.data);
+    (value["apiVersion"], value["kind"]) = (json!(format!("{RBAC}/v1")), json!(kind));
+    value["metadata"] = json!({"name": name});
+    value
+}

@@ -1,0 +1,161 @@
+//! Completes a selection with what only the latest snapshot knows:
+//!
+//! - the listed envelopes that somebody is overwriting ([`listed`]),
+//! - the envelopes whose authors were checked ([`authors`]),
+//! - the counts of workloads that have dropped `replicas` ([`counts`]).
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+
+use kube::Api;
+use kube::ResourceExt;
+use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
+use parking_lot::Mutex;
+use windlass_api::ObjectKey;
+use windlass_api::collections::StableSort;
+use windlass_api::names::HUB_NAMESPACE;
+use windlass_api::scoped::Placement;
+use windlass_cluster::ApiError;
+use windlass_plan::selection::authors::{self, Authors};
+use windlass_plan::selection::error::SelectError;
+use windlass_plan::selection::outcome::{Selection, hash_of};
+use windlass_plan::selection::{counts, listed, order};
+use windlass_plan::snapshots::Group;
+
+use super::{Reader, Resources, unanswered};
+
+/// The last result for each placement. It is safe to lose.
+#[derive(Default)]
+pub(super) struct Settled {
+    last: Mutex<HashMap<ObjectKey, Last>>,
+    authors: Mutex<Authors>,
+}
+
+struct Last {
+    input: Arc<Selection>,
+    snapshot: Option<String>,
+    /// None if no envelope needs a check.
+    authors: Option<Authors>,
+    result: Arc<Selection>,
+}
+
+impl Settled {
+    pub(super) fn forget(&self, placement: &ObjectKey) {
+        self.last.lock().remove(placement);
+    }
+}
+
+impl Resources {
+    /// Sets what the hub knows about the authors of envelopes, and wakes the placements that depend on it.
+    pub(crate) fn set_authors(&self, authors: Authors) {
+        let settled = &self.inner.settled;
+        if std::mem::replace(&mut *settled.authors.lock(), authors.clone()) == authors {
+            return;
+        }
+        let last = settled.last.lock();
+        let concerned = last.iter().filter(|(_, last)| last.authors.is_some());
+        let concerned = BTreeSet::from_iter(concerned.map(|(key, _)| key.clone()));
+        drop(last);
+        self.inner.wake(concerned);
+    }
+
+    /// # Errors
+    /// A version is not completely written, or the hub's API server did not answer.
+    pub(crate) async fn settled(
+        &self,
+        placement: &Placement,
+        latest: Option<&Group>,
+        input: Arc<Selection>,
+    ) -> Result<Arc<Selection>, SelectError> {
+        let (key, settled) = (ObjectKey::of(placement), &self.inner.settled);
+        let snapshot = latest.and_then(|group| group.master.as_ref()?.uid());
+        if let Some(last) = settled.last.lock().get(&key)
+            && Arc::ptr_eq(&last.input, &input)
+            && last.snapshot == snapshot
+            && last
+                .authors
+                .as_ref()
+                .is_none_or(|it| *it == *settled.authors.lock())
+        {
+            return Ok(Arc::clone(&last.result));
+        }
+        let has_authors =
+            key.namespace.is_empty() && input.manifests.iter().any(|it| authors::matters(it));
+        let mut last = Last {
+            result: Arc::clone(&input),
+            input,
+            snapshot,
+            authors: None,
+        };
+        if has_authors {
+            // An entry without the input makes a change of the authors wake the placement, and is never used.
+            let waiting = Last {
+                input: Arc::new(Selection::clone(&last.input)),
+                snapshot: None,
+                authors: Some(Authors::Unknown),
+                result: Arc::clone(&last.input),
+            };
+            settled.last.lock().insert(key.clone(), waiting);
+            last.authors = Some(self.authors().await.map_err(|it| unanswered(&it))?);
+        }
+        last.result = self.settle(placement, latest, &last).await?;
+        let result = Arc::clone(&last.result);
+        settled.last.lock().insert(key, last);
+        Ok(result)
+    }
+
+    async fn settle(
+        &self,
+        placement: &Placement,
+        latest: Option<&Group>,
+        basis: &Last,
+    ) -> Result<Arc<Selection>, SelectError> {
+        let (key, input, selectors) = (
+            ObjectKey::of(placement),
+            &basis.input,
+            &placement.spec.resource_selectors,
+        );
+        let is_incomplete = listed::is_incomplete(selectors, &input.manifests);
+        let defaulted = self.inner.store.with_default_count(&key);
+        if !is_incomplete && basis.authors.is_none() && defaulted.is_empty() {
+            return Ok(Arc::clone(input));
+        }
+        let stored = match latest {
+            Some(group) => self.stored_objects(&key, group, input).await,
+            None => Ok(Arc::default()),
+        };
+        let (stored, mut result) = (
+            stored.map_err(|it| unanswered(&it))?,
+            Selection::clone(input),
+        );
+        let (manifests, notes) = (&mut result.manifests, &mut result.idle);
+        if is_incomplete {
+            notes.extend(listed::complete(selectors, manifests, &stored)?);
+            manifests.stable_sort_by_key(|it| order::key(&it.id));
+        }
+        if let Some(known) = &basis.authors {
+            notes.extend(authors::mark(manifests, &stored, known)?);
+        }
+        notes.extend(counts::keep(manifests, &stored, &defaulted));
+        let digests = |it: &Selection| Vec::from_iter(it.manifests.iter().map(|it| it.digest));
+        if digests(&result) != digests(input) {
+            result.hash = hash_of(&result.manifests);
+        }
+        Ok(Arc::new(result))
+    }
+
+    /// A command goes by the hub's record.
+    async fn authors(&self) -> Result<Authors, ApiError> {
+        if matches!(self.inner.reader, Reader::Hub) {
+            return Ok(self.inner.settled.authors.lock().clone());
+        }
+        let kind = ApiResource::from_gvk(&GroupVersionKind::gvk("", "v1", "ConfigMap"));
+        let api: Api<DynamicObject> =
+            Api::namespaced_with(self.inner.watches.client().clone(), HUB_NAMESPACE, &kind);
+        match api.get(authors::NAME).await.map_err(ApiError::from_kube) {
+            Ok(record) => Ok(Authors::of(&record.data["data"])),
+            Err(ApiError::NotFound(_) | ApiError::Rejected(_)) => Ok(Authors::Unchecked),
+            Err(error) => Err(error),
+        }
+    }
+}

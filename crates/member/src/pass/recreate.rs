@@ -1,0 +1,145 @@
+//! Deletes an object whose update the cluster refuses because of an immutable field, so that the next pass creates it.
+//!
+//! Servers word such refusals in many ways. So an update counts as one if it is invalid, while a dry run shows that the
+//! same object would be valid as a new one. Known phrases cover the refusals of webhooks.
+
+use kube::core::DynamicObject;
+use serde_json::Value;
+use windlass_api::marks::ALLOW_RECREATE;
+use windlass_cluster::ApiError;
+use windlass_render::data::Volumes;
+use windlass_render::deletion::{Cause, Permit, Verdict, decide, is_job};
+use windlass_render::fields::annotation;
+use windlass_render::generated::Generated;
+use windlass_render::immutable::is_immutable;
+
+use crate::client::applier::{Application, Refusal};
+use crate::client::connection::Connection;
+use crate::client::survey::Survey;
+use crate::pass::facts::PassFacts;
+use crate::pass::item::Item;
+use crate::rules::marks::as_json;
+
+/// An update that a cluster has rejected.
+pub(crate) struct Rejected<'a> {
+    pub connection: &'a Connection,
+    pub facts: &'a PassFacts,
+    pub item: &'a Item<'a>,
+    pub application: &'a Application<'a>,
+    pub live: &'a DynamicObject,
+}
+
+impl Rejected<'_> {
+    /// Deletes the object if that helps and is allowed. Otherwise returns what to report.
+    pub async fn settle(&self, why: String) -> Result<Refusal, ApiError> {
+        let refused = |why| Ok(Refusal::Answer(ApiError::Rejected(why)));
+        let is_worded = is_immutable(&why);
+        if !is_worded && !(why.contains(" is invalid: ") && self.is_valid_as_new().await?) {
+            return refused(why);
+        }
+        let why = match is_worded {
+            true => why,
+            false => format!("{why}; a new object would be valid, so this is immutable"),
+        };
+        let taken = Survey::new(self.connection)
+            .taken(self.item.id(), self.live)
+            .await?;
+        let Some(permit) = self.permit(taken.volumes).await else {
+            return refused(match taken.claims.first() {
+                Some((claim, _)) => {
+                    format!("{why}; deleting it also deletes {claim}, with its data")
+                }
+                None if self.is_allowed() => format!("{why}; {NOT_EVEN_SO}"),
+                None => why,
+            });
+        };
+        if is_worded && !self.is_valid_as_new().await? {
+            return refused(why);
+        }
+        self.connection
+            .writer
+            .delete(self.application.kind, &permit)
+            .await?;
+        self.facts.demand.deleted(&permit);
+        Ok(Refusal::Raced)
+    }
+
+    /// The server validates a new object before it finds that the name is taken.
+    async fn is_valid_as_new(&self) -> Result<bool, ApiError> {
+        let mut probe = self.application.object.clone();
+        probe.metadata.resource_version = None;
+        if self.item.id().group.is_empty() && self.item.id().kind == "Service" {
+            without_own_addresses(&mut probe.data, &self.live.data);
+        }
+        match self
+            .connection
+            .writer
+            .check_create_dyn(self.application.kind, &probe)
+            .await
+        {
+            Ok(()) | Err(ApiError::AlreadyExists(_)) => Ok(true),
+            Err(error) if error.is_outage() => Err(error),
+            Err(_) => Ok(false),
+        }
+    }
+
+    /// Whether an annotation allows it. That of the object comes first.
+    fn is_allowed(&self) -> bool {
+        let own = annotation(&self.item.manifest.object, ALLOW_RECREATE);
+        own.map_or_else(|| self.facts.demand.allows_recreation(), |it| it == "true")
+    }
+
+    /// Without an annotation, somebody must have replaced the hub's object since this one was applied. Jobs have their
+    /// own rules ([`crate::pass::replace_jobs`]).
+    async fn permit(&self, volumes: Volumes) -> Option<Permit> {
+        let (item, facts, object) = (self.item, self.facts, as_json(self.live));
+        if is_job(item.id()) {
+            return None;
+        }
+        let mut case = item.replacement_case(&object, facts, volumes);
+        // The cluster's generated passwords exist only in the object.
+        let has_own_values = [&item.manifest.object, &object].map(Generated::of);
+        if self.is_allowed() && has_own_values.iter().all(Option::is_none) {
+            case.is_adopted = false;
+        } else if !self.is_replaced().await {
+            return None;
+        }
+        case.cause = Some(Cause::Replaced);
+        match decide(&case) {
+            Verdict::Delete(permit) => Some(permit),
+            _ => None,
+        }
+    }
+
+    async fn is_replaced(&self) -> bool {
+        let (id, source) = (self.item.id(), &self.item.manifest.source);
+        let entry = self.facts.inventory.get(id);
+        let entry = entry.filter(|it| it.uid == self.live.metadata.uid);
+        match (entry.and_then(|it| it.source_uid.as_ref()), source) {
+            (Some(applied), Some(source)) if *applied != source.uid => {
+                self.facts.demand.is_replaced(id, applied).await
+            }
+            _ => false,
+        }
+    }
+}
+
+const NOT_EVEN_SO: &str = "the annotation windlass.dev/allow-recreate does not apply to an object that holds data or \
+                           generated values, is kept or is protected";
+
+/// Removes the addresses and node ports that the deletion of the live Service would free.
+fn without_own_addresses(service: &mut Value, live: &Value) {
+    let live = &live["spec"];
+    let Some(spec) = service.get_mut("spec").and_then(Value::as_object_mut) else {
+        return;
+    };
+    let own = ["clusterIP", "clusterIPs", "healthCheckNodePort"];
+    let is_headless = live["clusterIP"] == "None";
+    spec.retain(|name, value| is_headless || !own.contains(&name.as_str()) || *value != live[name]);
+    let held = live["ports"].as_array().into_iter().flatten();
+    let held = Vec::from_iter(held.map(|port| &port["nodePort"]));
+    let ports = spec.get_mut("ports").and_then(Value::as_array_mut);
+    for port in ports.into_iter().flatten().filter_map(Value::as_object_mut) {
+        port.retain(|name, value| name != "nodePort" || !held.contains(&&*value));
+    }
+}

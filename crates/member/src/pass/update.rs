@@ -1,0 +1,210 @@
+//! Prepares the update of an existing object, so that it ends up as its new manifest says.
+//!
+//! | field that the manifest has dropped | what happens |
+//! |---|---|
+//! | `spec.replicas` | it keeps its value, and the hub stops owning it |
+//! | the class of an Ingress | it becomes the cluster's default class, which admission gives only to new objects |
+//! | the ServiceAccount of a Pod template | both its names are cleared |
+//! | another field that the server would keep | the update is refused like that of an immutable field |
+
+use std::borrow::Cow;
+
+use kube::api::ListParams;
+use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
+use kube::{Api, ResourceExt};
+use serde_json::Value;
+use windlass_api::text;
+use windlass_api::work::AppliedWork;
+use windlass_cluster::ApiError;
+
+use crate::client::applier::Refusal;
+use crate::client::writer::MemberWriter;
+use crate::pass::item::Item;
+use crate::rules::additions::{Additions, Path};
+use crate::rules::ignored::REPLICAS;
+use crate::rules::marks::{FIELD_MANAGER, annotation, is_outdated, prepared, probe_name};
+use crate::rules::ownership::disowning;
+use crate::rules::schema::Schema;
+use crate::rules::{daemon_sets, dropped};
+
+const INGRESS_CLASS: &str = "ingressClassName";
+
+/// An update that is being prepared.
+pub(crate) struct Update<'a> {
+    writer: &'a MemberWriter,
+    kind: &'a ApiResource,
+    item: &'a Item<'a>,
+    work: &'a AppliedWork,
+    /// The object on the cluster.
+    pub live: Cow<'a, DynamicObject>,
+    /// The patch of the field ownership that is still to be sent.
+    pub migration: Option<&'a json_patch::Patch>,
+}
+
+pub(crate) fn malformed() -> ApiError {
+    ApiError::Rejected("the manifest's metadata is malformed".to_owned())
+}
+
+impl<'a> Update<'a> {
+    pub const fn new(
+        writer: &'a MemberWriter,
+        kind: &'a ApiResource,
+        item: &'a Item<'a>,
+        work: &'a AppliedWork,
+        live: &'a DynamicObject,
+    ) -> Self {
+        Self {
+            writer,
+            kind,
+            item,
+            work,
+            live: Cow::Borrowed(live),
+            migration: None,
+        }
+    }
+
+    /// Returns the object to apply. Until then, only the ownership of fields and an Ingress's class may change.
+    pub async fn prepare(&mut self) -> Result<DynamicObject, Refusal> {
+        let mut sent = self.sent()?;
+        if self.additions(&sent).exist && self.live.metadata.managed_fields.is_none() {
+            let expected = sent.metadata.resource_version;
+            let read = self.writer.get_dyn(self.kind, self.item.id()).await?;
+            let read = read.filter(|it| expected.is_none() || it.resource_version() == expected);
+            self.live = Cow::Owned(read.ok_or(Refusal::Raced)?);
+            sent = self.sent()?;
+        }
+        let drops_count = sent.data.pointer(REPLICAS).is_none_or(Value::is_null)
+            && self.live.data.pointer(REPLICAS).is_some();
+        // The migration may give the hub the count that an earlier agent has set.
+        if let Some(migration) = self.migration.take_if(|_| drops_count) {
+            sent = self.patch(migration).await?;
+        }
+        if dropped::has(&self.additions(&sent).obsolete, "replicas") {
+            sent = self.disown("replicas", None).await?;
+        }
+        let mut obsolete = self.additions(&sent).obsolete;
+        let is_ingress = self.item.id().group == "networking.k8s.io" && self.kind.kind == "Ingress";
+        if is_ingress
+            && self.migration.is_none()
+            && dropped::has(&obsolete, INGRESS_CLASS)
+            && annotation(&sent, "kubernetes.io/ingress.class").is_none()
+            && let Some(class) = self.default_class().await?
+        {
+            sent = self.disown(INGRESS_CLASS, Some(&class)).await?;
+            obsolete = self.additions(&sent).obsolete;
+        }
+        if Schema::of(self.item.id()).is_builtin() {
+            dropped::settle_account(&mut sent, &self.live, &obsolete);
+        }
+        daemon_sets::mark(self.item.id(), &mut sent, &self.live);
+        Ok(sent)
+    }
+
+    /// The manifest with the marks, and with the values that it takes from the live object.
+    fn sent(&self) -> Result<DynamicObject, ApiError> {
+        let manifest = self.item.manifest_for(&self.live);
+        let mut sent = prepared(&manifest, self.work).ok_or_else(malformed)?;
+        let depends_on_live =
+            matches!(manifest, Cow::Owned(_)) || self.item.opening.manifest().is_some();
+        if self.item.is_conditional || depends_on_live {
+            // Make the apply conditional: the object or its ignored fields may have changed since it was read.
+            sent.metadata.resource_version = self.live.resource_version();
+        }
+        Ok(sent)
+    }
+
+    fn additions(&self, sent: &DynamicObject) -> Additions<'a> {
+        let item = self.item;
+        Additions::of(item.wanted(), sent, &self.live, &item.ignored.managers)
+    }
+
+    async fn disown(
+        &mut self,
+        field: &str,
+        value: Option<&Value>,
+    ) -> Result<DynamicObject, Refusal> {
+        let patch = disowning(&self.live, FIELD_MANAGER, field, value).ok_or(Refusal::Raced)?;
+        self.patch(&patch).await
+    }
+
+    /// Sends a patch, and returns the object to apply after it.
+    async fn patch(&mut self, patch: &json_patch::Patch) -> Result<DynamicObject, Refusal> {
+        match self
+            .writer
+            .json_patch_dyn(self.kind, self.item.id(), patch)
+            .await
+        {
+            Ok(patched) => self.live = Cow::Owned(patched),
+            Err(ApiError::Conflict(_) | ApiError::NotFound(_)) => return Err(Refusal::Raced),
+            Err(error) => return Err(error.into()),
+        }
+        Ok(self.sent()?)
+    }
+
+    /// The name of the newest default IngressClass, as admission chooses it.
+    async fn default_class(&self) -> Result<Option<Value>, ApiError> {
+        let kind = GroupVersionKind::gvk("networking.k8s.io", "v1", "IngressClass");
+        let api: Api<DynamicObject> =
+            Api::all_with(self.writer.client().clone(), &ApiResource::from_gvk(&kind));
+        let all = match api
+            .list(&ListParams::default())
+            .await
+            .map_err(ApiError::from_kube)
+        {
+            Err(ApiError::Rejected(_) | ApiError::NotFound(_)) => return Ok(None),
+            all => all?,
+        };
+        let is_default = "ingressclass.kubernetes.io/is-default-class";
+        let defaults = all
+            .items
+            .iter()
+            .filter(|it| annotation(it, is_default) == Some("true"));
+        let newest = defaults
+            .rev()
+            .max_by_key(|it| it.creation_timestamp().map(|it| it.0));
+        Ok(newest.map(|it| it.name_any().into()))
+    }
+
+    /// Fails if the server would accept `sent`, and still keep a field that the new manifest has dropped. Dry runs find
+    /// that out, because after the apply nothing would show that the field came from a manifest.
+    pub async fn check_removals(&self, sent: &DynamicObject) -> Result<(), ApiError> {
+        if self.migration.is_some() || !is_outdated(&self.live, self.item.wanted()) {
+            return Ok(());
+        }
+        let mut kept: Vec<Path> = dropped::doubtful(&self.additions(sent).obsolete, &self.live);
+        let Some(updated) = self.try_if(!kept.is_empty(), sent).await? else {
+            return Ok(());
+        };
+        kept.retain(|path| dropped::value_at(&updated, path).is_some());
+        let mut probe = sent.clone();
+        probe.metadata.name = Some(probe_name(self.item.id()));
+        probe.metadata.resource_version = None;
+        let Some(new) = self.try_if(!kept.is_empty(), &probe).await? else {
+            return Ok(());
+        };
+        kept.retain(|path| dropped::is_stale(path, &updated, &new));
+        match kept.is_empty() {
+            true => Ok(()),
+            false => Err(ApiError::Rejected(format!(
+                "this version drops {}, but the cluster would keep the old value as if it were immutable; set the \
+                 field in the manifest",
+                text::some_of(kept.iter().map(dropped::text), 3)
+            ))),
+        }
+    }
+
+    /// The answer to a dry run; none if there is no need for one, or if the cluster refuses it. The apply reports that.
+    async fn try_if(
+        &self,
+        is_needed: bool,
+        object: &DynamicObject,
+    ) -> Result<Option<DynamicObject>, ApiError> {
+        if !is_needed {
+            return Ok(None);
+        }
+        match self.writer.check_apply_dyn(self.kind, object, true).await {
+            Err(error) if error.is_outage() => Err(error),
+            answer => Ok(answer.ok()),
+        }
+    }
+}

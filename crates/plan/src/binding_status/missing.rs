@@ -1,0 +1,22 @@
+//! Puts the related objects that a cluster lacks into its binding's status.
+
+use windlass_api::conditions::Status;
+use windlass_api::marks::RESOURCES_MISSING;
+use windlass_render::manifest::ManifestId;
+
+use super::report::Report;
+use crate::related::lacking;
+
+impl Report<'_> {
+    #[doc(hidden)]
+    pub fn missing(&mut self, missing: &[ManifestId]) {
+        if !missing.is_empty() {
+            self.add(
+                RESOURCES_MISSING,
+                Status::True,
+                "NotSelected",
+                lacking(missing),
+            );
+        }
+    }
+}

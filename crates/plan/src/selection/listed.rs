@@ -1,0 +1,202 @@
+//! Envelopes that `windlass place` has written. Like an Addon's render ([`super::renders`]), a version may take several
+//! envelopes, and is placed only when all of them match a list. Here the list is a selector of the placement, with the
+//! digest of each envelope. So one write of the placement switches from one version to the next.
+//!
+//! | envelope | result |
+//! |---|---|
+//! | listed, with that content | it is placed; the hub vouches for a ClusterResourceEnvelope |
+//! | listed, but changed or deleted, and the latest snapshot has it | the snapshot's copy is placed |
+//! | listed, and nowhere | the placement stays as it is |
+//! | not listed | it is skipped, also by other placements |
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+use windlass_api::marks::{APP, CONTENT, RESERVED_NAMESPACES};
+use windlass_api::placement::ResourceSelectorTerm;
+use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION, labels, text};
+use windlass_render::fields::annotation;
+use windlass_render::manifest::Manifest;
+use windlass_render::{ObjectId, contents, envelopes};
+use windlass_status::digest::Digest;
+
+use super::error::SelectError;
+use super::rules::ApiFilter;
+
+/// The envelopes of one version of an app.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct List {
+    pub app: String,
+    pub digests: BTreeSet<String>,
+}
+
+impl List {
+    /// The list in a selector, if it has one.
+    #[must_use]
+    pub fn of(term: &ResourceSelectorTerm) -> Option<Self> {
+        let selector = term
+            .label_selector
+            .as_ref()
+            .filter(|_| term.group == PLACEMENT_GROUP)?;
+        let mut expressions = selector.match_expressions.iter().flatten();
+        let listed = expressions.find(|it| it.key == CONTENT && it.operator == "In")?;
+        Some(Self {
+            app: selector.match_labels.as_ref()?.get(APP)?.clone(),
+            digests: listed.values.iter().flatten().cloned().collect(),
+        })
+    }
+
+    /// The selector with this list, for envelopes of a kind.
+    #[must_use]
+    pub fn selector(&self, kind: &str) -> Value {
+        json!({
+            "group": PLACEMENT_GROUP, "version": STORAGE_VERSION, "kind": kind,
+            "labelSelector": {
+                "matchLabels": {APP: self.app},
+                "matchExpressions": [{"key": CONTENT, "operator": "In", "values": self.digests}],
+            },
+        })
+    }
+
+    /// The listed envelopes among some objects, with their digests.
+    pub fn among<'a>(
+        &'a self,
+        objects: &'a [Arc<Manifest>],
+    ) -> impl Iterator<Item = (String, &'a Arc<Manifest>)> {
+        let own = objects
+            .iter()
+            .filter(|it| app_of(&it.object) == Some(&self.app));
+        own.map(|it| (digest(&it.object), it))
+            .filter(|(digest, _)| self.digests.contains(digest))
+    }
+}
+
+/// The digest of an envelope's name and content. Nulls don't count, because a merge patch drops them.
+#[must_use]
+pub fn digest(envelope: &Value) -> String {
+    fn without_nulls(value: &Value) -> Value {
+        match value {
+            Value::Array(items) => items.iter().map(without_nulls).collect(),
+            Value::Object(fields) => {
+                let mut kept = serde_json::Map::new();
+                let set = fields.iter().filter(|(_, it)| !it.is_null());
+                kept.extend(set.map(|(name, it)| (name.clone(), without_nulls(it))));
+                kept.into()
+            }
+            other => other.clone(),
+        }
+    }
+    let basis = json!([
+        envelope["metadata"]["name"],
+        without_nulls(&envelope["data"])
+    ]);
+    let mut text = Digest::of_json(&basis).to_string();
+    text.truncate(20);
+    text
+}
+
+/// The app of an envelope from `windlass place`.
+#[must_use]
+pub fn app_of(object: &Value) -> Option<&str> {
+    let app = object["metadata"]["labels"][APP].as_str()?;
+    (envelopes(std::iter::once(object)) > 0).then_some(app)
+}
+
+/// Replaces the listed envelopes by the form in which they are placed, and removes the others.
+///
+/// # Errors
+/// An envelope has an object for a reserved namespace that its author has not asked for.
+pub fn settle(
+    selectors: &[ResourceSelectorTerm],
+    manifests: Vec<Arc<Manifest>>,
+    filter: &ApiFilter,
+) -> Result<Vec<Arc<Manifest>>, SelectError> {
+    let (written, mut settled): (Vec<_>, Vec<_>) = manifests.into_iter().partition(|it| {
+        app_of(&it.object).is_some() && it.object["metadata"]["labels"][CONTENT].is_string()
+    });
+    let mut seen = BTreeSet::new();
+    for list in selectors.iter().filter_map(List::of) {
+        for (digest, envelope) in list.among(&written) {
+            refuse_reserved(envelope, &list.app, filter)?;
+            settled.extend(
+                seen.insert(digest)
+                    .then(|| Arc::new(placed(envelope, &list.app))),
+            );
+        }
+    }
+    Ok(settled)
+}
+
+fn refuse_reserved(envelope: &Manifest, app: &str, filter: &ApiFilter) -> Result<(), SelectError> {
+    let allowed = annotation(&envelope.object, RESERVED_NAMESPACES).unwrap_or_default();
+    for id in contents(&envelope.object).map(ObjectId::of) {
+        let is_refused = |it: &&str| {
+            *it != "default" && filter.is_reserved(it) && !allowed.split(',').any(|one| one == *it)
+        };
+        if let Some(namespace) = id.namespace.filter(is_refused) {
+            return Err(SelectError::User(format!(
+                "{id} is in a reserved namespace; to place it there, run: windlass place {app} -f FILES \
+                 --reserved-namespaces {namespace}"
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// The envelope without the metadata that tools add, so that only its content makes new versions.
+fn placed(envelope: &Manifest, app: &str) -> Manifest {
+    let mut object = envelope.object.clone();
+    object["metadata"] = json!({"name": envelope.id.name, "labels": {APP: app}});
+    match &envelope.id.namespace {
+        Some(namespace) => object["metadata"]["namespace"] = namespace.as_str().into(),
+        // Whoever may write such an envelope can already grant every right on the clusters.
+        None => object["metadata"]["annotations"] = json!({labels::ADDON_VOUCHED: ""}),
+    }
+    Manifest::of_snapshot(object).made_from(envelope.source.clone())
+}
+
+/// Whether the settled envelopes lack one that a selector lists.
+#[must_use]
+pub fn is_incomplete(selectors: &[ResourceSelectorTerm], settled: &[Arc<Manifest>]) -> bool {
+    selectors.iter().filter_map(List::of).any(|list| {
+        let own = settled
+            .iter()
+            .filter(|it| app_of(&it.object) == Some(&list.app));
+        own.count() < list.digests.len()
+    })
+}
+
+/// Adds the `stored` copies of the listed envelopes that the hub no longer has. Returns a note about them.
+///
+/// # Errors
+/// A listed envelope has not been written yet.
+pub fn complete(
+    selectors: &[ResourceSelectorTerm],
+    settled: &mut Vec<Arc<Manifest>>,
+    stored: &[Arc<Manifest>],
+) -> Result<Vec<String>, SelectError> {
+    let mut notes = Vec::new();
+    for list in selectors.iter().filter_map(List::of) {
+        let found = BTreeSet::from_iter(list.among(settled).map(|it| it.0));
+        let copies = list.among(stored).filter(|it| !found.contains(&it.0));
+        let copies = Vec::from_iter(copies.map(|it| Arc::clone(it.1)));
+        let (app, all) = (&list.app, list.digests.len());
+        let again = format!("apply all that --print wrote, or run: windlass place {app} -f FILES");
+        if found.len() + copies.len() < all {
+            return Err(SelectError::Unwritten(format!(
+                "{} on the hub as app {app} lists them; until all are, the placed resources stay as they are. If that \
+                 lasts, {again}",
+                text::part_are(found.len(), all, "envelope")
+            )));
+        }
+        if !copies.is_empty() {
+            notes.push(format!(
+                "app {app} keeps its version, although {} changed or deleted on the hub. To change the app, {again}",
+                text::count_are(copies.len(), "envelope")
+            ));
+        }
+        settled.extend(copies);
+    }
+    Ok(notes)
+}

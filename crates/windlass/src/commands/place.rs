@@ -1,0 +1,209 @@
+//! `windlass place`: from files to clusters.
+//!
+//! The objects go into envelopes, so none of them takes effect on the hub. The placement lists the envelopes' digests,
+//! so it changes to the new version in one write ([`windlass_plan::selection::listed`]).
+
+mod app;
+mod dropped;
+mod labels;
+mod policy;
+mod store;
+#[cfg(test)]
+mod tests;
+mod version;
+
+use std::path::PathBuf;
+
+use kube::Client;
+use prometheus::Registry;
+use serde_json::Value;
+use windlass_api::scoped::Placement;
+use windlass_api::{ObjectKey, text};
+use windlass_client::member_credentials::Credentials;
+use windlass_client::plan::review::{Applying, Plan, Review};
+use windlass_client::{Failure, objects, suggest};
+use windlass_cluster::{Writer, yaml};
+use windlass_hub::ApiFilter;
+use windlass_views::naming::placement_text;
+use windlass_views::table::line;
+
+use self::app::{App, Reading};
+use self::policy::Policy;
+use self::store::Stored;
+use self::version::Version;
+use crate::flags::connection::Connection;
+use crate::flags::selection::SelectionFlags;
+use crate::kubernetes::connect::{reader, require_hub_for};
+use crate::plans::{Format, Shown};
+use crate::ready::Patience;
+use crate::terminal::stdio;
+
+const FIELD_MANAGER: &str = "windlass-place";
+
+#[derive(clap::Args)]
+#[allow(clippy::struct_excessive_bools, reason = "they are flags")]
+#[command(after_help = "Examples:
+  windlass place metallb -f manifests/ --clusters env=prod
+  kustomize build overlays/prod | windlass place metrics-server -f - --reserved-namespaces kube-system
+  windlass place web -n team -f web.yaml           as a tenant, within one namespace
+  windlass place web -f web.yaml --dry-run         preview the change
+  windlass place web -f web.yaml --print           write the objects for Git
+
+Run it again to change the app. To remove the app, delete its placement: kubectl delete crp NAME.
+
+Exit codes: 0 if the app is ready, 1 after an error, 3 after the timeout, 4 if the rollout is stalled.")]
+pub struct Args {
+    /// The name of the app and of its placement.
+    placement: String,
+    /// A file, or a folder with its subfolders; - reads standard input. Can be repeated.
+    #[arg(long, short, required = true)]
+    file: Vec<PathBuf>,
+    /// Create a ResourcePlacement in this namespace. All objects must be in it.
+    #[arg(long, short, env = "WINDLASS_NAMESPACE")]
+    namespace: Option<String>,
+    #[command(flatten)]
+    reading: Reading,
+    #[command(flatten)]
+    policy: Policy,
+    /// Let the new version drop workloads or data, or leave clusters, without a question.
+    #[arg(long)]
+    prune: bool,
+    /// Show what would change on which cluster. Nothing is changed.
+    #[arg(long, conflicts_with = "print")]
+    dry_run: bool,
+    /// Output format of --dry-run.
+    #[arg(long, short, default_value = "table", requires = "dry_run")]
+    output: Format,
+    /// Print the placement and its envelopes as YAML. This needs no hub.
+    #[arg(long)]
+    print: bool,
+    /// Don't wait for the clusters.
+    #[arg(long)]
+    no_wait: bool,
+    #[command(flatten)]
+    patience: Patience,
+    #[command(flatten)]
+    connection: Connection,
+    #[command(flatten, next_help_heading = "Use the same values as the hub")]
+    selection: SelectionFlags,
+}
+
+fn warn(warnings: &[String]) {
+    for warning in warnings {
+        stdio::print_note(&format!("warning: {}", line(warning)));
+    }
+}
+
+pub async fn run(args: Args) -> Result<(), Failure> {
+    let key = ObjectKey::namespaced(
+        args.namespace.as_deref().unwrap_or_default(),
+        &args.placement,
+    );
+    let filter = args.selection.filter()?;
+    let app = App::read(&args.file, &key, &args.reading, &filter)?;
+    warn(&app.warnings);
+    let version = Version::of(&key, app)?;
+    if args.print {
+        return print(&args, &version);
+    }
+    let (files, is_namespaced) = (args.connection.files(), !key.namespace.is_empty());
+    if args.dry_run {
+        let registry = Registry::new();
+        let client = reader(&files, &registry, is_namespaced).await?;
+        let existing = objects::existing(&client, &key).await?;
+        let (manifest, _) = version.placement(existing.as_ref(), &args.policy)?;
+        let (plans, warnings) = plan(&client, &version, manifest, filter).await?;
+        let shown = Shown {
+            format: args.output,
+            all: false,
+            manifests: false,
+            deletes: false,
+        };
+        return shown.print(plans, warnings, &registry);
+    }
+    let hub = args.connection.writer(FIELD_MANAGER).await?;
+    require_hub_for(hub.client(), &files, is_namespaced).await?;
+    place(&args, &hub, &version, &filter).await
+}
+
+fn print(args: &Args, version: &Version) -> Result<(), Failure> {
+    let (manifest, _) = version.placement(None, &args.policy)?;
+    let mut text = String::new();
+    for object in version.envelopes.iter().chain([&manifest]) {
+        text = text + "---\n" + &yaml::write(object)?;
+    }
+    stdio::print(&text)
+}
+
+/// The plan of the app's placement, and the warnings about it.
+async fn plan(
+    client: &Client,
+    version: &Version,
+    manifest: Value,
+    filter: ApiFilter,
+) -> Result<(Vec<Plan>, Vec<String>), Failure> {
+    let mut review = Review::of(
+        version
+            .envelopes
+            .iter()
+            .cloned()
+            .chain([manifest])
+            .collect(),
+        false,
+    )?;
+    let namespace = &version.key.namespace;
+    let how = Applying {
+        namespace,
+        prunes: false,
+        compares: true,
+        helm: None,
+    };
+    let filter = review.apply(client, filter, how).await?;
+    let plan = review
+        .only(client, &filter, &Credentials::default())
+        .await?;
+    Ok((vec![plan], review.warnings().collect()))
+}
+
+async fn place(
+    args: &Args,
+    hub: &Writer,
+    version: &Version,
+    filter: &ApiFilter,
+) -> Result<(), Failure> {
+    let (client, key) = (hub.client(), &version.key);
+    let stored = Stored::read(hub, version).await?;
+    let (manifest, wanted) = version.placement(stored.placement.as_ref(), &args.policy)?;
+    if let Some(existing) = stored.placement.as_ref().filter(|_| !args.prune) {
+        let mut losses = dropped::objects(client, existing, &stored, version).await?;
+        if existing.spec.policy != wanted.spec.policy {
+            let (plans, _) = plan(client, version, manifest, filter.clone()).await?;
+            losses.extend(plans.iter().filter_map(|it| dropped::clusters(&it.view)));
+        }
+        dropped::confirm(&losses).await?;
+    }
+    let (name, outcome) = (
+        placement_text(key),
+        stored.write(hub, version, wanted).await?,
+    );
+    stdio::print_line(&format!(
+        "{name} {outcome}: {}",
+        text::count(version.objects().count(), "object")
+    ));
+    if args.no_wait {
+        stdio::print_line(&format!(
+            "To follow the rollout, run: windlass wait {key}{}",
+            suggest::flags()
+        ));
+        return Ok(());
+    }
+    let ready = args.patience.until_ready(client, key, Some(filter)).await?;
+    let is_ours = |it: Placement| version.is_listed_by(&it);
+    if !objects::existing(client, key).await?.is_some_and(is_ours) {
+        return Err(
+            format!("somebody has placed another version in {name} in the meantime").into(),
+        );
+    }
+    stdio::print_line(&ready);
+    Ok(())
+}

@@ -1,0 +1,329 @@
+//! Reads the objects of an app, and refuses those that can't be placed, each with its file and line.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use serde_json::{Value, json};
+use windlass_addons::manifests::{KindScope, defined_kinds, identify, settle};
+use windlass_addons::pack::pack_app;
+use windlass_api::names::{is_hub_namespace, is_name};
+use windlass_api::placement::EnvelopeIdentifier;
+use windlass_api::{CLUSTER_GROUP, ObjectKey, PLACEMENT_GROUP, addon, class, text};
+use windlass_client::Failure;
+use windlass_cluster::files::located::{self, Located, Position};
+use windlass_hub::ApiFilter;
+use windlass_render::{ObjectId, Part, Scope, is_cluster_scoped, refusal};
+use windlass_views::table::line;
+
+/// The most objects of one app.
+const MOST: usize = 10_000;
+/// How many problems an error lists.
+const LISTED: usize = 10;
+
+/// The flags about the namespaces of the objects.
+#[derive(clap::Args, Default)]
+pub struct Reading {
+    /// The namespace of objects that have none. Default: default.
+    #[arg(long, value_name = "NAMESPACE", conflicts_with = "namespace")]
+    pub(super) default_namespace: Option<String>,
+    /// Also place the Namespaces that the objects are in, if the files lack them.
+    #[arg(long, conflicts_with = "namespace")]
+    pub(super) create_namespace: bool,
+    /// Reserved namespaces, such as kube-system, that objects may be in; separated by commas.
+    #[arg(
+        long,
+        value_name = "NAMESPACES",
+        value_delimiter = ',',
+        conflicts_with = "namespace"
+    )]
+    pub(super) reserved_namespaces: Vec<String>,
+    /// Custom kinds that are cluster-scoped, if the files lack their CRDs; separated by commas.
+    #[arg(
+        long,
+        value_name = "KINDS",
+        value_delimiter = ',',
+        conflicts_with = "namespace"
+    )]
+    pub(super) cluster_scoped: Vec<String>,
+}
+
+pub struct App {
+    /// Each has a namespace if and only if its kind is namespaced.
+    pub objects: Vec<Value>,
+    /// The reserved namespaces that objects are in.
+    pub reserved: BTreeSet<String>,
+    pub warnings: Vec<String>,
+}
+
+/// The rules for the objects of one app.
+struct Rules<'a> {
+    key: &'a ObjectKey,
+    flags: &'a Reading,
+    filter: &'a ApiFilter,
+}
+
+impl App {
+    pub fn read(
+        paths: &[PathBuf],
+        key: &ObjectKey,
+        flags: &Reading,
+        filter: &ApiFilter,
+    ) -> Result<Self, Failure> {
+        let files = located::files(paths)?;
+        files.iter().try_for_each(|it| refuse_source(it))?;
+        let mut all = Vec::new();
+        for file in &files {
+            all.extend(
+                located::read(file)?
+                    .into_iter()
+                    .filter(|it| it.value != json!({})),
+            );
+        }
+        Ok(Self::of(all, key, flags, filter)?)
+    }
+
+    fn of(
+        mut all: Vec<Located>,
+        key: &ObjectKey,
+        flags: &Reading,
+        filter: &ApiFilter,
+    ) -> Result<Self, String> {
+        match all.len() {
+            0 => return Err(EMPTY.to_owned()),
+            1..=MOST => {}
+            many => {
+                return Err(format!(
+                    "the input has {many} objects; an app can have at most {MOST}"
+                ));
+            }
+        }
+        let rules = Rules { key, flags, filter };
+        if let Some(namespace) = Some(&key.namespace).filter(|it| filter.is_reserved(it)) {
+            return Err(format!(
+                "namespace {namespace} is reserved; {}",
+                windlass_render::way_into(namespace)
+            ));
+        }
+        first_problems(
+            all.iter()
+                .filter_map(|it| Some((&it.at, malformed(&it.value)?))),
+        )?;
+        let assumed = rules.settle_namespaces(&mut all);
+        let mut seen: BTreeMap<_, &Position> = BTreeMap::new();
+        first_problems(all.iter().filter_map(|it| {
+            let id = ObjectId::of(&it.value);
+            let twice = seen.insert((id.group, id.kind, id.namespace, id.name), &it.at);
+            let twice = twice.map(|first| format!("{id} is also at {first}; remove one of them"));
+            Some((&it.at, twice.or_else(|| rules.refusal(&it.value))?))
+        }))?;
+        let mut app = Self {
+            objects: all.into_iter().map(|it| it.value).collect(),
+            reserved: BTreeSet::new(),
+            warnings: Vec::new(),
+        };
+        if key.namespace.is_empty() {
+            app.warnings.extend((!assumed.is_empty()).then(|| {
+                format!("the files lack the CRD of {}, so it counts as namespaced; --cluster-scoped corrects that", text::some_of(&assumed, 5))
+            }));
+            app.look_at_namespaces(&rules);
+        }
+        Ok(app)
+    }
+
+    /// Notes the reserved namespaces, and deals with those that the files lack.
+    fn look_at_namespaces(&mut self, rules: &Rules<'_>) {
+        let ids = || self.objects.iter().map(ObjectId::of);
+        let placed = BTreeSet::from_iter(
+            ids()
+                .filter(|it| (it.group, it.kind) == ("", "Namespace"))
+                .map(|it| it.name),
+        );
+        let used = ids()
+            .filter_map(|it| it.namespace)
+            .filter(|it| !placed.contains(it) && *it != "default");
+        let (reserved, missing): (BTreeSet<_>, BTreeSet<_>) =
+            used.map(str::to_owned).partition(|it| {
+                rules.filter.is_reserved(it) || rules.flags.reserved_namespaces.contains(it)
+            });
+        self.reserved = reserved;
+        if rules.flags.create_namespace {
+            let namespace =
+                |name| json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}});
+            self.objects.extend(missing.iter().map(namespace));
+        } else if !missing.is_empty() {
+            self.warnings.push(format!(
+                "the files lack the Namespace {}; unless the clusters have it, add --create-namespace",
+                text::some_of(&missing, 5)
+            ));
+        }
+    }
+}
+
+const EMPTY: &str = "the input has no object, so nothing was changed; if it comes from a pipe, check the command before \
+                     it. To remove an app, delete its placement";
+
+/// Refuses the sources of other tools, whose files are no manifests, or not the final ones.
+fn refuse_source(file: &Path) -> Result<(), String> {
+    let folder = file
+        .parent()
+        .filter(|it| !it.as_os_str().is_empty())
+        .unwrap_or(Path::new("."));
+    let (file, folder, name) = (
+        file.display(),
+        folder.display(),
+        file.file_name().unwrap_or_default(),
+    );
+    match &*name.to_string_lossy() {
+        "kustomization.yaml" | "kustomization.yml" | "Kustomization" => {
+            Err(format!("{file}:1: {}", unbuilt(&folder.to_string())))
+        }
+        "Chart.yaml" => Err(format!(
+            "{file}:1: this is a Helm chart; create an Addon for it, or pipe the output of helm template {folder} into \
+             this command with -f -"
+        )),
+        _ => Ok(()),
+    }
+}
+
+fn unbuilt(folder: &str) -> String {
+    format!(
+        "this Kustomization is not built; pipe the output of kubectl kustomize {folder} into this command with -f -"
+    )
+}
+
+/// Why a value is no object that could be placed.
+fn malformed(value: &Value) -> Option<String> {
+    let id = ObjectId::of(value);
+    let is_map_of_texts = |field: &&str| match &value["metadata"][field] {
+        Value::Object(all) => all.values().all(|it| it.is_string() || it.is_null()),
+        other => other.is_null(),
+    };
+    if id.group == "kustomize.config.k8s.io" || id.kind == "Kustomization" && id.version.is_empty()
+    {
+        Some(unbuilt("FOLDER"))
+    } else if !value.is_object() {
+        Some("this is not a Kubernetes object".to_owned())
+    } else if let Err(why) = identify(value) {
+        Some(why)
+    } else if [PLACEMENT_GROUP, CLUSTER_GROUP, class::GROUP, addon::GROUP].contains(&id.group) {
+        Some(format!(
+            "{id} is for the hub itself; apply it with kubectl, and keep it out of the app's files"
+        ))
+    } else if !value["metadata"]["namespace"].is_null()
+        && !value["metadata"]["namespace"].is_string()
+        || id.namespace.is_some_and(|it| !is_name(it))
+    {
+        Some(format!(
+            "the namespace of {} {} is not a valid name",
+            id.kind, id.name
+        ))
+    } else if !value["sops"].is_null() {
+        Some(format!(
+            "{id} is encrypted with SOPS; decrypt it, and pipe it into this command with -f -"
+        ))
+    } else {
+        let wrong = ["labels", "annotations"]
+            .into_iter()
+            .find(|it| !is_map_of_texts(it));
+        wrong
+            .map(|field| format!("the {field} of {id} must be strings; put their values in quotes"))
+    }
+}
+
+fn first_problems<'a>(
+    problems: impl Iterator<Item = (&'a Position, String)>,
+) -> Result<(), String> {
+    let all = Vec::from_iter(problems.map(|(at, why)| line(&format!("{at}: {why}"))));
+    match all.len() {
+        0 => Ok(()),
+        1..=LISTED => Err(all.join("\n")),
+        many => Err(format!(
+            "{}\nand {} more",
+            all[..LISTED].join("\n"),
+            many - LISTED
+        )),
+    }
+}
+
+impl Rules<'_> {
+    /// Adds and removes namespaces as kubectl does. Returns the kinds that got one although their scope is unknown.
+    fn settle_namespaces(&self, all: &mut [Located]) -> BTreeSet<String> {
+        let defined = defined_kinds(all.iter().filter_map(|it| it.value.as_object()));
+        let own = Some(self.key.namespace.as_str()).filter(|it| !it.is_empty());
+        let usual = own
+            .or(self.flags.default_namespace.as_deref())
+            .unwrap_or("default");
+        let mut assumed = BTreeSet::new();
+        for object in all.iter_mut().map(|it| &mut it.value) {
+            let id = ObjectId::of(object);
+            let is_named = |it: &String| {
+                it.eq_ignore_ascii_case(id.kind)
+                    || it.eq_ignore_ascii_case(&format!("{}.{}", id.kind, id.group))
+            };
+            let by_crd = defined.get(&(id.group.to_owned(), id.kind.to_owned()));
+            let known =
+                is_cluster_scoped(id.group, id.kind).or(by_crd.map(|it| *it == KindScope::Cluster));
+            let is_cluster_wide = known.unwrap_or_else(|| {
+                // By convention, such names are those of cluster-scoped kinds.
+                let sounds_so = id.kind.ends_with("Class")
+                    || id
+                        .kind
+                        .strip_prefix("Cluster")
+                        .is_some_and(|it| !it.is_empty());
+                let is_so = self.flags.cluster_scoped.iter().any(is_named)
+                    || id.namespace.is_none() && own.is_none() && sounds_so;
+                assumed.extend((!is_so && id.namespace.is_none()).then(|| id.kind.to_owned()));
+                is_so
+            });
+            settle(
+                object,
+                if is_cluster_wide {
+                    KindScope::Cluster
+                } else {
+                    KindScope::Namespaced
+                },
+                usual,
+            );
+        }
+        assumed
+    }
+
+    /// Why the hub would not place an object.
+    fn refusal(&self, object: &Value) -> Option<String> {
+        let id = ObjectId::of(object);
+        if let Some(why) = self.filter.refuses_enveloped(object) {
+            return Some(format!("{why}; remove it from the files"));
+        }
+        if let Err(error) = pack_app(&self.key.name, None, vec![object.clone()]) {
+            return Some(error.to_string());
+        }
+        if !self.key.namespace.is_empty() {
+            let envelope = EnvelopeIdentifier::default();
+            let part = Part {
+                object,
+                envelope: Some(&envelope),
+                vouched: false,
+            };
+            let why = refusal(
+                Scope::Namespace(&self.key.namespace),
+                self.filter.confinement(),
+                &part,
+            )?;
+            return Some(format!(
+                "{id}: {why}; an administrator can place it without --namespace"
+            ));
+        }
+        let is_allowed = |it: &str| {
+            it == "default" || self.flags.reserved_namespaces.iter().any(|one| one == it)
+        };
+        match id.namespace? {
+            it if is_hub_namespace(it) => Some(format!(
+                "{id}: the hub itself uses namespace {it}; use another one"
+            )),
+            it if self.filter.is_reserved(it) && !is_allowed(it) => Some(format!(
+                "{id} is in a reserved namespace; to place it there, add --reserved-namespaces {it}"
+            )),
+            _ => None,
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! Finds the workloads and the data that a new version would drop, and asks before it does.
+
+use std::collections::BTreeSet;
+use std::io::{BufRead, BufReader, IsTerminal};
+
+use kube::Client;
+use serde_json::{Value, json};
+use windlass_api::scoped::Placement;
+use windlass_api::text;
+use windlass_client::plan::View;
+use windlass_client::{Failure, api_failure};
+use windlass_cluster::clock;
+use windlass_hub::preview::{Fate, latest_objects};
+use windlass_plan::identifier::{id_of, identifier_in};
+use windlass_plan::selection::listed::{app_of, digest};
+use windlass_render::contents;
+use windlass_render::deletion::{holds_data, is_workload};
+use windlass_views::table::line;
+
+use super::store::Stored;
+use super::version::{Version, list_of};
+use crate::terminal::stdio;
+
+/// How many objects or clusters the question names.
+const NAMED: usize = 20;
+
+/// The workloads and the objects with data that the placement has now, and `version` lacks.
+pub async fn objects(
+    client: &Client,
+    existing: &Placement,
+    stored: &Stored,
+    version: &Version,
+) -> Result<Vec<String>, Failure> {
+    let list = list_of(existing);
+    let mut before = Vec::from_iter(stored.envelopes.values().map(|it| json!(it)));
+    before.retain(|it| {
+        list.as_ref()
+            .is_some_and(|list| list.digests.contains(&digest(it)))
+    });
+    // An earlier run has died, or the placement has selected other objects so far.
+    if list
+        .as_ref()
+        .is_none_or(|it| before.len() < it.digests.len())
+    {
+        let latest = latest_objects(client, &version.key).await;
+        before = latest.map_err(|error| {
+            api_failure(
+                "reading the latest version, which --prune would skip",
+                &error,
+            )
+        })?;
+        before.retain(|it| list.is_none() || app_of(it) == Some(&version.key.name));
+    }
+    let id = |it: &Value| id_of(&identifier_in(it)).any_version();
+    let kept = BTreeSet::from_iter(version.objects().map(id));
+    let dropped = before
+        .iter()
+        .flat_map(contents)
+        .map(|it| (id(it), it))
+        .filter(|it| !kept.contains(&it.0));
+    let named = dropped.filter_map(|(id, object)| match holds_data(&id, object) {
+        true => Some(format!("{id} (holds data)")),
+        false => is_workload(&id).then(|| id.to_string()),
+    });
+    let mut named = Vec::from_iter(named);
+    named.sort_unstable();
+    Ok(Vec::from_iter((!named.is_empty()).then(|| {
+        format!("drops {}", text::some_of(&named, NAMED))
+    })))
+}
+
+/// The clusters that a new policy takes the app from.
+pub fn clusters(plan: &View) -> Option<String> {
+    let Some(decided) = &plan.preview.decided else {
+        return Some("has another policy, which may remove the app from clusters".to_owned());
+    };
+    let dropped = decided
+        .clusters
+        .iter()
+        .filter(|it| it.fate == Fate::Dropped);
+    let names = Vec::from_iter(dropped.map(|it| &it.name));
+    (!names.is_empty()).then(|| format!("removes the app from {}", text::some_of(names, NAMED)))
+}
+
+/// Asks on the terminal, which need not be the standard input: that may have the manifests.
+pub async fn confirm(losses: &[String]) -> Result<(), Failure> {
+    if losses.is_empty() {
+        return Ok(());
+    }
+    let what = line(&format!("this version {}", losses.join(", and ")));
+    let terminal = std::fs::File::open("/dev/tty")
+        .ok()
+        .filter(|_| std::io::stderr().is_terminal());
+    let Some(terminal) = terminal else {
+        return Err(
+            format!("{what}. Nothing was changed; if that is what you want, add --prune").into(),
+        );
+    };
+    stdio::print_note(&format!("warning: {what}\nContinue? (yes/no)"));
+    let read = clock::spawn_blocking("question", || {
+        BufReader::new(terminal).lines().next().transpose()
+    });
+    match read.await??.unwrap_or_default().trim() {
+        "y" | "yes" => Ok(()),
+        _ => Err("nothing was changed".into()),
+    }
+}

@@ -1,0 +1,74 @@
+//! The flags that set the policy, the strategy and the class of an app's placement. What no flag sets stays as it is.
+
+use serde_json::{Value, json};
+use windlass_api::class::CLASS;
+use windlass_api::marks::ALLOW_RECREATE;
+
+use super::labels;
+
+#[derive(clap::Args, Default)]
+pub struct Policy {
+    /// The labels of the clusters, such as env=prod,tier!=edge. A new placement without this flag uses all clusters.
+    #[arg(long, value_name = "SELECTOR", value_parser = labels::selector)]
+    pub(super) clusters: Option<Value>,
+    /// Use exactly these clusters, separated by commas.
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', conflicts_with_all = ["clusters", "number_of_clusters"])]
+    pub(super) cluster_names: Vec<String>,
+    /// Use only so many of the clusters.
+    #[arg(long, value_name = "N")]
+    pub(super) number_of_clusters: Option<u32>,
+    /// How many clusters a rolling update changes at once: a number or a percentage.
+    #[arg(long, value_name = "N | N%")]
+    pub(super) max_unavailable: Option<String>,
+    /// The type of the strategy. With External, update runs roll out each version.
+    #[arg(long, value_name = "TYPE", value_parser = ["RollingUpdate", "External"])]
+    pub(super) strategy: Option<String>,
+    /// The PlacementClass.
+    #[arg(long, value_name = "NAME")]
+    pub(super) class: Option<String>,
+    /// Let objects without data be deleted and created again when an immutable field changes.
+    #[arg(long)]
+    pub(super) allow_recreate: bool,
+    /// Set any other field of the placement, such as spec.strategy.timeout=10m; can be repeated. The value is YAML.
+    #[arg(long, value_name = "PATH=VALUE")]
+    pub(super) set: Vec<String>,
+}
+
+impl Policy {
+    /// Writes the flags, except for `--set`, into the manifest of a placement.
+    pub fn apply(&self, placement: &mut Value) {
+        let spec = &mut placement["spec"];
+        if let Some(selector) = &self.clusters {
+            let required = &mut spec["policy"]["affinity"]["clusterAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"];
+            *required = json!({"clusterSelectorTerms": [{"labelSelector": selector}]});
+        }
+        if !self.cluster_names.is_empty() {
+            spec["policy"]["placementType"] = json!("PickFixed");
+            spec["policy"]["clusterNames"] = json!(self.cluster_names);
+        }
+        if let Some(number) = self.number_of_clusters {
+            spec["policy"]["placementType"] = json!("PickN");
+            spec["policy"]["numberOfClusters"] = json!(number);
+        }
+        if let Some(limit) = &self.max_unavailable {
+            spec["strategy"]["rollingUpdate"]["maxUnavailable"] =
+                limit.parse::<u32>().map_or(json!(limit), Value::from);
+        }
+        if let Some(type_) = &self.strategy {
+            spec["strategy"]["type"] = json!(type_);
+            if let Some(strategy) = spec["strategy"]
+                .as_object_mut()
+                .filter(|_| type_ == "External")
+            {
+                strategy
+                    .retain(|name, _| name != "rollingUpdate" || self.max_unavailable.is_some());
+            }
+        }
+        if let Some(class) = &self.class {
+            placement["metadata"]["annotations"][CLASS] = json!(class);
+        }
+        if self.allow_recreate {
+            placement["metadata"]["annotations"][ALLOW_RECREATE] = json!("true");
+        }
+    }
+}

@@ -1,0 +1,209 @@
+//! Writes a version of an app to the hub. The command may die after any write:
+//!
+//! 1. A new placement comes first, because it owns the envelopes. It places nothing until all of them exist.
+//! 2. The envelopes are written. Meanwhile, an existing placement keeps the envelopes of its snapshot.
+//! 3. The placement gets the new list. This makes the new version.
+//! 4. Envelopes that the version no longer has are deleted.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use futures::{FutureExt, StreamExt, TryStreamExt, stream};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use kube::api::ListParams;
+use kube::core::DynamicObject;
+use kube::{Api, Resource, ResourceExt};
+use serde_json::Value;
+use windlass_api::collections::CollectMap;
+use windlass_api::marks::{APP, RESERVED_NAMESPACES};
+use windlass_api::scoped::Placement;
+use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION};
+use windlass_client::{Failure, api_failure, objects};
+use windlass_cluster::{ApiError, Propagation, Writer};
+use windlass_hub::caches::scoped::api_in;
+use windlass_views::naming::placement_text;
+
+use super::version::Version;
+use crate::kubernetes::update::{TRIES, conflict_delay};
+
+/// Envelopes that are written at the same time.
+const AT_ONCE: usize = 4;
+
+/// What the hub has of an app.
+pub struct Stored {
+    pub placement: Option<Placement>,
+    /// By name.
+    pub envelopes: BTreeMap<String, DynamicObject>,
+}
+
+pub enum Outcome {
+    Created,
+    Configured,
+    Unchanged,
+}
+
+impl fmt::Display for Outcome {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Created => "created",
+            Self::Configured => "configured",
+            Self::Unchanged => "unchanged",
+        })
+    }
+}
+
+fn name_of(envelope: &Value) -> &str {
+    envelope["metadata"]["name"].as_str().unwrap_or_default()
+}
+
+impl Stored {
+    /// Fails if an envelope that is not the app's has a name that the version needs.
+    pub async fn read(hub: &Writer, version: &Version) -> Result<Self, Failure> {
+        let (kind, client, app) = (
+            version.envelope_kind(),
+            hub.client().clone(),
+            &version.key.name,
+        );
+        let api: Api<DynamicObject> = match version.namespace() {
+            Some(namespace) => Api::namespaced_with(client, namespace, &kind),
+            None => Api::all_with(client, &kind),
+        };
+        let failed = |error| api_failure("listing the envelopes", &ApiError::from_kube(error));
+        let others = ListParams::default().labels(&format!("{APP}!={app}"));
+        let others = api.list_metadata(&others).await.map_err(failed)?;
+        if let Some(other) = others.iter().find(|it| {
+            version
+                .envelopes
+                .iter()
+                .any(|own| name_of(own) == it.name_any())
+        }) {
+            let name = other.name_any();
+            return Err(format!(
+                "{} {name} exists, and is not part of app {app}; use another name",
+                kind.kind
+            )
+            .into());
+        }
+        let placement = objects::existing(hub.client(), &version.key).await?;
+        let own = api
+            .list(&ListParams::default().labels(&format!("{APP}={app}")))
+            .await
+            .map_err(failed)?;
+        let envelopes = own.into_iter().map(|it| (it.name_any(), it)).collect_map();
+        Ok(Self {
+            placement,
+            envelopes,
+        })
+    }
+
+    pub async fn write(
+        &self,
+        hub: &Writer,
+        version: &Version,
+        wanted: Placement,
+    ) -> Result<Outcome, Failure> {
+        let name = placement_text(&version.key);
+        let failed = |error: ApiError| {
+            match error {
+            ApiError::Conflict(_) | ApiError::AlreadyExists(_) => {
+                format!("somebody else is changing {name}; the clusters keep their version. Run the command again").into()
+            }
+            error => api_failure(&format!("writing {name}"), &error),
+        }
+        };
+        let (owner, mut outcome) = match &self.placement {
+            Some(existing) => (existing.clone(), Outcome::Unchanged),
+            None => (hub.create(&wanted).await.map_err(failed)?, Outcome::Created),
+        };
+        let writes = version
+            .envelopes
+            .iter()
+            .map(|it| self.write_envelope(hub, version, it, &owner).boxed());
+        let writes = stream::iter(Vec::from_iter(writes)).buffer_unordered(AT_ONCE);
+        writes.try_collect::<()>().await.map_err(failed)?;
+        if self.placement.is_some()
+            && (owner.spec != wanted.spec || owner.annotations() != wanted.annotations())
+        {
+            replace(hub, &owner, wanted).await.map_err(failed)?;
+            outcome = Outcome::Configured;
+        }
+        let kind = version.envelope_kind();
+        for (name, stale) in &self.envelopes {
+            if version.envelopes.iter().all(|it| name_of(it) != name) {
+                // Another run may have written it again.
+                match hub
+                    .delete_unchanged_dyn(&kind, stale, Propagation::Background)
+                    .await
+                {
+                    Ok(_) | Err(ApiError::Conflict(_)) => {}
+                    Err(error) => return Err(failed(error)),
+                }
+            }
+        }
+        Ok(outcome)
+    }
+
+    async fn write_envelope(
+        &self,
+        hub: &Writer,
+        version: &Version,
+        envelope: &Value,
+        owner: &Placement,
+    ) -> Result<(), ApiError> {
+        let kind = version.envelope_kind();
+        let mut wanted: DynamicObject = serde_json::from_value(envelope.clone())
+            .map_err(|it| ApiError::Rejected(it.to_string()))?;
+        let owner = OwnerReference {
+            api_version: format!("{PLACEMENT_GROUP}/{STORAGE_VERSION}"),
+            kind: owner.kind_text().to_owned(),
+            name: owner.name_any(),
+            uid: owner.uid().unwrap_or_default(),
+            ..Default::default()
+        };
+        let Some(live) = self.envelopes.get(name_of(envelope)) else {
+            wanted.metadata.owner_references = Some(vec![owner]);
+            return hub.create_dyn(&kind, &wanted).await.map(drop);
+        };
+        let mut metadata = live.metadata.clone();
+        metadata
+            .labels
+            .get_or_insert_default()
+            .extend(wanted.labels().clone());
+        let mut annotations = live.annotations().clone();
+        annotations.remove(RESERVED_NAMESPACES);
+        annotations.extend(wanted.annotations().clone());
+        metadata.annotations = Some(annotations).filter(|it| !it.is_empty());
+        metadata.owner_references = Some(vec![owner]);
+        if metadata == *live.meta() && wanted.data["data"] == live.data["data"] {
+            return Ok(());
+        }
+        wanted.metadata = metadata;
+        hub.replace_dyn(&kind, &wanted).await.map(drop)
+    }
+}
+
+/// Gives the placement its new spec. The hub's own writes in the meantime are no conflict, but another spec is.
+async fn replace(hub: &Writer, read: &Placement, mut wanted: Placement) -> Result<(), ApiError> {
+    let mut changed = wanted.annotations().clone();
+    changed.retain(|key, value| read.annotations().get(key) != Some(value));
+    let mut result = hub.replace(&wanted).await.map(drop);
+    for _ in 0..TRIES {
+        if !matches!(result, Err(ApiError::Conflict(_))) {
+            break;
+        }
+        conflict_delay().await;
+        let api: Api<Placement> =
+            api_in(hub.client().clone(), &read.namespace().unwrap_or_default());
+        let live = api
+            .get_opt(&read.name_any())
+            .await
+            .map_err(ApiError::from_kube)?;
+        let Some(live) = live.filter(|it| it.uid() == read.uid() && it.spec == read.spec) else {
+            break;
+        };
+        wanted.metadata = live.metadata;
+        wanted.annotations_mut().extend(changed.clone());
+        result = hub.replace(&wanted).await.map(drop);
+    }
+    result
+}

@@ -1,0 +1,140 @@
+//! Prints plans, for `plan` and `place --dry-run`.
+
+use std::collections::BTreeMap;
+
+use prometheus::Registry;
+use serde::Serialize;
+use windlass_client::Failure;
+use windlass_client::plan::review::{Plan, comment};
+use windlass_views::naming::fleet_name;
+
+use crate::terminal::output::Output;
+use crate::terminal::stdio;
+
+/// Output format.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum Format {
+    /// Human-readable text.
+    Table,
+    /// Human-readable text with more details.
+    Wide,
+    /// JSON.
+    Json,
+    /// The same data as YAML.
+    Yaml,
+    /// Only the names, in the form that kubectl accepts.
+    Name,
+    /// A comment for a pull request, without the values of Secrets.
+    Markdown,
+}
+
+impl Format {
+    /// The format that other commands have, too; none for Markdown.
+    pub const fn common(self) -> Option<Output> {
+        Some(match self {
+            Self::Table => Output::Table,
+            Self::Wide => Output::Wide,
+            Self::Json => Output::Json,
+            Self::Yaml => Output::Yaml,
+            Self::Name => Output::Name,
+            Self::Markdown => return None,
+        })
+    }
+}
+
+/// What to show of plans.
+#[derive(Clone, Copy)]
+pub struct Shown {
+    pub format: Format,
+    /// Long lists in full.
+    pub all: bool,
+    pub manifests: bool,
+    /// The plan is about a deletion that has not begun.
+    pub deletes: bool,
+}
+
+/// The complete output. Most plans are about one placement, so the first is at the top.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Report<'a> {
+    #[serde(flatten)]
+    first: Option<&'a Plan>,
+    #[serde(skip_serializing_if = "<[Plan]>::is_empty")]
+    other_placements: &'a [Plan],
+    /// Requests that were sent to the hub, by verb.
+    requests: BTreeMap<String, u64>,
+}
+
+const NOTHING: &str = "No placement would change.\n";
+
+impl Shown {
+    /// Prints the plans, and the warnings about their files. Fails if one has no decision.
+    pub fn print(
+        self,
+        mut plans: Vec<Plan>,
+        warnings: Vec<String>,
+        registry: &Registry,
+    ) -> Result<(), Failure> {
+        match plans.first_mut() {
+            Some(first) => drop(first.view.warnings.splice(..0, warnings)),
+            None => warnings.iter().for_each(|it| {
+                stdio::print_note(&format!("warning: {}", windlass_views::table::line(it)))
+            }),
+        }
+        for plan in plans.iter_mut().filter(|_| !self.manifests) {
+            plan.view.leave_out_manifests();
+        }
+        let or_nothing = |text: String| {
+            if plans.is_empty() {
+                NOTHING.to_owned()
+            } else {
+                text
+            }
+        };
+        match self.format.common() {
+            None => stdio::print(&or_nothing(comment(&plans)))?,
+            Some(output) => {
+                let all = self.all || output.is_wide();
+                let texts = plans
+                    .iter()
+                    .map(|it| it.view.text(&it.left_out, self.deletes, all));
+                let text = or_nothing(texts.collect::<Result<Vec<_>, _>>()?.join("\n"));
+                let report = Report {
+                    first: plans.first(),
+                    other_placements: plans.get(1..).unwrap_or_default(),
+                    requests: requests(registry),
+                };
+                let previews = plans.iter().map(|it| &it.view.preview);
+                output.print(
+                    &text,
+                    &report,
+                    previews.map(|it| fleet_name(&it.kind, &it.name)),
+                )?;
+            }
+        }
+        match plans
+            .iter()
+            .all(|it| it.view.is_decided() || it.view.preview.deleting.is_some())
+        {
+            true => Ok(()),
+            false => Err("no decision is possible; the condition says why".into()),
+        }
+    }
+}
+
+/// Counts the requests so far, by verb.
+fn requests(registry: &Registry) -> BTreeMap<String, u64> {
+    let mut sent = BTreeMap::new();
+    for family in registry.gather() {
+        for metric in family.get_metric() {
+            let verb = metric
+                .get_label()
+                .iter()
+                .find(|label| label.name() == "verb");
+            let verb = verb.map_or("other", |label| label.value()).to_owned();
+            // The cast is exact: the counts are whole numbers, far below a float's precision limit.
+            *sent.entry(verb).or_default() += metric.get_counter().get_value() as u64;
+        }
+    }
+    sent
+}

@@ -1,0 +1,289 @@
+//! Waits until the objects that are on the hub now run on every selected cluster.
+//!
+//! A status alone can't prove that. Right after `kubectl apply`, it still describes the previous objects, and the
+//! placement's generation hasn't changed. So this also reads the objects, and runs the hub's planner on them.
+
+mod gates;
+mod replicas;
+mod tolerance;
+
+use std::time::Duration;
+
+use kube::Client;
+use tokio::sync::watch;
+use windlass_aggregator::readiness::{Readiness, State};
+use windlass_aggregator::summary::READY_WHERE_REACHABLE;
+use windlass_api::class::GateReason;
+use windlass_api::marks::RESOURCES_MISSING;
+use windlass_api::scoped::Placement;
+use windlass_api::{ObjectKey, backoff};
+use windlass_client::{Failure, api_failure, objects};
+use windlass_cluster::{ApiError, clock};
+use windlass_hub::ApiFilter;
+use windlass_hub::caches::scoped::api_in;
+use windlass_hub::preview::Proposal;
+use windlass_hub::preview::gates::read_visible;
+use windlass_hub::preview::tenant::{self, Visible};
+use windlass_plan::planner::gates::Gates;
+use windlass_plan::planner::tried::is_latest_tried;
+use windlass_plan::planner::{self, Input, Plan, readiness};
+use windlass_status::conditions::find;
+use windlass_views::naming;
+use windlass_views::table::line;
+
+use self::tolerance::{Silence, Tolerance};
+use crate::exit::Exit;
+use crate::flags::values;
+use crate::kubernetes::wait;
+
+const TIMED_OUT: u8 = 3;
+const STALLED: u8 = 4;
+/// The hub can catch up without changing the status, for example with an override that affects no cluster. So a
+/// comparison is repeated, after a delay that doubles from the first value to the second.
+const RECHECK: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
+
+/// How long to wait, and for which clusters.
+#[derive(clap::Args)]
+pub struct Patience {
+    /// How long to wait in total: 60, 60s, 5m or 1h.
+    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "10m", value_parser = values::seconds)]
+    timeout: Duration,
+    /// How many selected clusters may be unreachable, whatever version they have: a number, or a percentage such as
+    /// 10%, which is rounded down.
+    #[arg(
+        long,
+        env = "WINDLASS_MAX_UNREACHABLE",
+        value_name = "N | N%",
+        default_value = "0"
+    )]
+    max_unreachable: Tolerance,
+}
+
+impl Patience {
+    /// Waits for a placement, and returns the line that says it is ready. Without a `filter`, only its status is read.
+    ///
+    /// # Errors
+    /// It is stalled, or not ready in time; each has its exit code.
+    pub async fn until_ready(
+        &self,
+        hub: &Client,
+        key: &ObjectKey,
+        filter: Option<&ApiFilter>,
+    ) -> Result<String, Failure> {
+        let criteria = Criteria {
+            filter,
+            tolerance: self.max_unreachable,
+        };
+        let mut last = waiting("The API server has not answered");
+        let waited =
+            tokio::time::timeout(self.timeout, until_settled(hub, key, criteria, &mut last)).await;
+        waited.unwrap_or(Ok(()))?;
+        let (name, why) = (naming::placement_text(key), line(&last.message));
+        let (code, problem) = match last.state {
+            State::Ready => return Ok(format!("{name} is ready: {why}")),
+            State::Stalled => (STALLED, "is stalled".to_owned()),
+            State::Reconciling => (
+                TIMED_OUT,
+                format!("is not ready after {} s", self.timeout.as_secs()),
+            ),
+        };
+        Err(Exit::failure(
+            code,
+            Some(format!("{name} {problem}: {why}").into()),
+        ))
+    }
+}
+
+/// The criteria for readiness.
+#[derive(Clone, Copy)]
+struct Criteria<'a> {
+    /// The filter for reading the selected objects. If `None`, only the placement's status is read.
+    filter: Option<&'a ApiFilter>,
+    tolerance: Tolerance,
+}
+
+/// Updates the readiness in `last` until it is Ready or Stalled.
+async fn until_settled(
+    hub: &Client,
+    key: &ObjectKey,
+    criteria: Criteria<'_>,
+    last: &mut Readiness,
+) -> Result<(), Failure> {
+    let (notifier, mut changes) = watch::channel(());
+    let api = api_in::<Placement>(hub.clone(), &key.namespace);
+    let cache = wait::watch_one("placement", api, &key.name, wait::notify(&notifier));
+    let until = clock::monotonic() + wait::SYNC_TIMEOUT;
+    wait::first_answer(&cache, "watching the placement", until, None).await?;
+    let mut rechecks = 0;
+    loop {
+        changes.mark_unchanged();
+        let placement = objects::current(&cache, key)?
+            .filter(|placement| placement.metadata.deletion_timestamp.is_none());
+        let placement = placement.ok_or_else(|| {
+            format!(
+                "{} does not exist, or is being deleted",
+                naming::placement_text(key)
+            )
+        })?;
+        let (mut found, mut pause) = (reported(&placement, criteria.tolerance), Duration::MAX);
+        // A status in KubeFleet's format does not say whether only unreachable clusters remain.
+        let may_be_done = found.state != State::Reconciling
+            || !criteria.tolerance.is_zero() && Readiness::reported(&placement).is_none();
+        if let Some(filter) = criteria.filter.filter(|_| may_be_done) {
+            found = confirmed(hub, &placement, filter, criteria.tolerance, found).await?;
+            pause = backoff::delay(RECHECK.0, rechecks, RECHECK.1);
+            rechecks += 1;
+        }
+        if needs_attention(&found) && found.message != last.message {
+            eprintln!("{}: {}", naming::placement_text(key), line(&found.message));
+        }
+        // A corrected class, annotation or total changes no generation, so give the hub a moment to see it.
+        let is_stall = gates::is_stall(&found) || replicas::is_stall(&placement, &found);
+        let may_be_outdated = is_stall && found != *last;
+        *last = found;
+        if may_be_outdated {
+            pause = RECHECK.0;
+        } else if last.state != State::Reconciling {
+            cache.stop();
+            let conditions = placement
+                .status
+                .as_ref()
+                .and_then(|it| it.conditions.as_deref());
+            if let Some(missing) = find(conditions.unwrap_or_default(), RESOURCES_MISSING) {
+                eprintln!(
+                    "warning: {}: {}",
+                    naming::placement_text(key),
+                    line(&missing.message)
+                );
+            }
+            return Ok(());
+        }
+        drop(tokio::time::timeout(pause, changes.changed()).await);
+    }
+}
+
+/// The readiness according to the status. With `--status-form=kubefleet`, it is derived from the conditions.
+fn reported(placement: &Placement, tolerance: Tolerance) -> Readiness {
+    let status = placement.status.clone().unwrap_or_default();
+    let reported = Readiness::reported(placement);
+    let reported = reported.unwrap_or_else(|| Readiness::of(placement, &status));
+    gates::reported(
+        placement,
+        tolerance.apply(reported, tolerance::count(&status)),
+    )
+}
+
+/// Whether to report this state immediately, and not only after the timeout.
+fn needs_attention(found: &Readiness) -> bool {
+    found.state == State::Reconciling
+        && (found.is_blocked() || found.reason == READY_WHERE_REACHABLE || gates::is_reason(found))
+}
+
+/// Checks the readiness in the status against the current objects on the hub.
+async fn confirmed(
+    hub: &Client,
+    placement: &Placement,
+    filter: &ApiFilter,
+    tolerance: Tolerance,
+    reported: Readiness,
+) -> Result<Readiness, Failure> {
+    let proposal = Proposal {
+        placement: placement.clone(),
+        exists: true,
+        filter: filter.clone(),
+    };
+    let read = async {
+        let mut visible = tenant::read(hub, proposal).await?;
+        let known = read_visible(hub, &mut visible).await?;
+        Ok::<_, ApiError>((visible, known))
+    };
+    match read.await {
+        Ok((visible, known)) => {
+            let was_ready = reported.state == State::Ready;
+            let found = compared(&visible, known.gates.as_ref(), reported, tolerance);
+            let unsettled = replicas::unsettled(&visible.state.picture, &known.workloads);
+            Ok(
+                match unsettled.filter(|_| was_ready || found.state == State::Ready) {
+                    Some(workload) => waiting(&format!(
+                        "The hub has not divided the {} replicas of {} yet; check that it runs",
+                        workload.total, workload.key
+                    )),
+                    None => found,
+                },
+            )
+        }
+        Err(error) if error.is_outage() => Ok(waiting(error.message())),
+        Err(ApiError::Rejected(why)) => {
+            Err(format!("{why}; to read only the placement, use --status-only").into())
+        }
+        Err(error) => Err(api_failure("reading the hub", &error)),
+    }
+}
+
+/// Compares the reported readiness with that of a plan. If the user may not read the gates, their state comes from the
+/// status.
+fn compared(
+    visible: &Visible,
+    known: Option<&Gates>,
+    reported: Readiness,
+    tolerance: Tolerance,
+) -> Readiness {
+    let (state, unknown) = (&visible.state, Gates::default());
+    let input = Input::new(&state.picture, known.unwrap_or(&unknown));
+    let Plan {
+        placement: plan,
+        gates: gated,
+    } = planner::plan(input);
+    let is_new = plan.creates_snapshot();
+    if is_new && reported.reason == readiness::SNAPSHOT_REJECTED {
+        return reported;
+    }
+    if is_new || !state.pending.is_empty() {
+        return waiting(
+            "The hub has no snapshot of the current objects and overrides; check that it runs, and that this \
+             command has the same flags for what can be placed",
+        );
+    }
+    if replicas::is_stall(&state.picture.placement, &reported) {
+        return reported;
+    }
+    if let Some(running) = gates::during_run(&state.picture, &reported) {
+        return running;
+    }
+    if visible.refusal.is_some() {
+        // Without the clusters, only the hub can tell how far the rollout is.
+        return match tenant::is_status_current(state) || reported.state != State::Ready {
+            true => reported,
+            false => waiting("The rollout of the latest snapshot has not reached all clusters"),
+        };
+    }
+    let counts = planner::summary_after(&state.picture, &plan).counts();
+    let planned = planner::readiness_after(&state.picture, &plan, &gated);
+    let is_silent = planned.reason == READY_WHERE_REACHABLE;
+    let planned = tolerance.apply(
+        planned,
+        Silence {
+            unreachable: counts.unreachable,
+            total: counts.total,
+        },
+    );
+    // A version that has failed may be available everywhere, or be blocked, so the plan need not show that stall.
+    let is_stall_current = match GateReason::parse(&reported.reason) {
+        Some(GateReason::VersionNotRolledOut) => is_latest_tried(&state.picture, &plan.latest),
+        // Only the hub knows which clusters lack the latest version of a dependency.
+        Some(GateReason::DependencyFailed) => planned.state != State::Ready,
+        _ => known.is_none() && planned.state != State::Ready,
+    };
+    if gates::is_stall(&reported) && is_stall_current {
+        return reported;
+    }
+    if is_silent || planned.state == reported.state {
+        planned
+    } else {
+        waiting(&planned.message)
+    }
+}
+
+fn waiting(message: &str) -> Readiness {
+    Readiness::new(State::Reconciling, "Waiting", message)
+}
