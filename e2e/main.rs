@@ -14,6 +14,7 @@ mod agent_failures;
 mod agent_rights;
 mod agent_takeover;
 mod attacks;
+mod authors;
 mod chart_discover;
 mod cli;
 mod components;
@@ -33,6 +34,7 @@ mod restored;
 mod runtimes;
 mod simulator;
 mod two_hubs;
+mod updates;
 
 fn main() -> std::process::ExitCode {
     windlass_tests::run_suites([
@@ -41,6 +43,7 @@ fn main() -> std::process::ExitCode {
         agent_failures::tests(),
         agent_takeover::tests(),
         attacks::tests(),
+        authors::tests(),
         cli::tests(),
         components::tests(),
         crash::tests(),
@@ -69,5 +72,6 @@ fn main() -> std::process::ExitCode {
         runtimes::tests(),
         simulator::tests(),
         two_hubs::tests(),
+        updates::tests(),
     ])
 }

@@ -28,10 +28,13 @@ spec:
       expression: "object == null ? [] : object.data.map(key, object.data[key])"
     - name: earlier
       expression: "oldObject == null ? [] : oldObject.data.map(key, oldObject.data[key])"
-    # The annotation confirms content that is older than this policy.
+    # The hub goes by the generation, which also tells 1 from 1.0. The annotation confirms content that is older than
+    # this policy. Labels decide which placements select an envelope.
     - name: isAuthor
       expression: >-
         object == null || oldObject == null || object.data != oldObject.data ||
+        object.metadata.generation != oldObject.metadata.generation ||
+        object.metadata.?labels.orValue({}) != oldObject.metadata.?labels.orValue({}) ||
         object.metadata.?annotations[?'windlass.dev/confirmed'].orValue('') !=
         oldObject.metadata.?annotations[?'windlass.dev/confirmed'].orValue('')
     - name: rbac
@@ -40,11 +43,10 @@ spec:
         ? variables.objects.filter(it, it.?apiVersion.orValue('') == 'rbac.authorization.k8s.io/v1') : []
     - name: bindings
       expression: variables.rbac.filter(it, it.?kind.orValue('') == 'RoleBinding')
-    # Removing a quota raises it, and labels or an owner can take an envelope out of its placement.
+    # Removing a quota raises it, and an owner can have an envelope deleted.
     - name: limits
       expression: >-
         'quota' in variables.checked && (variables.isAuthor ||
-        object.metadata.?labels.orValue({}) != oldObject.metadata.?labels.orValue({}) ||
         object.metadata.?ownerReferences.orValue([]) != oldObject.metadata.?ownerReferences.orValue([]))
         ? (variables.objects + variables.earlier).filter(it, it.?apiVersion.orValue('') == 'v1')
         .map(it, it.?kind.orValue('')) : []

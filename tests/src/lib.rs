@@ -22,6 +22,8 @@ pub mod metrics;
 mod mode;
 mod operator;
 pub mod pages;
+#[doc(hidden)]
+pub mod place;
 mod process;
 pub mod programs;
 mod reader;

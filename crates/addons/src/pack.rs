@@ -30,6 +30,8 @@ use crate::render_error::{RenderError, RenderFault};
 
 /// Maximum size of an envelope as compact JSON, in bytes.
 pub const LARGEST: usize = 800 * 1024;
+/// Maximum size of an app's envelope with several objects. A client-side `kubectl apply` can record 256 KiB.
+const LARGEST_OF_APP: usize = 240 * 1024;
 /// Maximum number of objects in one envelope.
 pub const MOST: usize = 50;
 /// The part of [`LARGEST`] that is reserved for fields other than `data`.
@@ -170,6 +172,7 @@ pub fn pack(
             &base,
             namespace.as_deref(),
             items.into_values().collect(),
+            LARGEST,
         )?);
     }
     check(&envelopes, rules)?;
@@ -199,16 +202,17 @@ pub fn pack_app(
         });
     }
     let base = shortened(app, LONGEST_NAME - NUMBER - "part".len());
-    filled(&format!("{base}-part"), namespace, items)
+    filled(&format!("{base}-part"), namespace, items, LARGEST_OF_APP)
 }
 
 fn filled(
     prefix: &str,
     namespace: Option<&str>,
     items: Vec<Item>,
+    largest: usize,
 ) -> Result<Vec<Envelope>, RenderError> {
     let mut leaves = Vec::new();
-    divide(items, 0, 0, &mut leaves)?;
+    divide(items, largest, 0, 0, &mut leaves)?;
     leaves.sort_unstable_by_key(|(number, _)| *number);
     let envelopes = leaves.into_iter().map(|(number, items)| Envelope {
         namespace: namespace.map(str::to_owned),
@@ -268,12 +272,13 @@ impl Item {
 /// its items share, with the first bit as the lowest.
 fn divide(
     items: Vec<Item>,
+    largest: usize,
     depth: u32,
     number: u32,
     leaves: &mut Vec<(u32, Vec<Item>)>,
 ) -> Result<(), RenderError> {
     let size: usize = items.iter().map(|item| item.size).sum();
-    if items.len() <= MOST && size <= LARGEST - FRAME {
+    if items.len() <= 1 || items.len() <= MOST && size <= largest - FRAME {
         if !items.is_empty() {
             leaves.push((number, items));
         }
@@ -286,8 +291,8 @@ fn divide(
     let (go, stay): (Vec<_>, Vec<_>) = items
         .into_iter()
         .partition(|item| item.bits >> depth & 1 == 1);
-    divide(stay, depth + 1, number, leaves)?;
-    divide(go, depth + 1, number | 1 << depth, leaves)
+    divide(stay, largest, depth + 1, number, leaves)?;
+    divide(go, largest, depth + 1, number | 1 << depth, leaves)
 }
 
 fn refusal(id: &ObjectId<'_>, rules: &Rules<'_>) -> Option<String> {

@@ -296,7 +296,10 @@ mod tests {
 
     #[test]
     fn invalid_utf8_is_allowed_only_in_comments() {
-        let with = |line: &[u8]| decode(&[OBJECT.as_bytes(), line].concat());
+        let with = |line: &[u8]| {
+            decode(&[OBJECT.as_bytes(), line].concat())
+                .map(|all| Vec::from_iter(all.into_iter().map(|it| it.value)))
+        };
         assert_eq!(with(b"# caf\xE9"), Ok(vec![object()]));
         assert!(with(b"a: caf\xE9").unwrap_err().contains("not UTF-8"));
     }

@@ -1,10 +1,10 @@
-//! The cluster-scoped objects that belong to an app, and that its placement doesn't place.
+//! The objects that belong to an app, and that its placement doesn't place.
 //!
 //! | object | belongs to the app if |
 //! |---|---|
-//! | a ClusterRoleBinding on the hub | it names a selected ServiceAccount |
+//! | a ClusterRoleBinding on the hub, or a RoleBinding in `kube-system` | it names ServiceAccounts of a namespace from which one is selected |
 //! | a ClusterRole | such a binding, or a placed one, refers to it; but not Kubernetes' own |
-//! | a CRD on the hub | a ServiceAccount is selected, and one of these roles may write the status of its kind, or its group has the name of that account's namespace |
+//! | a CRD on the hub | a ServiceAccount is selected, and one of these roles may change objects of its kind, or its group has the name of that account's namespace |
 //!
 //! The hub records them with each version. Each cluster then reports those that it lacks.
 
@@ -30,8 +30,8 @@ const NAMED: usize = 5;
 /// What the selected objects say about their app.
 pub struct App<'a> {
     objects: Vec<&'a Value>,
-    /// The namespaces and names of the ServiceAccounts outside of envelopes. Only such have their app on the hub.
-    accounts: BTreeSet<(&'a str, &'a str)>,
+    /// The namespaces of the ServiceAccounts outside of envelopes. Only such have their app on the hub.
+    namespaces: BTreeSet<&'a str>,
 }
 
 impl<'a> App<'a> {
@@ -44,28 +44,31 @@ impl<'a> App<'a> {
                 .iter()
                 .flat_map(|it| contents(&it.object))
                 .collect(),
-            accounts: accounts
-                .filter_map(|it| Some((it.namespace.as_deref()?, &*it.name)))
-                .collect(),
+            namespaces: accounts.filter_map(|it| it.namespace.as_deref()).collect(),
         }
     }
 
     /// Whether objects on the hub can belong to the app.
     #[must_use]
     pub fn has_accounts(&self) -> bool {
-        !self.accounts.is_empty()
+        !self.namespaces.is_empty()
     }
 
-    /// Whether a ClusterRoleBinding names one of the app's accounts.
+    /// Whether a binding names accounts of the app.
     #[must_use]
     pub fn is_bound_by(&self, binding: &Value) -> bool {
         items(&binding["subjects"]).any(|it| {
-            let account = it["namespace"].as_str().zip(it["name"].as_str());
-            it["kind"] == "ServiceAccount" && account.is_some_and(|it| self.accounts.contains(&it))
+            let namespace = match it["kind"].as_str() {
+                Some("ServiceAccount") => it["namespace"].as_str(),
+                _ => it["name"]
+                    .as_str()
+                    .and_then(|it| it.strip_prefix("system:serviceaccounts:")),
+            };
+            namespace.is_some_and(|it| self.namespaces.contains(it))
         })
     }
 
-    /// The related objects. `on_hub` has the app's ClusterRoleBindings and their ClusterRoles, and `crds` the names of
+    /// The related objects. `on_hub` has the app's bindings and their ClusterRoles, and `crds` the names of
     /// the hub's CRDs.
     #[must_use]
     pub fn related(&self, on_hub: &[Value], crds: &[String]) -> Vec<ManifestId> {
@@ -74,7 +77,7 @@ impl<'a> App<'a> {
         let bindings = on_hub
             .iter()
             .map(ObjectId::of)
-            .filter(|it| it.kind == "ClusterRoleBinding");
+            .filter(|it| it.kind.ends_with("Binding"));
         let roles = rbac.iter().filter_map(|it| cluster_role_of(it));
         let crds = crds
             .iter()
@@ -86,13 +89,18 @@ impl<'a> App<'a> {
             namespace: None,
             name: name.to_owned(),
         };
-        let mut all = BTreeSet::from_iter(bindings.map(|it| named(RBAC, it.kind, it.name)));
+        let mut all = BTreeSet::from_iter(bindings.map(|it| ManifestId {
+            namespace: it.namespace.map(str::to_owned),
+            ..named(RBAC, it.kind, it.name)
+        }));
         all.extend(roles.map(|it| named(RBAC, "ClusterRole", it)));
         all.extend(crds.map(|it| named("apiextensions.k8s.io", "CustomResourceDefinition", it)));
         for id in self.objects.iter().map(|it| ObjectId::of(it)) {
-            if id.namespace.is_none() {
-                all.remove(&named(id.group, id.kind, id.name));
-            }
+            let namespace = id.namespace.map(str::to_owned);
+            all.remove(&ManifestId {
+                namespace,
+                ..named(id.group, id.kind, id.name)
+            });
         }
         // An app has few bindings, and may have very many CRDs.
         all.into_iter().rev().take(MOST).rev().collect()
@@ -105,13 +113,13 @@ impl<'a> App<'a> {
         }
         let words = group.rsplit_once('.').unwrap_or_default().0.split('.');
         let is_namesake = |word: &str| {
-            let mut namespaces = self.accounts.iter().map(|it| it.0);
+            let mut namespaces = self.namespaces.iter();
             namespaces.any(|it| it.strip_suffix("-system").unwrap_or(it) == word)
         };
         let status = format!("{plural}/status");
         let controls = |rule: &Value| {
             items(&rule["apiGroups"]).any(|it| it == group)
-                && items(&rule["resources"]).any(|it| *it == status)
+                && items(&rule["resources"]).any(|it| *it == status || it == plural || it == "*")
                 && items(&rule["verbs"]).any(|it| it == "update" || it == "patch" || it == "*")
         };
         words.into_iter().any(is_namesake)

@@ -21,7 +21,7 @@ use crate::overrides::version::Version;
 use crate::selection::former::Edition;
 use crate::selection::rules::ApiFilter;
 use crate::selection::sanitise::sanitise;
-use crate::selection::{authored, authors};
+use crate::selection::{authored, authors, listed};
 use crate::snapshots::Group;
 
 /// How many errors a message lists.
@@ -109,7 +109,11 @@ pub(crate) fn open_by(
     let selected = objects.iter().map(identifier_in).collect();
     let vouched: Vec<bool> = objects.iter().map(windlass_render::is_vouched).collect();
     let checked: Vec<bool> = objects.iter().map(authors::is_checked).collect();
-    let refuses = |manifest: &Value| filter.refuses_in(edition, manifest);
+    let brought = reserved_by_apps(&objects, filter);
+    let refuses = |manifest: &Value| {
+        let is_brought = manifest["kind"] == "Namespace" && brought.contains(manifest);
+        filter.refuses_in(edition, manifest).filter(|_| !is_brought)
+    };
     let opened = match edition {
         Edition::Second | Edition::Third => windlass_render::open_in_key_order(objects, &refuses),
         Edition::First | Edition::Latest => windlass_render::open(objects, &refuses),
@@ -145,6 +149,22 @@ pub(crate) fn open_by(
         manifests: manifests.collect(),
         problems: opened.problems,
     }
+}
+
+/// The reserved Namespaces that administrators have placed with their apps. Selection has checked that they meant to.
+fn reserved_by_apps(objects: &[Value], filter: &ApiFilter) -> Vec<Value> {
+    let of_apps = objects
+        .iter()
+        .filter(|it| windlass_render::is_vouched(it) && listed::app_of(it).is_some());
+    let is_reserved = |it: &&Value| {
+        let id = windlass_render::ObjectId::of(it);
+        listed::is_own_namespace(&id) && filter.is_reserved(id.name)
+    };
+    of_apps
+        .flat_map(windlass_render::contents)
+        .filter(is_reserved)
+        .cloned()
+        .collect()
 }
 
 /// Why new content is not sent to a cluster.

@@ -226,6 +226,12 @@ impl Confinement {
                 self.require(needs, &format!("/{field}"))?;
             }
         }
+        // The hub's own annotations can turn an object into a hook, or have it ignored or deleted.
+        if privilege_of(was.group, was.kind).is_some()
+            && instructions(before) != instructions(after)
+        {
+            self.require(needs, "/metadata/annotations")?;
+        }
         let (was, is) = (settings(before), settings(after));
         let changed = was.keys().chain(is.keys());
         match changed
@@ -310,6 +316,16 @@ fn guarded_fields(id: &ObjectId<'_>) -> (Privilege, &'static [&'static str]) {
         // In other kinds, fields such as `rules` may be unrelated to RBAC, so protect only `roleRef` and `subjects`.
         None => (Privilege::Rbac, &RIGHTS_FIELDS[..2]),
     }
+}
+
+fn instructions(object: &Value) -> Vec<(&String, &Value)> {
+    let annotations = object["metadata"]["annotations"]
+        .as_object()
+        .into_iter()
+        .flatten();
+    annotations
+        .filter(|it| it.0.contains("windlass.dev/"))
+        .collect()
 }
 
 fn is_pod_security(parent: &str, field: &str) -> bool {

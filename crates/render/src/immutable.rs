@@ -7,10 +7,11 @@ use crate::deletion::{holds_data, is_job};
 use crate::manifest::ManifestId;
 
 /// Phrases with which API servers report that a field is immutable.
-const IMMUTABLE: [&str; 6] = [
+const IMMUTABLE: [&str; 7] = [
     "immutable",
     "may not be changed in an update",
-    " are forbidden",
+    "updates to driverName are forbidden",
+    "Forbidden: updates to ",
     "may not change once set",
     "cannot change roleRef",
     "updates to statefulset spec",

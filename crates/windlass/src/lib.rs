@@ -1,5 +1,6 @@
 //! The `windlass` binary: parses the command line and runs a command.
 
+mod app;
 mod commands;
 mod exit;
 mod flags;

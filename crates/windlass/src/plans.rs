@@ -7,6 +7,7 @@ use serde::Serialize;
 use windlass_client::Failure;
 use windlass_client::plan::review::{Plan, comment};
 use windlass_views::naming::fleet_name;
+use windlass_views::table::line;
 
 use crate::terminal::output::Output;
 use crate::terminal::stdio;
@@ -61,47 +62,51 @@ struct Report<'a> {
     first: Option<&'a Plan>,
     #[serde(skip_serializing_if = "<[Plan]>::is_empty")]
     other_placements: &'a [Plan],
+    /// The warnings about the files, if there is no plan.
+    #[serde(skip_serializing_if = "<[String]>::is_empty")]
+    warnings: &'a [String],
     /// Requests that were sent to the hub, by verb.
     requests: BTreeMap<String, u64>,
 }
-
-const NOTHING: &str = "No placement would change.\n";
 
 impl Shown {
     /// Prints the plans, and the warnings about their files. Fails if one has no decision.
     pub fn print(
         self,
         mut plans: Vec<Plan>,
-        warnings: Vec<String>,
+        mut warnings: Vec<String>,
         registry: &Registry,
     ) -> Result<(), Failure> {
-        match plans.first_mut() {
-            Some(first) => drop(first.view.warnings.splice(..0, warnings)),
-            None => warnings.iter().for_each(|it| {
-                stdio::print_note(&format!("warning: {}", windlass_views::table::line(it)))
-            }),
+        if let Some(first) = plans.first_mut() {
+            first
+                .view
+                .warnings
+                .splice(..0, std::mem::take(&mut warnings));
         }
         for plan in plans.iter_mut().filter(|_| !self.manifests) {
             plan.view.leave_out_manifests();
         }
-        let or_nothing = |text: String| {
-            if plans.is_empty() {
-                NOTHING.to_owned()
-            } else {
-                text
-            }
+        let nothing = match (plans.is_empty(), warnings.is_empty()) {
+            (false, _) => "",
+            (true, true) => "No placement would change.\n",
+            (true, false) => "The rest of the files would change no placement.\n",
         };
         match self.format.common() {
-            None => stdio::print(&or_nothing(comment(&plans)))?,
+            None => stdio::print(&(comment(&plans, &warnings) + nothing))?,
             Some(output) => {
                 let all = self.all || output.is_wide();
                 let texts = plans
                     .iter()
                     .map(|it| it.view.text(&it.left_out, self.deletes, all));
-                let text = or_nothing(texts.collect::<Result<Vec<_>, _>>()?.join("\n"));
+                let text = texts.collect::<Result<Vec<_>, _>>()?.join("\n");
+                let lines = warnings
+                    .iter()
+                    .flat_map(|it| ["warning: ".to_owned(), line(it), "\n".to_owned()]);
+                let text = lines.collect::<String>() + &text + nothing;
                 let report = Report {
                     first: plans.first(),
                     other_placements: plans.get(1..).unwrap_or_default(),
+                    warnings: &warnings,
                     requests: requests(registry),
                 };
                 let previews = plans.iter().map(|it| &it.view.preview);

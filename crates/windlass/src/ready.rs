@@ -48,6 +48,9 @@ pub struct Patience {
     /// How long to wait in total: 60, 60s, 5m or 1h.
     #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "10m", value_parser = values::seconds)]
     timeout: Duration,
+    /// Read only the placement. This needs fewer rights, but can miss a change that the hub hasn't seen yet.
+    #[arg(long)]
+    status_only: bool,
     /// How many selected clusters may be unreachable, whatever version they have: a number, or a percentage such as
     /// 10%, which is rounded down.
     #[arg(
@@ -60,7 +63,7 @@ pub struct Patience {
 }
 
 impl Patience {
-    /// Waits for a placement, and returns the line that says it is ready. Without a `filter`, only its status is read.
+    /// Waits for a placement, and returns the line that says it is ready.
     ///
     /// # Errors
     /// It is stalled, or not ready in time; each has its exit code.
@@ -68,10 +71,10 @@ impl Patience {
         &self,
         hub: &Client,
         key: &ObjectKey,
-        filter: Option<&ApiFilter>,
+        filter: &ApiFilter,
     ) -> Result<String, Failure> {
         let criteria = Criteria {
-            filter,
+            filter: Some(filter).filter(|_| !self.status_only),
             tolerance: self.max_unreachable,
         };
         let mut last = waiting("The API server has not answered");

@@ -39,6 +39,15 @@ rules:
   - update
   - delete
 - apiGroups:
+  - ""
+  resourceNames:
+  - windlass-envelope-authors
+  resources:
+  - configmaps
+  verbs:
+  - list
+  - watch
+- apiGroups:
   - multicluster.x-k8s.io
   resources:
   - clusterprofiles
@@ -432,6 +441,17 @@ rules:
   - apiregistration.k8s.io
   resources:
   - apiservices
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - admissionregistration.k8s.io
+  resourceNames:
+  - windlass-envelope-authors
+  resources:
+  - validatingadmissionpolicies
+  - validatingadmissionpolicybindings
   verbs:
   - get
   - list

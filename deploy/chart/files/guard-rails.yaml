@@ -271,6 +271,88 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   labels:
+    windlass.dev/guard-rail: envelopes
+  name: windlass-envelope-authors
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+    - apiGroups:
+      - placement.kubernetes-fleet.io
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      - UPDATE
+      - DELETE
+      resources:
+      - resourceenvelopes
+  paramKind:
+    apiVersion: v1
+    kind: ConfigMap
+  validations:
+  - expression: request.namespace != 'fleet-system' || request.?name.orValue('') !=
+      'windlass-envelope-authors'
+    messageExpression: '''the policy checks ['' + params.?data.?checked.orValue('''')
+      + '']'''
+    reason: Forbidden
+  - expression: '!variables.rbac.exists(it, it.?kind.orValue('''') == ''Role'') ||
+      authorizer.group(''rbac.authorization.k8s.io'').resource(''roles'').namespace(request.namespace)
+      .check(''escalate'').allowed()'
+    message: an envelope with a Role needs the right to escalate roles in its namespace;
+      ask an administrator to write it, or to start the hub with --allowed-in-namespaced-placements=rbac
+    reason: Forbidden
+  - expression: variables.bindings.size() == 0 || (variables.mayBindAny || variables.mayBindThese)
+      && authorizer.group('rbac.authorization.k8s.io').resource('rolebindings').namespace(request.namespace)
+      .check('create').allowed()
+    message: an envelope with a RoleBinding needs the rights to create rolebindings
+      and to bind their roles in its namespace; ask an administrator to write it,
+      or to start the hub with --allowed-in-namespaced-placements=rbac
+    reason: Forbidden
+  - expression: (!variables.limits.exists(kind, kind == 'ResourceQuota') || authorizer.group('').resource('resourcequotas').namespace(request.namespace).check(variables.verb).allowed())
+      && (!variables.limits.exists(kind, kind == 'LimitRange') || authorizer.group('').resource('limitranges').namespace(request.namespace).check(variables.verb).allowed())
+    message: an envelope with a ResourceQuota or LimitRange needs the right to change
+      those in its namespace; ask an administrator to write it, or to start the hub
+      with --allowed-in-namespaced-placements=quota
+    reason: Forbidden
+  variables:
+  - expression: 'request.userInfo.username == ''system:serviceaccount:fleet-system:windlass''
+      ? [] : params.?data.?checked.orValue('''').split('','')'
+    name: checked
+  - expression: 'object == null ? [] : object.data.map(key, object.data[key])'
+    name: objects
+  - expression: 'oldObject == null ? [] : oldObject.data.map(key, oldObject.data[key])'
+    name: earlier
+  - expression: object == null || oldObject == null || object.data != oldObject.data
+      || object.metadata.generation != oldObject.metadata.generation || object.metadata.?labels.orValue({})
+      != oldObject.metadata.?labels.orValue({}) || object.metadata.?annotations[?'windlass.dev/confirmed'].orValue('')
+      != oldObject.metadata.?annotations[?'windlass.dev/confirmed'].orValue('')
+    name: isAuthor
+  - expression: '''rbac'' in variables.checked && variables.isAuthor ? variables.objects.filter(it,
+      it.?apiVersion.orValue('''') == ''rbac.authorization.k8s.io/v1'') : []'
+    name: rbac
+  - expression: variables.rbac.filter(it, it.?kind.orValue('') == 'RoleBinding')
+    name: bindings
+  - expression: '''quota'' in variables.checked && (variables.isAuthor || object.metadata.?ownerReferences.orValue([])
+      != oldObject.metadata.?ownerReferences.orValue([])) ? (variables.objects + variables.earlier).filter(it,
+      it.?apiVersion.orValue('''') == ''v1'') .map(it, it.?kind.orValue('''')) : []'
+    name: limits
+  - expression: 'object == null ? ''delete'' : ''update'''
+    name: verb
+  - expression: '[''roles'', ''clusterroles''].all(resource, !variables.bindings.exists(it,
+      (it.?roleRef.?kind.orValue('''') == ''Role'') == (resource == ''roles'')) ||
+      authorizer.group(''rbac.authorization.k8s.io'').resource(resource).namespace(request.namespace)
+      .check(''bind'').allowed())'
+    name: mayBindAny
+  - expression: 'variables.bindings.size() <= 2 && variables.bindings.all(it, authorizer.group(''rbac.authorization.k8s.io'')
+      .resource(it.?roleRef.?kind.orValue('''') == ''Role'' ? ''roles'' : ''clusterroles'').namespace(request.namespace)
+      .name(string(it.?roleRef.?name.orValue(''''))).check(''bind'').allowed())'
+    name: mayBindThese
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  labels:
     windlass.dev/guard-rail: tampering
   name: windlass-fleet-fields
 spec:
@@ -930,6 +1012,19 @@ metadata:
   name: windlass-decisions
 spec:
   policyName: windlass-decisions
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: windlass-envelope-authors
+spec:
+  paramRef:
+    name: windlass-envelope-authors
+    namespace: fleet-system
+    parameterNotFoundAction: Allow
+  policyName: windlass-envelope-authors
   validationActions:
   - Deny
 ---

@@ -31,6 +31,7 @@ mod hooks;
 mod jobs;
 mod join_pull;
 mod lifecycle;
+mod matching;
 mod member;
 mod messages;
 mod moving;
@@ -40,6 +41,7 @@ mod observe;
 mod override_admission;
 mod overrides;
 mod own_agent;
+mod place;
 mod protect;
 mod public_api;
 mod pulled;
@@ -84,6 +86,7 @@ fn main() -> std::process::ExitCode {
         jobs::tests(),
         join_pull::tests(),
         lifecycle::tests(),
+        matching::tests(),
         member::tests(),
         messages::tests(),
         namespaced::tests(),
@@ -92,6 +95,7 @@ fn main() -> std::process::ExitCode {
         override_admission::tests(),
         overrides::tests(),
         own_agent::tests(),
+        place::tests(),
         protect::tests(),
         public_api::tests(),
         pulled::tests(),

@@ -23,9 +23,11 @@ pub(crate) fn tests() -> Vec<Group> {
         ),
         pulled(crate::jobs::tests(), &[]),
         pulled(crate::lifecycle::tests(), &[]),
+        pulled(crate::matching::tests(), &[]),
         pulled(crate::member::tests(), &[]),
         pulled(crate::namespaced::tests(), &[]),
         pulled(crate::overrides::tests(), &[]),
+        pulled(crate::place::tests(), &[]),
         pulled(crate::protect::tests(), &[]),
         // An agent keeps repairing drift while no hub runs. `mixed` and `rebuilt` choose their own modes.
         pulled(

@@ -4,6 +4,7 @@
 use std::fmt::Write as _;
 
 use windlass_api::text;
+use windlass_hub::preview::Version;
 use windlass_hub::preview::deletions::Deletion;
 use windlass_plan::identifier::id_of;
 use windlass_views::table::line;
@@ -55,6 +56,10 @@ fn list(title: &str, entries: impl ExactSizeIterator<Item = String>) -> String {
     }
 }
 
+pub(super) fn warnings(all: &[String]) -> String {
+    list("Warnings", all.iter().map(|it| code(it)))
+}
+
 fn deletion(one: &Deletion) -> String {
     let data = if one.effect.holds_data {
         ", which **holds data**,"
@@ -85,7 +90,7 @@ impl View {
                 self.headline()
             ),
             list("Deletions", self.deletions.iter().map(deletion)),
-            list("Warnings", self.problems().iter().map(|it| code(it))),
+            warnings(&self.problems()),
         ];
         if !self.deletions.is_empty() {
             parts[1] += &format!("{}\n\n", deletions::summary(&self.deletions));
@@ -121,6 +126,9 @@ impl View {
             .sum();
         let mut text = match clusters {
             0 if !self.deletions.is_empty() => "Objects would be removed.".to_owned(),
+            0 if self.version().is_some_and(|it| it.new) => {
+                "The placement would get a new version.".to_owned()
+            }
             0 => "No object would change.".to_owned(),
             _ => format!(
                 "Objects would change on {}.",
@@ -135,6 +143,11 @@ impl View {
             );
         }
         text
+    }
+
+    pub(super) fn version(&self) -> Option<&Version> {
+        let decided = self.preview.decided.as_ref().map(|it| &it.snapshot);
+        decided.or(self.outline.as_ref().map(|it| &it.snapshot))
     }
 
     fn problems(&self) -> Vec<String> {

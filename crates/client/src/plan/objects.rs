@@ -10,14 +10,14 @@ use kube::ResourceExt;
 use kube::core::{ApiResource, DynamicObject};
 use serde_json::{Value, json};
 use windlass_api::labels::KUBECTL_LAST_APPLIED;
-use windlass_api::{PLACEMENT_GROUP, crd, text};
+use windlass_api::{ObjectKey, PLACEMENT_GROUP, crd, text};
 use windlass_cluster::{ApiError, Discovery, Writer};
 use windlass_member::compare::first_difference;
 use windlass_member::extract::applied_by_tools;
 use windlass_member::merge::three_way;
 use windlass_member::object::as_json;
 use windlass_member::schema::Schema;
-use windlass_plan::selection::proposed::VERSION;
+use windlass_plan::selection::proposed::{VERSION, kind_of};
 use windlass_render::fields::store_strings;
 use windlass_render::manifest::Manifest;
 use windlass_render::{ObjectId, is_cluster_scoped};
@@ -35,6 +35,14 @@ pub(super) struct Storing<'a> {
     pub namespace: &'a str,
 }
 
+#[derive(Default)]
+pub(super) struct Stored {
+    pub objects: Vec<DynamicObject>,
+    /// Why other objects are not among them.
+    pub ignored: Vec<String>,
+    pub warnings: Vec<String>,
+}
+
 /// How an object was found.
 enum Found {
     Exactly(DynamicObject),
@@ -45,23 +53,19 @@ enum Found {
 }
 
 impl Storing<'_> {
-    /// The objects as they would be stored, and warnings. The last of two manifests for one object counts.
-    pub async fn all(
-        &self,
-        manifests: Vec<Value>,
-    ) -> Result<(Vec<DynamicObject>, Vec<String>), ApiError> {
+    /// The last of two manifests for one object counts.
+    pub async fn all(&self, manifests: Vec<Value>) -> Result<Stored, ApiError> {
         let crds = crd::hub_crds().map_err(|it| ApiError::Rejected(it.to_string()))?;
         let reads = manifests
             .into_iter()
             .rev()
             .map(|it| self.one(it, &crds).boxed());
         let mut answers = stream::iter(Vec::from_iter(reads)).buffered(AT_ONCE);
-        let (mut objects, mut warnings, mut seen, mut estimated) =
-            (Vec::new(), Vec::new(), BTreeSet::new(), 0);
+        let (mut all, mut seen, mut estimated) = (Stored::default(), BTreeSet::new(), 0);
         while let Some(found) = answers.next().await {
             let mut object = match found? {
                 Found::Rejected(why) => {
-                    warnings.push(why);
+                    all.ignored.push(why);
                     continue;
                 }
                 Found::Estimated(object) => {
@@ -70,22 +74,27 @@ impl Storing<'_> {
                 }
                 Found::Exactly(object) => object,
             };
-            let kind = windlass_plan::selection::proposed::kind_of(&object);
-            let identity = json!([kind.group, kind.kind, object.namespace(), object.name_any()]);
+            let kind = kind_of(&object);
+            let identity = format!("{} {}", kind.kind, ObjectKey::of(&object));
             object
                 .metadata
                 .uid
-                .get_or_insert_with(|| Digest::of_json(&identity).to_string());
+                .get_or_insert_with(|| Digest::of_json(&json!([kind.group, identity])).to_string());
             object.metadata.resource_version = Some(VERSION.to_owned());
-            objects.extend(seen.insert(identity.to_string()).then_some(object));
+            match seen.insert((kind.group, identity.clone())) {
+                true => all.objects.push(object),
+                false => all.warnings.push(format!(
+                    "the files have {identity} more than once; the last one counts"
+                )),
+            }
         }
-        if estimated > 0 {
-            warnings.push(format!(
+        all.warnings.extend((estimated > 0).then(|| {
+            format!(
                 "the hub refused a dry run for {}, so default values may show as changes; that needs the right to patch",
                 text::count(estimated, "changed object")
-            ));
-        }
-        Ok((objects, warnings))
+            )
+        }));
+        Ok(all)
     }
 
     async fn one(&self, mut manifest: Value, crds: &[Value]) -> Result<Found, ApiError> {

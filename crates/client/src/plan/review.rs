@@ -9,6 +9,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use windlass_api::addon::extended::ExtendedAddon;
 use windlass_api::addon::{self, AddonRepository};
+use windlass_api::collections::StableSort;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{CLUSTER_GROUP, ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, crd};
 use windlass_cluster::cache::once;
@@ -28,6 +29,8 @@ use super::{View, left_out, markdown};
 use crate::member_credentials::Credentials;
 use crate::{Failure, api_failure};
 
+const KUSTOMIZE: &str = "kustomize.config.k8s.io";
+
 /// The content of the files.
 #[derive(Default)]
 pub struct Review {
@@ -38,8 +41,8 @@ pub struct Review {
     repositories: Vec<AddonRepository>,
     /// The placements of the Addons that change.
     rendered: Vec<ObjectKey>,
-    /// Why Addons can't be rendered.
-    unrendered: Vec<String>,
+    /// Why the preview leaves out parts of the files.
+    ignored: Vec<String>,
     warnings: Vec<String>,
 }
 
@@ -84,6 +87,12 @@ impl Review {
             }
         }
         review.objects = objects;
+        if rest.iter().any(|it| ObjectId::of(it).group == KUSTOMIZE) {
+            let advice = "pipe the output of kubectl kustomize into this command with -f -";
+            review.ignored.push(format!(
+                "the files have a Kustomization, which is not built; {advice}"
+            ));
+        }
         if review.has_app() && !rest.iter().any(is_placement) {
             let for_gates = rest.into_iter().filter(is_for_gates).collect();
             review.files.others = Others::of(for_gates).map_err(|it| it.to_string())?;
@@ -124,7 +133,7 @@ impl Review {
                 Ok(Some(draft)) => self.add(draft, &mut proposed),
                 Ok(None) => {}
                 Err(why) => self
-                    .unrendered
+                    .ignored
                     .push(format!("can't render Addon {name}: {why}")),
             }
         }
@@ -133,12 +142,15 @@ impl Review {
             discovery: Discovery::new(client.clone()),
             namespace: how.namespace,
         };
-        let (objects, warnings) = storing
+        let stored = storing
             .all(std::mem::take(&mut self.objects))
             .await
             .map_err(unanswered)?;
-        self.warnings.extend(warnings);
-        proposed.objects = objects;
+        self.warnings.extend(stored.warnings);
+        self.ignored.extend(stored.ignored);
+        proposed.objects = stored.objects;
+        // What the preview has left out would look deleted.
+        proposed.prunes &= self.ignored.is_empty();
         Ok(filter.with_proposed(proposed))
     }
 
@@ -168,6 +180,7 @@ impl Review {
         client: &Client,
         filter: &ApiFilter,
         namespace: &str,
+        first: Option<&ObjectKey>,
         own: &Credentials,
     ) -> Result<Vec<Plan>, Failure> {
         let requested = input::all(self.files.placements.clone(), namespace)?;
@@ -176,6 +189,7 @@ impl Review {
         concerned.extend(self.rendered.iter().cloned());
         concerned.retain(|it| !keys.contains(it));
         keys.extend(concerned.iter().cloned());
+        keys.stable_sort_by_key(|it| Some(it) != first);
         if keys.len() > MAX_PLACEMENTS {
             return Err(format!(
                 "the files may change {} placements; name one of them: windlass plan NAME -f FILE",
@@ -204,18 +218,23 @@ impl Review {
         Plan::read(client, input, &[], filter, own).await
     }
 
-    /// The warnings about the files. An Addon that can't be rendered is one, too.
-    pub fn warnings(&self) -> impl Iterator<Item = String> {
-        self.unrendered.iter().chain(&self.warnings).cloned()
+    /// The warnings about the files.
+    pub fn warnings(&self) -> Vec<String> {
+        [&self.ignored[..], &self.warnings].concat()
     }
 
-    pub fn has_unrendered(&self) -> bool {
-        !self.unrendered.is_empty()
+    /// Whether the preview leaves out a part of the files.
+    pub fn is_incomplete(&self) -> bool {
+        !self.ignored.is_empty()
+    }
+
+    pub fn ignore(&mut self, why: String) {
+        self.ignored.push(why);
     }
 }
 
 /// Whether a value is an object that is not for the hub's controllers, an envelope, or an override.
-fn is_of_an_app(value: &Value) -> bool {
+pub fn is_of_an_app(value: &Value) -> bool {
     let id = ObjectId::of(value);
     let is_whole = !id.version.is_empty() && !id.kind.is_empty() && !id.name.is_empty();
     match id.group {
@@ -223,7 +242,7 @@ fn is_of_an_app(value: &Value) -> bool {
             is_whole && (id.kind.ends_with("Envelope") || id.kind.ends_with("Override"))
         }
         CLUSTER_GROUP | addon::GROUP | windlass_api::class::GROUP => false,
-        group => is_whole && group != "kustomize.config.k8s.io",
+        group => is_whole && group != KUSTOMIZE,
     }
 }
 
@@ -247,7 +266,7 @@ async fn concerned(
                     .into_iter()
                     .map(|it| (ObjectKey::of(&it), it)),
             ),
-            // A tenant may list the placements of its own namespaces.
+            // A tenant may list the placements of its own namespaces. Its objects concern no others.
             Err(ApiError::Rejected(_)) => apis.extend(
                 std::mem::take(&mut namespaces)
                     .iter()
@@ -319,17 +338,14 @@ impl Plan {
     fn changes_anything(&self) -> bool {
         let view = &self.view;
         let decided = view.preview.decided.as_ref();
-        let version = decided
-            .map(|it| &it.snapshot)
-            .or(view.outline.as_ref().map(|it| &it.snapshot));
         let has_faults = decided.is_some_and(|it| it.variants.iter().any(|it| it.fault.is_some()));
-        version.is_none_or(|it| it.new) || !view.changes.is_empty() || has_faults
+        view.version().is_none_or(|it| it.new) || !view.changes.is_empty() || has_faults
     }
 }
 
-/// Some plans as one comment on a pull request.
-pub fn comment(plans: &[Plan]) -> String {
-    let mut out = String::new();
+/// Some plans as one comment on a pull request. `warnings` are those that no plan has.
+pub fn comment(plans: &[Plan], warnings: &[String]) -> String {
+    let mut out = markdown::warnings(warnings);
     for (at, plan) in plans.iter().enumerate() {
         let room = markdown::LARGEST.saturating_sub(out.len()) / (plans.len() - at);
         out += &plan.view.markdown(&plan.left_out, room);

@@ -137,7 +137,16 @@ impl Drafter<'_> {
             .version()
             .await
             .map_err(|it| explained(it.into()))?;
-        let (chosen, archive) = self.archive(addon, known).await?;
+        let (asked, before) = (&addon.spec.chart, known.chosen_for.as_ref());
+        let (repository, is_on_hub) = self.repository(&asked.repository).await?;
+        let (chosen, archive) = self.archive(addon, known, &repository, is_on_hub).await?;
+        // Another chart could copy the Secrets of the last render into a ConfigMap, and so into the preview.
+        let is_same = is_on_hub
+            && before.is_some_and(|it| it.repository == asked.repository && it.name == asked.name);
+        let previous = match is_same {
+            true => self.previous(known).await.map_err(unanswered)?,
+            false => Vec::new(),
+        };
         let client = self.hub.client();
         let members = once::list::<MemberCluster>(&Api::all(client.clone()), None)
             .await
@@ -158,7 +167,7 @@ impl Drafter<'_> {
             archive: &archive.bytes,
             scope_of: &|group: &str, kind: &str| scopes.get(group, kind),
             fleet: &rendering::fleet(addon, &members).map_err(|it| it.message)?,
-            previous: &self.previous(known).await.map_err(unanswered)?,
+            previous: &previous,
             scope: Scope::All,
         };
         let release = order.render().await;
@@ -186,11 +195,12 @@ impl Drafter<'_> {
         &self,
         addon: &ExtendedAddon,
         known: &AddonStatus,
+        repository: &AddonRepository,
+        is_on_hub: bool,
     ) -> Result<(Chosen, Archive), String> {
         let asked = &addon.spec.chart;
         let named = |why: &str| format!("AddonRepository {}: {why}", asked.repository);
-        let (repository, is_on_hub) = self.repository(&asked.repository).await?;
-        let found = source::read(None, self.hub, &repository)
+        let found = source::read(None, self.hub, repository)
             .await
             .map_err(|it| named(it.message()))?;
         let source = found.map_err(|it| named(it.message()))?.source;

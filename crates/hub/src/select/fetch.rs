@@ -446,6 +446,7 @@ mod tests {
                 manifest: None,
                 is_by_controllers: false,
                 is_hand_written: false,
+                has_default_count: false,
                 former: None,
                 left_out: Vec::new(),
             };

@@ -34,22 +34,31 @@ impl Resources {
             return Ok(app.related(&[], &[]));
         }
         let proposed = |kind| self.inner.filter.proposed().of_kind(RBAC, kind).cloned();
-        let listed = readable(
-            self.rbac("ClusterRoleBinding")
-                .list(&ListParams::default())
-                .await,
-        )?;
-        let bindings = listed
-            .into_iter()
-            .flatten()
-            .chain(proposed("ClusterRoleBinding"));
-        let bindings = bindings.filter(|it| app.is_bound_by(&it.data));
-        let mut on_hub = Vec::from_iter(bindings.map(|it| typed(it, "ClusterRoleBinding")));
+        let mut on_hub = Vec::new();
+        // Apps that extend the API read its configuration in kube-system.
+        for (kind, namespace) in [
+            ("ClusterRoleBinding", None),
+            ("RoleBinding", Some("kube-system")),
+        ] {
+            let listed = readable(
+                self.rbac(kind, namespace)
+                    .list(&ListParams::default())
+                    .await,
+            )?;
+            let proposed =
+                proposed(kind).filter(|it| it.metadata.namespace.as_deref() == namespace);
+            let bindings = listed.into_iter().flatten().chain(proposed);
+            on_hub.extend(
+                bindings
+                    .filter(|it| app.is_bound_by(&it.data))
+                    .map(|it| typed(it, kind)),
+            );
+        }
         let roles =
             BTreeSet::from_iter(on_hub.iter().filter_map(cluster_role_of).map(str::to_owned));
         for name in roles.iter().take(MOST_ROLES) {
             let role = match proposed("ClusterRole").find(|it| it.name_any() == *name) {
-                None => readable(self.rbac("ClusterRole").get(&escape_name(name)).await)?,
+                None => readable(self.rbac("ClusterRole", None).get(&escape_name(name)).await)?,
                 role => role,
             };
             on_hub.extend(role.map(|it| typed(it, "ClusterRole")));
@@ -61,9 +70,13 @@ impl Resources {
         Ok(app.related(&on_hub, &Vec::from_iter(crds.map(|it| it.name_any()))))
     }
 
-    fn rbac(&self, kind: &str) -> Api<DynamicObject> {
+    fn rbac(&self, kind: &str, namespace: Option<&str>) -> Api<DynamicObject> {
         let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(RBAC, "v1", kind));
-        Api::all_with(self.inner.watches.client().clone(), &resource)
+        let client = self.inner.watches.client().clone();
+        match namespace {
+            Some(namespace) => Api::namespaced_with(client, namespace, &resource),
+            None => Api::all_with(client, &resource),
+        }
     }
 }
 
@@ -76,8 +89,9 @@ fn readable<T>(answer: kube::Result<T>) -> Result<Option<T>, ApiError> {
 
 /// Objects in lists lack their kind.
 fn typed(object: DynamicObject, kind: &str) -> Value {
-    let (name, mut value) = (object.name_any(), object.data);
+    let metadata = json!({"name": object.name_any(), "namespace": object.namespace()});
+    let mut value = object.data;
     (value["apiVersion"], value["kind"]) = (json!(format!("{RBAC}/v1")), json!(kind));
-    value["metadata"] = json!({"name": name});
+    value["metadata"] = metadata;
     value
 }

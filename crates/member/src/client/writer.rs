@@ -24,14 +24,29 @@ impl MemberWriter {
 
     /// Deletes a placed object, and logs why.
     pub async fn delete(&self, kind: &ApiResource, permit: &Permit) -> ApiResult<()> {
-        let (id, background) = (permit.id(), Propagation::Background);
+        self.delete_with(kind, permit, Propagation::Background)
+            .await
+    }
+
+    /// As [`Self::delete`], but what the object owns stays.
+    pub async fn delete_alone(&self, kind: &ApiResource, permit: &Permit) -> ApiResult<()> {
+        self.delete_with(kind, permit, Propagation::Orphan).await
+    }
+
+    async fn delete_with(
+        &self,
+        kind: &ApiResource,
+        permit: &Permit,
+        propagation: Propagation,
+    ) -> ApiResult<()> {
+        let id = permit.id();
         self.0
             .delete_dyn(
                 kind,
                 id.namespace.as_deref(),
                 &id.name,
                 permit.uid(),
-                background,
+                propagation,
             )
             .await?;
         tracing::info!(object = %id, cause = ?permit.cause(), "deleted {id}: {}", permit.cause());

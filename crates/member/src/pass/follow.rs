@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use windlass_cluster::discovery::KnownKind;
-use windlass_render::availability::{Availability, UNOBSERVED};
+use windlass_render::availability::{Availability, UNOBSERVED, holds};
 use windlass_render::cause::Workload;
 
 use crate::pass::facts::PassFacts;
@@ -40,11 +40,22 @@ fn is_unwatched(watchers: &Watchers, item: &Item<'_>) -> bool {
 /// Evaluates the health rules of a Work. Call it after the writes of a pass.
 pub(crate) fn assess_by_rules(watches: &Watches, work: &str, items: &mut [Item<'_>]) {
     let all = watches.health_rules();
-    let Some(rules) = all.of(work) else {
-        return;
-    };
+    let rules = all.of(work);
     for item in items {
-        item.assess_by(&*rules);
+        rules.iter().for_each(|rules| item.assess_by(&**rules));
+        // The status of an APIService names no generation, so right after a write it may be about the earlier Service.
+        let aggregated = item.live.as_deref().filter(|live| {
+            item.id().group == "apiregistration.k8s.io"
+                && item.verdict.is_none()
+                && holds(live, "Available")
+        });
+        if let Some(left) = aggregated.and_then(|live| all.after_write(live, item.applied)) {
+            item.verdict = Some(Availability::NotYet(
+                "the API server has not checked its Service again yet".to_owned(),
+            ));
+            item.retry = item.retry.into_iter().chain([left]).min();
+            continue;
+        }
         let live = item.live.as_deref().filter(|_| item.verdict.is_some());
         let left = live.and_then(|live| all.patience(live, item.applied));
         let is_decided = matches!(

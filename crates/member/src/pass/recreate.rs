@@ -3,6 +3,7 @@
 //! Servers word such refusals in many ways. So an update counts as one if it is invalid, while a dry run shows that the
 //! same object would be valid as a new one. Known phrases cover the refusals of webhooks.
 
+use kube::ResourceExt;
 use kube::core::DynamicObject;
 use serde_json::Value;
 use windlass_api::marks::ALLOW_RECREATE;
@@ -18,7 +19,8 @@ use crate::client::connection::Connection;
 use crate::client::survey::Survey;
 use crate::pass::facts::PassFacts;
 use crate::pass::item::Item;
-use crate::rules::marks::as_json;
+use crate::rules::marks::{as_json, has_hash_of};
+use crate::rules::schema::Schema;
 
 /// An update that a cluster has rejected.
 pub(crate) struct Rejected<'a> {
@@ -49,19 +51,35 @@ impl Rejected<'_> {
                 Some((claim, _)) => {
                     format!("{why}; deleting it also deletes {claim}, with its data")
                 }
-                None if self.is_allowed() => format!("{why}; {NOT_EVEN_SO}"),
+                None if self.is_allowed() || self.facts.demand.allows_recreation() => {
+                    format!("{why}; {NOT_EVEN_SO}")
+                }
                 None => why,
             });
         };
         if is_worded && !self.is_valid_as_new().await? {
             return refused(why);
         }
-        self.connection
-            .writer
-            .delete(self.application.kind, &permit)
-            .await?;
+        let (writer, kind) = (&self.connection.writer, self.application.kind);
+        match self.adopts_pods() {
+            true => writer.delete_alone(kind, &permit).await?,
+            false => writer.delete(kind, &permit).await?,
+        }
         self.facts.demand.deleted(&permit);
         Ok(Refusal::Raced)
+    }
+
+    /// Whether the new object would take over the running Pods, so that they need not stop.
+    fn adopts_pods(&self) -> bool {
+        let (id, spec) = (
+            self.item.id(),
+            [self.application.object, self.live].map(|it| &it.data["spec"]),
+        );
+        // A Pod's address in its Service can't change.
+        let is_same = |field: &&str| spec[0][field] == spec[1][field] || spec[0][field].is_null();
+        id.group == "apps"
+            && id.kind == "StatefulSet"
+            && ["selector", "serviceName"].iter().all(is_same)
     }
 
     /// The server validates a new object before it finds that the name is taken.
@@ -83,10 +101,16 @@ impl Rejected<'_> {
         }
     }
 
-    /// Whether an annotation allows it. That of the object comes first.
+    /// Whether an annotation allows it. That of the object comes first. A custom resource's finalizer may delete data
+    /// outside the cluster, so that of the placement is not enough then.
     fn is_allowed(&self) -> bool {
+        let has_outside =
+            !Schema::of(self.item.id()).is_builtin() && !self.live.finalizers().is_empty();
         let own = annotation(&self.item.manifest.object, ALLOW_RECREATE);
-        own.map_or_else(|| self.facts.demand.allows_recreation(), |it| it == "true")
+        own.map_or_else(
+            || self.facts.demand.allows_recreation() && !has_outside,
+            |it| it == "true",
+        )
     }
 
     /// Without an annotation, somebody must have replaced the hub's object since this one was applied. Jobs have their
@@ -99,7 +123,9 @@ impl Rejected<'_> {
         let mut case = item.replacement_case(&object, facts, volumes);
         // The cluster's generated passwords exist only in the object.
         let has_own_values = [&item.manifest.object, &object].map(Generated::of);
-        if self.is_allowed() && has_own_values.iter().all(Option::is_none) {
+        // A new object from the manifest that this one has would end up the same.
+        let is_new = !has_hash_of(self.live, item.wanted());
+        if self.is_allowed() && is_new && has_own_values.iter().all(Option::is_none) {
             case.is_adopted = false;
         } else if !self.is_replaced().await {
             return None;
@@ -124,8 +150,8 @@ impl Rejected<'_> {
     }
 }
 
-const NOT_EVEN_SO: &str = "the annotation windlass.dev/allow-recreate does not apply to an object that holds data or \
-                           generated values, is kept or is protected";
+const NOT_EVEN_SO: &str = "windlass.dev/allow-recreate doesn't cover an object that has data or generated values, is \
+                           kept or protected, or has not changed; one with finalizers needs its own annotation";
 
 /// Removes the addresses and node ports that the deletion of the live Service would free.
 fn without_own_addresses(service: &mut Value, live: &Value) {

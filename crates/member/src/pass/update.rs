@@ -17,11 +17,10 @@ use windlass_api::text;
 use windlass_api::work::AppliedWork;
 use windlass_cluster::ApiError;
 
-use crate::client::applier::Refusal;
+use crate::client::applier::{Refusal, needs_last_version, repeats_a_key};
 use crate::client::writer::MemberWriter;
 use crate::pass::item::Item;
 use crate::rules::additions::{Additions, Path};
-use crate::rules::ignored::REPLICAS;
 use crate::rules::marks::{FIELD_MANAGER, annotation, is_outdated, prepared, probe_name};
 use crate::rules::ownership::disowning;
 use crate::rules::schema::Schema;
@@ -73,10 +72,12 @@ impl<'a> Update<'a> {
             self.live = Cow::Owned(read.ok_or(Refusal::Raced)?);
             sent = self.sent()?;
         }
-        let drops_count = sent.data.pointer(REPLICAS).is_none_or(Value::is_null)
-            && self.live.data.pointer(REPLICAS).is_some();
-        // The migration may give the hub the count that an earlier agent has set.
-        if let Some(migration) = self.migration.take_if(|_| drops_count) {
+        let lacks = |field: &&str| {
+            sent.data["spec"][field].is_null() && !self.live.data["spec"][field].is_null()
+        };
+        let may_drop = ["replicas", INGRESS_CLASS].iter().any(lacks);
+        // The migration may give the hub a field that an earlier write has set.
+        if let Some(migration) = self.migration.take_if(|_| may_drop) {
             sent = self.patch(migration).await?;
         }
         if dropped::has(&self.additions(&sent).obsolete, "replicas") {
@@ -85,7 +86,6 @@ impl<'a> Update<'a> {
         let mut obsolete = self.additions(&sent).obsolete;
         let is_ingress = self.item.id().group == "networking.k8s.io" && self.kind.kind == "Ingress";
         if is_ingress
-            && self.migration.is_none()
             && dropped::has(&obsolete, INGRESS_CLASS)
             && annotation(&sent, "kubernetes.io/ingress.class").is_none()
             && let Some(class) = self.default_class().await?
@@ -104,6 +104,10 @@ impl<'a> Update<'a> {
     fn sent(&self) -> Result<DynamicObject, ApiError> {
         let manifest = self.item.manifest_for(&self.live);
         let mut sent = prepared(&manifest, self.work).ok_or_else(malformed)?;
+        // Charts render a count that is not set as null, which would reset it.
+        if let Some(Value::Object(spec)) = sent.data.get_mut("spec") {
+            spec.retain(|name, value| name != "replicas" || !value.is_null());
+        }
         let depends_on_live =
             matches!(manifest, Cow::Owned(_)) || self.item.opening.manifest().is_some();
         if self.item.is_conditional || depends_on_live {
@@ -203,7 +207,11 @@ impl<'a> Update<'a> {
             return Ok(None);
         }
         match self.writer.check_apply_dyn(self.kind, object, true).await {
-            Err(error) if error.is_outage() => Err(error),
+            // The apply works around these two.
+            Err(error) if needs_last_version(&error) || repeats_a_key(&error) => Ok(None),
+            Err(error) if error.is_outage() && !error.message().contains("typed patch object") => {
+                Err(error)
+            }
             answer => Ok(answer.ok()),
         }
     }

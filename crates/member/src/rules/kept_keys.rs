@@ -61,8 +61,10 @@ pub(crate) fn of(manifest: &Manifest, live: &DynamicObject, has_rules: bool) -> 
             return false;
         };
         if owned.is_empty() && map.within(&others).is_null() {
-            let new = Vec::from_iter(map.added().difference(&kept).cloned());
-            kept.extend(new.iter().filter(|_| is_same || new.len() == 1).cloned());
+            let added = map.added();
+            if is_same || added.len() == 1 {
+                kept.extend(added);
+            }
         }
         !owned.is_empty()
     });

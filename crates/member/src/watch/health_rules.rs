@@ -36,10 +36,12 @@ impl RulesByWork {
     /// How much longer to wait for the status of an object's current generation. Right after a write, the status of the
     /// previous version would make the new one available.
     pub fn patience(&self, live: &DynamicObject, is_written_now: bool) -> Option<Duration> {
+        has_earlier_status(live).then(|| self.after_write(live, is_written_now))?
+    }
+
+    /// How much is left of the time that a controller gets after the last write of an object.
+    pub fn after_write(&self, live: &DynamicObject, is_written_now: bool) -> Option<Duration> {
         let uid = live.metadata.uid.as_ref()?;
-        if !has_earlier_status(live) {
-            return None;
-        }
         let (now, mut deadlines) = (clock::monotonic(), self.deadlines.lock());
         if is_written_now {
             deadlines.retain(|_, deadline| *deadline > now);

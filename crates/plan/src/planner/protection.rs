@@ -20,9 +20,11 @@ use windlass_api::collections::StableSort;
 use windlass_api::labels;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement};
+use windlass_render::contents;
 use windlass_render::deletion::Protection;
 use windlass_render::manifest::{Manifest, ManifestId};
 
+use crate::identifier::{id_of, identifier_in};
 use crate::selection::held::some_of;
 use crate::selection::listed::app_of;
 use crate::selection::order;
@@ -150,7 +152,13 @@ impl Protected {
 /// The objects of a snapshot that are no longer found in any version.
 #[must_use]
 pub fn missing(found: &[Arc<Manifest>], stored: &[Arc<Manifest>]) -> Vec<Arc<Manifest>> {
-    let known: BTreeSet<ManifestId> = found.iter().map(|m| m.id.any_version()).collect();
+    let mut known: BTreeSet<ManifestId> = found.iter().map(|m| m.id.any_version()).collect();
+    // `windlass place` can take over objects that the placement has selected directly.
+    let of_apps = found
+        .iter()
+        .filter(|it| app_of(&it.object).is_some())
+        .flat_map(|it| contents(&it.object));
+    known.extend(of_apps.map(|it| id_of(&identifier_in(it)).any_version()));
     // If a new render of an Addon lacks an envelope, the envelope was replaced with all its content, not deleted.
     let rendered: BTreeSet<_> = found.iter().filter_map(|m| rendered_for(m)).collect();
     stored

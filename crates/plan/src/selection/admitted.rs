@@ -11,7 +11,8 @@
 //! | RuntimeClass | a Pod's overhead, and the class's node selector and tolerations if the Pod has none of its own |
 //! | PodTopologyLabels, and the scheduler | a Pod's node, and the labels of that node |
 //!
-//! The other default plugins only validate, or change Nodes.
+//! The other default plugins only validate, or change Nodes. A template's account that an author has dropped stays on
+//! the hub, too: the server restores it from its old name, `serviceAccount`.
 
 use serde_json::{Value, json};
 
@@ -28,10 +29,29 @@ const OF_A_POD: [&str; 8] = [
     "nodeSelector",
     "nodeName",
 ];
+const ACCOUNT: [&str; 2] = ["serviceAccountName", "serviceAccount"];
 const TOKEN_VOLUME: &str = "kube-api-access-";
 
 pub(super) fn concerns(live: &Value) -> bool {
-    live["kind"] == "Ingress" || live["kind"] == "Pod"
+    live["kind"] == "Ingress" || live["kind"] == "Pod" || with_account(live).is_some()
+}
+
+/// The Pod template of a built-in workload, if it names an account.
+fn with_account(live: &Value) -> Option<&'static str> {
+    let is_built_in = ["apps/v1", "batch/v1"]
+        .iter()
+        .any(|it| live["apiVersion"] == *it);
+    let mut specs = [
+        "/spec/template/spec",
+        "/spec/jobTemplate/spec/template/spec",
+    ]
+    .into_iter();
+    specs.find(|it| {
+        is_built_in
+            && live
+                .pointer(it)
+                .is_some_and(|it| it[ACCOUNT[0]].is_string())
+    })
 }
 
 /// Removes these values from the `placed` form of a `live` object.
@@ -40,16 +60,23 @@ pub(super) fn forget(written: &Written, live: &Value, placed: &mut Value) {
     if !written.has_author() {
         return;
     }
-    let is_added = |path: &[PathSegment<'_>]| !written.is_authored(live, path);
-    let mut drop_added = |parent: &str, field: &str| {
+    let is_added = |parent: &str, field: &str| {
         let names = parent.split('/').skip(1).chain([field]);
         let step = |name| str::parse(name).map_or(PathSegment::Field(name), PathSegment::Item);
-        if is_added(&Vec::from_iter(names.map(step)))
+        !written.is_authored(live, &Vec::from_iter(names.map(step)))
+    };
+    let mut drop_added = |parent: &str, field: &str| {
+        if is_added(parent, field)
             && let Some(Value::Object(fields)) = placed.pointer_mut(parent)
         {
             fields.remove(field);
         }
     };
+    if let Some(spec) =
+        with_account(live).filter(|spec| ACCOUNT.iter().all(|it| is_added(spec, it)))
+    {
+        ACCOUNT.iter().for_each(|it| drop_added(spec, it));
+    }
     match (live["apiVersion"].as_str(), live["kind"].as_str()) {
         (Some("networking.k8s.io/v1"), Some("Ingress")) => drop_added("/spec", "ingressClassName"),
         (Some("v1"), Some("Pod")) => {

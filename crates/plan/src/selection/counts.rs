@@ -35,7 +35,12 @@ pub fn is_default(live: &DynamicObject) -> bool {
             .is_some_and(|it| !it.0["f:spec"]["f:replicas"].is_null())
     });
     // A client-side apply also owns the default that results from it.
-    owners.all(|it| it.manager.as_deref() == Some("kubectl-client-side-apply") && is_unapplied())
+    owners.all(|it| {
+        matches!(
+            it.manager.as_deref(),
+            Some("kubectl-client-side-apply" | "argocd-controller")
+        ) && is_unapplied()
+    })
 }
 
 /// Gives the `defaulted` workloads their `stored` counts. Returns a note for each that has no autoscaler.

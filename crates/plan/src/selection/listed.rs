@@ -14,6 +14,7 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 use windlass_api::marks::{APP, CONTENT, RESERVED_NAMESPACES};
+use windlass_api::names::is_hub_namespace;
 use windlass_api::placement::ResourceSelectorTerm;
 use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION, labels, text};
 use windlass_render::fields::annotation;
@@ -128,13 +129,29 @@ pub fn settle(
     Ok(settled)
 }
 
+/// The namespace that an object is in, or that it is.
+#[must_use]
+pub fn namespace_of<'a>(id: &ObjectId<'a>) -> Option<&'a str> {
+    id.namespace
+        .or(Some(id.name).filter(|_| (id.group, id.kind) == ("", "Namespace")))
+}
+
+/// Whether an object is a Namespace that an app may bring along even if its name is reserved, such as `kube-flannel`.
+#[must_use]
+pub fn is_own_namespace(id: &ObjectId<'_>) -> bool {
+    let of_kubernetes = ["default", "kube-system", "kube-public", "kube-node-lease"];
+    (id.group, id.kind) == ("", "Namespace")
+        && !of_kubernetes.contains(&id.name)
+        && !is_hub_namespace(id.name)
+}
+
 fn refuse_reserved(envelope: &Manifest, app: &str, filter: &ApiFilter) -> Result<(), SelectError> {
     let allowed = annotation(&envelope.object, RESERVED_NAMESPACES).unwrap_or_default();
     for id in contents(&envelope.object).map(ObjectId::of) {
         let is_refused = |it: &&str| {
             *it != "default" && filter.is_reserved(it) && !allowed.split(',').any(|one| one == *it)
         };
-        if let Some(namespace) = id.namespace.filter(is_refused) {
+        if let Some(namespace) = namespace_of(&id).filter(is_refused) {
             return Err(SelectError::User(format!(
                 "{id} is in a reserved namespace; to place it there, run: windlass place {app} -f FILES \
                  --reserved-namespaces {namespace}"

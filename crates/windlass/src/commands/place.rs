@@ -3,20 +3,15 @@
 //! The objects go into envelopes, so none of them takes effect on the hub. The placement lists the envelopes' digests,
 //! so it changes to the new version in one write ([`windlass_plan::selection::listed`]).
 
-mod app;
 mod dropped;
-mod labels;
-mod policy;
 mod store;
-#[cfg(test)]
-mod tests;
-mod version;
 
 use std::path::PathBuf;
 
 use kube::Client;
 use prometheus::Registry;
 use serde_json::Value;
+use windlass_api::raw::stored_size;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, text};
 use windlass_client::member_credentials::Credentials;
@@ -27,10 +22,10 @@ use windlass_hub::ApiFilter;
 use windlass_views::naming::placement_text;
 use windlass_views::table::line;
 
-use self::app::{App, Reading};
-use self::policy::Policy;
 use self::store::Stored;
-use self::version::Version;
+use crate::app::objects::{App, Reading};
+use crate::app::policy::Policy;
+use crate::app::version::Version;
 use crate::flags::connection::Connection;
 use crate::flags::selection::SelectionFlags;
 use crate::kubernetes::connect::{reader, require_hub_for};
@@ -39,6 +34,8 @@ use crate::ready::Patience;
 use crate::terminal::stdio;
 
 const FIELD_MANAGER: &str = "windlass-place";
+/// A client-side apply copies an object into an annotation, and all of them may have 256 KiB.
+const LARGEST_ANNOTATION: usize = 250 * 1024;
 
 #[derive(clap::Args)]
 #[allow(clippy::struct_excessive_bools, reason = "they are flags")]
@@ -132,6 +129,16 @@ fn print(args: &Args, version: &Version) -> Result<(), Failure> {
     for object in version.envelopes.iter().chain([&manifest]) {
         text = text + "---\n" + &yaml::write(object)?;
     }
+    if version
+        .envelopes
+        .iter()
+        .any(|it| stored_size(it) > LARGEST_ANNOTATION)
+    {
+        warn(&[
+            "an object is too large for a client-side apply; use kubectl apply --server-side"
+                .to_owned(),
+        ]);
+    }
     stdio::print(&text)
 }
 
@@ -162,7 +169,7 @@ async fn plan(
     let plan = review
         .only(client, &filter, &Credentials::default())
         .await?;
-    Ok((vec![plan], review.warnings().collect()))
+    Ok((vec![plan], review.warnings()))
 }
 
 async fn place(
@@ -197,7 +204,7 @@ async fn place(
         ));
         return Ok(());
     }
-    let ready = args.patience.until_ready(client, key, Some(filter)).await?;
+    let ready = args.patience.until_ready(client, key, filter).await?;
     let is_ours = |it: Placement| version.is_listed_by(&it);
     if !objects::existing(client, key).await?.is_some_and(is_ours) {
         return Err(

@@ -1,20 +1,29 @@
 //! `windlass plan`: previews a change of a placement.
 
+mod apps;
+
 use std::path::PathBuf;
 
 use kube::Client;
 use prometheus::Registry;
 use serde_json::Value;
+use windlass_api::ObjectKey;
 use windlass_client::Failure;
+use windlass_client::objects::existing;
 use windlass_client::plan::files::Files;
 use windlass_client::plan::input::Input;
 use windlass_client::plan::proposal;
 use windlass_client::plan::review::{Applying, Plan, Review};
 use windlass_client::plan::without::{Subject, WhatIf};
-use windlass_cluster::files::{self, located};
+use windlass_cluster::files::located;
+use windlass_hub::ApiFilter;
 use windlass_views::naming;
 use windlass_views::reference::{PLACEMENTS, Reference};
+use windlass_views::table::line;
 
+use crate::app::objects::{App, Reading, Sources};
+use crate::app::policy::Policy;
+use crate::app::version::{Version, list_of};
 use crate::exit::Exit;
 use crate::flags::connection::Connection;
 use crate::flags::members::MemberAccess;
@@ -78,6 +87,11 @@ pub struct Args {
     /// Show every cluster, including all that are not picked, and all that is left out.
     #[arg(long, env = "WINDLASS_ALL")]
     all: bool,
+    #[command(
+        flatten,
+        next_help_heading = "For an app from `windlass place`, use the same values as there"
+    )]
+    reading: Reading,
     /// Use the same values as the hub.
     #[command(flatten, next_help_heading = "Use the same values as the hub")]
     selection: SelectionFlags,
@@ -122,30 +136,87 @@ impl Args {
             .transpose()?)
     }
 
-    fn review(&self) -> Result<Review, Failure> {
+    /// The values in the files.
+    fn values(&self, sources: &mut Sources) -> Result<Vec<Value>, Failure> {
+        let mut all = Vec::new();
+        for path in &self.file {
+            let mut files = located::files(std::slice::from_ref(path))?;
+            files.retain(|it| self.recursive || it == path || it.parent() == Some(path));
+            for file in files {
+                all.extend(sources.peek(&file)?.iter().map(|it| it.value.clone()));
+            }
+        }
+        Ok(all)
+    }
+
+    fn review(&self, values: Vec<Value>) -> Result<Review, Failure> {
         if self.file.is_empty() {
             return Ok(Review::default());
         }
-        let paths = if self.recursive {
-            located::files(&self.file)?
-        } else {
-            self.file.clone()
-        };
-        let values: Result<Vec<_>, _> = paths.iter().map(|path| files::read(path)).collect();
         let names = Vec::from_iter(self.file.iter().map(|path| path.to_string_lossy()));
-        let review = Review::of(
-            values?.concat(),
-            self.placement.is_some() || !self.without.is_empty(),
-        );
+        let review = Review::of(values, self.placement.is_some() || !self.without.is_empty());
         Ok(review.map_err(|why| format!("{}: {why}", names.join(", ")))?)
     }
 
-    async fn connect(&self, review: &Review, registry: &Registry) -> Result<Client, Failure> {
-        let manifests = &review.files.placements;
-        let is_namespaced = self.namespace(self.named()?.as_ref(), manifests)?.is_some()
+    /// Reads the files, and connects. If they are those of an app from `windlass place`, they are packed as there.
+    async fn read(
+        &self,
+        filter: &ApiFilter,
+        registry: &Registry,
+    ) -> Result<(Client, Review), Failure> {
+        let mut sources = Sources::default();
+        let values = self.values(&mut sources)?;
+        let mut review = self.review(values.clone())?;
+        let (manifests, named) = (&review.files.placements, self.named()?);
+        let namespace = self
+            .namespace(named.as_ref(), manifests)?
+            .filter(|it| !it.is_empty());
+        let is_namespaced = namespace.is_some()
             || manifests.iter().any(|it| it["kind"] == "ResourcePlacement")
-            || self.placement.is_none() && manifests.is_empty();
-        reader(&self.connection.files(), registry, is_namespaced).await
+            || named.is_none() && manifests.is_empty();
+        let client = reader(&self.connection.files(), registry, is_namespaced).await?;
+        if !manifests.is_empty() || self.delete || !values.iter().any(apps::is_plain) {
+            return Ok((client, review));
+        }
+        let keys = match &named {
+            Some(named) => [ObjectKey::namespaced(
+                namespace.unwrap_or_default(),
+                &named.name,
+            )]
+            .into(),
+            None => apps::having(&client, &values, namespace.as_deref()).await?,
+        };
+        for key in &keys {
+            let Some(placement) = existing(&client, key)
+                .await?
+                .filter(|it| list_of(it).is_some())
+            else {
+                continue;
+            };
+            if keys.len() > 1 {
+                review.ignore(format!("the files have objects of several apps; preview each alone: windlass plan {key} -f FILES"));
+                continue;
+            }
+            let (plain, others): (Vec<_>, Vec<_>) = sources
+                .of_app(&self.file)?
+                .into_iter()
+                .partition(|it| apps::is_plain(&it.value) || it.value["kind"].is_null());
+            let version = Version::of(key, App::of(plain, key, &self.reading, filter)?)?;
+            let (manifest, _) = version.placement(Some(&placement), &Policy::default())?;
+            let all = others
+                .into_iter()
+                .map(|it| it.value)
+                .chain(version.envelopes)
+                .chain([manifest]);
+            return Ok((client, self.review(all.collect())?));
+        }
+        Ok((client, review))
+    }
+
+    /// The namespace of objects without one.
+    fn usual_namespace<'a>(&'a self, client: &'a Client) -> &'a str {
+        let chosen = self.namespace.as_deref().filter(|it| !it.is_empty());
+        chosen.unwrap_or(client.default_namespace())
     }
 
     /// Finds out which placement the arguments mean.
@@ -174,62 +245,68 @@ impl Args {
 }
 
 /// Answers "what if these clusters fail?".
-async fn what_if(args: &Args) -> Result<(), Failure> {
-    let output = args
-        .output
-        .common()
-        .ok_or_else(|| Exit::usage("--without has no output in Markdown"))?;
-    let (registry, filter, review) = (Registry::new(), args.selection.filter()?, args.review()?);
-    let client = args.connect(&review, &registry).await?;
+async fn what_if(
+    args: &Args,
+    client: &Client,
+    review: Review,
+    filter: &ApiFilter,
+) -> Result<(), Failure> {
     let subject = match args.placement {
-        Some(_) => Subject::One(args.input(&client, &review.files).await?, args.set.clone()),
+        Some(_) => Subject::One(args.input(client, &review.files).await?, args.set.clone()),
         None => Subject::Fleet(
             review.files,
             args.namespace.clone().filter(|it| !it.is_empty()),
         ),
     };
-    let answer = WhatIf::read(&client, &args.without, subject, &filter).await?;
+    let answer = WhatIf::read(client, &args.without, subject, filter).await?;
+    let output = args
+        .output
+        .common()
+        .ok_or_else(|| Exit::usage("--without has no output in Markdown"))?;
     let text = answer.text(args.all || output.is_wide());
     output.print(&text, &answer, answer.names())
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
-    if !args.without.is_empty() {
-        return what_if(&args).await;
-    }
-    let (registry, filter, mut review) =
-        (Registry::new(), args.selection.filter()?, args.review()?);
-    let client = &args.connect(&review, &registry).await?;
+async fn plans(
+    args: &Args,
+    client: &Client,
+    review: &Review,
+    filter: &ApiFilter,
+    has_several: bool,
+) -> Result<Vec<Plan>, Failure> {
     let own = &args.members.credentials(&args.connection.files(), None)?;
+    let input = args.input(client, &review.files).await;
+    if !has_several || input.is_err() && review.files.placements.len() == 1 {
+        return Ok(vec![
+            Plan::read(client, input?, &args.set, filter, own).await?,
+        ]);
+    }
+    let first = input.as_ref().ok().map(Input::key);
+    review
+        .plans(client, filter, args.usual_namespace(client), first, own)
+        .await
+}
+
+pub async fn run(args: Args) -> Result<(), Failure> {
+    let (registry, filter) = (Registry::new(), args.selection.filter()?);
+    let (client, mut review) = args.read(&filter, &registry).await?;
     let has_several = review.has_app() && args.placement.is_none() && args.set.is_empty();
-    let only_addons = args.placement.is_none() && review.files.placements.is_empty();
-    let namespace = args
-        .namespace
-        .as_deref()
-        .filter(|it| !it.is_empty())
-        .unwrap_or(client.default_namespace());
+    // Earlier releases read only the placement of such files, and their scripts must keep working.
+    let needs_all = args.output == Format::Markdown
+        || args.placement.is_none() && review.files.placements.is_empty();
     let how = Applying {
-        namespace,
+        namespace: args.usual_namespace(&client),
         prunes: args.prune,
         compares: args.output == Format::Markdown,
         helm: args.helm_binary.clone(),
     };
-    let filter = &review.apply(client, filter, how).await?;
-    let plans = match has_several {
-        true => review.plans(client, filter, namespace, own).await?,
-        false => vec![
-            Plan::read(
-                client,
-                args.input(client, &review.files).await?,
-                &args.set,
-                filter,
-                own,
-            )
-            .await?,
-        ],
-    };
-    if review.has_unrendered() && only_addons && plans.is_empty() {
-        return Err(Vec::from_iter(review.warnings()).join("; ").into());
+    let filter = &review.apply(&client, filter, how).await?;
+    if !args.without.is_empty() {
+        review
+            .warnings()
+            .iter()
+            .for_each(|it| eprintln!("warning: {}", line(it)));
+        return what_if(&args, &client, review, filter).await;
     }
     let shown = Shown {
         format: args.output,
@@ -237,5 +314,13 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         manifests: args.manifests,
         deletes: args.delete,
     };
-    shown.print(plans, review.warnings().collect(), &registry)
+    shown.print(
+        plans(&args, &client, &review, filter, has_several).await?,
+        review.warnings(),
+        &registry,
+    )?;
+    match needs_all && review.is_incomplete() {
+        true => Err("the preview leaves out a part of the files; the warnings say why".into()),
+        false => Ok(()),
+    }
 }

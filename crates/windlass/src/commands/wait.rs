@@ -25,9 +25,6 @@ pub struct Args {
     namespace: Option<String>,
     #[command(flatten)]
     patience: Patience,
-    /// Read only the placement. This needs fewer rights, but can miss a change that the hub hasn't seen yet.
-    #[arg(long)]
-    status_only: bool,
     #[command(flatten)]
     connection: Connection,
     #[command(flatten, next_help_heading = "Use the same values as the hub")]
@@ -41,15 +38,10 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         .iter()
         .map(|what| reference::placement(what, namespace, &args.connection));
     let keys = keys.collect::<Result<Vec<_>, _>>()?;
-    let filter = Some(args.selection.filter()?).filter(|_| !args.status_only);
+    let filter = args.selection.filter()?;
     let hub = args.connection.client().await?;
     let wait_for = async |key: ObjectKey| -> Result<(), Failure> {
-        stdio::print_line(
-            &args
-                .patience
-                .until_ready(&hub, &key, filter.as_ref())
-                .await?,
-        );
+        stdio::print_line(&args.patience.until_ready(&hub, &key, &filter).await?);
         Ok(())
     };
     let all: FuturesUnordered<_> = keys.into_iter().map(wait_for).collect();

@@ -18,7 +18,7 @@ use windlass_render::deletion::{holds_data, is_workload};
 use windlass_views::table::line;
 
 use super::store::Stored;
-use super::version::{Version, list_of};
+use crate::app::version::{Version, list_of};
 use crate::terminal::stdio;
 
 /// How many objects or clusters the question names.

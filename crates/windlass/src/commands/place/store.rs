@@ -23,7 +23,7 @@ use windlass_cluster::{ApiError, Propagation, Writer};
 use windlass_hub::caches::scoped::api_in;
 use windlass_views::naming::placement_text;
 
-use super::version::Version;
+use crate::app::version::Version;
 use crate::kubernetes::update::{TRIES, conflict_delay};
 
 /// Envelopes that are written at the same time.

@@ -9,11 +9,11 @@ use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, labels};
 use windlass_client::Failure;
 use windlass_client::plan::proposal::admitted;
-use windlass_plan::selection::listed::{List, digest};
+use windlass_plan::selection::listed::{List, digest, namespace_of};
 use windlass_render::{ObjectId, contents};
 use windlass_views::naming::placement_text;
 
-use super::app::App;
+use super::objects::App;
 use super::policy::Policy;
 
 pub struct Version {
@@ -49,7 +49,7 @@ impl Version {
             let content = digest(&envelope);
             envelope["metadata"]["labels"] = json!({APP: key.name, CONTENT: content});
             let is_used = |it: &&String| {
-                contents(&envelope).any(|one| ObjectId::of(one).namespace == Some(it))
+                contents(&envelope).any(|one| namespace_of(&ObjectId::of(one)) == Some(it))
             };
             let reserved =
                 Vec::from_iter(app.reserved.iter().filter(is_used).map(String::as_str)).join(",");

@@ -1,17 +1,21 @@
 //! Reads the objects of an app, and refuses those that can't be placed, each with its file and line.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 use windlass_addons::manifests::{KindScope, defined_kinds, identify, settle};
 use windlass_addons::pack::pack_app;
+use windlass_api::division::DIVIDE_REPLICAS;
 use windlass_api::names::{is_hub_namespace, is_name};
 use windlass_api::placement::EnvelopeIdentifier;
 use windlass_api::{CLUSTER_GROUP, ObjectKey, PLACEMENT_GROUP, addon, class, text};
 use windlass_client::Failure;
 use windlass_cluster::files::located::{self, Located, Position};
 use windlass_hub::ApiFilter;
+use windlass_plan::selection::listed::{is_own_namespace, namespace_of};
+use windlass_render::fields::annotation;
 use windlass_render::{ObjectId, Part, Scope, is_cluster_scoped, refusal};
 use windlass_views::table::line;
 
@@ -45,6 +49,14 @@ pub struct Reading {
         conflicts_with = "namespace"
     )]
     pub(super) cluster_scoped: Vec<String>,
+    /// Custom kinds that are namespaced although their names suggest otherwise; separated by commas.
+    #[arg(
+        long,
+        value_name = "KINDS",
+        value_delimiter = ',',
+        conflicts_with = "namespace"
+    )]
+    pub(super) namespaced: Vec<String>,
 }
 
 pub struct App {
@@ -53,6 +65,38 @@ pub struct App {
     /// The reserved namespaces that objects are in.
     pub reserved: BTreeSet<String>,
     pub warnings: Vec<String>,
+}
+
+/// The files that were read. A pipe can be read only once.
+#[derive(Default)]
+pub struct Sources(BTreeMap<PathBuf, Vec<Located>>);
+
+impl Sources {
+    /// The values of a file. They stay for [`Self::of_app`].
+    pub fn peek(&mut self, file: &Path) -> Result<&[Located], String> {
+        Ok(match self.0.entry(file.to_owned()) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(new) => new.insert(located::read(file)?),
+        })
+    }
+
+    /// The values of an app's files and folders. Each of them must have one, because any may be a pipe that failed.
+    pub fn of_app(mut self, paths: &[PathBuf]) -> Result<Vec<Located>, String> {
+        let files = located::files(paths)?;
+        files.iter().try_for_each(|it| refuse_source(it))?;
+        let is_set = |it: &Located| it.value != json!({});
+        for path in paths {
+            let mut has_any = false;
+            for file in located::files(std::slice::from_ref(path))? {
+                has_any |= self.peek(&file)?.iter().any(is_set);
+            }
+            if !has_any {
+                return Err(format!("-f {}: {EMPTY}", path.display()));
+            }
+        }
+        let all = files.iter().filter_map(|it| self.0.remove(it)).flatten();
+        Ok(all.filter(is_set).collect())
+    }
 }
 
 /// The rules for the objects of one app.
@@ -69,20 +113,15 @@ impl App {
         flags: &Reading,
         filter: &ApiFilter,
     ) -> Result<Self, Failure> {
-        let files = located::files(paths)?;
-        files.iter().try_for_each(|it| refuse_source(it))?;
-        let mut all = Vec::new();
-        for file in &files {
-            all.extend(
-                located::read(file)?
-                    .into_iter()
-                    .filter(|it| it.value != json!({})),
-            );
-        }
-        Ok(Self::of(all, key, flags, filter)?)
+        Ok(Self::of(
+            Sources::default().of_app(paths)?,
+            key,
+            flags,
+            filter,
+        )?)
     }
 
-    fn of(
+    pub fn of(
         mut all: Vec<Located>,
         key: &ObjectKey,
         flags: &Reading,
@@ -123,7 +162,10 @@ impl App {
         };
         if key.namespace.is_empty() {
             app.warnings.extend((!assumed.is_empty()).then(|| {
-                format!("the files lack the CRD of {}, so it counts as namespaced; --cluster-scoped corrects that", text::some_of(&assumed, 5))
+                format!(
+                    "the files lack the CRDs that say so, but {}; --cluster-scoped and --namespaced correct that",
+                    text::some_of(&assumed, 5)
+                )
             }));
             app.look_at_namespaces(&rules);
         }
@@ -138,22 +180,30 @@ impl App {
                 .filter(|it| (it.group, it.kind) == ("", "Namespace"))
                 .map(|it| it.name),
         );
-        let used = ids()
-            .filter_map(|it| it.namespace)
-            .filter(|it| !placed.contains(it) && *it != "default");
-        let (reserved, missing): (BTreeSet<_>, BTreeSet<_>) =
-            used.map(str::to_owned).partition(|it| {
-                rules.filter.is_reserved(it) || rules.flags.reserved_namespaces.contains(it)
-            });
-        self.reserved = reserved;
+        let used = BTreeSet::from_iter(
+            ids()
+                .filter_map(|it| namespace_of(&it))
+                .filter(|it| *it != "default"),
+        );
+        let is_reserved = |it: &&str| {
+            rules.filter.is_reserved(it)
+                || rules.flags.reserved_namespaces.iter().any(|one| one == it)
+        };
+        self.reserved = used
+            .iter()
+            .copied()
+            .filter(is_reserved)
+            .map(str::to_owned)
+            .collect();
+        let namespace = |name: &&str| json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}});
+        let mut missing = Vec::from_iter(used.difference(&placed).map(namespace));
+        missing.retain(|it| is_own_namespace(&ObjectId::of(it)));
         if rules.flags.create_namespace {
-            let namespace =
-                |name| json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}});
-            self.objects.extend(missing.iter().map(namespace));
+            self.objects.extend(missing);
         } else if !missing.is_empty() {
             self.warnings.push(format!(
                 "the files lack the Namespace {}; unless the clusters have it, add --create-namespace",
-                text::some_of(&missing, 5)
+                text::some_of(missing.iter().map(|it| ObjectId::of(it).name), 5)
             ));
         }
     }
@@ -245,8 +295,19 @@ fn first_problems<'a>(
     }
 }
 
+/// Whether the name of a kind follows the convention for cluster-scoped ones. An object's namespace proves nothing,
+/// because Kustomize gives one to every kind that it doesn't know.
+fn sounds_cluster_scoped(id: &ObjectId<'_>) -> bool {
+    let has_prefix = id
+        .kind
+        .strip_prefix("Cluster")
+        .is_some_and(|it| !it.is_empty());
+    // In Cluster API, these kinds are about clusters.
+    (has_prefix || id.kind.ends_with("Class")) && !id.group.ends_with("cluster.x-k8s.io")
+}
+
 impl Rules<'_> {
-    /// Adds and removes namespaces as kubectl does. Returns the kinds that got one although their scope is unknown.
+    /// Adds and removes namespaces as kubectl does. Returns the guesses that have done so.
     fn settle_namespaces(&self, all: &mut [Located]) -> BTreeSet<String> {
         let defined = defined_kinds(all.iter().filter_map(|it| it.value.as_object()));
         let own = Some(self.key.namespace.as_str()).filter(|it| !it.is_empty());
@@ -263,16 +324,25 @@ impl Rules<'_> {
             let by_crd = defined.get(&(id.group.to_owned(), id.kind.to_owned()));
             let known =
                 is_cluster_scoped(id.group, id.kind).or(by_crd.map(|it| *it == KindScope::Cluster));
-            let is_cluster_wide = known.unwrap_or_else(|| {
-                // By convention, such names are those of cluster-scoped kinds.
-                let sounds_so = id.kind.ends_with("Class")
-                    || id
-                        .kind
-                        .strip_prefix("Cluster")
-                        .is_some_and(|it| !it.is_empty());
-                let is_so = self.flags.cluster_scoped.iter().any(is_named)
-                    || id.namespace.is_none() && own.is_none() && sounds_so;
-                assumed.extend((!is_so && id.namespace.is_none()).then(|| id.kind.to_owned()));
+            let by_flag = [
+                (&self.flags.cluster_scoped, true),
+                (&self.flags.namespaced, false),
+            ];
+            let by_flag = by_flag
+                .into_iter()
+                .find(|it| it.0.iter().any(is_named))
+                .map(|it| it.1);
+            let is_cluster_wide = known.or(by_flag).unwrap_or_else(|| {
+                let is_so = own.is_none() && sounds_cluster_scoped(&id);
+                let scope = if is_so {
+                    "cluster-scoped"
+                } else {
+                    "namespaced"
+                };
+                assumed.extend(
+                    (is_so == id.namespace.is_some())
+                        .then(|| format!("{} counts as {scope}", id.kind)),
+                );
                 is_so
             });
             settle(
@@ -291,8 +361,18 @@ impl Rules<'_> {
     /// Why the hub would not place an object.
     fn refusal(&self, object: &Value) -> Option<String> {
         let id = ObjectId::of(object);
-        if let Some(why) = self.filter.refuses_enveloped(object) {
+        if let Some(why) = self
+            .filter
+            .refuses_enveloped(object)
+            .filter(|_| !is_own_namespace(&id) || !self.filter.is_reserved(id.name))
+        {
             return Some(format!("{why}; remove it from the files"));
+        }
+        if annotation(object, DIVIDE_REPLICAS).is_some_and(|it| it != "false") {
+            return Some(format!(
+                "{id} has the annotation {DIVIDE_REPLICAS}, but every cluster would get all replicas; apply it on the \
+                 hub, and add a selector for it to the placement"
+            ));
         }
         if let Err(error) = pack_app(&self.key.name, None, vec![object.clone()]) {
             return Some(error.to_string());
@@ -316,7 +396,7 @@ impl Rules<'_> {
         let is_allowed = |it: &str| {
             it == "default" || self.flags.reserved_namespaces.iter().any(|one| one == it)
         };
-        match id.namespace? {
+        match namespace_of(&id)? {
             it if is_hub_namespace(it) => Some(format!(
                 "{id}: the hub itself uses namespace {it}; use another one"
             )),

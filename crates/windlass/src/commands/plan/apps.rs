@@ -1,0 +1,73 @@
+//! Recognises the files of an app that `windlass place` has placed. Its objects are in envelopes, so applying them on
+//! the hub would change nothing.
+
+use std::collections::BTreeSet;
+
+use kube::api::ListParams;
+use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
+use kube::{Api, Client, ResourceExt};
+use serde_json::Value;
+use windlass_api::marks::APP;
+use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION};
+use windlass_client::plan::review::is_of_an_app;
+use windlass_client::{Failure, api_failure};
+use windlass_cluster::ApiError;
+use windlass_render::ObjectId;
+
+/// Whether a value is an object that `windlass place` would put into an envelope.
+pub fn is_plain(value: &Value) -> bool {
+    is_of_an_app(value) && ObjectId::of(value).group != PLACEMENT_GROUP
+}
+
+/// The apps that have one of these objects, as far as the user may read them. Apps can share a Namespace.
+pub async fn having(
+    client: &Client,
+    values: &[Value],
+    namespace: Option<&str>,
+) -> Result<BTreeSet<ObjectKey>, Failure> {
+    let ids = values.iter().filter(|it| is_plain(it)).map(ObjectId::of);
+    let ids = BTreeSet::from_iter(
+        ids.filter(|it| it.kind != "Namespace")
+            .map(|it| (it.group, it.kind, it.name, it.namespace)),
+    );
+    let has = |object: &Value| {
+        let id = ObjectId::of(object);
+        [id.namespace, None]
+            .into_iter()
+            .any(|namespace| ids.contains(&(id.group, id.kind, id.name, namespace)))
+    };
+    let kind = |kind| {
+        ApiResource::from_gvk(&GroupVersionKind::gvk(
+            PLACEMENT_GROUP,
+            STORAGE_VERSION,
+            kind,
+        ))
+    };
+    let api: Api<DynamicObject> = match namespace {
+        _ if ids.is_empty() => return Ok(BTreeSet::new()),
+        Some(namespace) => {
+            Api::namespaced_with(client.clone(), namespace, &kind("ResourceEnvelope"))
+        }
+        None => Api::all_with(client.clone(), &kind("ClusterResourceEnvelope")),
+    };
+    let envelopes = match api
+        .list(&ListParams::default().labels(APP))
+        .await
+        .map_err(ApiError::from_kube)
+    {
+        Err(ApiError::Rejected(_) | ApiError::NotFound(_)) => return Ok(BTreeSet::new()),
+        other => other.map_err(|error| api_failure("listing the envelopes", &error))?,
+    };
+    let found = envelopes.iter().filter(|it| {
+        it.data["data"]
+            .as_object()
+            .is_some_and(|it| it.values().any(has))
+    });
+    let key = |it: &DynamicObject| {
+        Some(ObjectKey::namespaced(
+            namespace.unwrap_or_default(),
+            it.labels().get(APP)?,
+        ))
+    };
+    Ok(found.filter_map(key).collect())
+}
