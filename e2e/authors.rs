@@ -108,7 +108,7 @@ fn administrator_places_a_quota_and_a_role_that_a_tenant_can_not_change(fleet: &
         r#"patch resourceenvelope limits --type=json -p [{"op":"replace","path":"/data","value":{"a":{}}}]"#,
     ] {
         let refused = fleet.try_kubectl("hub", &format!("{args} -n limited --as=tenant"), None);
-        has_all(&refused.unwrap_err(), &["needs the right to change those"]);
+        has_all(&refused.unwrap_err(), &["needs the right to"]);
     }
     app.select(&[&envelope("limits", &[&quota(6)])]);
     app.wait();

@@ -2,7 +2,7 @@
 
 mod immutable;
 
-use windlass_tests::place::{App, config_map, crd, deployment};
+use windlass_tests::place::{App, NAMESPACE, config_map, crd, deployment};
 use windlass_tests::{Fleet, Group, eventually, scenarios};
 
 const MEMBER: &str = "member-1";
@@ -12,11 +12,13 @@ pub(crate) fn tests() -> Vec<Group> {
         dropped_service_account_is_gone,
         dropped_field_that_the_server_keeps_is_reported,
         hubs_default_ingress_class_stays_on_the_hub,
+        hubs_admission_leaves_nothing_in_a_pod,
         api_service_without_its_service_is_not_available,
         grown_claim_keeps_its_size,
         removed_version_in_managed_fields_blocks_nothing,
         key_in_an_atomic_map_of_a_custom_resource_stays,
         gated_pod_and_missing_scheduler_have_causes,
+        paused_deployment_has_a_cause,
         immutable::every_built_in_kind_is_recreated,
         immutable::object_with_data_or_an_invalid_successor_stays,
         immutable::storage_class_follows_its_replacement_on_the_hub,
@@ -133,6 +135,40 @@ fn hubs_default_ingress_class_stays_on_the_hub(fleet: &Fleet) {
         [class(MEMBER, "default"), class(MEMBER, "chosen")],
         [MEMBER, MEMBER]
     );
+}
+
+fn hubs_admission_leaves_nothing_in_a_pod(fleet: &Fleet) {
+    let app = App::new(fleet, "admitted");
+    let on_hub = [
+        NAMESPACE,
+        "{apiVersion: v1, kind: LimitRange, metadata: {name: hub, namespace: $NS},
+          spec: {limits: [{type: Container, default: {cpu: 123m}}]}}",
+        "{apiVersion: v1, kind: ServiceAccount, metadata: {name: runner, namespace: $NS}, imagePullSecrets: [{name: of-the-hub}]}",
+        "{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: of-the-hub}, value: 4711, globalDefault: true}",
+    ];
+    fleet.apply("hub", &app.text(&on_hub));
+    let pod = app.text(&["{apiVersion: v1, kind: Pod, metadata: {name: p, namespace: $NS},
+        spec: {serviceAccountName: runner, containers: [{name: c, image: 'app:1', resources: {limits: {memory: 77Mi}}}]}}"]);
+    let of_the_hub = [
+        "123m",
+        "of-the-hub",
+        "4711",
+        "kube-api-access-",
+        "not-ready",
+    ];
+    std::fs::write(app.file(), &pod).unwrap();
+    eventually("admission knows the hub's objects", || {
+        let admitted = app.run("kubectl create -f $NS.yaml --dry-run=server -o json");
+        admitted.is_ok_and(|text| of_the_hub.iter().all(|it| text.contains(it)))
+    });
+    fleet.apply("hub", &pod);
+    fleet.apply("hub", &app.text(&["{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ResourcePlacement,
+        metadata: {name: pod, namespace: $NS}, spec: {resourceSelectors: [{group: '', version: v1, kind: Pod, name: p}]}}"]));
+    let placed = || app.on("hub", "resourcesnapshots", "{.items[*].spec}");
+    eventually("the Pod is in a version", || placed().contains("77Mi"));
+    fleet.kubectl("hub", "delete priorityclass of-the-hub");
+    let placed = placed();
+    assert!(!of_the_hub.iter().any(|it| placed.contains(it)), "{placed}");
 }
 
 fn api_service_without_its_service_is_not_available(fleet: &Fleet) {
@@ -258,4 +294,18 @@ fn gated_pod_and_missing_scheduler_have_causes(fleet: &Fleet) {
     );
     app.says("waits for the scheduling gate example.com/queue");
     app.says("has a Pod that no scheduler has looked at");
+}
+
+fn paused_deployment_has_a_cause(fleet: &Fleet) {
+    let app = App::new(fleet, "paused");
+    app.place(&[&deployment("web", "", "")], "");
+    app.kubectl(
+        MEMBER,
+        r#"patch deploy web --type=merge -p {"spec":{"paused":true}}"#,
+    );
+    app.place(
+        &[&deployment("web", "", "").replace("app:1", "app:2")],
+        "--no-wait",
+    );
+    app.says("is paused; run kubectl rollout resume on the cluster");
 }

@@ -422,3 +422,66 @@ fn on_delete_daemon_set_is_available_with_outdated_pods() {
         assert_eq!(has_earlier_pods(&id, &live), updated < 2);
     }
 }
+
+#[test]
+fn gateway_api_object_is_available_when_its_controller_has_accepted_it() {
+    let conditions = |all: &[(&str, &str, i64)]| -> Value {
+        let one = |(type_, status, at): &(&str, &str, i64)| json!({"type": type_, "status": status, "reason": "Why", "observedGeneration": at});
+        all.iter().map(one).collect()
+    };
+    let (accepted, programmed) = (("Accepted", "True", 2), ("Programmed", "True", 2));
+    let own = |all: &[_]| json!({"conditions": conditions(all)});
+    let parent = |name: &str, all: &[_]| json!({"parents": [{"parentRef": {"name": name, "kind": "Gateway"}, "conditions": conditions(all)}]});
+    let unresolved = ("ResolvedRefs", "False", 2);
+    let listener = json!({"conditions": conditions(&[accepted, programmed]),
+        "listeners": [{"name": "https", "conditions": conditions(&[unresolved])}]});
+    let ancestor = json!({"ancestors": [own(&[("Accepted", "False", 2)])]});
+    for (kind, status, problem) in [
+        ("GatewayClass", own(&[accepted]), None),
+        (
+            "GatewayClass",
+            own(&[("Accepted", "Unknown", 2)]),
+            Some("Accepted is Unknown"),
+        ),
+        ("Gateway", own(&[accepted, programmed]), None),
+        (
+            "Gateway",
+            own(&[accepted]),
+            Some("has not reported Programmed"),
+        ),
+        (
+            "Gateway",
+            own(&[("Accepted", "True", 1), programmed]),
+            Some(UNOBSERVED),
+        ),
+        (
+            "Gateway",
+            listener,
+            Some("listener https: ResolvedRefs is False"),
+        ),
+        ("HTTPRoute", parent("g", &[accepted]), None),
+        (
+            "HTTPRoute",
+            parent("old", &[accepted]),
+            Some("no controller has accepted it"),
+        ),
+        (
+            "GRPCRoute",
+            parent("g", &[accepted, unresolved]),
+            Some("ResolvedRefs is False"),
+        ),
+        ("TLSRoute", json!({}), Some("no controller has accepted it")),
+        ("BackendTLSPolicy", ancestor, Some("Accepted is False")),
+        ("ReferenceGrant", json!({}), None),
+    ] {
+        let live = json!({"metadata": {"generation": 2}, "spec": {"parentRefs": [{"name": "g"}]}, "status": status});
+        match (
+            judge(&id("gateway.networking.k8s.io", kind), &live),
+            problem,
+        ) {
+            (Availability::Available, None) => {}
+            (Availability::NotYet(why), Some(words)) => assert!(why.contains(words), "{why}"),
+            (found, _) => panic!("{kind} with {status} is {found:?}"),
+        }
+    }
+}

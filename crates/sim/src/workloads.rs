@@ -16,7 +16,21 @@ pub(crate) fn is_workload(kind: &Kind) -> bool {
     kind.group == "apps" && apps.contains(&&*kind.plural) || kind.is("batch", "jobs")
 }
 
+fn selects(pod: &Value, node: &Value) -> bool {
+    let mut labels = pod["nodeSelector"].entries();
+    labels.all(|(key, value)| node["metadata"]["labels"].get(key) == Some(value))
+}
+
 impl State {
+    /// On how many nodes a DaemonSet wants a Pod. A cluster without nodes counts as having one.
+    fn selected_nodes(&self, pod: &Value) -> usize {
+        let mut nodes = self.store.list("nodes", "").peekable();
+        match nodes.peek() {
+            Some(_) => nodes.filter(|(_, node)| selects(pod, node)).count(),
+            None => 1,
+        }
+    }
+
     /// Schedules a status update for every workload, after the workload settings have changed.
     pub(crate) fn requeue_workloads(&mut self) {
         let places = self.store.everything().map(|(place, _)| place);
@@ -47,11 +61,8 @@ impl State {
                 .sum()
         };
         let fits = |node: &Value| {
-            let labels = pod["nodeSelector"].entries();
-            let mut labels =
-                labels.map(|(key, value)| node["metadata"]["labels"].get(key) == Some(value));
             let room = &node["status"]["allocatable"];
-            labels.all(|same| same)
+            selects(pod, node)
                 && ["cpu", "memory"]
                     .iter()
                     .all(|what| wanted(what) <= amount(room, what))
@@ -107,7 +118,11 @@ impl State {
             "Job" => object["status"]["startTime"].is_null(),
             _ => object["status"]["observedGeneration"].as_i64() != Some(generation),
         };
-        let obstacle = self.obstacle(&object["spec"]["template"]["spec"]);
+        let pod = &object["spec"]["template"]["spec"];
+        let nodes = self.selected_nodes(pod);
+        let obstacle = self
+            .obstacle(pod)
+            .filter(|_| nodes > 0 || object["kind"] != "DaemonSet");
         let runs = obstacle.is_none();
         if self.workloads.ready_after.is_some() {
             let wants_pods = object["spec"]["replicas"] != 0 && object["spec"]["suspend"] != true;
@@ -115,7 +130,6 @@ impl State {
         }
         let ready_after = self.workloads.ready_after.filter(|_| runs);
         let is_ready = ready_after.is_some_and(|after| after.is_zero() || !is_new);
-        let nodes = self.store.list("nodes", "").count().max(1);
         self.change(place, "status", |object| {
             let status = status_of(object, nodes, is_ready);
             let conditions = since(

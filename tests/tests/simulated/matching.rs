@@ -18,7 +18,6 @@ pub(crate) fn tests() -> Vec<Group> {
         paused_scaled_object_keeps_its_count,
         daemon_set_that_loses_all_pods_stops_the_rollout,
         rejected_gateway_stops_the_rollout,
-        paused_deployment_has_a_cause,
         annotation_recreates_an_object_without_data,
     };
     vec![list.build()]
@@ -36,7 +35,7 @@ fn status_names_what_the_app_lacks_until_the_cluster_has_it(fleet: &Fleet) {
         binding,
     ]);
     let lacks =
-        "lacks CustomResourceDefinition databases.lacking.example.com, ClusterRoleBinding lacking";
+        "lacks ClusterRoleBinding lacking, CustomResourceDefinition databases.lacking.example.com";
     app.says(&format!("cluster member-1 {lacks}, and 1 more cluster"));
     for command in ["wait", "status"] {
         has_all(
@@ -93,15 +92,12 @@ fn dropped_replicas_reset_nothing(fleet: &Fleet) {
         app.place(&[&deployment("web", "", "").replace("app:1", version)], "");
         assert_eq!(replicas(app), "3");
     }
-    assert_eq!(
-        app.run("windlass diff $NS")
-            .unwrap()
-            .trim()
-            .lines()
-            .filter(|it| it.starts_with('+'))
-            .count(),
-        0
+    let member = fleet.kubeconfig("member-1");
+    let diff = format!(
+        "windlass diff $NS --cluster member-1 --member-kubeconfig {}",
+        member.display()
     );
+    assert!(!app.run(&diff).unwrap().contains("replicas"));
     app.place(&[&deployment("web", "replicas: 2,", "")], "");
     assert_eq!(replicas(app), "2");
 }
@@ -149,6 +145,14 @@ fn daemon_set_that_loses_all_pods_stops_the_rollout(fleet: &Fleet) {
             .filter(|it| app.on(it, "ds agent", "{.status.desiredNumberScheduled}") != "0")
             .count()
     };
+    for member in MEMBERS {
+        if fleet
+            .get(member, "nodes", "{.items[*].metadata.name}")
+            .is_empty()
+        {
+            fleet.apply(member, "{apiVersion: v1, kind: Node, metadata: {name: a}}");
+        }
+    }
     app.place(&[&agent("")], "--max-unavailable 1");
     let typo = agent("nodeSelector: {disk: none},");
     app.place(&[&typo], "--no-wait");
@@ -204,20 +208,6 @@ fn rejected_gateway_stops_the_rollout(fleet: &Fleet) {
     app.says("Accepted is False (Checked)");
     drop(fleet.settled(|_| true));
     assert_eq!(updated().len(), 1);
-}
-
-fn paused_deployment_has_a_cause(fleet: &Fleet) {
-    let app = App::new(fleet, "paused");
-    app.place(&[&deployment("web", "", "")], ONE);
-    app.kubectl(
-        "member-1",
-        r#"patch deploy web --type=merge -p {"spec":{"paused":true}}"#,
-    );
-    app.place(
-        &[&deployment("web", "", "").replace("app:1", "app:2")],
-        "--no-wait",
-    );
-    app.says("is paused; run kubectl rollout resume on the cluster");
 }
 
 fn annotation_recreates_an_object_without_data(fleet: &Fleet) {

@@ -21,6 +21,7 @@ pub(crate) fn tests() -> Vec<Group> {
         placement_of_a_namespace_becomes_an_app_without_recreating_objects,
         rollback_and_protection_work_across_a_merge_of_envelopes,
         refusals_of_reserved_namespaces_name_the_way,
+        app_brings_its_own_reserved_namespace,
         previews::objects_and_overrides_are_previewed_without_a_placement_in_the_files,
         previews::new_namespace_and_kind_are_previewed,
         previews::dry_run_shows_changes_and_deletions_as_a_comment,
@@ -119,8 +120,10 @@ fn everything_reaches_the_clusters_and_nothing_takes_effect_on_the_hub(fleet: &F
 fn run_that_dies_at_any_write_makes_one_version(fleet: &Fleet) {
     let app = App::new(fleet, "dying");
     app.try_place(&refs(&many(70, "first")), "").unwrap();
-    assert!(envelopes(app).len() > 1);
-    for write in 1.. {
+    let count = envelopes(app).len();
+    assert!(count > 1);
+    // The placement's write comes after the envelopes, and again after a conflict.
+    for write in 1..=count + 2 {
         let value = format!("v{write}");
         app.write(&refs(&many(70, &value)));
         let dying = app.run(&format!(
@@ -135,18 +138,13 @@ fn run_that_dies_at_any_write_makes_one_version(fleet: &Fleet) {
             (app.index(), app.on("member-2", "cm c69", "{.data.key}")),
             (write.to_string(), value)
         );
-        if dying.is_ok() {
-            assert!(
-                write > 3,
-                "the command has written several envelopes and the placement"
-            );
-            break;
-        }
+        assert!(dying.is_err() || write > count);
     }
 }
 
 fn new_cluster_gets_the_old_version_while_envelopes_are_overwritten(fleet: &Fleet) {
     let app = App::new(fleet, "half");
+    fleet.kubectl("hub", "label cluster member-1 half=true");
     app.place(&[&config_map("a", "old")], "--clusters half");
     app.write(&[NAMESPACE, &config_map("a", "new")]);
     app.run("WINDLASS_FAILPOINT=after:1 windlass place $NS -f $NS.yaml")
@@ -367,4 +365,14 @@ fn refusals_of_reserved_namespaces_name_the_way(fleet: &Fleet) {
         app.says(start);
         app.says("windlass place NAME -f FILES --reserved-namespaces kube-system");
     }
+}
+
+fn app_brings_its_own_reserved_namespace(fleet: &Fleet) {
+    let app = App::new(fleet, "kube-flannel");
+    let objects = [NAMESPACE, &config_map("a", "1")];
+    let flag = "--reserved-namespaces kube-flannel";
+    has_all(&app.try_place(&objects, "").unwrap_err(), &[flag]);
+    app.try_place(&objects, flag).unwrap();
+    assert_eq!(app.on(MEMBERS[0], "configmap a", "{.data.key}"), "1");
+    assert!(!exists(fleet, "hub", "ns kube-flannel"));
 }

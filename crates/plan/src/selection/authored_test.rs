@@ -420,3 +420,25 @@ fn last_envelope_key_wins_for_duplicate_objects() {
         assert_eq!(counts, [true, true, false, false], "{edition:?}");
     }
 }
+
+#[test]
+fn class_from_the_hubs_admission_is_not_placed_and_an_upgrade_makes_no_version() {
+    let mut live = object(
+        "Ingress",
+        json!({"spec": {"ingressClassName": "hub", "rules": [{"host": "a"}]}}),
+    );
+    live["apiVersion"] = json!("networking.k8s.io/v1");
+    let owns = |field| by("kubectl", "Apply", &["f:spec", field]);
+    let (_, chosen) = select(&live, &[owns("f:rules"), owns("f:ingressClassName")]);
+    let (_, defaulted) = select(&live, &[owns("f:rules")]);
+    let class = |forms: &Forms| forms.manifest.object["spec"]["ingressClassName"].clone();
+    assert_eq!(
+        [class(&chosen), class(&defaulted)],
+        [json!("hub"), Value::Null]
+    );
+    let stored = defaulted
+        .former
+        .unwrap()
+        .in_edition(Edition::Latest, defaulted.manifest.digest);
+    assert_eq!(stored, Some(chosen.manifest.digest));
+}

@@ -267,6 +267,10 @@ fn malformed(value: &Value) -> Option<String> {
             "the namespace of {} {} is not a valid name",
             id.kind, id.name
         ))
+    } else if let Some(events) = untimely_hook(value) {
+        Some(format!(
+            "{id} is a Helm hook for {events}, and would run at once; add --no-hooks to helm template, or use an Addon"
+        ))
     } else if !value["sops"].is_null() {
         Some(format!(
             "{id} is encrypted with SOPS; decrypt it, and pipe it into this command with -f -"
@@ -278,6 +282,18 @@ fn malformed(value: &Value) -> Option<String> {
         wrong
             .map(|field| format!("the {field} of {id} must be strings; put their values in quotes"))
     }
+}
+
+/// The events of a Job or Pod that Helm runs only to remove or roll back an app. Such a hook may delete the app's data.
+fn untimely_hook(object: &Value) -> Option<&str> {
+    let events = annotation(object, "helm.sh/hook")?;
+    let is_untimely = |it: &str| {
+        ["-delete", "-rollback"]
+            .iter()
+            .any(|end| it.trim().ends_with(end))
+    };
+    let runs = object["kind"] == "Job" || object["kind"] == "Pod";
+    (runs && events.to_lowercase().split(',').all(is_untimely)).then_some(events)
 }
 
 fn first_problems<'a>(

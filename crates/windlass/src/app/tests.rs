@@ -93,6 +93,11 @@ fn refusal_names_the_file_and_the_line() {
             "a.yaml:7: this Kustomization",
         ),
         (
+            "a.yaml",
+            named("Pod", "name: wipe, annotations: {helm.sh/hook: pre-delete}"),
+            "a.yaml:7: Pod wipe is a Helm hook for pre-delete",
+        ),
+        (
             "Chart.yaml",
             "name: web".to_owned(),
             "Chart.yaml:1: this is a Helm chart",

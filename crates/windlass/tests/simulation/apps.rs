@@ -1,6 +1,7 @@
 //! The manifests that users write for an app.
 
 mod charts;
+mod listed;
 
 use std::time::Duration;
 
@@ -191,6 +192,7 @@ impl Wish {
         all.extend(self.overrides());
         all.extend(self.variants());
         all.extend(self.hooks());
+        all.extend(self.listed().into_iter().map(|it| when(true, it)));
         all.extend([
             when(
                 image.quality == Quality::BadEnvelope,
@@ -308,7 +310,8 @@ impl Wish {
         if self.has(Feature::KeepsDrift) {
             strategy["applyStrategy"] = json!({ "whenToApply": "IfNotDrifted" });
         }
-        let spec = json!({ "resourceSelectors": self.selectors(), "policy": self.policy(), "strategy": strategy });
+        let selectors = Vec::from_iter(self.selectors().into_iter().chain(self.listing()));
+        let spec = json!({ "resourceSelectors": selectors, "policy": self.policy(), "strategy": strategy });
         let mut placement = self.scoped("ResourcePlacement", self.name, &spec);
         let class = match self.class {
             ClassState::Detached => None,

@@ -20,6 +20,7 @@ pub mod conduct;
 pub mod deletions;
 mod gates;
 pub mod history;
+mod listed;
 mod objects;
 mod outages;
 mod recorder;
@@ -477,6 +478,7 @@ impl Watched {
         self.objects.judge(&scene, verdicts);
         if look.sight != Sight::Backup {
             charts::judge(&scene, &self.copies, verdicts);
+            listed::judge(&scene, verdicts);
         }
         self.statuses.note_versions(&self.objects);
         self.availability

@@ -168,6 +168,8 @@ pub enum Feature {
     Hooks,
     /// It includes the render of an Addon with variants and a variable. That needs a ClusterResourcePlacement.
     Variants,
+    /// It includes envelopes as `windlass place` writes them. Each new image then also changes the placement.
+    Listed,
     /// A step places it.
     Late,
 }

@@ -108,8 +108,8 @@ impl Bed {
 }
 
 impl Addon<'_> {
-    /// Applies the Addon with these fields in its spec.
-    pub fn apply(self, version: &str, fields: &Value) {
+    /// The Addon with these fields in its spec.
+    pub fn manifest(self, version: &str, fields: &Value) -> Value {
         let strategy =
             json!({"rollingUpdate": {"maxUnavailable": 2, "unavailablePeriodSeconds": 0}});
         let mut spec = json!({"chart": {"repository": "charts", "name": self.chart, "version": version},
@@ -117,8 +117,12 @@ impl Addon<'_> {
         spec.as_object_mut()
             .unwrap()
             .extend(fields.as_object().unwrap().clone());
-        let addon = json!({"apiVersion": "addons.windlass.dev/v1alpha1", "kind": "Addon",
-            "metadata": {"name": self.name}, "spec": spec});
+        json!({"apiVersion": "addons.windlass.dev/v1alpha1", "kind": "Addon",
+            "metadata": {"name": self.name}, "spec": spec})
+    }
+
+    pub fn apply(self, version: &str, fields: &Value) {
+        let addon = self.manifest(version, fields);
         self.bed.fleet.apply("hub", &addon.to_string());
     }
 

@@ -1,7 +1,8 @@
 //! Hooks, reserved namespaces, shared CRDs, schemas and deletion.
 
 use serde_json::json;
-use windlass_tests::charts::Chart;
+use windlass_tests::charts::{Chart, Helm};
+use windlass_tests::place::{App, has_all};
 use windlass_tests::{QUIET, eventually, unchanged_for};
 
 use super::bed::{Bed, DEPLOYMENT, MEMBERS};
@@ -182,4 +183,40 @@ pub fn deletion_with_a_users_placement_waits_for_finalizers(bed: &Bed) {
         set_finalizers(member, json!(null));
     }
     eventually("the Addon is gone", || addon.get("{.kind}").is_empty());
+}
+
+pub fn change_of_an_addon_is_previewed(bed: &Bed) {
+    let (addon, files) = (
+        bed.addon("previewed", "plain"),
+        App::new(&bed.fleet, "previewed"),
+    );
+    let plan = |replicas: u32| {
+        let fields = json!({"values": {"replicas": replicas}});
+        files.write(&[&addon.manifest("1.0.0", &fields).to_string()]);
+        let helm = Helm::binary();
+        files
+            .run(&format!(
+                "windlass plan -f $NS.yaml --helm-binary {}",
+                helm.display()
+            ))
+            .unwrap()
+    };
+    has_all(
+        &plan(1),
+        &["would be new", "member-2", "Deployment previewed/previewed"],
+    );
+    addon.install("1.0.0", &json!({"values": {"replicas": 1}}));
+    assert_eq!(plan(1), "No placement would change.\n");
+    has_all(
+        &plan(3),
+        &[
+            "change Deployment previewed/previewed",
+            "-  replicas: 1",
+            "+  replicas: 3",
+        ],
+    );
+    assert_eq!(
+        addon.on_members("deploy previewed", "{.spec.replicas}"),
+        ["1"; 2]
+    );
 }

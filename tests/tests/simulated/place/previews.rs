@@ -145,5 +145,10 @@ pub(super) fn dry_run_shows_changes_and_deletions_as_a_comment(fleet: &Fleet) {
             .unwrap(),
         text
     );
+    let of_files = app.run("windlass plan $NS -f $NS.yaml").unwrap();
+    has_all(
+        &of_files,
+        &["change ConfigMap comment/a", "change Secret comment/db"],
+    );
     assert_eq!(app.index(), "0");
 }

@@ -184,6 +184,9 @@ impl Claim<'_> {
                 ("Secret", "app") => ("secrets", object),
                 ("Gadget", "app") => (view::GADGETS, object),
                 ("ResourceEnvelope", "parcel") => ("configmaps", &object["data"]["a"]),
+                (kind, name) if kind.ends_with("Envelope") && name.ends_with("-left") => {
+                    ("configmaps", &object["data"]["a"])
+                }
                 _ => continue,
             };
             let (name, claimed) = (name_of(object), mark(object));

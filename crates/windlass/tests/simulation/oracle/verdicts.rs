@@ -33,6 +33,7 @@ pub enum Rule {
     WrongVersion,
     WrongVariant,
     HookSkipped,
+    MixedVersion,
     UnsoundRun,
     FailsWithoutCause,
     // No step of the hub lowers what is available below what the user asked for.

@@ -71,6 +71,7 @@ pub fn script(seed: u64, focus: Focus) -> Script {
             .extend(seed.is_multiple_of(3).then_some(Feature::Hooks));
         web.with
             .extend(seed.is_multiple_of(5).then_some(Feature::Variants));
+        web.with.extend((seed % 8 == 4).then_some(Feature::Listed));
     }
     draw.script
 }

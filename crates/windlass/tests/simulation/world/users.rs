@@ -81,6 +81,11 @@ impl World {
         self.stage.oracle.expect(wish);
         self.stage.oracle.add(wish.name, event);
         self.write(wish.content());
+        if wish.has(Feature::Listed) && wish.is_placed {
+            let placement = wish.placement();
+            let spec = serde_json::json!({ "spec": { "resourceSelectors": placement["spec"]["resourceSelectors"] } });
+            crate::fleet::merge(self.hub(), &path(&placement), &spec);
+        }
     }
 
     /// Applies the placement and its class.
