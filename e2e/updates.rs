@@ -2,7 +2,7 @@
 
 mod immutable;
 
-use windlass_tests::place::{App, NAMESPACE, config_map, crd, deployment};
+use windlass_tests::place::{App, config_map, crd, deployment};
 use windlass_tests::{Fleet, Group, eventually, scenarios};
 
 const MEMBER: &str = "member-1";
@@ -10,6 +10,7 @@ const MEMBER: &str = "member-1";
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
         dropped_service_account_is_gone,
+        service_account_that_is_dropped_on_the_hub_is_gone,
         dropped_field_that_the_server_keeps_is_reported,
         hubs_default_ingress_class_stays_on_the_hub,
         hubs_admission_leaves_nothing_in_a_pod,
@@ -67,6 +68,27 @@ fn dropped_service_account_is_gone(fleet: &Fleet) {
             expected,
             "{field}"
         );
+    }
+}
+
+fn service_account_that_is_dropped_on_the_hub_is_gone(fleet: &Fleet) {
+    for (name, how) in [("client-side", ""), ("server-side", "--server-side")] {
+        let app = App::new(fleet, name);
+        app.select(&[
+            "{apiVersion: v1, kind: ServiceAccount, metadata: {name: a, namespace: $NS}}",
+        ]);
+        for (field, expected) in [("serviceAccountName: a,", "a"), ("", "")] {
+            app.write(&[&deployment("web", "", field)]);
+            app.run(&format!("kubectl apply {how} -f $NS.yaml"))
+                .unwrap();
+            app.wait();
+            let placed = app.on(
+                MEMBER,
+                "deploy web",
+                "{.spec.template.spec.serviceAccountName}",
+            );
+            assert_eq!(placed, expected, "{name}");
+        }
     }
 }
 
@@ -140,7 +162,7 @@ fn hubs_default_ingress_class_stays_on_the_hub(fleet: &Fleet) {
 fn hubs_admission_leaves_nothing_in_a_pod(fleet: &Fleet) {
     let app = App::new(fleet, "admitted");
     let on_hub = [
-        NAMESPACE,
+        "{apiVersion: v1, kind: Namespace, metadata: {name: $NS, labels: {windlass.dev/allow-workloads: 'true'}}}",
         "{apiVersion: v1, kind: LimitRange, metadata: {name: hub, namespace: $NS},
           spec: {limits: [{type: Container, default: {cpu: 123m}}]}}",
         "{apiVersion: v1, kind: ServiceAccount, metadata: {name: runner, namespace: $NS}, imagePullSecrets: [{name: of-the-hub}]}",

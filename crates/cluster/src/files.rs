@@ -29,8 +29,13 @@ pub fn read(path: &Path) -> Result<Vec<Value>, String> {
 }
 
 /// A value, and the line on which its document starts.
+#[derive(Default)]
 struct OnLine {
     line: usize,
+    /// Its index in a list of several.
+    item: Option<usize>,
+    /// The line on which its document seems to have another object.
+    second_kind: Option<usize>,
     value: Value,
 }
 
@@ -119,10 +124,14 @@ pub fn values_within(text: &str, largest: usize) -> Result<Vec<Value>, String> {
 fn on_lines(text: &str, largest: usize) -> Result<Vec<OnLine>, String> {
     let (mut read, end) = json(text);
     read.extend(yaml(text, end, largest)?);
-    let each = |OnLine { line, value }| {
-        items(value)
-            .into_iter()
-            .map(move |value| OnLine { line, value })
+    let each = |mut whole: OnLine| {
+        let all = items(whole.value.take());
+        let is_list = all.len() > 1;
+        all.into_iter().enumerate().map(move |(at, value)| OnLine {
+            item: is_list.then_some(at),
+            value,
+            ..whole
+        })
     };
     Ok(read
         .into_iter()
@@ -152,7 +161,11 @@ fn json(text: &str) -> (Vec<OnLine>, usize) {
         make_whole(&mut value);
         let document = text.get(end..stream.byte_offset()).unwrap_or_default();
         let line = before + preamble(document) + 1;
-        all.push(OnLine { line, value });
+        all.push(OnLine {
+            line,
+            value,
+            ..OnLine::default()
+        });
         (end, before) = (stream.byte_offset(), before + line_breaks(document));
     }
     (all, end)
@@ -188,9 +201,29 @@ fn yaml(text: &str, from: usize, largest: usize) -> Result<Vec<OnLine>, String> 
             ),
         })?;
         let line = before + preamble(document) + 1;
-        all.extend(values.into_iter().map(|value| OnLine { line, value }));
+        let second_kind = second_kind(document)
+            .filter(|_| values.len() == 1)
+            .map(|at| before + at + 1);
+        all.extend(values.into_iter().map(|value| OnLine {
+            line,
+            item: None,
+            second_kind,
+            value,
+        }));
     }
     Ok(all)
+}
+
+/// The index of the line with the second `kind` of a document that also has a second `metadata`.
+fn second_kind(document: &str) -> Option<usize> {
+    let second = |key| {
+        document
+            .lines()
+            .enumerate()
+            .filter(|it| it.1.starts_with(key))
+            .nth(1)
+    };
+    second("metadata:").and(second("kind:")).map(|it| it.0)
 }
 
 /// kubectl reads each document as a file of its own. So a comment may touch the `---`, and files with byte-order marks

@@ -59,6 +59,7 @@ pub fn is_cluster_scoped(group: &str, kind: &str) -> Option<bool> {
         "networking.k8s.io" => matches!(kind, "IngressClass" | "IPAddress" | "ServiceCIDR"),
         "storage.k8s.io" => kind != "CSIStorageCapacity",
         "policy" => kind == "PodSecurityPolicy",
+        "resource.k8s.io" => matches!(kind, "DeviceClass" | "DeviceTaintRule" | "ResourceSlice"),
         "apps" | "batch" | "autoscaling" | "discovery.k8s.io" | "coordination.k8s.io" => false,
         "admissionregistration.k8s.io"
         | "apiextensions.k8s.io"

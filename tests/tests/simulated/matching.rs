@@ -70,13 +70,17 @@ fn controllers_key_in_a_selector_stays_and_a_dropped_one_goes(fleet: &Fleet) {
             .contains("/spec/selector/hash")
     });
     patch("rollouts-controller", r#""hash":"def""#);
-    app.place(&[&service("app: web2")], "");
-    assert_eq!(selector(), r#"{"app":"web2","hash":"def"}"#);
+    app.place(&[&service("app: web2, old: x")], "");
+    assert_eq!(selector(), r#"{"app":"web2","hash":"def","old":"x"}"#);
     patch("kubectl-edit", r#""mine":"1""#);
     eventually("a person's edit is reverted", || {
-        selector() == r#"{"app":"web2","hash":"def"}"#
+        selector() == r#"{"app":"web2","hash":"def","old":"x"}"#
     });
     patch("rollouts-controller", r#""hash":null"#);
+    eventually("the record is gone", || {
+        !app.on("member-1", "service web", "{.metadata.annotations}")
+            .contains("/spec/selector/hash")
+    });
     app.place(&[&service("app: web3")], "");
     assert_eq!(selector(), r#"{"app":"web3"}"#);
 }

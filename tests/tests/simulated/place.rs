@@ -300,12 +300,12 @@ fn tenant_is_confined_to_its_namespace(fleet: &Fleet) {
 
 fn placement_of_a_namespace_becomes_an_app_without_recreating_objects(fleet: &Fleet) {
     let (app, web) = (App::new(fleet, "converted"), deployment("web", "", ""));
-    app.select(&[&web, &deployment("other", "", "")]);
+    app.select(&[&web, &config_map("other", "1")]);
     app.wait();
     let uid = app.on("member-1", "deploy web", "{.metadata.uid}");
     has_all(
         &app.try_place(&[NAMESPACE, &web], "").unwrap_err(),
-        &["drops Deployment converted/other"],
+        &["drops ConfigMap converted/other"],
     );
     app.place(&[&web], "--prune");
     assert_eq!(

@@ -8,11 +8,12 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-/// Where a document starts. The items of a list have the list's position.
+/// Where a document starts, and which item of it is meant if it is a list.
 #[derive(Clone, Debug)]
 pub struct Position {
     file: Arc<Path>,
     line: usize,
+    item: Option<usize>,
 }
 
 impl fmt::Display for Position {
@@ -20,7 +21,9 @@ impl fmt::Display for Position {
         match &*self.file == Path::new("-") {
             true => write!(f, "standard input, line {}", self.line),
             false => write!(f, "{}:{}", self.file.display(), self.line),
-        }
+        }?;
+        self.item
+            .map_or(Ok(()), |at| write!(f, ", item {}", at + 1))
     }
 }
 
@@ -79,15 +82,23 @@ fn visit(
 /// The values of a file.
 ///
 /// # Errors
-/// As for [`super::read`].
+/// As for [`super::read`], or two objects lack a separator. kubectl reads only the last of them.
 pub fn read(file: &Path) -> Result<Vec<Located>, String> {
     let name: Arc<Path> = file.into();
     let located = |it: super::OnLine| Located {
         at: Position {
             file: Arc::clone(&name),
             line: it.line,
+            item: it.item,
         },
         value: it.value,
     };
-    Ok(super::read_file(file)?.into_iter().map(located).collect())
+    let all = super::read_file(file)?;
+    match all.iter().find_map(|it| it.second_kind) {
+        Some(line) => Err(format!(
+            "{}: line {line} has a second kind in one document; put a line with --- between the objects",
+            file.display()
+        )),
+        None => Ok(all.into_iter().map(located).collect()),
+    }
 }

@@ -24,7 +24,7 @@ use windlass_api::ObjectKey;
 use windlass_api::scoped::Snapshot;
 use windlass_cluster::ApiError;
 use windlass_member::ignored::{self, without_replicas};
-use windlass_plan::selection::former::Edition;
+use windlass_plan::selection::former::{Edition, is_by_current_rules};
 use windlass_plan::selection::left_out::LeftOut;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::selection::{sanitise, waiting};
@@ -82,8 +82,8 @@ impl Held {
         Self::Objects(Arc::new(objects.collect()))
     }
 
-    /// Whether a snapshot that was made by the rules of `edition` contains the current selection.
-    fn is(&self, selection: &Selection, edition: Edition) -> bool {
+    /// Whether a snapshot contains the current selection. `edition` is none if the current rules have made it.
+    fn is(&self, selection: &Selection, edition: Option<Edition>) -> bool {
         let objects = match self {
             Self::Selection { contents: held, .. } => return *held == contents(selection),
             Self::Objects(objects) => objects,
@@ -92,8 +92,8 @@ impl Held {
         let mut found = 0;
         for manifest in &selection.manifests {
             let former = selection.former.get(&manifest.id);
-            let by_rules = match former {
-                Some(former) => former.in_edition(edition, manifest.digest),
+            let by_rules = match former.zip(edition) {
+                Some((former, edition)) => former.in_edition(edition, manifest.digest),
                 None => Some(manifest.digest),
             };
             let Some(held) = objects.get(&manifest.id) else {
@@ -266,7 +266,8 @@ impl Resources {
                 held
             }
         };
-        Ok(if !is_edited && held.is(selection, edition) {
+        let earlier = Some(edition).filter(|_| !is_by_current_rules(group.master.as_deref()));
+        Ok(if !is_edited && held.is(selection, earlier) {
             reported
         } else {
             selection.hash

@@ -239,7 +239,7 @@ impl Planner<'_> {
         let lacks_share = item
             .divided_field()
             .is_some_and(|it| live.data.pointer(it) != manifest.object.pointer(it));
-        let lacks_marks = !has_label(live) || kept_keys::lacks_record(manifest, live);
+        let lacks_marks = !has_label(live) || kept_keys::is_record_outdated(manifest, live);
         if !has_hash_of(live, manifest) || lacks_marks || lacks_share {
             return false;
         }

@@ -36,7 +36,8 @@ impl Rejected<'_> {
     pub async fn settle(&self, why: String) -> Result<Refusal, ApiError> {
         let refused = |why| Ok(Refusal::Answer(ApiError::Rejected(why)));
         let is_worded = is_immutable(&why);
-        if !is_worded && !(why.contains(" is invalid: ") && self.is_valid_as_new().await?) {
+        if !is_worded && !(why.contains(" is invalid: ") && self.refusal_as_new().await?.is_none())
+        {
             return refused(why);
         }
         let why = match is_worded {
@@ -57,8 +58,10 @@ impl Rejected<'_> {
                 None => why,
             });
         };
-        if is_worded && !self.is_valid_as_new().await? {
-            return refused(why);
+        if is_worded && let Some(refusal) = self.refusal_as_new().await? {
+            return refused(format!(
+                "{why}; it is not recreated, because the cluster would refuse the new one: {refusal}"
+            ));
         }
         let (writer, kind) = (&self.connection.writer, self.application.kind);
         match self.adopts_pods() {
@@ -82,8 +85,8 @@ impl Rejected<'_> {
             && ["selector", "serviceName"].iter().all(is_same)
     }
 
-    /// The server validates a new object before it finds that the name is taken.
-    async fn is_valid_as_new(&self) -> Result<bool, ApiError> {
+    /// Why the cluster would not create the object. The server validates it before it finds that the name is taken.
+    async fn refusal_as_new(&self) -> Result<Option<String>, ApiError> {
         let mut probe = self.application.object.clone();
         probe.metadata.resource_version = None;
         if self.item.id().group.is_empty() && self.item.id().kind == "Service" {
@@ -95,9 +98,9 @@ impl Rejected<'_> {
             .check_create_dyn(self.application.kind, &probe)
             .await
         {
-            Ok(()) | Err(ApiError::AlreadyExists(_)) => Ok(true),
+            Ok(()) | Err(ApiError::AlreadyExists(_)) => Ok(None),
             Err(error) if error.is_outage() => Err(error),
-            Err(_) => Ok(false),
+            Err(error) => Ok(Some(error.message().to_owned())),
         }
     }
 

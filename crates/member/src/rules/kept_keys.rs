@@ -83,10 +83,10 @@ pub(crate) fn put(kept: &BTreeSet<String>, manifest: &mut Cow<'_, Manifest>, liv
     annotate(object, KEPT_KEYS, &text::list(kept));
 }
 
-/// Whether the object lacks the record that its manifest has got from [`put`].
-pub(crate) fn lacks_record(sent: &Manifest, live: &DynamicObject) -> bool {
-    let wanted = windlass_render::fields::annotation(&sent.object, KEPT_KEYS);
-    wanted.is_some() && wanted != annotation(live, KEPT_KEYS)
+/// Whether the object has another record than its manifest has got from [`put`]. The apply that removes a record also
+/// takes the map back from its controller.
+pub(crate) fn is_record_outdated(sent: &Manifest, live: &DynamicObject) -> bool {
+    windlass_render::fields::annotation(&sent.object, KEPT_KEYS) != annotation(live, KEPT_KEYS)
 }
 
 fn recorded(live: &DynamicObject) -> BTreeSet<String> {

@@ -63,7 +63,11 @@ pub(super) fn forget(written: &Written, live: &Value, placed: &mut Value) {
     let is_added = |parent: &str, field: &str| {
         let names = parent.split('/').skip(1).chain([field]);
         let step = |name| str::parse(name).map_or(PathSegment::Field(name), PathSegment::Item);
-        !written.is_authored(live, &Vec::from_iter(names.map(step)))
+        let path = Vec::from_iter(names.map(step));
+        !match ACCOUNT.contains(&field) {
+            true => written.is_still_set(live, &path),
+            false => written.is_authored(live, &path),
+        }
     };
     let mut drop_added = |parent: &str, field: &str| {
         if is_added(parent, field)

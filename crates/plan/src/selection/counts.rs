@@ -10,6 +10,8 @@ use windlass_api::labels::KUBECTL_LAST_APPLIED;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::replicas::{autoscaled, copy};
 
+use super::written::CLIENT_SIDE;
+
 const REPLICAS: &str = "/spec/replicas";
 
 /// Whether an object on the hub has one replica only because nobody has set a count.
@@ -36,10 +38,7 @@ pub fn is_default(live: &DynamicObject) -> bool {
     });
     // A client-side apply also owns the default that results from it.
     owners.all(|it| {
-        matches!(
-            it.manager.as_deref(),
-            Some("kubectl-client-side-apply" | "argocd-controller")
-        ) && is_unapplied()
+        CLIENT_SIDE.contains(&it.manager.as_deref().unwrap_or_default()) && is_unapplied()
     })
 }
 

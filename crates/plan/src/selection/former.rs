@@ -15,7 +15,15 @@ pub use crate::compat::former::*;
 
 /// The number of the current selection rules. The annotation [`labels::SELECTION_RULES`] of a snapshot contains the
 /// number of its own.
-pub const RULES: &str = "4";
+pub const RULES: &str = "5";
+
+/// Whether exactly the current rules have made a snapshot. [`Edition::Latest`] also covers number 4, which placed
+/// values of the hub's admission.
+#[doc(hidden)]
+#[must_use]
+pub fn is_by_current_rules(master: Option<&SnapshotMeta>) -> bool {
+    master.and_then(|it| crate::snapshots::annotation(it, labels::SELECTION_RULES)) == Some(RULES)
+}
 
 /// The selection rules of a snapshot, oldest first. They also decide how its envelopes are opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,7 +60,7 @@ pub struct Former {
     first: Digest,
     second: Digest,
     third: Digest,
-    /// The form with values of the hub's admission, which earlier hubs stored under the current number of the rules.
+    /// The form with values of the hub's admission, which number 4 of the rules stored.
     admitted: Option<Digest>,
     /// The oldest rules that placed the object.
     since: Edition,

@@ -46,6 +46,9 @@ const SERVER: [&str; 2] = ["kube-apiserver", "before-first-apply"];
 /// Managers that send the stored object with changes, and so also send what the server has allocated.
 const EDITORS: [&str; 2] = ["kubectl-edit", "kubectl-patch"];
 
+/// Managers that record what they send in the annotation of `kubectl apply`, unless they apply on the server.
+pub(super) const CLIENT_SIDE: [&str; 2] = ["kubectl-client-side-apply", "argocd-controller"];
+
 /// One element of the path to a field.
 #[derive(Clone, Copy)]
 pub(super) enum PathSegment<'a> {
@@ -82,6 +85,8 @@ pub struct Written {
     by_tools: Fields,
     /// Fields that [`EDITORS`] have set.
     edited: Fields,
+    /// Fields that any request but a client-side apply has set.
+    unrecorded: Fields,
 }
 
 impl Written {
@@ -110,6 +115,9 @@ impl Written {
             }
             let is_author = !(SERVER.contains(&manager) || manager.starts_with("openshift"));
             let is_apply = entry.operation.as_deref() == Some("Apply");
+            if is_apply || !CLIENT_SIDE.contains(&manager) {
+                unite(&mut written.unrecorded, fields);
+            }
             let into = if CONTROLLERS.contains(&manager) || manager.ends_with(CLOUD) {
                 &mut written.by_controllers
             } else if is_author && is_apply {
@@ -165,6 +173,14 @@ impl Written {
         self.is_recorded(object, path)
             || owns(&self.applied, object, path)
             || owns(&self.updated, object, path)
+    }
+
+    /// Whether an author still sets a field. A client-side apply goes on owning one that the server has restored.
+    pub(super) fn is_still_set(&self, object: &Value, path: &[PathSegment<'_>]) -> bool {
+        match self.last_applied {
+            Some(_) => self.is_recorded(object, path) || owns(&self.unrecorded, object, path),
+            None => self.is_authored(object, path),
+        }
     }
 
     /// Whether a field comes from a tool that people use, and not from some operator.

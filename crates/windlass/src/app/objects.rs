@@ -287,13 +287,9 @@ fn malformed(value: &Value) -> Option<String> {
 /// The events of a Job or Pod that Helm runs only to remove or roll back an app. Such a hook may delete the app's data.
 fn untimely_hook(object: &Value) -> Option<&str> {
     let events = annotation(object, "helm.sh/hook")?;
-    let is_untimely = |it: &str| {
-        ["-delete", "-rollback"]
-            .iter()
-            .any(|end| it.trim().ends_with(end))
-    };
+    let has = |words: [&str; 2]| words.iter().any(|it| events.to_lowercase().contains(it));
     let runs = object["kind"] == "Job" || object["kind"] == "Pod";
-    (runs && events.to_lowercase().split(',').all(is_untimely)).then_some(events)
+    (runs && has(["delete", "rollback"]) && !has(["install", "upgrade"])).then_some(events)
 }
 
 fn first_problems<'a>(

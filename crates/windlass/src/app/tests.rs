@@ -98,6 +98,16 @@ fn refusal_names_the_file_and_the_line() {
             "a.yaml:7: Pod wipe is a Helm hook for pre-delete",
         ),
         (
+            "a.yaml",
+            "apiVersion: v1\nkind: Secret\nmetadata: {name: a}\napiVersion: v1\nkind: Secret\nmetadata: {name: b}".to_owned(),
+            "a.yaml: line 5 has a second kind",
+        ),
+        (
+            "a.yaml",
+            second("{apiVersion: v1, kind: List, items: [{apiVersion: v1, kind: Secret, metadata: {name: b}}, {}, 1]}"),
+            "a.yaml:7, item 3: this is not",
+        ),
+        (
             "Chart.yaml",
             "name: web".to_owned(),
             "Chart.yaml:1: this is a Helm chart",

@@ -15,6 +15,7 @@ use windlass_plan::identifier::{id_of, identifier_in};
 use windlass_plan::selection::listed::{app_of, digest};
 use windlass_render::contents;
 use windlass_render::deletion::{holds_data, is_workload};
+use windlass_status::health::is_custom;
 use windlass_views::table::line;
 
 use super::store::Stored;
@@ -60,7 +61,10 @@ pub async fn objects(
         .filter(|it| !kept.contains(&it.0));
     let named = dropped.filter_map(|(id, object)| match holds_data(&id, object) {
         true => Some(format!("{id} (holds data)")),
-        false => is_workload(&id).then(|| id.to_string()),
+        // An object that somebody has created on the hub may be in no file.
+        false => {
+            (list.is_none() || is_workload(&id) || is_custom(&id.group)).then(|| id.to_string())
+        }
     });
     let mut named = Vec::from_iter(named);
     named.sort_unstable();
