@@ -8,12 +8,11 @@ use windlass_tests::{Fleet, Group, eventually, scenarios};
 const MEMBER: &str = "member-1";
 
 pub(crate) fn tests() -> Vec<Group> {
-    let list = scenarios! { set_up;
+    let list = scenarios! { || set_up("updates", &[]);
         dropped_service_account_is_gone,
         service_account_that_is_dropped_on_the_hub_is_gone,
         dropped_field_that_the_server_keeps_is_reported,
         hubs_default_ingress_class_stays_on_the_hub,
-        hubs_admission_leaves_nothing_in_a_pod,
         api_service_without_its_service_is_not_available,
         grown_claim_keeps_its_size,
         removed_version_in_managed_fields_blocks_nothing,
@@ -24,17 +23,20 @@ pub(crate) fn tests() -> Vec<Group> {
         immutable::object_with_data_or_an_invalid_successor_stays,
         immutable::storage_class_follows_its_replacement_on_the_hub,
     };
-    vec![list.build()]
+    let pods = scenarios! { || set_up("updates-pods", &["--allowed-propagating-apis=v1/Pod"]);
+        hubs_admission_leaves_nothing_in_a_pod,
+    };
+    vec![list.build(), pods.build()]
 }
 
-fn set_up() -> Fleet {
-    let mut fleet = Fleet::real("updates", 1);
+fn set_up(suite: &str, flags: &[&str]) -> Fleet {
+    let mut fleet = Fleet::real(suite, 1);
     fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
     fleet.kubectl(
         "hub",
         "wait --for=condition=Established crd --all --timeout=30s",
     );
-    fleet.start_hub();
+    fleet.start_hub_with(flags);
     fleet.join(MEMBER);
     fleet
 }
@@ -188,7 +190,6 @@ fn hubs_admission_leaves_nothing_in_a_pod(fleet: &Fleet) {
         metadata: {name: pod, namespace: $NS}, spec: {resourceSelectors: [{group: '', version: v1, kind: Pod, name: p}]}}"]));
     let placed = || app.on("hub", "resourcesnapshots", "{.items[*].spec}");
     eventually("the Pod is in a version", || placed().contains("77Mi"));
-    fleet.kubectl("hub", "delete priorityclass of-the-hub");
     let placed = placed();
     assert!(!of_the_hub.iter().any(|it| placed.contains(it)), "{placed}");
 }

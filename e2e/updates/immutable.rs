@@ -53,6 +53,15 @@ pub(super) fn every_built_in_kind_is_recreated(fleet: &Fleet) {
     app.place(&[&of_this_release(&version(false))], "");
     let before = uids();
     assert!(before.len() > 20, "{before:?}");
+    // The test's clusters lack the controller that removes this finalizer.
+    let release =
+        r#"patch volumeattributesclass kinds --type=merge -p {"metadata":{"finalizers":null}}"#;
+    if before
+        .iter()
+        .any(|it| it.0.contains("VolumeAttributesClass"))
+    {
+        fleet.kubectl(MEMBER, release);
+    }
     app.place(&[&of_this_release(&version(true))], "--allow-recreate");
     let after = uids();
     assert_eq!(after.len(), before.len());

@@ -233,7 +233,8 @@ mod tests {
             (
                 "ConfigMap",
                 ApiError::Rejected("field is immutable".into()),
-                "field is immutable; delete the object on the cluster, and the hub will recreate it",
+                "field is immutable; delete the object on the cluster, and the hub will recreate it. To have that done \
+                 on every cluster, annotate the placement or the object on the hub with windlass.dev/allow-recreate=true",
             ),
         ];
         for (kind, error, expected) in rows {

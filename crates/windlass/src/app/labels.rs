@@ -14,6 +14,13 @@ pub fn selector(text: &str) -> Result<Value, String> {
     };
     for term in text.split(is_separator).map(str::trim) {
         let (key, operator, values) = requirement(term).ok_or(USAGE)?;
+        let is_word = |it: &str| {
+            it.chars()
+                .all(|c| c.is_ascii_alphanumeric() || "-_./".contains(c))
+        };
+        if key.is_empty() || !is_word(key) || !values.iter().copied().all(is_word) {
+            return Err(USAGE.to_owned());
+        }
         match (operator, &values[..]) {
             ("In", [value]) if !labels.contains_key(key) => {
                 drop(labels.insert(key.to_owned(), json!(value)))
@@ -57,5 +64,5 @@ fn requirement(term: &str) -> Option<(&str, &'static str, Vec<&str>)> {
     let (key, operator) = term
         .strip_prefix('!')
         .map_or((term, "Exists"), |key| (key.trim(), "DoesNotExist"));
-    (!key.is_empty()).then(|| (key, operator, Vec::new()))
+    Some((key, operator, Vec::new()))
 }

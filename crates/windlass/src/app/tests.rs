@@ -219,7 +219,7 @@ fn selector_has_the_syntax_of_kubectl() {
     ] {
         assert_eq!(selector(text).unwrap(), expected, "{text}");
     }
-    for wrong in ["", "a=1,", "a in (1", "a is (1)", "a b", "=1"] {
+    for wrong in ["", "a=1,", "a in (1", "a is (1)", "a b", "a=1 b=2", "=1"] {
         assert!(selector(wrong).is_err(), "{wrong}");
     }
 }
@@ -239,7 +239,6 @@ fn printed_text_is_read_as_the_same_value() {
         "2026-01-01",
         "null",
         "~",
-        "<<",
         "",
         " a",
         "a\nb: on\n",

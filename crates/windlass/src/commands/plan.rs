@@ -89,7 +89,7 @@ pub struct Args {
     all: bool,
     #[command(
         flatten,
-        next_help_heading = "For an app from `windlass place`, use the same values as there"
+        next_help_heading = "For a placed app, use the same values as for place"
     )]
     reading: Reading,
     /// Use the same values as the hub.
