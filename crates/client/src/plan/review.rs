@@ -57,8 +57,8 @@ pub struct Applying<'a> {
     pub helm: Option<PathBuf>,
 }
 
-fn unanswered(error: ApiError) -> Failure {
-    api_failure("reading the hub", &error)
+fn unanswered(error: &ApiError) -> Failure {
+    api_failure("reading the hub", error)
 }
 
 impl Review {
@@ -81,7 +81,7 @@ impl Review {
                 "AddonRepository" => {
                     review
                         .repositories
-                        .extend(admit(&crds, value.clone(), &mut review.warnings))
+                        .extend(admit(&crds, value.clone(), &mut review.warnings));
                 }
                 _ => {}
             }
@@ -145,7 +145,7 @@ impl Review {
         let stored = storing
             .all(std::mem::take(&mut self.objects))
             .await
-            .map_err(unanswered)?;
+            .map_err(|it| unanswered(&it))?;
         self.warnings.extend(stored.warnings);
         self.ignored.extend(stored.ignored);
         proposed.objects = stored.objects;
@@ -272,7 +272,7 @@ async fn concerned(
                     .iter()
                     .map(|it| api_in(client.clone(), it)),
             ),
-            Err(error) => return Err(unanswered(error)),
+            Err(error) => return Err(unanswered(&error)),
         }
     }
     all.retain(|_, it| {

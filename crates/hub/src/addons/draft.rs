@@ -51,14 +51,16 @@ pub struct Drafter<'a> {
     pub helm: Option<PathBuf>,
 }
 
-fn unanswered(error: ApiError) -> String {
+fn unanswered(error: &ApiError) -> String {
     error.message().to_owned()
 }
 
 fn explained(outcome: Outcome) -> String {
     match outcome {
-        Outcome::Refused(why) | Outcome::Waits(why) | Outcome::Failed(why, _) => why.message,
-        Outcome::Rendered(Placed::Refused(why)) => why.message,
+        Outcome::Refused(why)
+        | Outcome::Waits(why)
+        | Outcome::Failed(why, _)
+        | Outcome::Rendered(Placed::Refused(why)) => why.message,
         other => format!("{other:?}"),
     }
 }
@@ -73,7 +75,7 @@ impl Drafter<'_> {
             .hub
             .get::<ExtendedAddon>(None, &addon.name_any())
             .await
-            .map_err(unanswered)?;
+            .map_err(|it| unanswered(&it))?;
         if live
             .as_ref()
             .is_some_and(|it| it.spec == addon.spec && it.options == addon.options)
@@ -111,7 +113,7 @@ impl Drafter<'_> {
                 .hub
                 .get::<Namespace>(None, &name)
                 .await
-                .map_err(unanswered)?;
+                .map_err(|it| unanswered(&it))?;
             missing.extend(live.is_none().then_some(name));
         }
         Ok(Some(Draft {
@@ -144,19 +146,19 @@ impl Drafter<'_> {
         let is_same = is_on_hub
             && before.is_some_and(|it| it.repository == asked.repository && it.name == asked.name);
         let previous = match is_same {
-            true => self.previous(known).await.map_err(unanswered)?,
+            true => self.previous(known).await.map_err(|it| unanswered(&it))?,
             false => Vec::new(),
         };
         let client = self.hub.client();
         let members = once::list::<MemberCluster>(&Api::all(client.clone()), None)
             .await
-            .map_err(unanswered)?;
+            .map_err(|it| unanswered(&it))?;
         let members = Vec::from_iter(members.objects.into_iter().map(Arc::new));
         let scopes = Scopes::of(
             Discovery::new(client.clone())
                 .preferred()
                 .await
-                .map_err(unanswered)?,
+                .map_err(|it| unanswered(&it))?,
         );
         let order = Order {
             renderer: &renderer,
@@ -208,7 +210,7 @@ impl Drafter<'_> {
             .hub
             .get::<AddonChart>(None, &object_name(&asked.repository, &asked.name))
             .await;
-        let chart = chart.map_err(unanswered)?.filter(|_| is_on_hub);
+        let chart = chart.map_err(|it| unanswered(&it))?.filter(|_| is_on_hub);
         let chosen = match chart.and_then(|it| among(addon, known, &it.spec.versions).ok()) {
             Some(chosen) => chosen,
             // The hub may not have read a version that was published a moment ago.
@@ -241,7 +243,7 @@ impl Drafter<'_> {
             .hub
             .get::<AddonRepository>(None, name)
             .await
-            .map_err(unanswered)?;
+            .map_err(|it| unanswered(&it))?;
         let proposed = self.repositories.iter().find(|it| it.name_any() == name);
         match (live, proposed.cloned()) {
             (Some(live), proposed)

@@ -49,9 +49,12 @@ impl Resources {
     /// Sets what the hub knows about the authors of envelopes, and wakes the placements that depend on it.
     pub(crate) fn set_authors(&self, authors: Authors) {
         let settled = &self.inner.settled;
-        if std::mem::replace(&mut *settled.authors.lock(), authors.clone()) == authors {
+        let mut known = settled.authors.lock();
+        if *known == authors {
             return;
         }
+        *known = authors;
+        drop(known);
         let last = settled.last.lock();
         let concerned = last.iter().filter(|(_, last)| last.authors.is_some());
         let concerned = BTreeSet::from_iter(concerned.map(|(key, _)| key.clone()));

@@ -36,8 +36,9 @@ impl Rejected<'_> {
     pub async fn settle(&self, why: String) -> Result<Refusal, ApiError> {
         let refused = |why| Ok(Refusal::Answer(ApiError::Rejected(why)));
         let is_worded = is_immutable(&why);
-        if !is_worded && !(why.contains(" is invalid: ") && self.refusal_as_new().await?.is_none())
-        {
+        let may_help =
+            is_worded || why.contains(" is invalid: ") && self.refusal_as_new().await?.is_none();
+        if !may_help {
             return refused(why);
         }
         let why = match is_worded {

@@ -23,7 +23,7 @@ pub fn selector(text: &str) -> Result<Value, String> {
         }
         match (operator, &values[..]) {
             ("In", [value]) if !labels.contains_key(key) => {
-                drop(labels.insert(key.to_owned(), json!(value)))
+                labels.insert(key.to_owned(), json!(value));
             }
             (_, []) => expressions.push(json!({"key": key, "operator": operator})),
             _ => expressions.push(json!({"key": key, "operator": operator, "values": values})),
