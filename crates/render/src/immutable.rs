@@ -29,28 +29,29 @@ pub fn with_advice(id: &ManifestId, message: &str, applier: &str) -> String {
     if !is_immutable(message) {
         return message.to_owned();
     }
-    let advice = match (id.group.as_str(), id.kind.as_str()) {
-        (_, kind) if holds_data(id, &Value::Null) => format!(
-            "{applier} never deletes a {kind} to change it; undo the change, or use another name. If you delete it on \
-             the cluster, {applier} recreates it, and its data is lost"
-        ),
-        (_, "StatefulSet") => format!(
-            "delete the object on the cluster with --cascade=orphan, which keeps its Pods and claims, and {applier} \
-             will recreate it"
-        ),
-        ("batch", "Job") => format!(
-            "give the Job a new name, or delete it on the cluster, and {applier} will recreate it"
-        ),
-        _ => format!("delete the object on the cluster, and {applier} will recreate it"),
+    let has_data = holds_data(id, &Value::Null);
+    let by_hand = match (id.group.as_str(), id.kind.as_str()) {
+        (_, kind) if has_data => {
+            return format!(
+                "{message}; {applier} never deletes a {kind} to change it; undo the change, or use another name. If you \
+                 delete it on the cluster, {applier} recreates it, and its data is lost"
+            );
+        }
+        (_, "StatefulSet") => {
+            "delete the object on the cluster with --cascade=orphan, which keeps its Pods and claims"
+        }
+        ("batch", "Job") => "give the Job a new name, or delete it on the cluster",
+        _ => "delete the object on the cluster",
     };
-    let has_data = holds_data(id, &Value::Null) || message.contains("with its data");
-    // KubeFleet's agent knows no such annotation.
-    match has_data || is_job(id) || applier == "the agent" || message.contains(ALLOW_RECREATE) {
-        true => format!("{message}; {advice}"),
-        false => format!(
-            "{message}; {advice}. To have that done on every cluster, annotate the placement or the object on the hub \
-             with {ALLOW_RECREATE}=true"
-        ),
+    let is_ruled_out = ["with its data", "is not recreated", ALLOW_RECREATE]
+        .iter()
+        .any(|it| message.contains(it));
+    // KubeFleet's agent knows no such annotation. The advice is short, because a condition cuts long messages.
+    match is_ruled_out || is_job(id) || applier == "the agent" {
+        true => format!("{message}; {by_hand}, and {applier} will recreate it"),
+        false => {
+            format!("{message}; annotate the placement with {ALLOW_RECREATE}=true, or {by_hand}")
+        }
     }
 }
 

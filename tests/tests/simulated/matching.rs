@@ -223,9 +223,7 @@ fn annotation_recreates_an_object_without_data(fleet: &Fleet) {
     app.place(&[&selecting("one"), &config_map("a", "1")], "");
     let uid = app.on("member-1", "cm a", "{.metadata.uid}");
     app.place(&[&selecting("two"), &config_map("a", "1")], "--no-wait");
-    app.says(
-        "annotate the placement or the object on the hub with windlass.dev/allow-recreate=true",
-    );
+    app.says("annotate the placement with windlass.dev/allow-recreate=true");
     assert_eq!(selectors(), ["one", "one"]);
     fleet.kubectl(
         "hub",

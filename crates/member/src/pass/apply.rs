@@ -233,8 +233,8 @@ mod tests {
             (
                 "ConfigMap",
                 ApiError::Rejected("field is immutable".into()),
-                "field is immutable; delete the object on the cluster, and the hub will recreate it. To have that done \
-                 on every cluster, annotate the placement or the object on the hub with windlass.dev/allow-recreate=true",
+                "field is immutable; annotate the placement with windlass.dev/allow-recreate=true, or delete the object \
+                 on the cluster",
             ),
         ];
         for (kind, error, expected) in rows {
