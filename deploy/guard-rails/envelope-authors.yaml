@@ -65,10 +65,10 @@ spec:
         .resource(it.?roleRef.?kind.orValue('') == 'Role' ? 'roles' : 'clusterroles').namespace(request.namespace)
         .name(string(it.?roleRef.?name.orValue(''))).check('bind').allowed())
   validations:
-    # The hub sends this dry run to see that the policy is in force.
+    # The hub sends this dry run to see that the policy is in force. A 403 would look like a right that it lacks.
     - expression: >-
         request.namespace != 'fleet-system' || request.?name.orValue('') != 'windlass-envelope-authors'
-      reason: Forbidden
+      reason: Invalid
       messageExpression: "'the policy checks [' + params.?data.?checked.orValue('') + ']'"
     - expression: >-
         !variables.rbac.exists(it, it.?kind.orValue('') == 'Role') ||

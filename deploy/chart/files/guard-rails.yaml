@@ -295,7 +295,7 @@ spec:
       'windlass-envelope-authors'
     messageExpression: '''the policy checks ['' + params.?data.?checked.orValue('''')
       + '']'''
-    reason: Forbidden
+    reason: Invalid
   - expression: '!variables.rbac.exists(it, it.?kind.orValue('''') == ''Role'') ||
       authorizer.group(''rbac.authorization.k8s.io'').resource(''roles'').namespace(request.namespace)
       .check(''escalate'').allowed()'
