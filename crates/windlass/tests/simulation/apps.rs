@@ -297,7 +297,18 @@ impl Wish {
         );
         let selector =
             |(group, version, kind)| json!({ "group": group, "version": version, "kind": kind });
-        kinds.into_iter().map(selector).collect()
+        let mut selectors = Vec::from_iter(kinds.into_iter().map(selector));
+        // Selectors must not overlap, and the listed envelopes have their own.
+        if self.has(Feature::Listed) {
+            let unlisted = json!({ "key": windlass_api::marks::APP, "operator": "DoesNotExist" });
+            for it in selectors
+                .iter_mut()
+                .filter(|it| it["kind"] == "ResourceEnvelope")
+            {
+                it["labelSelector"] = json!({ "matchExpressions": [unlisted] });
+            }
+        }
+        selectors
     }
 
     pub fn placement(&self) -> Value {
