@@ -231,3 +231,19 @@ fn removed_version(error: &ApiError) -> Option<&str> {
     let (_, rest) = error.message().split_once("invalid group/version: ")?;
     rest.split([' ', ',', ':', '"']).next()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn duplicate_key_errors_are_recognized() {
+        let text = "failed to create typed patch object: .spec.env: duplicate entries for key [name=\"A\"]";
+        assert!(repeats_a_key(&ApiError::transient(text)));
+        assert!(repeats_a_key(&ApiError::Rejected(text.into())));
+        assert!(!repeats_a_key(&ApiError::Conflict(text.into())));
+        assert!(!repeats_a_key(&ApiError::Rejected(
+            "field is immutable".into()
+        )));
+    }
+}
