@@ -30,7 +30,7 @@ const NAMED: usize = 5;
 /// What the selected objects say about their app.
 pub struct App<'a> {
     objects: Vec<&'a Value>,
-    /// The namespaces of the ServiceAccounts outside of envelopes. Only such have their app on the hub.
+    /// The namespaces of the ServiceAccounts outside of envelopes. An app in envelopes has no other objects on the hub.
     namespaces: BTreeSet<&'a str>,
 }
 

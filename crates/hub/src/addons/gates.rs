@@ -22,9 +22,8 @@ use windlass_plan::planner::readiness::failed_index;
 use windlass_status::conditions::{find, status};
 use windlass_status::defaults::rollout_type;
 
-use crate::caches::addons::name_of;
+use crate::caches::addons::{COPIED, name_of};
 
-const COPIED: [&str; 4] = [CLASS, DEPENDS_ON, SKIP_DELETE_HOOKS, ALLOW_RECREATE];
 /// Messages tell people to put these on the placement, so they stay there if the Addon lacks them.
 const ADVISED: [&str; 2] = [SKIP_DELETE_HOOKS, ALLOW_RECREATE];
 

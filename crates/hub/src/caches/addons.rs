@@ -39,6 +39,8 @@ pub(crate) const BY_ADDON: &str = "addon";
 
 /// Index of Addons: an empty text if they have `clusterValues`.
 const WITH_RULES: &str = "rules";
+/// The annotations that an Addon passes on to its placement.
+pub(crate) const COPIED: [&str; 4] = [CLASS, DEPENDS_ON, SKIP_DELETE_HOOKS, ALLOW_RECREATE];
 
 /// Metadata of an object.
 pub(crate) type Meta = PartialObjectMeta<DynamicObject>;
@@ -398,7 +400,7 @@ fn concerns_actor(old: Option<&Addon>, new: Option<&Addon>) -> bool {
     old.metadata.generation != new.metadata.generation
         || old.metadata.deletion_timestamp != new.metadata.deletion_timestamp
         || old.metadata.uid != new.metadata.uid
-        || [CLASS, DEPENDS_ON, SKIP_DELETE_HOOKS, ALLOW_RECREATE]
+        || COPIED
             .iter()
             .any(|key| old.annotations().get(*key) != new.annotations().get(*key))
         || old.status != new.status

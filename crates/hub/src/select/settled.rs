@@ -31,8 +31,10 @@ pub(super) struct Settled {
     authors: Mutex<Authors>,
 }
 
+#[derive(Clone)]
 struct Last {
-    input: Arc<Selection>,
+    /// None while the result is being computed.
+    input: Option<Arc<Selection>>,
     snapshot: Option<String>,
     /// None if no envelope needs a check.
     authors: Option<Authors>,
@@ -73,7 +75,10 @@ impl Resources {
         let (key, settled) = (ObjectKey::of(placement), &self.inner.settled);
         let snapshot = latest.and_then(|group| group.master.as_ref()?.uid());
         if let Some(last) = settled.last.lock().get(&key)
-            && Arc::ptr_eq(&last.input, &input)
+            && last
+                .input
+                .as_ref()
+                .is_some_and(|it| Arc::ptr_eq(it, &input))
             && last.snapshot == snapshot
             && last
                 .authors
@@ -85,24 +90,20 @@ impl Resources {
         let has_authors =
             key.namespace.is_empty() && input.manifests.iter().any(|it| authors::matters(it));
         let mut last = Last {
-            result: Arc::clone(&input),
-            input,
+            input: None,
             snapshot,
-            authors: None,
+            authors: has_authors.then_some(Authors::Unknown),
+            result: Arc::clone(&input),
         };
         if has_authors {
-            // An entry without the input makes a change of the authors wake the placement, and is never used.
-            let waiting = Last {
-                input: Arc::new(Selection::clone(&last.input)),
-                snapshot: None,
-                authors: Some(Authors::Unknown),
-                result: Arc::clone(&last.input),
-            };
-            settled.last.lock().insert(key.clone(), waiting);
+            // From now on, a change of the authors wakes the placement.
+            settled.last.lock().insert(key.clone(), last.clone());
             last.authors = Some(self.authors().await.map_err(|it| unanswered(&it))?);
         }
-        last.result = self.settle(placement, latest, &last).await?;
-        let result = Arc::clone(&last.result);
+        let result = self
+            .settle(placement, latest, &input, last.authors.as_ref())
+            .await?;
+        (last.input, last.result) = (Some(input), Arc::clone(&result));
         settled.last.lock().insert(key, last);
         Ok(result)
     }
@@ -111,16 +112,13 @@ impl Resources {
         &self,
         placement: &Placement,
         latest: Option<&Group>,
-        basis: &Last,
+        input: &Arc<Selection>,
+        authors: Option<&Authors>,
     ) -> Result<Arc<Selection>, SelectError> {
-        let (key, input, selectors) = (
-            ObjectKey::of(placement),
-            &basis.input,
-            &placement.spec.resource_selectors,
-        );
+        let (key, selectors) = (ObjectKey::of(placement), &placement.spec.resource_selectors);
         let is_incomplete = listed::is_incomplete(selectors, &input.manifests);
         let defaulted = self.inner.store.with_default_count(&key);
-        if !is_incomplete && basis.authors.is_none() && defaulted.is_empty() {
+        if !is_incomplete && authors.is_none() && defaulted.is_empty() {
             return Ok(Arc::clone(input));
         }
         let stored = match latest {
@@ -136,7 +134,7 @@ impl Resources {
             notes.extend(listed::complete(selectors, manifests, &stored)?);
             manifests.stable_sort_by_key(|it| order::key(&it.id));
         }
-        if let Some(known) = &basis.authors {
+        if let Some(known) = authors {
             notes.extend(authors::mark(manifests, &stored, known)?);
         }
         notes.extend(counts::keep(manifests, &stored, &defaulted));

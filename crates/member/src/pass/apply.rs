@@ -154,7 +154,7 @@ impl WaveApplier<'_> {
         }
     }
 
-    /// Ends the watch over DaemonSets whose new choice of nodes has found some. A failure is tried again.
+    /// Removes the record of earlier Pods from each DaemonSet that matches nodes again. A failure is retried.
     pub async fn unmark_daemon_sets(&self, items: &mut [Item<'_>]) {
         for item in items.iter_mut().filter(|item| item.problem.is_none()) {
             let live = item.live.as_deref();

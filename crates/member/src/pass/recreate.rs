@@ -54,7 +54,7 @@ impl Rejected<'_> {
                     format!("{why}; deleting it also deletes {claim}, with its data")
                 }
                 None if self.is_allowed() || self.facts.demand.allows_recreation() => {
-                    format!("{why}; {NOT_EVEN_SO}")
+                    format!("{why}; {NOT_COVERED}")
                 }
                 None => why,
             });
@@ -154,7 +154,7 @@ impl Rejected<'_> {
     }
 }
 
-const NOT_EVEN_SO: &str = "windlass.dev/allow-recreate doesn't cover an object that has data or generated values, is \
+const NOT_COVERED: &str = "windlass.dev/allow-recreate doesn't cover an object that has data or generated values, is \
                            kept or protected, or has not changed; one with finalizers needs its own annotation";
 
 /// Removes the addresses and node ports that the deletion of the live Service would free.

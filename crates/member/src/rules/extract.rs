@@ -14,11 +14,9 @@ use serde_json::{Map, Value, json};
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::labels;
 use windlass_api::marks::{HAD_PODS, KEPT_KEYS};
-use windlass_status::managed_fields::is_tool;
-use windlass_status::managed_fields::{lookup, unite};
+use windlass_status::managed_fields::{is_tool, lookup, unite};
 
-use crate::rules::marks::{FIELD_MANAGER, as_json, is_unsent};
-use crate::rules::marks::{annotation, is_subresource};
+use crate::rules::marks::{FIELD_MANAGER, annotation, as_json, is_subresource, is_unsent};
 use crate::rules::ownership::owned_fields;
 use crate::rules::webhooks::without_opening;
 

@@ -199,7 +199,8 @@ pub fn complete(
         let copies = list.among(stored).filter(|it| !found.contains(&it.0));
         let copies = Vec::from_iter(copies.map(|it| Arc::clone(it.1)));
         let (app, all) = (&list.app, list.digests.len());
-        let again = format!("apply all that --print wrote, or run: windlass place {app} -f FILES");
+        let again =
+            format!("apply the whole output of --print, or run: windlass place {app} -f FILES");
         if found.len() + copies.len() < all {
             return Err(SelectError::Unwritten(format!(
                 "{} on the hub as app {app} lists them; until all are, the placed resources stay as they are. If that \

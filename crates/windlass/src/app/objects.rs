@@ -163,7 +163,7 @@ impl App {
         if key.namespace.is_empty() {
             app.warnings.extend((!assumed.is_empty()).then(|| {
                 format!(
-                    "the files lack the CRDs that say so, but {}; --cluster-scoped and --namespaced correct that",
+                    "the files lack some CRDs, so {}; if that is wrong, use --cluster-scoped or --namespaced",
                     text::some_of(&assumed, 5)
                 )
             }));

@@ -109,14 +109,14 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         let client = reader(&files, &registry, is_namespaced).await?;
         let existing = objects::existing(&client, &key).await?;
         let (manifest, _) = version.placement(existing.as_ref(), &args.policy)?;
-        let (plans, warnings) = plan(&client, &version, manifest, filter).await?;
+        let (plan, warnings) = plan(&client, &version, manifest, filter).await?;
         let shown = Shown {
             format: args.output,
             all: false,
             manifests: false,
             deletes: false,
         };
-        return shown.print(plans, warnings, &registry);
+        return shown.print(vec![plan], warnings, &registry);
     }
     let hub = args.connection.writer(FIELD_MANAGER).await?;
     require_hub_for(hub.client(), &files, is_namespaced).await?;
@@ -148,7 +148,7 @@ async fn plan(
     version: &Version,
     manifest: Value,
     filter: ApiFilter,
-) -> Result<(Vec<Plan>, Vec<String>), Failure> {
+) -> Result<(Plan, Vec<String>), Failure> {
     let mut review = Review::of(
         version
             .envelopes
@@ -169,7 +169,7 @@ async fn plan(
     let plan = review
         .only(client, &filter, &Credentials::default())
         .await?;
-    Ok((vec![plan], review.warnings()))
+    Ok((plan, review.warnings()))
 }
 
 async fn place(
@@ -184,8 +184,8 @@ async fn place(
     if let Some(existing) = stored.placement.as_ref().filter(|_| !args.prune) {
         let mut losses = dropped::objects(client, existing, &stored, version).await?;
         if existing.spec.policy != wanted.spec.policy {
-            let (plans, _) = plan(client, version, manifest, filter.clone()).await?;
-            losses.extend(plans.iter().filter_map(|it| dropped::clusters(&it.view)));
+            let (plan, _) = plan(client, version, manifest, filter.clone()).await?;
+            losses.extend(dropped::clusters(&plan.view));
         }
         dropped::confirm(&losses).await?;
     }

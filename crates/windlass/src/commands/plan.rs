@@ -158,7 +158,7 @@ impl Args {
         Ok(review.map_err(|why| format!("{}: {why}", names.join(", ")))?)
     }
 
-    /// Reads the files, and connects. If they are those of an app from `windlass place`, they are packed as there.
+    /// Reads the files, and connects. If they are those of an app from `windlass place`, this packs them as that command does.
     async fn read(
         &self,
         filter: &ApiFilter,
