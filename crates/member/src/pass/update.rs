@@ -21,7 +21,9 @@ use crate::client::applier::{Refusal, needs_last_version, repeats_a_key};
 use crate::client::writer::MemberWriter;
 use crate::pass::item::Item;
 use crate::rules::additions::{Additions, Path};
-use crate::rules::marks::{FIELD_MANAGER, annotation, is_outdated, prepared, probe_name};
+use crate::rules::marks::{
+    FIELD_MANAGER, annotation, is_outdated, keep_owner_versions, prepared, probe_name,
+};
 use crate::rules::ownership::disowning;
 use crate::rules::schema::Schema;
 use crate::rules::{daemon_sets, dropped};
@@ -104,6 +106,7 @@ impl<'a> Update<'a> {
     fn sent(&self) -> Result<DynamicObject, ApiError> {
         let manifest = self.item.manifest_for(&self.live);
         let mut sent = prepared(&manifest, self.work).ok_or_else(malformed)?;
+        keep_owner_versions(&mut sent, &self.live);
         // Charts render a count that is not set as null, which would reset it.
         if let Some(Value::Object(spec)) = sent.data.get_mut("spec") {
             spec.retain(|name, value| name != "replicas" || !value.is_null());

@@ -19,7 +19,7 @@ use crate::client::connection::Connection;
 use crate::client::works::{Works, belongs_to_another};
 use crate::removal::demand::Demand;
 use crate::rules::inventory::{id_of, inventory_of};
-use crate::rules::marks::with_owner;
+use crate::rules::marks::{OwnerVersion, with_owner};
 use crate::watch::memory::Memory;
 use crate::watch::placed::{AT_ONCE, Wake};
 
@@ -124,7 +124,7 @@ impl HandOver<'_> {
         to: &AppliedWork,
     ) -> Result<bool, ApiError> {
         let id = id_of(object.entry);
-        let Some(patch) = with_owner(&object.live, from, to) else {
+        let Some(patch) = with_owner(&object.live, from, to, OwnerVersion::of(to)) else {
             return Ok(false);
         };
         let writer = &self.connection.writer;

@@ -20,7 +20,7 @@ use crate::join::claimant::Claimant;
 use crate::removal::release::ensure_work;
 use crate::removal::remover::Remover;
 use crate::rules::inventory::{id_of, inventory_of};
-use crate::rules::marks::with_owner;
+use crate::rules::marks::{OwnerVersion, with_owner};
 
 /// The objects that one AppliedWork should get.
 #[derive(Clone, Debug)]
@@ -48,16 +48,19 @@ impl Regrouper<'_> {
             return Ok(());
         };
         self.claimant.may_write().await?;
+        let version = OwnerVersion::KubeFleet;
         for share in shares.iter().filter(|share| share.work != from) {
             let ids: HashSet<ManifestId> =
                 share.objects.iter().map(ManifestId::any_version).collect();
             let entries = entries_of(&source, |id| ids.contains(&id.any_version()));
             if !entries.is_empty() {
                 let target = self.made_work(&share.work).await?;
-                source = self.shift(source, target, entries).await?;
+                source = self.shift(source, target, entries, version).await?;
             }
         }
-        Ok(())
+        // The agent must also recognise the objects that stay.
+        let staying = entries_of(&source, |_| true);
+        self.move_owners(&staying, &source, &source, version).await
     }
 
     pub async fn absorb(&self, into: &str, others: &[String]) -> Result<(), ApiError> {
@@ -68,7 +71,8 @@ impl Regrouper<'_> {
             self.claimant.may_write().await?;
             let entries = entries_of(&source, |_| true);
             let target = self.made_work(into).await?;
-            let source = self.shift(source, target, entries).await?;
+            let version = OwnerVersion::of(&target);
+            let source = self.shift(source, target, entries, version).await?;
             // If an object still refers to the AppliedWork, the object stays.
             self.connection.writer.orphan_work(&source).await?;
         }
@@ -101,6 +105,7 @@ impl Regrouper<'_> {
         source: AppliedWork,
         target: AppliedWork,
         entries: Vec<AppliedResourceMeta>,
+        version: OwnerVersion,
     ) -> Result<AppliedWork, ApiError> {
         let mut all = entries_of(&target, |_| true);
         let listed = ids_of(&all);
@@ -111,12 +116,8 @@ impl Regrouper<'_> {
         } else {
             target
         };
-        let moves = entries
-            .iter()
-            .map(|entry| self.move_owner(entry, &source, &target).boxed());
-        for moved in self.connection.all(moves.collect()).await {
-            moved?;
-        }
+        self.move_owners(&entries, &source, &target, version)
+            .await?;
         let moved = ids_of(&entries);
         let left = entries_of(&source, |id| !moved.contains(&id.any_version()));
         self.list(&source, left).await
@@ -136,18 +137,36 @@ impl Regrouper<'_> {
         self.works.put_status(work, entries, None).await
     }
 
+    async fn move_owners(
+        &self,
+        entries: &[AppliedResourceMeta],
+        source: &AppliedWork,
+        target: &AppliedWork,
+        version: OwnerVersion,
+    ) -> Result<(), ApiError> {
+        let moves = entries
+            .iter()
+            .map(|entry| self.move_owner(entry, source, target, version).boxed());
+        self.connection
+            .all(moves.collect())
+            .await
+            .into_iter()
+            .collect()
+    }
+
     async fn move_owner(
         &self,
         entry: &AppliedResourceMeta,
         source: &AppliedWork,
         target: &AppliedWork,
+        version: OwnerVersion,
     ) -> Result<(), ApiError> {
         let id = id_of(entry);
         let writer = &self.connection.writer;
         let Some((kind, live)) = self.connection.locate(entry).await? else {
             return Ok(());
         };
-        match moved(&live, source, target) {
+        match moved(&live, source, target, version) {
             None => Ok(()),
             Some(patch) => writer.json_patch_dyn(&kind, &id, &patch).await.map(drop),
         }
@@ -168,15 +187,21 @@ fn ids_of(entries: &[AppliedResourceMeta]) -> HashSet<ManifestId> {
     ids.collect()
 }
 
-/// The patch that moves an object from one AppliedWork to another; none if the first does not own it.
+/// The patch that moves an object from one AppliedWork to another; none if the first does not own it, or if nothing
+/// would change.
 fn moved(
     live: &DynamicObject,
     source: &AppliedWork,
     target: &AppliedWork,
+    version: OwnerVersion,
 ) -> Option<json_patch::Patch> {
     let mut owners = live.metadata.owner_references.iter().flatten();
-    let is_owned = owners.any(|owner| Some(&owner.uid) == source.metadata.uid.as_ref());
-    with_owner(live, source, target).filter(|_| is_owned)
+    let owner = owners.find(|owner| Some(&owner.uid) == source.metadata.uid.as_ref())?;
+    let stays = source.metadata.uid == target.metadata.uid;
+    if stays && owner.api_version == version.api_version() {
+        return None;
+    }
+    with_owner(live, source, target, version)
 }
 
 #[cfg(test)]
@@ -199,8 +224,9 @@ mod tests {
                 "ownerReferences": owners}}))
             .unwrap()
         };
-        assert!(moved(&live(json!([owner("x")])), &source, &target).is_none());
-        let patch = moved(&live(json!([owner("x"), owner("s")])), &source, &target).unwrap();
+        let moved = |owners| moved(&live(owners), &source, &target, OwnerVersion::KubeFleet);
+        assert!(moved(json!([owner("x")])).is_none());
+        let patch = moved(json!([owner("x"), owner("s")])).unwrap();
         let mut object = json!({"metadata": {"resourceVersion": "7", "ownerReferences": [],
             "labels": {"a": "b"}}});
         json_patch::patch(&mut object, &patch).unwrap();

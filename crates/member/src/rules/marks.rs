@@ -51,11 +51,53 @@ pub(crate) fn is_unsent(key: &str) -> bool {
     UNSENT_ANNOTATIONS.contains(&key) || key == labels::RETAINED_SINCE
 }
 
+/// The API version that an owner reference names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum OwnerVersion {
+    /// The only one that KubeFleet's agent accepts as its own.
+    KubeFleet,
+    /// The one that the garbage collector watches. For any other, it reads the whole owner again for each object.
+    Preferred,
+}
+
+impl OwnerVersion {
+    /// Above this size of an inventory, the garbage collector's reads cost more than our applies.
+    const SMALL_INVENTORY: usize = 100;
+
+    pub fn of(work: &AppliedWork) -> Self {
+        let entries = work.status.iter().flat_map(|it| &it.applied_resources);
+        match entries.map(Vec::len).sum::<usize>() {
+            ..=Self::SMALL_INVENTORY => Self::KubeFleet,
+            _ => Self::Preferred,
+        }
+    }
+
+    pub const fn api_version(self) -> &'static str {
+        match self {
+            Self::KubeFleet => "placement.kubernetes-fleet.io/v1beta1",
+            Self::Preferred => "placement.kubernetes-fleet.io/v1",
+        }
+    }
+}
+
 /// An owner reference to the AppliedWork. It blocks the owner's deletion, but is not a controller reference.
 #[must_use]
 pub fn owner_reference(work: &AppliedWork) -> Value {
+    reference_in(OwnerVersion::of(work), work)
+}
+
+/// Keeps the API versions of the owner references that an object already has. Another manager may own them.
+pub(crate) fn keep_owner_versions(sent: &mut DynamicObject, live: &DynamicObject) {
+    for owner in sent.metadata.owner_references.iter_mut().flatten() {
+        if let Some(known) = owning_works(live).find(|it| it.uid == owner.uid) {
+            owner.api_version.clone_from(&known.api_version);
+        }
+    }
+}
+
+fn reference_in(version: OwnerVersion, work: &AppliedWork) -> Value {
     json!({
-        "apiVersion": "placement.kubernetes-fleet.io/v1beta1",
+        "apiVersion": version.api_version(),
         "kind": OWNER_KIND,
         "name": work.metadata.name,
         "uid": work.metadata.uid,
@@ -73,13 +115,14 @@ pub(crate) fn with_owner(
     live: &DynamicObject,
     from: &AppliedWork,
     to: &AppliedWork,
+    version: OwnerVersion,
 ) -> Option<json_patch::Patch> {
     let ends = [from.metadata.uid.as_ref()?, to.metadata.uid.as_ref()?];
     let owners = live.metadata.owner_references.iter().flatten();
     let others = owners.filter(|owner| !ends.contains(&&owner.uid));
     let next: Vec<Value> = others
         .map(|owner| json!(owner))
-        .chain([owner_reference(to)])
+        .chain([reference_in(version, to)])
         .collect();
     let op = if live.metadata.owner_references.is_some() {
         "replace"
@@ -368,6 +411,26 @@ mod tests {
         let mut work = AppliedWork::new("w", AppliedWorkSpec::default());
         work.metadata.uid = Some("u".into());
         work
+    }
+
+    #[test]
+    fn only_new_objects_of_a_large_inventory_name_the_preferred_version() {
+        let manifest = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}});
+        let manifest = Manifest::of_snapshot(manifest);
+        let sent = |entries: usize| {
+            let mut work = work();
+            let status = work.status.get_or_insert_default();
+            status.applied_resources = Some(vec![Default::default(); entries]);
+            prepared(&manifest, &work).unwrap()
+        };
+        let version = |it: &DynamicObject| it.owner_references()[0].api_version.clone();
+        assert_eq!(version(&sent(100)), "placement.kubernetes-fleet.io/v1beta1");
+        assert_eq!(version(&sent(101)), "placement.kubernetes-fleet.io/v1");
+        for (before, now) in [(100, 101), (101, 100)] {
+            let mut update = sent(now);
+            keep_owner_versions(&mut update, &sent(before));
+            assert_eq!(version(&update), version(&sent(before)));
+        }
     }
 
     #[test]

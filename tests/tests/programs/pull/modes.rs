@@ -1,5 +1,7 @@
 //! Tests migrating a cluster between pull mode and push mode.
 
+use std::collections::BTreeSet;
+
 use windlass_tests::agents::{Agents, Behaviour};
 use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
 
@@ -108,8 +110,10 @@ fn migration_between_pull_and_push_keeps_all_objects(bed: &Bed) {
             && fleet.get("member-1", "cm enveloped -n web", "{.data.b}") == "2"
             && condition(fleet, "web", "Available", "status") == "True"
     });
+    grow_beyond_a_small_inventory(fleet);
 
     to_pull(fleet);
+    assert_eq!(owner_versions(fleet), ["v1beta1"]);
     twins.are_as_they_were(fleet);
     twins.go(fleet);
     assert_eq!(placed(fleet, "member-1"), *uids);
@@ -123,6 +127,30 @@ fn migration_between_pull_and_push_keeps_all_objects(bed: &Bed) {
             && condition(fleet, "web", "Available", "status") == "True"
     });
     assert_eq!(placed(fleet, "member-1"), *uids);
+}
+
+/// The API versions that the owner references of the placed ConfigMaps name.
+fn owner_versions(fleet: &Fleet) -> Vec<String> {
+    let path = "{.items[*].metadata.ownerReferences[*].apiVersion}";
+    let all = fleet.get("member-1", "cm -n web", path);
+    let all = all.replace("placement.kubernetes-fleet.io/", "");
+    let versions: BTreeSet<&str> = all.split_whitespace().collect();
+    versions.into_iter().map(str::to_owned).collect()
+}
+
+/// Adds objects until their owner references name a version that KubeFleet's agent doesn't accept.
+fn grow_beyond_a_small_inventory(fleet: &Fleet) {
+    let item = |n| {
+        format!("{{apiVersion: v1, kind: ConfigMap, metadata: {{name: many-{n}, namespace: web}}}}")
+    };
+    fleet.apply("hub", &Vec::from_iter((0..101).map(item)).join("\n---\n"));
+    eventually("the hub delivers the last object", || {
+        !fleet
+            .get("member-1", "cm many-100 -n web", "{.metadata.uid}")
+            .is_empty()
+            && condition(fleet, "web", "Available", "status") == "True"
+    });
+    assert_eq!(owner_versions(fleet), ["v1", "v1beta1"]);
 }
 
 fn migrate(fleet: &Fleet, args: &[&str]) -> Result<String, String> {
