@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 use kube::api::ListParams;
 use kube::{Api, Client, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
@@ -20,7 +20,7 @@ use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_api::{Condition, ObjectKey, Time, labels};
 use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, CacheSet, Discovery, clock};
-use windlass_plan::cluster::{MEMBER_AGENT, is_push};
+use windlass_plan::cluster::MEMBER_AGENT;
 use windlass_plan::identifier::identifier_in;
 use windlass_plan::overrides::resolved::{Resolved, placement_key};
 use windlass_plan::owner::placement_of_run;
@@ -39,12 +39,11 @@ use windlass_render::manifest::Manifest;
 use windlass_rollout::run::is_over;
 
 use super::HubState;
+use super::heartbeats::{answers, with_assumed_heartbeats};
 use crate::caches::addons::name_of;
 use crate::caches::overrides::Overrides;
 use crate::caches::overrides::without_effect::Meant;
 use crate::caches::scoped::{api_in, get_live};
-use crate::members::facts::heartbeat_every;
-use crate::members::status::{agent_mut, agent_of};
 use crate::select::{Reader, Resources, remembered, unanswered, waiting_in};
 
 /// How long to wait at most for the lists that the selectors need.
@@ -514,101 +513,4 @@ fn overrides(
         clusters: Vec::new(),
     };
     (resolved, pending, overrides.meant(&placed))
-}
-
-/// The clusters, with the last heartbeats that the hub may know. The hub rarely writes heartbeats. So a healthy
-/// cluster may have sent one at any time until the next write is due, which takes longer after a restart of the hub.
-#[must_use]
-pub fn with_assumed_heartbeats(
-    clusters: &[Arc<MemberCluster>],
-    now: Timestamp,
-) -> Vec<Arc<MemberCluster>> {
-    let updated = |cluster: &Arc<MemberCluster>| {
-        let mut cluster = Arc::clone(cluster);
-        if !is_well(&cluster) {
-            return cluster;
-        }
-        let every = heartbeat_every(&cluster, clusters.len());
-        let every = SignedDuration::try_from(every).unwrap_or(SignedDuration::MAX);
-        let status = Arc::make_mut(&mut cluster).status.as_mut();
-        let agent = status.and_then(agent_mut);
-        if let Some(Time(written)) = agent.and_then(|a| a.last_received_heartbeat.as_mut()) {
-            let latest = written
-                .checked_add(every)
-                .and_then(|next| next.checked_add(every))
-                .unwrap_or(Timestamp::MAX);
-            *written = latest.min(now).max(*written);
-        }
-        cluster
-    };
-    clusters.iter().map(updated).collect()
-}
-
-/// Whether a cluster answered when its status was written. The hub itself has newer information. An agent that has
-/// never reported does not count as silent. A cluster in push mode must be connected.
-fn answers(cluster: &MemberCluster) -> bool {
-    match agent_of(cluster) {
-        None => !is_push(cluster),
-        Some(_) => is_well(cluster),
-    }
-}
-
-/// Whether the cluster is healthy, according to its status.
-fn is_well(cluster: &MemberCluster) -> bool {
-    let conditions = agent_of(cluster).and_then(|agent| agent.conditions.as_deref());
-    let conditions = conditions.unwrap_or_default();
-    let mut healthy = conditions.iter().filter(|c| c.type_ == "Healthy");
-    healthy.any(|c| Status::parse(&c.status) == Status::True)
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-    use windlass_scheduler::ClusterView;
-    use windlass_scheduler::eligibility::check;
-
-    use super::*;
-
-    const NOW: Timestamp = Timestamp::constant(1_750_000_000, 0);
-
-    fn member(period: i32, silent: i64, healthy: &str) -> Arc<MemberCluster> {
-        let at = NOW - SignedDuration::from_secs(silent);
-        let condition = |type_: &str, status: &str| {
-            json!({"type": type_, "status": status, "reason": "R", "message": "",
-                "lastTransitionTime": NOW})
-        };
-        let member = json!({
-            "metadata": {"name": "m", "annotations": {"windlass.dev/delivery": "push"}},
-            "spec": {"identity": {"kind": "User", "name": "x"}, "heartbeatPeriodSeconds": period},
-            "status": {"agentStatus": [{"type": "MemberAgent", "lastReceivedHeartbeat": at,
-                "conditions": [condition("Joined", "True"), condition("Healthy", healthy)]}]},
-        });
-        Arc::new(serde_json::from_value(member).unwrap())
-    }
-
-    #[test]
-    fn tolerated_heartbeat_age_grows_with_the_write_interval() {
-        // Columns: heartbeat period, age of the written heartbeat in seconds, Healthy, fleet size, whether the cluster
-        // is eligible.
-        let rows = [
-            (60, 10, "True", 1, true),
-            (60, 299, "True", 1, true),
-            (60, 600, "True", 1, false),
-            (600, 590, "True", 1, true),
-            (600, 620, "True", 1, true),
-            (600, 1490, "True", 1, true),
-            (600, 1510, "True", 1, false),
-            (600, 590, "False", 1, false),
-            (600, 590, "Unknown", 1, false),
-            (60, 400, "True", 3000, true),
-            (60, 400, "True", 500, true),
-            (60, 430, "True", 500, false),
-        ];
-        for (period, silent, healthy, fleet, expected) in rows {
-            let clusters = vec![member(period, silent, healthy); fleet];
-            let last_heartbeat = with_assumed_heartbeats(&clusters, NOW);
-            let eligible = check(&ClusterView::of(&last_heartbeat[0]), NOW).is_ok();
-            assert_eq!(eligible, expected, "{period} {silent} {healthy} {fleet}");
-        }
-    }
 }

@@ -12,6 +12,7 @@ pub mod dependents;
 mod division;
 pub mod gates;
 mod health;
+mod heartbeats;
 #[doc(hidden)]
 pub mod hooks;
 mod live;
@@ -62,7 +63,8 @@ pub use self::deleting::{Deleting, Leaving, Outcome};
 use self::division::Records;
 pub use self::division::ignore_scaling;
 use self::gates::GateState;
-pub use self::live::{Proposal, left_out, read, with_assumed_heartbeats};
+pub use self::heartbeats::with_assumed_heartbeats;
+pub use self::live::{Proposal, left_out, read};
 use self::moves::Moves;
 pub use self::runs::RunStep;
 use self::simulate::Broken;
