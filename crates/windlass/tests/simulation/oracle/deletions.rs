@@ -294,7 +294,7 @@ impl State {
         Some((class, why.to_owned()))
     }
 
-    /// Whether a user has recreated a Deployment with another selector, which allows the hub to recreate it, too.
+    /// Whether a user has given a Deployment another selector, in a way that allows the hub to recreate it.
     fn is_replaced(&self, key: &Key, before: &Seen) -> bool {
         let field = self.model.objects.get(key).map(Object::immutable_field);
         key.kind == Kind::Deployment

@@ -22,6 +22,7 @@ const OPTIONAL: [&[(Kind, &str)]; 6] = [
         (Kind::ConfigMap, "packed-too"),
         (Kind::ConfigMap, "packed-apart"),
         (Kind::Claim, "packed-data"),
+        (Kind::Deployment, "packed-worker"),
     ],
     &[(Kind::Claim, "files")],
 ];
@@ -241,15 +242,17 @@ impl Sharing {
         Some(())
     }
 
-    /// Deletes a Deployment or a PVC, and recreates it with another value in an immutable field.
+    /// Gives a Deployment or a PVC another value in an immutable field. Outside an envelope, that takes a deletion.
     pub fn replace_object(&mut self) -> Option<()> {
         let (key, object) =
-            self.any_object(|key| matches!(key.selected_as(), Kind::Deployment | Kind::Claim))?;
+            self.any_object(|key| matches!(key.kind, Kind::Deployment | Kind::Claim))?;
         if once_in(&mut self.random, 2) {
             self.kill_hubs();
         }
         let version = self.next_number();
-        self.remove_object(&key);
+        if !key.is_packed() {
+            self.remove_object(&key);
+        }
         self.write_object(
             &key,
             &Object {

@@ -244,8 +244,10 @@ impl Sharing {
                 .get(key)
                 .filter(|_| model.anybody_may_want(spot));
             let fields = wanted.zip(immutable_field_of(&seen.object));
+            let is_recreated = key.is_packed() && key.kind == Kind::Deployment;
             holds_container
-                || fields.is_some_and(|(object, field)| object.immutable_field() != field)
+                || !is_recreated
+                    && fields.is_some_and(|(object, field)| object.immutable_field() != field)
         });
         for ((member, key), _) in obstacles {
             self.net.note(|| format!("USER deletes {key} on {member}"));

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use serde_json::{Value, json};
+use windlass_api::marks::ALLOW_RECREATE;
 use windlass_sim::text;
 
 pub const PLACEMENT_API: &str = "placement.kubernetes-fleet.io/v1beta1";
@@ -259,6 +260,8 @@ impl Object {
         match &*key.name {
             "kept" => annotations["windlass.dev/keep"] = json!("true"),
             "kept-by-helm" => annotations["helm.sh/resource-policy"] = json!("keep"),
+            // It must have no effect on the claim.
+            "packed-worker" | "packed-data" => annotations[ALLOW_RECREATE] = json!("true"),
             _ => {}
         }
         manifest
