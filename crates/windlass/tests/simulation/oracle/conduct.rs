@@ -1,12 +1,13 @@
 //! Checks the requests of agents. An agent may delete an object only after the hub has answered its question about
 //! that object, and an AppliedWork only after the hub has ordered its removal. A missing Work is neither.
-//! An order with hooks also allows it to delete these hooks.
+//! An order also allows it to delete its hooks, and to recreate the objects that have `allow-recreate`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use http::{Method, StatusCode, Uri};
 use serde_json::Value;
+use windlass_api::marks::ALLOW_RECREATE;
 use windlass_cluster::clock::{self, Instant};
 use windlass_sim::text;
 
@@ -105,7 +106,8 @@ impl Conduct {
             }
             for object in items(&work["spec"]["workload"]["manifests"]) {
                 let metadata = &object["metadata"];
-                if metadata["annotations"]["windlass.dev/hook"].is_string() {
+                let marks = &metadata["annotations"];
+                if marks["windlass.dev/hook"].is_string() || marks[ALLOW_RECREATE] == "true" {
                     let id = serde_json::json!({ "kind": object["kind"], "namespace": metadata["namespace"] });
                     self.replaced
                         .insert(spot(member, &id, text(metadata, "/name")));
