@@ -22,7 +22,7 @@ use self::bed::Bed;
 pub(crate) fn tests() -> Vec<Group> {
     let scenarios = scenarios! { Bed::up;
         demo::chart_generated_by_helm_create_is_placed,
-        demo::tenant_cannot_place_roles_by_imitating_an_addon,
+        demo::envelope_gains_no_trust_by_imitating_an_addon,
         demo::value_changes_roll_out_within_max_unavailable after [chart_generated_by_helm_create_is_placed],
         versions::update_policy_controls_upgrades_to_newer_chart_versions,
         versions::chart_with_random_values_causes_no_spurious_rollout,

@@ -165,8 +165,9 @@ fn is_legible(bed: &Bed) {
     assert!(plan.contains("member-1"), "{plan}");
 }
 
-/// Copying the hub's labels and annotations doesn't help: the hub trusts only envelopes that it has rendered.
-pub fn tenant_cannot_place_roles_by_imitating_an_addon(bed: &Bed) {
+/// Copying the hub's labels and annotations doesn't help: the hub trusts only envelopes that it has rendered. An
+/// administrator writes this one, so that the policy on authors lets it reach the hub.
+pub fn envelope_gains_no_trust_by_imitating_an_addon(bed: &Bed) {
     bed.apply(
         "
 {apiVersion: v1, kind: Namespace, metadata: {name: tenant}}
@@ -196,22 +197,22 @@ apiVersion: placement.kubernetes-fleet.io/v1beta1
 kind: ResourceEnvelope
 metadata: {{name: own, namespace: tenant, {more}}}
 data:
-  role:
-    apiVersion: rbac.authorization.k8s.io/v1
-    kind: Role
+  pod:
+    apiVersion: v1
+    kind: Pod
     metadata: {{name: power, namespace: tenant}}
-    rules: [{{apiGroups: ['*'], resources: ['*'], verbs: ['*']}}]
+    spec: {{hostNetwork: true, containers: [{{name: c, image: i}}]}}
 "
         ));
         eventually(
-            &format!("a Role in an envelope with {words} is refused"),
+            &format!("a host network in an envelope with {words} is refused"),
             || {
                 let told = bed.get("crp tenant", "{.status}");
-                told.contains("Role") && told.contains("False")
+                told.contains("hostNetwork") && told.contains("False")
             },
         );
         assert!(
-            bed.is_everywhere("role power -n tenant", "{.metadata.name}", ""),
+            bed.is_everywhere("pod power -n tenant", "{.metadata.name}", ""),
             "{words}"
         );
         bed.fleet
