@@ -124,7 +124,8 @@ impl HandOver<'_> {
         to: &AppliedWork,
     ) -> Result<bool, ApiError> {
         let id = id_of(object.entry);
-        let Some(patch) = with_owner(&object.live, from, to, OwnerVersion::of(to)) else {
+        // During a migration, the heir may already belong to KubeFleet's agent.
+        let Some(patch) = with_owner(&object.live, from, to, OwnerVersion::KubeFleet) else {
             return Ok(false);
         };
         let writer = &self.connection.writer;

@@ -163,7 +163,13 @@ impl Regrouper<'_> {
     ) -> Result<(), ApiError> {
         let id = id_of(entry);
         let writer = &self.connection.writer;
-        let Some((kind, live)) = self.connection.locate(entry).await? else {
+        let stays = source.metadata.uid == target.metadata.uid;
+        let found = match self.connection.locate(entry).await {
+            // Waiting for a right would leave the whole placement undelivered. The agent reports that one object.
+            Err(error) if stays && !error.is_outage() => None,
+            found => found?,
+        };
+        let Some((kind, live)) = found else {
             return Ok(());
         };
         match moved(&live, source, target, version) {
