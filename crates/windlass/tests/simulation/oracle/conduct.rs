@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use http::{Method, StatusCode, Uri};
 use serde_json::Value;
-use windlass_api::marks::ALLOW_RECREATE;
 use windlass_cluster::clock::{self, Instant};
 use windlass_sim::text;
 
@@ -17,6 +16,7 @@ use crate::fleet::{Fleet, HUB};
 pub const WORKS: &str = "works.placement.kubernetes-fleet.io";
 const ORDER: &str = "windlass.dev/order";
 const ANSWER: &str = "windlass.dev/answer";
+const ALLOW_RECREATE: &str = "windlass.dev/allow-recreate";
 const HUB_NAMESPACE: &str = "fleet-system";
 /// The longest time for which an agent may act on an answer.
 const ANSWER_LASTS: Duration = Duration::from_secs(160);

@@ -3,7 +3,6 @@
 use std::fmt;
 
 use serde_json::{Value, json};
-use windlass_api::marks::ALLOW_RECREATE;
 use windlass_sim::text;
 
 pub const PLACEMENT_API: &str = "placement.kubernetes-fleet.io/v1beta1";
@@ -261,7 +260,9 @@ impl Object {
             "kept" => annotations["windlass.dev/keep"] = json!("true"),
             "kept-by-helm" => annotations["helm.sh/resource-policy"] = json!("keep"),
             // It must have no effect on the claim.
-            "packed-worker" | "packed-data" => annotations[ALLOW_RECREATE] = json!("true"),
+            "packed-worker" | "packed-data" => {
+                annotations["windlass.dev/allow-recreate"] = json!("true")
+            }
             _ => {}
         }
         manifest
