@@ -261,7 +261,7 @@ impl Object {
             "kept-by-helm" => annotations["helm.sh/resource-policy"] = json!("keep"),
             // It must have no effect on the claim.
             "packed-worker" | "packed-data" => {
-                annotations["windlass.dev/allow-recreate"] = json!("true")
+                annotations["windlass.dev/allow-recreate"] = json!("true");
             }
             _ => {}
         }
