@@ -198,7 +198,7 @@ fn member_tokens_are_long_lived_despite_a_short_expiry_limit(Hubs { old, new }: 
     assert!((88..=90).contains(&days), "{days}");
     let said = |hub: &Fleet, name: &str| cluster(hub, name, "CredentialsValid", "message");
     eventually("it is said", || {
-        said(new, "short").contains("expiry date is unknown")
+        said(new, "short").ends_with("the token never expires")
             && said(old, "member-1").ends_with(&format!("expires at {until}"))
     });
     new.leave("short", &[]).unwrap();
