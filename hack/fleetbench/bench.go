@@ -20,6 +20,7 @@ import (
 type Result struct {
 	Name   string `json:"scenario"`
 	Detail string `json:"detail,omitempty"`
+	Pair   int    `json:"pair"`
 	OK     bool   `json:"ok"`
 	Note   string `json:"note,omitempty"`
 
@@ -70,6 +71,7 @@ type Bench struct {
 	mcs     *Latest
 	runs    *Latest
 	results []*Result
+	pair    int
 }
 
 func (b *Bench) expand(s string) string {
@@ -153,7 +155,7 @@ func (b *Bench) measure(ctx context.Context, name, detail string, settle bool, a
 	cctx, cancel := context.WithTimeout(ctx, b.o.Timeout)
 	goal, ok, note := act(cctx)
 	cancel()
-	r := &Result{Name: name, Detail: detail, OK: ok, Note: note, WallS: goal.Sub(m0.t).Seconds()}
+	r := &Result{Name: name, Pair: b.pair, Detail: detail, OK: ok, Note: note, WallS: goal.Sub(m0.t).Seconds()}
 	m1 := b.mark(ctx)
 	r.HubCPUDone = m1.hub - m0.hub
 	b.audit.poll()
@@ -197,6 +199,16 @@ func (b *Bench) measure(ctx context.Context, name, detail string, settle bool, a
 	logf("  -> ok=%v wall=%.2fs settled=%.2fs hubCPU=%.2fs apiCPU=%.2fs hubReqs=%d peakRSS=%.0fMiB %s",
 		r.OK, r.WallS, r.SettledS, r.HubCPUS, r.APICPUS, r.HubReqs, r.HubPeakMiB, r.Note)
 	return r
+}
+
+// untilDone turns an action into one that measure accepts. Its goal is reached when it returns.
+func untilDone(act func(context.Context) error) func(context.Context) (time.Time, bool, string) {
+	return func(ctx context.Context) (time.Time, bool, string) {
+		if err := act(ctx); err != nil {
+			return time.Now(), false, err.Error()
+		}
+		return time.Now(), true, ""
+	}
 }
 
 func (b *Bench) create(ctx context.Context, gv, res, ns string, o obj) error {
@@ -257,12 +269,12 @@ func (b *Bench) awaitAvailable(ctx context.Context, names []string, want int, no
 
 // ---- scenarios ----
 
-func (b *Bench) join(ctx context.Context) {
+func (b *Bench) join(ctx context.Context, name string) {
 	names := make([]string, b.o.Clusters)
 	for i := range names {
 		names[i] = clusterName(i)
 	}
-	b.measure(ctx, "a-join", fmt.Sprintf("%d MemberClusters created at once", b.o.Clusters), true, func(ctx context.Context) (time.Time, bool, string) {
+	b.measure(ctx, name, fmt.Sprintf("%d MemberClusters created at once", b.o.Clusters), true, func(ctx context.Context) (time.Time, bool, string) {
 		b.must(parallel(16, len(names), func(i int) error {
 			_, err := b.raw.post(ctx, pathMC, mustJSON(memberCluster(i, int(b.o.Heartbeat.Seconds()))))
 			return err
@@ -368,43 +380,6 @@ func (b *Bench) idle(ctx context.Context, heartbeats bool) {
 	})
 }
 
-func (b *Bench) staged(ctx context.Context) {
-	ns, crp := "bench-g", "crp-g"
-	b.content(ctx, ns, 10, true)
-	b.must(b.create(ctx, placementGV, "clusterstagedupdatestrategies", "", stagedStrategy("three")))
-	b.must(b.create(ctx, placementGV, "clusterresourceplacements", "", placement(crp, ns, pickAll(), external())))
-	sctx, cancel := context.WithTimeout(ctx, 90*time.Second)
-	_, _, ok := b.crps.await(sctx, []string{crp}, func(raw json.RawMessage) bool {
-		p := parsePlacement(raw)
-		return isTrue(p.Status.Conditions, "ClusterResourcePlacementScheduled", p.Meta.Generation) && len(p.Status.Clusters) == b.o.Clusters
-	})
-	cancel()
-	if !ok {
-		logf("  staged: placement not scheduled in 90 s")
-	}
-	time.Sleep(b.o.Gap)
-	r := b.measure(ctx, "g-staged", fmt.Sprintf("External strategy, update run over %d stages, maxConcurrency 100%%, no waits", nStages), true, func(ctx context.Context) (time.Time, bool, string) {
-		b.must(b.create(ctx, placementGV, "clusterstagedupdateruns", "", stagedRun("run-g", crp, "three")))
-		t, _, ok := b.runs.await(ctx, []string{"run-g"}, func(raw json.RawMessage) bool {
-			var v struct {
-				Status struct {
-					Conditions []condition `json:"conditions"`
-				} `json:"status"`
-			}
-			_ = json.Unmarshal(raw, &v)
-			return isTrue(v.Status.Conditions, "Succeeded", 0)
-		})
-		note := ""
-		if !ok {
-			note = "TIMED OUT"
-		} else if n, _ := parsePlacement(b.crps.get(crp)).availableOn(""); n < b.o.Clusters {
-			note = fmt.Sprintf("placement status lagged: %d/%d available when the run succeeded", n, b.o.Clusters)
-		}
-		return t, ok, note
-	})
-	r.CRPUpdates = b.crps.eventCount(crp)
-}
-
 func (b *Bench) remove(ctx context.Context, k int) {
 	crp := fmt.Sprintf("crp-d%d", k)
 	if b.crps.get(crp) == nil {
@@ -463,7 +438,7 @@ func (b *Bench) restart(ctx context.Context, name string, first bool) error {
 		}
 	}
 	end := b.mark(ctx)
-	r := &Result{Name: name, Detail: detail, OK: b.hub.alive(), WallS: ready.Sub(m0.t).Seconds(), Note: "wall = until the readiness URL answers 200"}
+	r := &Result{Name: name, Pair: b.pair, Detail: detail, OK: b.hub.alive(), WallS: ready.Sub(m0.t).Seconds(), Note: "wall = until the readiness URL answers 200"}
 	r.SettledS = b.audit.lastWrite(m0.t).Sub(m0.t).Seconds()
 	if first {
 		r.SettledS = b.audit.lastAny(m0.t).Sub(m0.t).Seconds()

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 	"sort"
 	"strings"
 )
@@ -19,21 +20,30 @@ func median(v []float64) float64 {
 	return (v[len(v)/2] + v[(len(v)-1)/2]) / 2
 }
 
-// printRatios compares the median wall times of the hub with those of the floor. A change needs the same writes as a
-// new placement.
+// printRatios compares the wall times of the hub with those of the floors. Each pair of runs gives one ratio of medians.
 func printRatios(results []*Result) {
-	walls := func(prefix string) (v []float64) {
-		for _, r := range results {
-			if strings.HasPrefix(r.Name, prefix) {
-				v = append(v, r.WallS)
+	walls := map[string]map[int][]float64{}
+	for _, r := range results {
+		if walls[r.Name] == nil {
+			walls[r.Name] = map[int][]float64{}
+		}
+		walls[r.Name][r.Pair] = append(walls[r.Name][r.Pair], r.WallS)
+	}
+	heading := "\n| scenario | floor | hub s | floor s | ratio | range |\n|---|---|--:|--:|--:|--:|\n"
+	for _, names := range [][2]string{
+		{"a-join", "floor-a"}, {"a-join", "floor-a-creates"}, {"b-place", "floor-b"},
+		{"c-change", "floor-c"}, {"c-change", "floor-b"}, {"e-many", "floor-e"},
+	} {
+		var hubs, floors, ratios []float64
+		for pair, hub := range walls[names[0]] {
+			if floor := walls[names[1]][pair]; floor != nil {
+				hubs, floors = append(hubs, median(hub)), append(floors, median(floor))
+				ratios = append(ratios, median(hub)/median(floor))
 			}
 		}
-		return v
-	}
-	heading := "\n| scenario | hub s | floor s | ratio |\n|---|--:|--:|--:|\n"
-	for _, pair := range [][2]string{{"a-join", "floor-a"}, {"b-place", "floor-b"}, {"c-change", "floor-b"}, {"e-many", "floor-e"}} {
-		if hub, floor := walls(pair[0]), walls(pair[1]); hub != nil && floor != nil {
-			fmt.Printf("%s| %s | %.2f | %.2f | %.2f |\n", heading, pair[0], median(hub), median(floor), median(hub)/median(floor))
+		if ratios != nil {
+			fmt.Printf("%s| %s | %s | %.2f | %.2f | %.2f | %.2f to %.2f |\n", heading, names[0], names[1],
+				median(hubs), median(floors), median(ratios), slices.Min(ratios), slices.Max(ratios))
 			heading = ""
 		}
 	}
@@ -57,9 +67,6 @@ func compare(files []string) error {
 			return fmt.Errorf("%s: %w", f, err)
 		}
 		for _, r := range c.d.Results {
-			if strings.HasPrefix(r.Name, "floor-b") || strings.HasPrefix(r.Name, "floor-e") {
-				r.Name = r.Name[:7]
-			}
 			known := false
 			for _, o := range order {
 				known = known || o == r.Name

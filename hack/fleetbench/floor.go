@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"k8s.io/apimachinery/pkg/types"
 )
 
 // parallel runs fn(0..n-1) on w goroutines and returns the first error.
@@ -42,112 +44,212 @@ func parallel(w, n int, fn func(i int) error) error {
 	return first
 }
 
-// floorPlace does what an ideal hub would do for placements x clusters: one
-// binding and one Work each, one binding status once the member has answered,
-// and one placement status. Nothing is read, nothing is written twice.
-func (b *Bench) floorPlace(ctx context.Context, name string, placements, clusters, cms int, deploy bool) {
-	manifests := []any{namespace("floor")}
-	for i := 0; i < cms; i++ {
-		manifests = append(manifests, configMap("floor", i, 1024, 1))
-	}
-	if deploy {
-		manifests = append(manifests, deployment("floor"))
-	}
-	total := placements * clusters
-	id := func(i int) string { return fmt.Sprintf("%s-%d", name, i) }
-	cluster := func(i int) string { return clusterName((i/clusters*clusters + i%clusters) % b.o.Clusters) }
+// floorApp is what an ideal hub writes for placements x clusters: one binding and one Work each, and one status of the
+// binding once the member has answered. Nothing is read, and nothing is written twice.
+type floorApp struct {
+	*Bench
+	name       string
+	total      int
+	configMaps int
+	deploy     bool
+	generation int64
+	// The resourceVersions after the last round.
+	bindings, works []string
+}
 
-	// A second watch on the Works stands for the hub's own.
-	answered := make(chan int, total)
-	wctx, stop := context.WithCancel(ctx)
-	defer stop()
-	seen := map[string]bool{}
-	index := map[string]int{}
-	for i := 0; i < total; i++ {
-		index[id(i)] = i
+func (b *Bench) newFloorApp(name string, total, configMaps int, deploy bool) *floorApp {
+	return &floorApp{b, name, total, configMaps, deploy, 0, make([]string, total), make([]string, total)}
+}
+
+func (f *floorApp) id(i int) string { return fmt.Sprintf("%s-%d", f.name, i) }
+
+// answers watches the Works, as a hub would, and sends the number of each one that is available in this round.
+func (f *floorApp) answers(ctx context.Context) <-chan int {
+	answered, open, generation := make(chan int, f.total), map[string]int{}, f.generation
+	for i := range f.total {
+		open[f.id(i)] = i
 	}
-	go b.raw.watch(wctx, pathWork, func(typ string, o json.RawMessage) {
+	go f.raw.watch(ctx, pathWork, func(typ string, o json.RawMessage) {
 		var w workView
 		if json.Unmarshal(o, &w) != nil || typ == "DELETED" {
 			return
 		}
-		i, mine := index[w.Meta.Name]
-		if !mine || seen[w.Meta.Name] || !isTrue(w.Status.Conditions, "Available", w.Meta.Generation) {
-			return
+		if i, isOpen := open[w.Meta.Name]; isOpen && isTrue(w.Status.Conditions, "Available", generation) {
+			delete(open, w.Meta.Name)
+			f.works[i] = w.Meta.RV
+			answered <- i
 		}
-		seen[w.Meta.Name] = true
-		answered <- i
 	})
-	time.Sleep(300 * time.Millisecond)
+	return answered
+}
 
-	r := b.measure(ctx, name, fmt.Sprintf("ideal writes for %d placement(s) x %d clusters", placements, clusters), false, func(ctx context.Context) (time.Time, bool, string) {
-		var wg sync.WaitGroup
-		wg.Add(1)
-		var err error
+// round creates the objects, or updates them if they exist.
+func (f *floorApp) round(ctx context.Context, scenario string) {
+	f.generation++
+	manifests := []any{namespace("floor")}
+	for i := range f.configMaps {
+		manifests = append(manifests, configMap("floor", i, 1024, int(f.generation)))
+	}
+	if f.deploy {
+		manifests = append(manifests, deployment("floor"))
+	}
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	answered := f.answers(ctx)
+	time.Sleep(f.o.Gap)
+	r := f.measure(ctx, scenario, fmt.Sprintf("ideal writes for %d bindings", f.total), false, untilDone(func(ctx context.Context) error {
+		statuses := make(chan error, 1)
 		go func() {
-			defer wg.Done()
-			err = parallel(b.o.FloorWorkers, total, func(int) error {
+			statuses <- parallel(f.o.FloorWorkers, f.total, func(int) error {
 				select {
 				case <-ctx.Done():
 					return ctx.Err()
 				case i := <-answered:
-					st := obj{"status": obj{"conditions": []condition{
-						cond("RolloutStarted", "True", 1), cond("Overridden", "True", 1), cond("WorkSynchronized", "True", 1),
-						cond("Applied", "True", 1), cond("Available", "True", 1)}}}
-					return b.raw.mergePatch(ctx, pathBinding+"/"+id(i)+"/status", mustJSON(st))
+					return f.writeStatus(ctx, i)
 				}
 			})
 		}()
-		b.must(parallel(b.o.FloorWorkers, total, func(i int) error {
-			bind := obj{"apiVersion": placementGV, "kind": "ClusterResourceBinding", "metadata": obj{"name": id(i), "labels": obj{parentLabel: name}},
-				"spec": obj{"state": "Bound", "resourceSnapshotName": name + "-snap", "schedulingPolicySnapshotName": name + "-pol", "targetCluster": cluster(i),
-					"clusterDecision": obj{"clusterName": cluster(i), "selected": true, "reason": "picked"}}}
-			if _, err := b.raw.post(ctx, pathBinding, mustJSON(bind)); err != nil {
-				return err
-			}
-			w := obj{"apiVersion": placementGV, "kind": "Work",
-				"metadata": obj{"name": id(i), "namespace": memberNS + cluster(i), "labels": obj{parentLabel: name, "kubernetes-fleet.io/parent-resource-binding": id(i)}},
-				"spec":     obj{"workload": obj{"manifests": manifests}}}
-			_, err := b.raw.post(ctx, "/apis/"+placementGV+"/namespaces/"+memberNS+cluster(i)+"/works", mustJSON(w))
+		if err := parallel(f.o.FloorWorkers, f.total, func(i int) error { return f.writeSpecs(ctx, i, manifests) }); err != nil {
 			return err
-		}))
-		wg.Wait()
-		b.must(err)
-		return time.Now(), true, ""
-	})
-	r.Note = fmt.Sprintf("%d hub-side writes + %d member writes; %.0f writes/s", 3*total, total, float64(4*total)/r.WallS)
+		}
+		return <-statuses
+	}))
+	r.Note += fmt.Sprintf("%d hub-side writes + %d member writes; %.0f writes/s", 3*f.total, f.total, float64(4*f.total)/r.WallS)
 }
 
-// floorJoin does what an ideal hub would do for joining all clusters.
-func (b *Bench) floorJoin(ctx context.Context) {
+func (f *floorApp) binding(i int) obj {
+	cluster := clusterName(i % f.o.Clusters)
+	return obj{"apiVersion": placementGV, "kind": "ClusterResourceBinding", "metadata": obj{"name": f.id(i), "labels": obj{parentLabel: f.name}},
+		"spec": obj{"state": "Bound", "resourceSnapshotName": fmt.Sprintf("%s-%d", f.name, f.generation), "schedulingPolicySnapshotName": f.name + "-pol",
+			"targetCluster": cluster, "clusterDecision": obj{"clusterName": cluster, "selected": true, "reason": "picked"}}}
+}
+
+func (f *floorApp) writeSpecs(ctx context.Context, i int, manifests []any) (err error) {
+	if f.bindings[i], err = f.write(ctx, pathBinding, "", f.binding(i), f.bindings[i]); err != nil {
+		return err
+	}
+	ns := memberNS + clusterName(i%f.o.Clusters)
+	work := obj{"apiVersion": placementGV, "kind": "Work",
+		"metadata": obj{"name": f.id(i), "namespace": ns, "labels": obj{parentLabel: f.name, "kubernetes-fleet.io/parent-resource-binding": f.id(i)}},
+		"spec":     obj{"workload": obj{"manifests": manifests}}}
+	_, err = f.write(ctx, "/apis/"+placementGV+"/namespaces/"+ns+"/works", "", work, f.works[i])
+	return err
+}
+
+func (f *floorApp) writeStatus(ctx context.Context, i int) (err error) {
+	var conditions []condition
+	for _, name := range []string{"RolloutStarted", "Overridden", "WorkSynchronized", "Applied", "Available"} {
+		conditions = append(conditions, cond(name, "True", f.generation))
+	}
+	binding, status := f.binding(i), obj{"conditions": conditions}
+	binding["status"] = status
+	if f.generation == 1 {
+		f.bindings[i], err = version(ctx, f.raw.c.Patch(types.MergePatchType), pathBinding+"/"+f.id(i)+"/status", obj{"status": status})
+	} else {
+		f.bindings[i], err = f.write(ctx, pathBinding, "/status", binding, f.bindings[i])
+	}
+	return err
+}
+
+// write creates an object, or replaces that resourceVersion. An update drops the managed fields, which makes it cheaper.
+func (b *Bench) write(ctx context.Context, collection, subresource string, o obj, resourceVersion string) (string, error) {
+	if resourceVersion == "" {
+		return version(ctx, b.raw.c.Post(), collection, o)
+	}
+	metadata := o["metadata"].(obj)
+	metadata["resourceVersion"], metadata["managedFields"] = resourceVersion, []obj{{}}
+	return version(ctx, b.raw.c.Put(), fmt.Sprint(collection, "/", metadata["name"], subresource), o)
+}
+
+// prepare creates what the agent of a cluster needs.
+func (b *Bench) prepare(ctx context.Context, cluster string) error {
+	ns := memberNS + cluster
+	rbac := "/apis/rbac.authorization.k8s.io/v1/namespaces/" + ns
+	for _, o := range []placed{
+		{"/api/v1/namespaces", namespace(ns)},
+		{rbac + "/roles", obj{"metadata": obj{"name": "role"},
+			"rules": []any{obj{"apiGroups": []string{"placement.kubernetes-fleet.io"}, "resources": []string{"*"}, "verbs": []string{"*"}}}}},
+		{rbac + "/rolebindings", obj{"metadata": obj{"name": "rb"},
+			"roleRef":  obj{"apiGroup": "rbac.authorization.k8s.io", "kind": "Role", "name": "role"},
+			"subjects": []any{obj{"kind": "User", "apiGroup": "rbac.authorization.k8s.io", "name": cluster}}}},
+		{"/apis/" + clusterGV + "/namespaces/" + ns + "/internalmemberclusters", obj{
+			"apiVersion": clusterGV, "kind": "InternalMemberCluster", "metadata": obj{"name": cluster, "namespace": ns}, "spec": obj{"state": "Join"}}},
+	} {
+		if _, err := b.raw.post(ctx, o.path, mustJSON(o.body)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func joinedConditions() []condition {
+	return []condition{cond("Joined", "True", 1), cond("ReadyToJoin", "True", 1)}
+}
+
+// floorCreateClusters only creates the objects of all clusters. It sets no finalizer, and waits for no agent.
+func (b *Bench) floorCreateClusters(ctx context.Context) {
 	n := b.o.Clusters
-	r := b.measure(ctx, "floor-a", fmt.Sprintf("ideal writes for joining %d clusters", n), false, func(ctx context.Context) (time.Time, bool, string) {
-		b.must(parallel(b.o.FloorWorkers, n, func(i int) error {
-			c := clusterName(i)
-			ns := memberNS + c
+	b.measure(ctx, "floor-a-creates", fmt.Sprintf("the objects of %d clusters", n), false, untilDone(func(ctx context.Context) error {
+		return parallel(b.o.FloorWorkers, n, func(i int) error {
 			if _, err := b.raw.post(ctx, pathMC, mustJSON(memberCluster(i, 60))); err != nil {
 				return err
 			}
-			if _, err := b.raw.post(ctx, "/api/v1/namespaces", mustJSON(namespace(ns))); err != nil {
+			if err := b.prepare(ctx, clusterName(i)); err != nil {
 				return err
 			}
-			rb := "/apis/rbac.authorization.k8s.io/v1/namespaces/" + ns
-			if _, err := b.raw.post(ctx, rb+"/roles", mustJSON(obj{"metadata": obj{"name": "role"},
-				"rules": []any{obj{"apiGroups": []string{"placement.kubernetes-fleet.io"}, "resources": []string{"*"}, "verbs": []string{"*"}}}})); err != nil {
-				return err
+			return b.raw.mergePatch(ctx, pathMC+"/"+clusterName(i)+"/status", mustJSON(obj{"status": obj{"conditions": joinedConditions()}}))
+		})
+	}))
+}
+
+// floorJoin joins as many more clusters with all writes that this needs: also the finalizer, and a status that has the
+// agent's report.
+func (b *Bench) floorJoin(ctx context.Context) {
+	n := b.o.Clusters
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	// The watch only reads the map.
+	reports := map[string]chan obj{}
+	for i := range n {
+		reports[clusterName(n+i)] = make(chan obj, 1)
+	}
+	go b.raw.watch(ctx, pathIMC, func(_ string, o json.RawMessage) {
+		var v struct {
+			Meta   meta `json:"metadata"`
+			Status obj  `json:"status"`
+		}
+		if json.Unmarshal(o, &v) == nil && v.Status["agentStatus"] != nil {
+			select {
+			case reports[v.Meta.Name] <- v.Status:
+			default:
 			}
-			if _, err := b.raw.post(ctx, rb+"/rolebindings", mustJSON(obj{"metadata": obj{"name": "rb"},
-				"roleRef":  obj{"apiGroup": "rbac.authorization.k8s.io", "kind": "Role", "name": "role"},
-				"subjects": []any{obj{"kind": "User", "apiGroup": "rbac.authorization.k8s.io", "name": c}}})); err != nil {
-				return err
-			}
-			if _, err := b.raw.post(ctx, "/apis/"+clusterGV+"/namespaces/"+ns+"/internalmemberclusters", mustJSON(obj{
-				"apiVersion": clusterGV, "kind": "InternalMemberCluster", "metadata": obj{"name": c, "namespace": ns}, "spec": obj{"state": "Join"}})); err != nil {
-				return err
-			}
-			return b.raw.mergePatch(ctx, pathMC+"/"+c+"/status", mustJSON(obj{"status": obj{"conditions": []condition{cond("Joined", "True", 1), cond("ReadyToJoin", "True", 1)}}}))
-		}))
-		return time.Now(), true, ""
+		}
 	})
-	r.Note = fmt.Sprintf("%d writes; %.0f writes/s", 7*n, float64(7*n)/r.WallS)
+	time.Sleep(b.o.Gap)
+	b.measure(ctx, "floor-a", fmt.Sprintf("ideal writes for joining %d clusters", n), false, untilDone(func(ctx context.Context) error {
+		return parallel(2*b.o.FloorWorkers, n, func(i int) error { return b.joinOne(ctx, n+i, reports[clusterName(n+i)]) })
+	}))
+}
+
+func (b *Bench) joinOne(ctx context.Context, i int, report <-chan obj) error {
+	cluster := memberCluster(i, 60)
+	resourceVersion, err := b.write(ctx, pathMC, "", cluster, "")
+	if err != nil {
+		return err
+	}
+	cluster["metadata"].(obj)["finalizers"] = []string{"kubernetes-fleet.io/membercluster-finalizer"}
+	if resourceVersion, err = b.write(ctx, pathMC, "", cluster, resourceVersion); err != nil {
+		return err
+	}
+	if err := b.prepare(ctx, clusterName(i)); err != nil {
+		return err
+	}
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case status := <-report:
+		status["conditions"], cluster["status"] = joinedConditions(), status
+		_, err = b.write(ctx, pathMC, "/status", cluster, resourceVersion)
+		return err
+	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -23,14 +24,20 @@ import (
 type Options struct {
 	EnvOpts
 	Label, CRDs, HubBin, HubArgs, HubEnv, ReadyURL, Namespaces, Scenarios, Out, Dir string
-	Clusters, Placements, Repeat, Workers, FloorWorkers                             int
+	Clusters, Placements, Repeat, Pairs, Workers, FloorWorkers                      int
 	Heartbeat, Timeout, Quiet, SettleMax, Gap, Idle, Warmup, StopGrace              time.Duration
 	SimulatorBin                                                                    string
 	Keep                                                                            bool
 }
 
 // The scenarios that need a hub and agents.
-var withAgents = strings.Fields("start a b c d e f f0 g h restart")
+var withAgents = strings.Fields("start a b c d e f f0 g rollback h restart")
+
+// The scenarios that bring their own fleet.
+var onTheirOwn = strings.Fields("floor verbs push large-push large-agents")
+
+// simulator is the binary that simulates members.
+func (o *Options) simulator() string { return cmp.Or(o.SimulatorBin, o.HubBin) }
 
 func (o *Options) wants(scenario string) bool {
 	return slices.Contains(strings.Split(o.Scenarios, ","), scenario)
@@ -50,15 +57,16 @@ func main() {
 	flag.BoolVar(&o.APF, "apf", true, "leave API priority and fairness on")
 	flag.StringVar(&o.CRDs, "crds", "", "folder with the CRDs to apply")
 	flag.StringVar(&o.HubBin, "hub-bin", "", "hub binary under test")
-	flag.StringVar(&o.SimulatorBin, "simulator-bin", "", "windlass binary that simulates the members of the push scenario (default: the hub binary)")
+	flag.StringVar(&o.SimulatorBin, "simulator-bin", "", "windlass binary that simulates the members of push and the large scenarios (default: the hub binary)")
 	flag.StringVar(&o.HubArgs, "hub-args", "", "its arguments, split on blanks; {kubeconfig} {dir} {port1} {port2} {port3} are replaced")
 	flag.StringVar(&o.HubEnv, "hub-env", "", "K=V pairs for it, split on blanks, same placeholders (KUBECONFIG is always set)")
 	flag.StringVar(&o.ReadyURL, "hub-ready-url", "", "URL that answers 200 once the hub is ready, same placeholders")
 	flag.StringVar(&o.Namespaces, "namespaces", "fleet-system", "namespaces to create before the hub starts, comma separated")
-	flag.StringVar(&o.Scenarios, "scenarios", "floor,a,b,c,e,g,restart", "what to run: floor verbs push start a b c d e f f0 g h restart")
+	flag.StringVar(&o.Scenarios, "scenarios", "floor,a,b,c,e,g,restart", "what to run: "+strings.Join(slices.Concat(onTheirOwn, withAgents), " "))
 	flag.IntVar(&o.Clusters, "clusters", 100, "member clusters N")
 	flag.IntVar(&o.Placements, "placements", 100, "placements P of the scenarios e and push")
 	flag.IntVar(&o.Repeat, "repeat", 3, "how often a placement or a change is measured")
+	flag.IntVar(&o.Pairs, "pairs", 1, "how often the floors and the scenarios with agents run in turn, each time on a new control plane")
 	flag.IntVar(&o.Workers, "member-workers", 16, "concurrent status writers of the fake members")
 	flag.IntVar(&o.FloorWorkers, "floor-workers", 32, "concurrent writers of the floor")
 	flag.DurationVar(&o.Heartbeat, "heartbeat", time.Minute, "heartbeat period of each member cluster")
@@ -73,9 +81,9 @@ func main() {
 	flag.StringVar(&o.Out, "out", "", "file for the JSON report")
 	flag.StringVar(&o.Dir, "dir", "", "folder for logs and data (default: a new temporary one)")
 	flag.BoolVar(&o.Keep, "keep", false, "keep the temporary folder")
-	cmp := flag.Bool("compare", false, "print the medians of the JSON reports given as arguments side by side, and end")
+	compares := flag.Bool("compare", false, "print the medians of the JSON reports given as arguments side by side, and end")
 	flag.Parse()
-	if *cmp {
+	if *compares {
 		if err := compare(flag.Args()); err != nil {
 			logf("ERROR: %v", err)
 			os.Exit(1)
@@ -90,12 +98,15 @@ func main() {
 
 func run(o *Options) (err error) {
 	for name := range strings.SplitSeq(o.Scenarios, ",") {
-		if !slices.Contains(withAgents, name) && !slices.Contains([]string{"floor", "verbs", "push"}, name) {
+		if !slices.Contains(withAgents, name) && !slices.Contains(onTheirOwn, name) {
 			return fmt.Errorf("there is no scenario %q; see --help", name)
 		}
 	}
 	if o.wants("c") && !o.wants("b") {
 		return errors.New("scenario c changes the app of b; add b")
+	}
+	if o.wants("rollback") && !o.wants("g") {
+		return errors.New("scenario rollback changes the app of g; add g")
 	}
 	ctx, cancel := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer cancel()
@@ -118,22 +129,14 @@ func run(o *Options) (err error) {
 			os.RemoveAll(o.Dir)
 		}
 	}()
-	// Each of these gets a control plane of its own.
-	for _, part := range []struct {
-		name      string
-		isWanted  bool
-		scenarios func(context.Context)
-	}{
-		{"verbs", o.wants("verbs"), b.verbCosts},
-		{"floor", o.wants("floor"), b.floors},
-		{"hub", slices.ContainsFunc(withAgents, o.wants), b.withHub},
-	} {
-		if part.isWanted {
-			b.must(b.onControlPlane(ctx, part.name, part.scenarios))
-		}
+	for b.pair = range o.Pairs {
+		b.runParts(ctx)
 	}
 	if o.wants("push") {
-		b.must(runPush(ctx, o))
+		b.must(runPush(ctx, o, "push", (*Push).small))
+	}
+	if o.wants("large-push") {
+		b.must(runPush(ctx, o, "large-push", (*Push).large))
 	}
 	for _, r := range b.results {
 		if !r.OK {
@@ -143,7 +146,28 @@ func run(o *Options) (err error) {
 	return nil
 }
 
-// onControlPlane starts an API server and the agents, and runs scenarios on them.
+// runParts gives each part a control plane of its own.
+func (b *Bench) runParts(ctx context.Context) {
+	for _, part := range []struct {
+		name      string
+		isWanted  bool
+		scenarios func(context.Context)
+	}{
+		{"verbs", b.o.wants("verbs"), b.verbCosts},
+		{"floor", b.o.wants("floor"), b.floors},
+		{"hub", slices.ContainsFunc(withAgents, b.o.wants), b.withHub},
+		{"large-agents", b.o.wants("large-agents"), b.largeWithAgents},
+	} {
+		if b.pair > 0 {
+			part.name += "-" + itoa(b.pair+1)
+		}
+		if part.isWanted {
+			b.must(b.onControlPlane(ctx, part.name, part.scenarios))
+		}
+	}
+}
+
+// onControlPlane starts an API server, and runs scenarios on them.
 func (b *Bench) onControlPlane(ctx context.Context, name string, scenarios func(context.Context)) error {
 	o, dir := b.o, filepath.Join(b.o.Dir, name)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -158,6 +182,7 @@ func (b *Bench) onControlPlane(ctx context.Context, name string, scenarios func(
 	defer func() {
 		cancel()
 		b.hub.stop(o.StopGrace)
+		b.hub = nil
 		env.stop()
 	}()
 	cfg := env.config(env.ownToken, "fleetbench")
@@ -185,36 +210,46 @@ func (b *Bench) onControlPlane(ctx context.Context, name string, scenarios func(
 		return err
 	}
 	b.members = newMembers(mraw, o.Heartbeat)
-	b.members.run(ctx, o.Workers)
 	scenarios(ctx)
 	return nil
 }
 
 func (b *Bench) floors(ctx context.Context) {
 	o := b.o
-	b.floorJoin(ctx)
-	time.Sleep(o.Gap)
+	b.members.run(ctx, o.Workers)
+	b.floorCreateClusters(ctx)
 	isAlone := !slices.ContainsFunc(withAgents, o.wants)
+	var apps []*floorApp
 	for k := 0; k < o.Repeat && (isAlone || o.wants("b")); k++ {
-		b.floorPlace(ctx, fmt.Sprintf("floor-b%d", k), 1, o.Clusters, 10, true)
+		apps = append(apps, b.newFloorApp(fmt.Sprintf("floor-b%d", k), o.Clusters, 10, true))
+		apps[k].round(ctx, "floor-b")
+	}
+	for k := 0; k < o.Repeat && (isAlone || o.wants("c")); k++ {
+		apps[0].round(ctx, "floor-c")
 	}
 	if isAlone || o.wants("e") {
-		b.floorPlace(ctx, "floor-e0", o.Placements, min(perGroup, o.Clusters), 2, false)
+		b.newFloorApp("floor-e", o.Placements*min(perGroup, o.Clusters), 2, false).round(ctx, "floor-e")
 	}
+	b.floorJoin(ctx)
+}
+
+func (b *Bench) watchHub(ctx context.Context) {
+	b.crps = watchLatest(ctx, b.raw, pathCRP)
+	b.mcs = watchLatest(ctx, b.raw, pathMC)
+	b.runs = watchLatest(ctx, b.raw, pathRun)
 }
 
 func (b *Bench) withHub(ctx context.Context) {
 	o := b.o
-	b.crps = watchLatest(ctx, b.raw, pathCRP)
-	b.mcs = watchLatest(ctx, b.raw, pathMC)
-	b.runs = watchLatest(ctx, b.raw, pathRun)
+	b.members.run(ctx, o.Workers)
+	b.watchHub(ctx)
 	if o.wants("start") {
 		b.must(b.restart(ctx, "start", true))
 	} else {
 		b.must(b.startHub(ctx))
 	}
 	time.Sleep(o.Warmup)
-	b.join(ctx)
+	b.join(ctx, "a-join")
 	rep := func(k string, fn func(int)) {
 		for i := 0; o.wants(k) && i < o.Repeat && ctx.Err() == nil; i++ {
 			fn(i)
@@ -228,7 +263,7 @@ func (b *Bench) withHub(ctx context.Context) {
 		fn func()
 	}{
 		{"e", func() { b.many(ctx) }}, {"f", func() { b.idle(ctx, true) }}, {"f0", func() { b.idle(ctx, false) }},
-		{"g", func() { b.staged(ctx) }},
+		{"g", func() { b.staged(ctx) }}, {"rollback", func() { b.rollBack(ctx) }},
 	} {
 		if o.wants(s.k) && ctx.Err() == nil {
 			s.fn()

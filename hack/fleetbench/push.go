@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -23,9 +22,9 @@ type Push struct {
 	versions map[string]int // by placement
 }
 
-func runPush(ctx context.Context, o *Options) error {
-	dir := filepath.Join(o.Dir, "push")
-	fleet, err := startFleet(cmp.Or(o.SimulatorBin, o.HubBin), dir, o.Clusters)
+func runPush(ctx context.Context, o *Options, name string, steps func(*Push, context.Context)) error {
+	dir := filepath.Join(o.Dir, name)
+	fleet, err := startFleet(o.simulator(), dir, o.Clusters)
 	if err != nil {
 		return err
 	}
@@ -40,10 +39,17 @@ func runPush(ctx context.Context, o *Options) error {
 	p := &Push{Bench: b, fleet: fleet, versions: map[string]int{}}
 	defer func() { b.hub.stop(o.StopGrace) }()
 
-	fmt.Printf("\n### push: %d clusters, %d placements\n\n", o.Clusters, o.Placements)
+	fmt.Printf("\n### %s: %d clusters\n\n", name, o.Clusters)
 	fmt.Println("| step | wall s | hub CPU s | simulator CPU s | requests to the hub | to members | writes | hub RSS MiB | peak MiB |")
 	fmt.Println("|---|--:|--:|--:|--:|--:|--:|--:|--:|")
 	p.start(ctx, "start")
+	steps(p, ctx)
+	return nil
+}
+
+// small measures many small apps.
+func (p *Push) small(ctx context.Context) {
+	o := p.o
 	p.must(p.place(ctx, 0, 1))
 	p.changes(ctx, "with 1 placement")
 	p.step(ctx, fmt.Sprintf("place %d more", o.Placements-1), func(ctx context.Context) error {
@@ -53,7 +59,6 @@ func runPush(ctx context.Context, o *Options) error {
 	p.step(ctx, fmt.Sprintf("%v at rest", o.Idle), func(ctx context.Context) error { return pause(ctx, o.Idle) })
 	p.start(ctx, "restart")
 	p.hanging(ctx)
-	return nil
 }
 
 // step prints what an action costs.

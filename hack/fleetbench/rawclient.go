@@ -34,6 +34,19 @@ func (r *Raw) put(ctx context.Context, path string, body []byte) error {
 	return err
 }
 
+// version sends a write, and returns the new resourceVersion.
+func version(ctx context.Context, request *rest.Request, path string, body obj) (string, error) {
+	answer, err := request.AbsPath(path).Body(mustJSON(body)).DoRaw(ctx)
+	if err != nil {
+		return "", err
+	}
+	var v struct {
+		Meta meta `json:"metadata"`
+	}
+	err = json.Unmarshal(answer, &v)
+	return v.Meta.RV, err
+}
+
 func (r *Raw) mergePatch(ctx context.Context, path string, body []byte) error {
 	_, err := r.c.Patch(types.MergePatchType).AbsPath(path).Body(body).DoRaw(ctx)
 	return err
