@@ -21,7 +21,7 @@ impl<'a> Body<'a> {
         kind: &K::DynamicType,
     ) -> Result<Self, ApiError> {
         let text = serde_json::to_string(object)
-            .and_then(|text| with_type(&text, &K::api_version(kind), &K::kind(kind)));
+            .and_then(|text| with_type(text, &K::api_version(kind), &K::kind(kind)));
         Ok(Self {
             metadata: object.meta(),
             text: text.map_err(|error| ApiError::Rejected(error.to_string()))?,
@@ -29,9 +29,13 @@ impl<'a> Body<'a> {
     }
 }
 
-fn with_type(object: &str, api_version: &str, kind: &str) -> serde_json::Result<String> {
+fn with_type(object: String, api_version: &str, kind: &str) -> serde_json::Result<String> {
     let (api_version, kind) = (to_raw_value(api_version)?, to_raw_value(kind)?);
-    let mut fields: BTreeMap<String, &RawValue> = serde_json::from_str(object)
+    // Most types write these fields first.
+    if object.starts_with(&format!(r#"{{"apiVersion":{api_version},"kind":{kind},"#)) {
+        return Ok(object);
+    }
+    let mut fields: BTreeMap<String, &RawValue> = serde_json::from_str(&object)
         // The decoder's message could quote the content.
         .map_err(|_| serde::ser::Error::custom("it is not an object"))?;
     fields.insert("apiVersion".to_owned(), &api_version);
@@ -50,9 +54,9 @@ mod tests {
             r#"{"spec":{"kind":"B"}}"#,
             r#"{"spec":{"kind":"B"},"kind":"C","apiVersion":"v2"}"#,
         ] {
-            assert_eq!(with_type(object, "v1", "A").unwrap(), expected);
+            assert_eq!(with_type(object.to_owned(), "v1", "A").unwrap(), expected);
         }
-        let error = with_type(r#""secret""#, "v1", "A").unwrap_err();
+        let error = with_type(r#""secret""#.to_owned(), "v1", "A").unwrap_err();
         assert_eq!(error.to_string(), "it is not an object");
     }
 }
