@@ -145,7 +145,7 @@ rules:
   # An AppliedWork on the hub shows that a member's agent runs on the hub's own cluster.
   - apiGroups: [placement.kubernetes-fleet.io]
     resources: [appliedworks]
-    verbs: [get]
+    verbs: [get, list]
 ---
 # The hub grants these rights to each member's agent in the member's namespace. The hub can grant only rights that it
 # holds (RBAC's escalation check), so this role covers only the resources that an agent uses. With full access to the

@@ -94,8 +94,10 @@ pub(super) fn cluster_has_the_status_of_kubefleets_agent(Fixture { fleet, .. }: 
     conditions.insert("CredentialsValid".to_owned(), valid);
     // The hub tells the two agents apart by this reason.
     expected["agents"][0][2]["Healthy"][1] = json!("WindlassAgentHealthy");
-    // The hub sends hooks only to an agent with this condition.
-    expected["agents"][0][2]["RunsHooks"] = json!(["True", "RunsHooks", true]);
+    // The hub sends hooks and packs only to an agent with these conditions.
+    for ability in ["RunsHooks", "ReadsPacks"] {
+        expected["agents"][0][2][ability] = json!(["True", ability, true]);
+    }
     let ours = || cluster_status(&read(fleet, "hub", &cluster));
     assert_eq!(ours(), expected, "nothing outdated is left");
 

@@ -14,7 +14,7 @@ use windlass_member::properties::{
     COLLECTED, Custom, Hosting, NODE_COUNT, VERSION, collected, set_value,
 };
 use windlass_plan::cluster::MEMBER_AGENT;
-use windlass_plan::works::agent::{AgentKind, HEALTHY, SIGNATURE, UNHEALTHY};
+use windlass_plan::works::agent::{AgentKind, HEALTHY, READS_PACKS, SIGNATURE, UNHEALTHY};
 use windlass_status::conditions::{NewCondition, find, set};
 
 use crate::connection::Validity;
@@ -22,6 +22,14 @@ use crate::connection::Validity;
 const CREDENTIALS_VALID: &str = "CredentialsValid";
 /// The reason of an agent on the wrong cluster. In push mode, credentials for the wrong cluster have the same one.
 const REFUSED: &str = "CredentialsInvalid";
+/// The conditions that tell the hub what it may send, with their messages.
+const ABILITIES: [(&str, &str); 2] = [
+    (
+        RUNS_HOOKS,
+        "The agent runs hooks, and keeps generated values",
+    ),
+    (READS_PACKS, "The agent reads compressed Works"),
+];
 
 /// What the agent knows about its cluster. What it does not know stays as it was last reported.
 #[derive(Clone, Debug, Default)]
@@ -83,13 +91,9 @@ pub(crate) fn joined(
         Err(why) => (Status::False, UNHEALTHY, why.as_str()),
     };
     put(list, "Healthy", healthy, reason, message);
-    put(
-        list,
-        RUNS_HOOKS,
-        Status::True,
-        RUNS_HOOKS,
-        "The agent runs hooks, and keeps generated values",
-    );
+    for (ability, message) in ABILITIES {
+        put(list, ability, Status::True, ability, message);
+    }
 
     let list = status.conditions.get_or_insert_default();
     let (reason, message) = facts.validity.describe(&object.name_any());
@@ -256,7 +260,8 @@ mod tests {
             [
                 "Joined True InternalMemberClusterJoined Some(3)",
                 "Healthy True WindlassAgentHealthy Some(3)",
-                "RunsHooks True RunsHooks Some(3)"
+                "RunsHooks True RunsHooks Some(3)",
+                "ReadsPacks True ReadsPacks Some(3)"
             ]
         );
         assert_eq!(
@@ -298,7 +303,8 @@ mod tests {
             [
                 "Joined False InternalMemberClusterLeft Some(3)",
                 "Healthy False WindlassAgentUnhealthy Some(3)",
-                "RunsHooks True RunsHooks Some(3)"
+                "RunsHooks True RunsHooks Some(3)",
+                "ReadsPacks True ReadsPacks Some(3)"
             ]
         );
     }

@@ -67,6 +67,9 @@ pub const ORDER: &str = "windlass.dev/order";
 pub const ANSWER: &str = "windlass.dev/answer";
 /// On the first Work of a placement: the digest of an order that the Windlass agent must not carry out for now.
 pub const PAUSED: &str = "windlass.dev/paused";
+/// Label of a Work whose only manifest contains compressed objects for the Windlass agent. The value is `true`.
+#[doc(hidden)]
+pub const PACKED: &str = "windlass.dev/packed";
 /// Label of the Secrets in which the Windlass agent keeps copies of Works. The value is the cluster's name.
 pub const WORK_COPY: &str = "windlass.dev/work-copy";
 /// On the namespace of a cluster with an agent: the Works and Namespaces that have left objects on the cluster.

@@ -114,7 +114,7 @@ pub fn work_base(namespace: &str, placement: &str) -> String {
 
 /// Name of a Work or AppliedWork whose usual name is taken by another placement. `unique` is 8 hexadecimal digits
 /// derived from the placement's namespace and name. This can't collide with a usual name, because those end in `-work`,
-/// in a number, or in the 16 digits of an envelope.
+/// in a number, or in the digits of an envelope or a pack.
 #[must_use]
 pub fn hashed(usual: &str, unique: &str) -> String {
     format!("{usual}-h{unique}")

@@ -23,6 +23,7 @@ pub mod once;
 mod outage;
 mod packed;
 mod set;
+mod sizes;
 mod slot;
 mod source;
 mod store;

@@ -10,6 +10,7 @@ use parking_lot::Mutex;
 use serde_json::Value;
 use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
+use windlass_api::raw::stored_size;
 use windlass_api::scoped::{Snapshot, SnapshotMeta};
 use windlass_cluster::ApiError;
 use windlass_plan::catalog::{Catalog, Listed};
@@ -44,6 +45,8 @@ pub struct Contents {
     written: Arc<Mutex<HashMap<ObjectKey, Arc<Content>>>>,
     /// Current fetches by UID, because all clusters of a placement need the same content at the same time.
     flights: Arc<Mutex<HashMap<String, Flight>>>,
+    /// For each placement, the bytes of the objects in the snapshot that was loaded last.
+    sizes: Arc<Mutex<HashMap<ObjectKey, usize>>>,
 }
 
 /// Locked while a content is being fetched.
@@ -61,6 +64,7 @@ impl Contents {
             recent: Arc::default(),
             written: Arc::default(),
             flights: Arc::default(),
+            sizes: Arc::default(),
         }
     }
 
@@ -156,7 +160,8 @@ impl Contents {
             }));
             objects.extend(part.spec.selected_resources.into_iter().map(|raw| raw.0));
         }
-        let hashes = hashes_of(&objects);
+        let (hashes, bytes) = (hashes_of(&objects), stored_size(&objects));
+        self.sizes.lock().insert(placement.clone(), bytes);
         let mut opened = render::open_stored(group, objects, &origins, &self.filter);
         // Sort the objects, because the parts of a snapshot don't keep the order of the selection.
         opened
@@ -294,6 +299,16 @@ impl Contents {
     pub fn forget(&self, placement: &ObjectKey) {
         self.recent.lock().remove(placement);
         self.written.lock().remove(placement);
+        self.sizes.lock().remove(placement);
+    }
+
+    /// The bytes of the objects in all snapshots of each placement, if they are as large as the one that was loaded last.
+    pub(crate) fn stored_bytes(&self) -> HashMap<ObjectKey, usize> {
+        let mut all = self.sizes.lock().clone();
+        for (placement, bytes) in &mut all {
+            *bytes *= self.world.groups_of(placement).iter().count();
+        }
+        all
     }
 
     fn share(&self, uid: &str, content: &Arc<Content>) {

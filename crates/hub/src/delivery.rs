@@ -7,6 +7,7 @@
 //! and nothing if nothing is.
 
 mod agent;
+mod budget;
 pub(crate) mod clock;
 mod data;
 mod demand;
@@ -14,6 +15,7 @@ mod dependents;
 mod health_rules;
 mod hooks;
 pub mod kept;
+mod layout;
 mod migrate;
 mod prepare;
 mod pull;
@@ -22,6 +24,7 @@ mod remove;
 mod retain;
 mod running;
 mod send;
+mod sizes;
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -47,9 +50,11 @@ use windlass_render::parent::{Parent, Rival};
 use windlass_render::revision::Counts;
 use windlass_status::digest::Digest;
 
+use self::budget::{Budget, Share};
 use self::demand::Watched;
 use self::dependents::Waiting;
 use self::health_rules::Chosen;
+use self::sizes::Sizes;
 use crate::caches::BY_CLUSTER;
 use crate::contents::Contents;
 use crate::lanes::Lanes;
@@ -57,8 +62,12 @@ use crate::members::{DeliveryKind, Members};
 use crate::mirror::ReportBack;
 use crate::observe::log_binding;
 use crate::pull::deliver::Pull;
+use crate::pull::packs::Packs;
 use crate::worker::{Next, work};
 use crate::world::World;
+
+/// A pack is about this many times smaller than its objects.
+const COMPRESSION: usize = 8;
 
 /// Delivers bindings. Clones share their state.
 #[derive(Clone)]
@@ -69,6 +78,9 @@ pub struct Delivery {
     writer: Writer,
     report_back: ReportBack,
     lanes: Lanes,
+    budget: Arc<Budget>,
+    sizes: Sizes,
+    packs: Packs,
     confinement: Confinement,
     pull: Pull,
     watched: Watched,
@@ -90,6 +102,7 @@ impl Delivery {
         confinement: Confinement,
     ) -> Self {
         let queue = world.queues.bindings.clone();
+        let resume = move |key| queue.add(key);
         Self {
             pull: Pull::new(world.pull.clone(), writer.clone()),
             discovery: Discovery::new(writer.client().clone()),
@@ -98,7 +111,10 @@ impl Delivery {
             members,
             writer,
             report_back,
-            lanes: Lanes::new(move |key| queue.add(key)),
+            lanes: Lanes::new(resume.clone()),
+            budget: Budget::new(resume),
+            sizes: Sizes::default(),
+            packs: Packs::default(),
             confinement,
             watched: Watched::default(),
             waiting: Waiting::default(),
@@ -128,6 +144,7 @@ impl Delivery {
     }
 
     async fn process(self: &Arc<Self>, key: &ObjectKey) -> Result<Next, ApiError> {
+        let share = self.budget.share(key);
         let Some(cluster) = self.world.bindings.index_value(key, BY_CLUSTER) else {
             return Ok(self.forget(key));
         };
@@ -143,7 +160,7 @@ impl Delivery {
         let step = traces.step(&parent(&binding), "deliver", precise_now());
         let step = step.on(&binding.spec.target_cluster);
         // The future is large, and many calls end before it is needed.
-        step.finish(Box::pin(self.reconcile(binding)).await)
+        step.finish(Box::pin(self.reconcile(binding, share)).await)
     }
 
     /// Cleans up after a deleted binding.
@@ -157,8 +174,13 @@ impl Delivery {
         Next::Event
     }
 
-    async fn reconcile(self: &Arc<Self>, binding: Arc<Binding>) -> Result<Next, ApiError> {
+    async fn reconcile(
+        self: &Arc<Self>,
+        binding: Arc<Binding>,
+        share: Share,
+    ) -> Result<Next, ApiError> {
         if binding.metadata.deletion_timestamp.is_some() {
+            drop(share);
             return self.remove(&binding).await;
         }
         self.wake_predecessors(&binding);
@@ -179,10 +201,36 @@ impl Delivery {
         if let Some(next) = self.withhold_hooks(&sending, kind).await? {
             return Ok(next);
         }
+        let delivery = Box::pin(async {
+            match kind {
+                DeliveryKind::Push => self.deliver_push(&sending).await,
+                DeliveryKind::WindlassAgent => Box::pin(self.deliver_to_agent(&sending)).await,
+                DeliveryKind::KubeFleetAgent => Box::pin(self.deliver_pull(&sending)).await,
+            }
+        });
+        let (key, bytes) = (ObjectKey::of(&*binding), self.load_of(&sending, kind));
+        let delivered = share.spend(&key, bytes, delivery).await;
+        delivered.unwrap_or(Ok(Next::Event))
+    }
+
+    /// About how many bytes of JSON a delivery handles.
+    fn load_of(&self, sending: &Sending<'_>, kind: DeliveryKind) -> usize {
+        let (cluster, all) = (
+            &sending.binding.spec.target_cluster,
+            sending.manifests.iter(),
+        );
+        let size = |manifest: &Arc<Manifest>| self.sizes.of(manifest);
         match kind {
-            DeliveryKind::Push => self.deliver_push(&sending).await,
-            DeliveryKind::WindlassAgent => Box::pin(self.deliver_to_agent(&sending)).await,
-            DeliveryKind::KubeFleetAgent => self.deliver_pull(&sending).await,
+            DeliveryKind::Push => {
+                let member = self.members.get(cluster);
+                let is_there =
+                    |it: &Manifest| member.as_ref().is_some_and(|on| on.has_definition(it));
+                all.filter(|it| !is_there(it)).map(size).sum()
+            }
+            DeliveryKind::WindlassAgent if self.members.reads_packs(cluster) => {
+                all.map(size).sum::<usize>() / COMPRESSION
+            }
+            DeliveryKind::WindlassAgent | DeliveryKind::KubeFleetAgent => all.map(size).sum(),
         }
     }
 

@@ -40,6 +40,7 @@ mod restores;
 mod retainers;
 pub mod run;
 pub mod select;
+mod storage;
 pub mod triggers;
 mod worker;
 pub mod world;

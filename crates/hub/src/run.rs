@@ -34,6 +34,7 @@ use crate::override_snapshots::OverrideActor;
 use crate::placement::actor::Actor;
 use crate::queues::Queues;
 use crate::select::Resources;
+use crate::storage;
 use crate::world::World;
 
 /// Field manager of every write on the hub, and name of the lease.
@@ -165,6 +166,8 @@ pub struct Settings {
     /// How long a cluster retains data, unless a person has deleted it on purpose. Zero turns retention off.
     pub data_retention: Duration,
     pub providers: Providers,
+    /// How many bytes the etcd of the hub's cluster may hold.
+    pub etcd_quota: u64,
 }
 
 impl Default for Settings {
@@ -173,6 +176,7 @@ impl Default for Settings {
             context: None,
             data_retention: DEFAULT_RETENTION,
             providers: Providers::default(),
+            etcd_quota: storage::DEFAULT_QUOTA,
         }
     }
 }
@@ -306,6 +310,8 @@ impl Hub {
         let filter = options.filter.with_renders(world.addons.renders());
         let filter = Arc::new(filter);
         let contents = Contents::new(world.clone(), client.clone(), Arc::clone(&filter));
+        let (caches, quota) = (setup.caches.clone(), settings.etcd_quota);
+        storage::register(&setup.registry, caches, contents.clone(), quota)?;
         let triggers = world.triggers.clone();
         let discovery = Discovery::new(client.clone());
         let resources = Resources::with_filter(

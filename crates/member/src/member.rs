@@ -9,7 +9,8 @@ use windlass_cluster::clock::Instant;
 use windlass_cluster::{ApiError, Gate};
 use windlass_render::availability::HealthRules;
 use windlass_render::cause::Diagnoses;
-use windlass_render::manifest::ManifestId;
+use windlass_render::deletion::is_definition;
+use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::parent::{Parent, whose};
 use windlass_render::revision::{Kept, Known, Record, Revision};
 
@@ -27,6 +28,7 @@ use crate::removal::regroup::{Regrouper, Share};
 use crate::removal::release::{self, Promised};
 use crate::removal::remove_work::WorkRemover;
 use crate::removal::remover::{RemovalStep, Remover};
+use crate::rules::marks::has_hash_of;
 use crate::watch::placed::Wake;
 use crate::watch::watchers::Watchers;
 
@@ -85,6 +87,20 @@ impl Member {
     pub fn has_applied(&self, work: &str, digest: &str) -> bool {
         let work = self.works.cached(work);
         work.is_some_and(|work| Record::of(&work).digest.as_deref() == Some(digest))
+    }
+
+    /// Whether a manifest is a CustomResourceDefinition that the cluster has got, according to the cache. A delivery
+    /// then usually needs none of its content.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_definition(&self, manifest: &Manifest) -> bool {
+        let id = &manifest.id;
+        let live = || {
+            self.watchers
+                .placed
+                .get(&self.connection.discovery.known(&id.gvk())?, id)
+        };
+        is_definition(id) && live().is_some_and(|live| has_hash_of(&live, manifest))
     }
 
     /// Whether an AppliedWork of that name exists. This sends no request while the watch works.

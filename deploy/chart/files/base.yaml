@@ -521,6 +521,7 @@ rules:
   - appliedworks
   verbs:
   - get
+  - list
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -600,6 +600,16 @@ spec:
       for: 15m
       labels:
         severity: warning
+    - alert: WindlassEtcdFilling
+      annotations:
+        runbook_url: docs/operations/monitoring.md#windlassetcdfilling
+        summary: The hub's objects take {{ $value | humanizePercentage }} of etcd's
+          quota.
+      expr: max(sum without (resource) (windlass_stored_bytes) / windlass_etcd_quota_bytes)
+        > 0.5
+      for: 5m
+      labels:
+        severity: warning
     - alert: WindlassClusterUnhealthy
       annotations:
         runbook_url: docs/operations/monitoring.md#windlassclusterunhealthy

@@ -466,6 +466,13 @@ fn hub_restart_writes_nothing(fleet: &mut Fleet) {
     let heartbeat = "resource=\"memberclusters/status\"";
     let writes = fleet.settled(|line| !line.contains(heartbeat));
     assert_eq!(writes, Vec::<String>::new());
+    let metrics = fleet.metrics();
+    let is_read = |line: &&str| line.contains(r#"resource="appliedworks",target="hub""#);
+    let reads = Vec::from_iter(metrics.lines().filter(is_read));
+    assert!(
+        matches!(reads[..], [only] if only.ends_with(r#"verb="list"} 1"#)),
+        "one list shows that no agent runs on the hub's cluster: {reads:?}"
+    );
 }
 
 fn cluster_keeps_its_objects_when_it_leaves(Bed { agents, fleet }: &Bed) {

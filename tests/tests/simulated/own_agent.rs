@@ -16,6 +16,7 @@ pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
         costs::change_costs_one_write_per_work_and_rest_costs_none,
         costs::restarts_of_hub_and_agent_write_nothing,
+        costs::stored_bytes_follow_the_objects_on_the_hub,
         costs::held_deletion_causes_no_further_writes,
         pauses::changed_settings_pause_repairs_while_an_override_fails,
         pauses::protection_reaches_the_agent_and_a_held_deletion_ends_repairs,

@@ -104,7 +104,7 @@ impl Reporter {
         works: &Cache<HubWork>,
     ) -> Result<(), ApiError> {
         let status = status_of(passed, index, work, clock::now());
-        if work.status.as_ref() == Some(&status) {
+        if *work.status.as_ref().unwrap_or(&Status::default()) == status {
             return Ok(());
         }
         self.sent

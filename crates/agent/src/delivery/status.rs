@@ -1,5 +1,8 @@
 //! The status of a Work in KubeFleet's form, for people and for KubeFleet's tools. The hub reads only the report.
 //! Pure. Times change only together with what they describe, so an unchanged result needs no write.
+//!
+//! Writing a status stores its Work again. So a pack has a status only while one of its objects needs attention, and
+//! the conditions of the head cover the objects of all packs.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +14,9 @@ use windlass_api::pull::{
 };
 use windlass_api::raw::RawObject;
 use windlass_api::{Condition, Time};
+use windlass_plan::works::agent::order::Version;
 use windlass_plan::works::agent::report::{AgentReport, State};
+use windlass_plan::works::meta::needs_reporting;
 use windlass_render::availability::Availability;
 use windlass_render::differences::{DiffKind, ObjectDiff};
 use windlass_render::manifest::ManifestId;
@@ -33,13 +38,17 @@ pub(super) fn status_of(passed: &Passed, index: usize, work: &HubWork, now: Time
         previous: &previous.conditions,
         now,
     };
-    let compares = passed.loaded.version();
-    let compares = compares.is_some_and(|it| EffectiveApply::of(Some(&it.strategy)).reports_diff());
+    let version = passed.loaded.version();
+    let compares = version.is_some_and(|it| EffectiveApply::of(Some(&it.strategy)).reports_diff());
+    let has_packs = version.is_some_and(Version::has_packs);
     let mut status = Status::default();
     match &passed.report.state {
         State::Delivered(_) => {
-            status.manifest_conditions = manifests(passed, index, work, compares, now);
-            status.conditions = summary(&status.manifest_conditions, compares, &writer);
+            let covers = |at| at == index || has_packs && index == 0;
+            let mut all = manifests(passed, covers, work, compares, now);
+            status.conditions = summary(&all, compares, &writer);
+            all.retain(|it| !has_packs || index > 0 && needs_reporting(it));
+            status.manifest_conditions = all;
         }
         State::Kept(_) => {
             let why =
@@ -50,6 +59,9 @@ pub(super) fn status_of(passed: &Passed, index: usize, work: &HubWork, now: Time
             status.conditions = vec![not_done(compares, why, &writer)];
         }
         _ => status = previous.clone(),
+    }
+    if has_packs && index > 0 && status.manifest_conditions.is_empty() {
+        return Status::default();
     }
     status.report = (index == 0).then(|| passed.report.text());
     fit(
@@ -146,10 +158,10 @@ fn summary(all: &[ManifestCondition], compares: bool, writer: &Conditions<'_>) -
     conditions
 }
 
-/// One entry per manifest of the Work, in order.
+/// One entry per manifest of the Works whose indexes `covers` accepts, in order.
 fn manifests(
     passed: &Passed,
-    index: usize,
+    covers: impl Fn(usize) -> bool,
     work: &HubWork,
     compares: bool,
     now: Timestamp,
@@ -162,7 +174,7 @@ fn manifests(
     let differences = passed.outcome.differences.iter();
     let differences: BTreeMap<_, _> = differences.map(|it| (&it.id, it)).collect();
     let all = passed.outcome.manifests.iter().zip(&passed.loaded.works);
-    let own = all.filter_map(|(outcome, work)| (*work == Some(index)).then_some(outcome));
+    let own = all.filter_map(|(outcome, work)| work.is_some_and(&covers).then_some(outcome));
     let entry = |(ordinal, outcome): (i32, &ManifestOutcome)| {
         let identifier = identifier(ordinal, &outcome.id, passed);
         let old = previous.get(&key(&identifier)).copied();

@@ -1,7 +1,7 @@
 //! The store of a cache with its locks and the state of its watch, for objects of any kind.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use parking_lot::{Mutex, RwLock};
@@ -10,6 +10,7 @@ use windlass_api::ObjectKey;
 
 use super::Unreadable;
 use super::object::{Object, ObjectCodec};
+use super::sizes::Sizes;
 use super::slot::{Codec, Slot};
 use super::store::{Delta, ListOutcome, Listed, ObjectOrigin, Store, version_of};
 use crate::error::ApiError;
@@ -27,6 +28,9 @@ pub(super) struct SharedStore {
     failure: Mutex<Option<ApiError>>,
     failure_changes: Signal,
     pub(super) task: Mutex<Option<JoinHandle<()>>>,
+    /// The plural of the watched kind.
+    pub(super) resource: OnceLock<String>,
+    pub(super) sizes: Mutex<Sizes>,
 }
 
 impl SharedStore {
@@ -46,6 +50,8 @@ impl SharedStore {
             failure: Mutex::new(None),
             failure_changes: Signal::default(),
             task: Mutex::new(None),
+            resource: OnceLock::new(),
+            sizes: Mutex::default(),
         })
     }
 

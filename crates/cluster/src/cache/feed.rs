@@ -21,6 +21,7 @@ use windlass_api::ObjectKey;
 
 use super::content::SharedStore;
 use super::outage::Outage;
+use super::sizes::Sizes;
 use super::source::{Event, Sent, Source, SourceFailure};
 use super::store;
 use crate::clock::{self, Instant};
@@ -58,6 +59,7 @@ enum End {
 
 /// Starts the task that watches until the cache is stopped.
 pub(super) fn start(name: &'static str, cache: &Arc<SharedStore>, source: Source) {
+    cache.resource.get_or_init(|| source.resource().to_owned());
     let task = clock::spawn(name, run(Arc::clone(cache), source));
     *cache.task.lock() = Some(task);
 }
@@ -92,7 +94,7 @@ impl Feed {
     async fn list(&mut self) -> Result<String, SourceFailure> {
         self.cache.begin_list();
         let (mut rows, mut unreadable) = (Vec::new(), Vec::new());
-        let mut from = None;
+        let (mut from, mut sizes) = (None, Sizes::default());
         let version = loop {
             let page = match self.source.page(from.clone(), &*self.cache.kind).await {
                 Err(failure) if failure.throttled => {
@@ -103,10 +105,13 @@ impl Feed {
             };
             for object in page.objects {
                 match object {
-                    Sent::Object(object) if page.next.is_some() => {
-                        rows.push(self.cache.early_row(object));
+                    Sent::Object(object, bytes) => {
+                        sizes.set(object.metadata(), bytes);
+                        rows.push(match page.next {
+                            Some(_) => self.cache.early_row(object),
+                            None => self.cache.row(object),
+                        });
                     }
-                    Sent::Object(object) => rows.push(self.cache.row(object)),
                     Sent::Unreadable(object) => unreadable.push(object),
                 }
             }
@@ -118,6 +123,7 @@ impl Feed {
         let Some(version) = version else {
             return Err(ApiError::Rejected("can't watch the kind".to_owned()).into());
         };
+        *self.cache.sizes.lock() = sizes;
         let keys = self.cache.finish_list(rows, unreadable);
         self.doubt = (!keys.is_empty()).then(|| Doubt {
             keys,
@@ -182,7 +188,8 @@ impl Feed {
 
     fn take(&self, event: Event, version: &mut String) {
         let at = match event {
-            Event::Put(Sent::Object(object)) => {
+            Event::Put(Sent::Object(object, bytes)) => {
+                self.cache.sizes.lock().set(object.metadata(), bytes);
                 let at = object.metadata().resource_version.clone();
                 self.cache.put(object, store::ObjectOrigin::Watch);
                 at
@@ -193,6 +200,7 @@ impl Feed {
                 at
             }
             Event::Gone(object) => {
+                self.cache.sizes.lock().remove(&object.metadata);
                 self.cache.remove(&object.metadata);
                 object.metadata.resource_version
             }

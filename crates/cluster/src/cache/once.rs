@@ -54,7 +54,7 @@ impl<K: Clone + Send + Sync + 'static> Found<K> {
         let mut found = Self::default();
         for object in sent {
             match object {
-                Sent::Object(object) => found
+                Sent::Object(object, _) => found
                     .objects
                     .extend(typed(object).map(Arc::unwrap_or_clone)),
                 Sent::Unreadable(object) => found.unreadable.push(object),

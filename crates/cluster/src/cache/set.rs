@@ -1,5 +1,6 @@
 //! The caches of a process, to wait for them, report them and stop them together.
 
+use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::sync::Arc;
 
@@ -96,6 +97,19 @@ impl CacheSet {
         let entries = self.entries.lock();
         let unsynced = entries.iter().filter(|entry| !entry.cache.synced.get());
         unsynced.map(line).collect()
+    }
+
+    /// The bytes of JSON that the server has sent for the current objects, by the plural of their kind.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn bytes(&self) -> BTreeMap<String, usize> {
+        let mut all = BTreeMap::<String, usize>::new();
+        for NamedCache { cache, .. } in &*self.entries.lock() {
+            if let Some(resource) = cache.resource.get() {
+                *all.entry(resource.clone()).or_default() += cache.sizes.lock().total();
+            }
+        }
+        all
     }
 
     /// Ends all watches.

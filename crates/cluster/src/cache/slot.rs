@@ -10,23 +10,72 @@ use std::sync::{Arc, LazyLock, Weak};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::Resource;
+use kube::core::DynamicObject;
 use parking_lot::Mutex;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde_json::Value;
 
 use super::object::{Object, trim_metadata};
 use super::packed::Packed;
 use crate::testing;
 
-/// How many objects that can be packed stay decoded, in the whole process.
+/// How many objects that can be packed stay decoded, in the whole process. A large one counts as several.
 static DECODED: LazyLock<usize> = LazyLock::new(|| {
     let given = testing::setting("WINDLASS_DECODED_OBJECTS");
     given
         .and_then(|number| number.parse().ok())
         .unwrap_or(8_192)
 });
-/// The decoded objects that can be packed, oldest first.
-static RECENT: Mutex<VecDeque<Weak<Slot>>> = Mutex::new(VecDeque::new());
+/// An object counts once more for each time that it needs this much memory.
+const OBJECT_BYTES: usize = 8 << 10;
+/// How many objects in use are passed over in a row. The limit keeps a reader from waiting if all are in use.
+const SPARED: usize = 7;
+
+static RECENT: Mutex<Recent> = Mutex::new(Recent {
+    slots: VecDeque::new(),
+    weight: 0,
+});
+
+/// The decoded objects that can be packed, oldest first, each with its weight.
+struct Recent {
+    slots: VecDeque<(Weak<Slot>, usize)>,
+    weight: usize,
+}
+
+impl Recent {
+    fn push(&mut self, slot: &Arc<Slot>) {
+        self.slots.push_back((Arc::downgrade(slot), slot.weight));
+        self.weight += slot.weight;
+    }
+
+    fn pop_surplus(&mut self) -> Option<Weak<Slot>> {
+        let (oldest, weight) = self.slots.pop_front_if(|_| self.weight > *DECODED)?;
+        self.weight -= weight;
+        Some(oldest)
+    }
+}
+
+/// As how many objects a decoded one counts. Only the objects of users can be large.
+fn weight_of(object: &dyn Object) -> usize {
+    let dynamic = <dyn Any>::downcast_ref::<DynamicObject>(object);
+    1 + dynamic.map_or(0, |it| memory_of(&it.data) / OBJECT_BYTES)
+}
+
+/// About how many bytes a value has on the heap.
+fn memory_of(value: &Value) -> usize {
+    // A map allocates room for eleven entries at a time.
+    const NODE: usize = 640;
+    match value {
+        Value::String(text) => text.len(),
+        Value::Array(all) => size_of_val(&**all) + all.iter().map(memory_of).sum::<usize>(),
+        Value::Object(all) => {
+            let entries = all.iter().map(|(key, value)| key.len() + memory_of(value));
+            all.len().div_ceil(8) * NODE + entries.sum::<usize>()
+        }
+        _ => 0,
+    }
+}
 
 /// Which objects of a kind are similar, and so are packed together.
 #[derive(Clone, Copy, Debug)]
@@ -103,6 +152,7 @@ pub(super) struct Slot {
     /// The position of an index, and one of the object's values for it.
     pub(super) indexed: Box<[(usize, Arc<str>)]>,
     codec: Option<Arc<Codec>>,
+    weight: usize,
     forms: Mutex<Forms>,
 }
 
@@ -125,6 +175,7 @@ impl Slot {
             uid: state.uid.map(Box::from),
             resource_version: state.resource_version.map(Box::from),
             indexed: indexed.into(),
+            weight: codec.as_ref().map_or(0, |_| weight_of(&*object)),
             codec,
             forms: Mutex::new(Forms {
                 decoded: Some(object),
@@ -163,26 +214,19 @@ impl Slot {
         object
     }
 
-    /// Makes room by packing the oldest object that is not in use.
+    /// Makes room by packing the oldest objects that are not in use.
     fn note_decoded(self: &Arc<Self>) {
-        let mut next = Arc::downgrade(self);
-        // The limit keeps a reader from waiting if all objects are in use.
-        for attempts_left in (0..8).rev() {
-            let oldest = {
-                let mut recent = RECENT.lock();
-                recent.push_back(next);
-                (recent.len() > *DECODED)
-                    .then(|| recent.pop_front())
-                    .flatten()
-            };
-            let Some(oldest) = oldest.as_ref().and_then(Weak::upgrade) else {
-                return;
-            };
+        RECENT.lock().push(self);
+        let surplus = std::iter::from_fn(|| RECENT.lock().pop_surplus());
+        let mut spared = 0;
+        for oldest in surplus.filter_map(|it| it.upgrade()) {
             let mut forms = oldest.forms.lock();
-            if !std::mem::take(&mut forms.is_used) || attempts_left == 0 {
-                return oldest.pack(&mut forms);
+            if std::mem::take(&mut forms.is_used) && spared < SPARED {
+                spared += 1;
+                RECENT.lock().push(&oldest);
+            } else {
+                oldest.pack(&mut forms);
             }
-            next = Arc::downgrade(&oldest);
         }
     }
 
@@ -198,7 +242,6 @@ impl Slot {
 
 #[cfg(test)]
 mod tests {
-    use kube::core::DynamicObject;
     use serde_json::json;
 
     use super::super::object::typed;
@@ -231,5 +274,14 @@ mod tests {
                 object(number)
             );
         }
+
+        // The process has one list of decoded objects, so this can't be a test of its own.
+        let large = || {
+            let object = object(0).data(json!({ "text": "x".repeat(*DECODED * OBJECT_BYTES / 4) }));
+            Slot::new(Arc::new(object), Vec::new(), Some(Arc::clone(&codec)))
+        };
+        let slots = [(); 6].map(|()| large());
+        let decoded = slots.iter().filter(|it| it.forms.lock().decoded.is_some());
+        assert_eq!(decoded.count(), 3, "each counts as over a quarter");
     }
 }

@@ -28,7 +28,8 @@ pub(super) type Bare = PartialObjectMeta<DynamicObject>;
 
 /// An object from the server, decoded or unreadable.
 pub(super) enum Sent {
-    Object(Arc<dyn Object>),
+    /// The object, and the bytes of its JSON.
+    Object(Arc<dyn Object>, usize),
     Unreadable(Unreadable),
 }
 
@@ -121,6 +122,11 @@ impl Source {
             config,
             only_metadata,
         }
+    }
+
+    /// The plural of the kind.
+    pub(super) fn resource(&self) -> &str {
+        &self.of.resource
     }
 
     /// How long a watch normally lasts.
@@ -243,8 +249,10 @@ struct Line<'a> {
 }
 
 fn event(line: &str, kind: &dyn ObjectCodec, of: &What) -> Result<Event, SourceFailure> {
-    if let Some(Ok(object)) = changed_object(line).map(|text| kind.decode(text)) {
-        return Ok(Event::Put(Sent::Object(object)));
+    if let Some(text) = changed_object(line)
+        && let Ok(object) = kind.decode(text)
+    {
+        return Ok(Event::Put(Sent::Object(object, text.len())));
     }
     let line: Line = decode(line)?;
     let object = line.object.get();
@@ -273,7 +281,7 @@ fn changed_object(line: &str) -> Option<&str> {
 /// Decodes an object. This fails only if not even the object's identity can be read.
 fn read(text: &str, kind: &dyn ObjectCodec, of: &What) -> Result<Sent, ApiError> {
     let error = match kind.decode(text) {
-        Ok(object) => return Ok(Sent::Object(object)),
+        Ok(object) => return Ok(Sent::Object(object, text.len())),
         Err(error) => error,
     };
     let mut metadata = decode::<Bare>(text)?.metadata;
@@ -386,7 +394,7 @@ mod tests {
             format!(r#"{{"object": {object}, "type": "ADDED"}}"#),
         ] {
             let found = event(&line, &CacheOptions::<Sample>::default(), &of("samples"));
-            let Ok(Event::Put(Sent::Object(found))) = found else {
+            let Ok(Event::Put(Sent::Object(found, _))) = found else {
                 panic!("{line} was not read");
             };
             assert_eq!(found.metadata().name.as_deref(), Some("a"));

@@ -63,12 +63,12 @@ impl Delivery {
     ) -> Result<Next, ApiError> {
         let (binding, content, digest) = (sending.binding, &sending.content, sending.digest);
         let cluster = &binding.spec.target_cluster;
-        let (groups, places) = layout(&sending.manifests);
-        let mut desired = works_for(binding, Some(sending.placement), Some(content), groups);
+        let mut desired = works_for(binding, Some(sending.placement), Some(content), Vec::new());
         let known = self.known(sending);
         desired.strategy = self.strategy_for(sending, DeliveryKind::WindlassAgent);
         desired.accepted.clone_from(&known.accepted);
         desired.report_back = self.report_back_strategy(&content.placement);
+        let places = self.lay_out(sending, &mut desired);
         if self.world.pull.agent(cluster).is_none()
             || !self.keep_name(binding, &mut desired).await?
         {
@@ -137,8 +137,10 @@ impl Delivery {
         plan: &Plan,
     ) -> Order {
         let part = |item: &Item| {
-            let envelope = desired.groups[item.group].envelope.clone();
-            Part::new(item.name.clone(), item.digest, envelope)
+            let group = &desired.groups[item.group];
+            let mut part = Part::new(item.name.clone(), item.digest, group.envelope.clone());
+            part.is_packed = group.is_pack();
+            part
         };
         version.works = plan.items.iter().map(part).collect();
         version.strategy = desired.strategy.clone().unwrap_or_default();
@@ -387,6 +389,7 @@ impl Delivery {
         Orders {
             caches: &self.world.pull,
             writer: &self.writer,
+            packs: &self.packs,
         }
     }
 }

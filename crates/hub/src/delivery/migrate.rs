@@ -39,7 +39,7 @@ impl Delivery {
         let own = member.work_name(parent).await?;
         let others: Vec<String> = works
             .iter()
-            .filter(|work| work.order().is_none())
+            .filter(|work| work.order().is_none() && !work.is_pack())
             .map(|work| work.name_any())
             .filter(|name| *name != own)
             .collect();

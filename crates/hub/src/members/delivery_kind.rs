@@ -4,7 +4,7 @@ use kube::ResourceExt;
 use windlass_api::member::MemberCluster;
 use windlass_api::names;
 use windlass_plan::cluster::is_push;
-use windlass_plan::works::agent::AgentKind;
+use windlass_plan::works::agent::{AgentKind, reads_packs};
 
 use super::Members;
 
@@ -43,5 +43,25 @@ impl Members {
             true => DeliveryKind::WindlassAgent,
             false => DeliveryKind::KubeFleetAgent,
         }
+    }
+
+    /// Whether a cluster's agent can read packs. The same sources decide as for [`Self::delivery_kind`].
+    pub(crate) fn reads_packs(&self, name: &str) -> bool {
+        let pull = &self.world.pull;
+        let reported = || reads_packs(pull.agent(name)?.status.as_ref()?.agent_status.as_deref());
+        let copied = || {
+            reads_packs(
+                self.world
+                    .cluster(name)?
+                    .status
+                    .as_ref()?
+                    .agent_status
+                    .as_deref(),
+            )
+        };
+        reported().or_else(copied).unwrap_or_else(|| {
+            let works = pull.works.in_namespace(&names::member_namespace(name));
+            works.iter().any(|work| work.is_pack())
+        })
     }
 }

@@ -271,7 +271,8 @@ impl Members {
         // With an agent, AppliedWorks have the names of their Works.
         let reported = self.world.pull.works_of(cluster, placement);
         if !reported.is_empty() {
-            return reported.iter().map(|work| work.name_any()).collect();
+            let plain = reported.iter().filter(|work| !work.is_pack());
+            return plain.map(|work| work.name_any()).collect();
         }
         let exists = |key: &ObjectKey| self.world.placements.get(key).is_some();
         possible_names(&works::parent(placement.clone(), exists))

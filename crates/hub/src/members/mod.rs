@@ -35,7 +35,7 @@ use jiff::Timestamp;
 use kube::{Client, ResourceExt};
 use parking_lot::Mutex;
 use prometheus::{IntGaugeVec, Opts, Registry};
-use tokio::sync::Semaphore;
+use tokio::sync::{OnceCell, Semaphore};
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, finalizers, labels};
@@ -108,6 +108,8 @@ pub struct Members {
     elsewhere: Arc<DashMap<String, Option<Elsewhere>>>,
     /// By cluster: the UID of its MemberCluster, and whether its agent runs on the hub's own cluster.
     agent_places: Arc<DashMap<String, (Option<String>, bool)>>,
+    /// Set once a list has filled `agent_places`.
+    agents_located: Arc<OnceCell<()>>,
     /// When this process saw its first ResourcePlacement.
     namespaces_asked: Arc<OnceLock<Instant>>,
     healthy: IntGaugeVec,
@@ -169,6 +171,7 @@ impl Members {
             identity: Arc::default(),
             elsewhere: Arc::default(),
             agent_places: Arc::default(),
+            agents_located: Arc::default(),
             namespaces_asked: Arc::default(),
             healthy: gauge(
                 "windlass_member_healthy",

@@ -8,14 +8,16 @@
 //! | the Windlass agent reports the hub's UID | the agent, before any write; this module then sets the annotation |
 //! | the AppliedWork for one of the member's Works is on the hub | this module, which then sets the annotation |
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use kube::ResourceExt;
+use kube::{Api, ResourceExt};
 use windlass_api::member::MemberCluster;
 use windlass_api::pull::InternalMemberCluster;
 use windlass_api::work::AppliedWork;
 use windlass_api::{labels, names};
 use windlass_cluster::ApiError;
+use windlass_cluster::cache::once::{self, Found};
 use windlass_member::claim::{Elsewhere, HUB_UID};
 
 use super::Members;
@@ -23,8 +25,8 @@ use super::migrate::has_report;
 use crate::pull::abandon::abandon;
 
 impl Members {
-    /// Why nothing is delivered to or removed from a member, if it is the hub's own cluster. This costs one request
-    /// per process for a member with KubeFleet's agent, and none for others.
+    /// Why nothing is delivered to or removed from a member, if it is the hub's own cluster. This costs one list per
+    /// process, and one request for each member whose KubeFleet agent applies its first Work after that.
     pub(crate) async fn own_cluster(&self, name: &str) -> Result<Option<Elsewhere>, ApiError> {
         let Some(cluster) = self.world.cluster(name) else {
             return Ok(None);
@@ -75,29 +77,73 @@ impl Members {
             let is_open = !cluster.annotations().contains_key(labels::CLUSTER_UID);
             return Ok(is_open && self.identity.get().is_some_and(|(uid, _)| *uid == reported));
         }
-        if let Some(known) = self.agent_places.get(&name)
-            && known.0 == cluster.metadata.uid
-        {
-            return Ok(known.1);
+        if let Some(known) = self.known_place(cluster) {
+            return Ok(known);
         }
-        let namespace = names::member_namespace(&name);
-        let works = self.world.pull.works.in_namespace(&namespace);
-        let reported = works.iter().filter(|work| has_report(work));
-        let Some(work) = reported.map(|work| work.name_any()).min() else {
+        let Some(work) = self.applied_work(&name) else {
             return Ok(false);
         };
+        self.agents_located
+            .get_or_try_init(|| self.locate_agents())
+            .await?;
+        if let Some(known) = self.known_place(cluster) {
+            return Ok(known);
+        }
+        let namespace = names::member_namespace(&name);
         let is_here = match self.writer.get::<AppliedWork>(None, &work).await {
             Ok(applied) => applied.is_some_and(|applied| applied.spec.work_namespace == namespace),
             // The hub may still run with the RBAC rules of an earlier release, which forbid this read.
             Err(ApiError::Rejected(_)) => false,
             Err(error) => return Err(error),
         };
-        self.agent_places
-            .insert(name.clone(), (cluster.uid(), is_here));
-        if is_here {
-            self.world.queues.clusters.add(name);
-        }
+        self.note_place(cluster, is_here);
         Ok(is_here)
+    }
+
+    /// Answers [`Self::has_agent_here`] for all agents that have applied a Work, with one list.
+    async fn locate_agents(&self) -> Result<(), ApiError> {
+        // The list proves nothing about an agent that applies its first Work after it has started.
+        let clusters = self.world.clusters.list().into_iter();
+        let applied = clusters.filter_map(|it| Some((self.applied_work(&it.name_any())?, it)));
+        let applied = Vec::from_iter(applied);
+        let api = Api::<AppliedWork>::all(self.writer.client().clone());
+        let here = match once::list(&api, None).await.and_then(Found::complete) {
+            Ok(here) => here,
+            Err(ApiError::NotFound(_)) => Vec::new(),
+            // The RBAC rules of an earlier release forbid the list.
+            Err(ApiError::Rejected(_)) => return Ok(()),
+            Err(error) => return Err(error),
+        };
+        let here = here
+            .iter()
+            .map(|it| (it.name_any(), it.spec.work_namespace.clone()));
+        let here = BTreeSet::from_iter(here);
+        for (work, cluster) in applied {
+            let namespace = names::member_namespace(&cluster.name_any());
+            self.note_place(&cluster, here.contains(&(work, namespace)));
+        }
+        Ok(())
+    }
+
+    /// The name of a Work that a cluster's agent has reported on.
+    fn applied_work(&self, cluster: &str) -> Option<String> {
+        let works = &self.world.pull.works;
+        let works = works.in_namespace(&names::member_namespace(cluster));
+        let reported = works.iter().filter(|work| has_report(work));
+        reported.map(|work| work.name_any()).min()
+    }
+
+    fn known_place(&self, cluster: &MemberCluster) -> Option<bool> {
+        let known = self.agent_places.get(&cluster.name_any())?;
+        (known.0 == cluster.metadata.uid).then_some(known.1)
+    }
+
+    fn note_place(&self, cluster: &MemberCluster, is_here: bool) {
+        let place = (cluster.uid(), is_here);
+        self.agent_places.insert(cluster.name_any(), place);
+        if is_here {
+            self.world.queues.clusters.add(cluster.name_any());
+        }
     }
 
     /// Stops the agent of the hub's own cluster from writing to the sources. Returns the updated cluster.

@@ -13,3 +13,4 @@ pub(crate) mod orders;
 mod withheld;
 
 pub use crate::compat::pull::*;
+pub(crate) mod packs;

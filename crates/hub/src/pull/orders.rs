@@ -18,15 +18,17 @@ use windlass_plan::works::agent::order::OrderId;
 use windlass_plan::works::agent::question::Answer;
 use windlass_plan::works::agent::report::State;
 use windlass_plan::works::meta::{WorkMeta, is_current, written};
-use windlass_plan::works::plan::{Act, DesiredWorks, Item, Plan, build};
+use windlass_plan::works::plan::{Act, DesiredWorks, Item, Plan, build_with};
 
 use super::abandon::abandon;
+use super::packs::Packs;
 use crate::caches::works::PullCaches;
 
 /// Writes the Works of placements on clusters with the Windlass agent.
 pub(crate) struct Orders<'a> {
     pub caches: &'a PullCaches,
     pub writer: &'a Writer,
+    pub packs: &'a Packs,
 }
 
 impl Orders<'_> {
@@ -70,7 +72,7 @@ impl Orders<'_> {
             (Act::Keep | Act::Wait, None) => item.act = Act::Create,
             (Act::Create | Act::Replace(_), _) => {}
         }
-        let mut work = build(desired, &item);
+        let mut work = build_with(desired, &item, |all| self.packs.get(item.digest, all));
         finalizers::remove(&mut work, &[labels::WORK_FINALIZER]);
         work.annotations_mut().remove(labels::PAUSED);
         if let Some(order) = order {

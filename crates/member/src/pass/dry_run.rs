@@ -17,6 +17,7 @@ use serde_json::{Value, json};
 use windlass_api::conditions::ManifestReason;
 use windlass_api::placement::ComparisonOption;
 use windlass_cluster::ApiError;
+use windlass_render::deletion::is_definition;
 use windlass_render::differences::DiffKind;
 use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
@@ -138,11 +139,14 @@ impl Comparer<'_> {
             &item.kind.as_ref().ok_or_else(changing)?.resource,
         );
         let (writer, mut live) = (&self.connection.writer, Cow::Borrowed(live));
-        let lacks_managers = live.metadata.managed_fields.is_none()
-            && (item.needs_managers() || kept_keys::needs_managers(item.manifest, &live));
+        // The cache has no managed fields, and no schemas.
+        let is_incomplete = live.metadata.managed_fields.is_none()
+            && (is_definition(id)
+                || item.needs_managers()
+                || kept_keys::needs_managers(item.manifest, &live));
         let is_forced = matches!(against, Against::DryRun { force: true });
         for attempt in 0..TRIES {
-            if attempt > 0 || lacks_managers {
+            if attempt > 0 || is_incomplete {
                 live = Cow::Owned(writer.get_dyn(kind, id).await?.ok_or_else(changing)?);
             }
             let manifest = self.without_ignored(item, &live, against).await?;

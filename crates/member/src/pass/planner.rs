@@ -4,15 +4,18 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use kube::core::DynamicObject;
+use serde_json::json;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::labels;
 use windlass_api::placement::ComparisonOption::FullComparison;
 use windlass_api::placement::WhenToTakeOver;
 use windlass_api::work::Origin;
 use windlass_cluster::{ApiError, clock};
-use windlass_render::deletion::is_container;
+use windlass_render::deletion::{is_container, is_definition};
 use windlass_render::differences::DiffKind;
+use windlass_render::manifest::Manifest;
 use windlass_status::defaults::EffectiveApply;
+use windlass_status::digest::Digest;
 
 use crate::client::works::Works;
 use crate::pass::facts::PassFacts;
@@ -61,15 +64,16 @@ impl Planner<'_> {
             self.facts.attempted(),
             now,
         );
-        // The cache has no managed fields. So an object is read completely if it is not in the inventory, or if it
-        // must change and it matters who owns its fields.
+        // The cache has no managed fields, and no schemas. So an object is read completely if it is not in the
+        // inventory, or if it must change and one of those matters.
         let is_handed_over = self
             .facts
             .inventory
             .get(item.id())
             .is_some_and(|entry| entry.ordinal == HANDED_OVER);
         let has_new_keys = |live: &DynamicObject| kept_keys::needs_managers(item.manifest, live);
-        let needs_managers = is_handed_over
+        let needs_all = is_handed_over
+            || is_definition(item.id())
             || shares_fields(item, self.facts)
             || item.needs_managers()
             || item.live.as_deref().is_some_and(has_new_keys);
@@ -77,7 +81,8 @@ impl Planner<'_> {
             && is_owned_by(&live, &self.facts.work_uid)
             && !is_going(&live)
             && self.facts.inventory.get(item.id()).is_some()
-            && (held.is_none() && !needs_managers || self.is_clean(item, &live))
+            && (held.is_none() && !needs_all || self.is_clean(item, &live))
+            && !self.has_rule_for_definition(item)
         {
             self.check(item, &live, Existing::ours(Basis::default(), self.facts));
         } else if let Some((problem, left)) =
@@ -87,6 +92,12 @@ impl Planner<'_> {
         } else if !self.shares(item) {
             item.todo = Todo::Read;
         }
+    }
+
+    /// A health rule can read any field, also a schema.
+    fn has_rule_for_definition(&self, item: &Item<'_>) -> bool {
+        let rules = || self.watches.health_rules().of(self.facts.work_name());
+        is_definition(item.id()) && rules().is_some_and(|rules| rules.cover(item.id()))
     }
 
     /// Whether another placement owns the item's Namespace, or a CRD that defines all that the item's does. Then
@@ -99,7 +110,7 @@ impl Planner<'_> {
         let is_rivals = !is_going(live)
             && !is_owned_by(live, &self.facts.work_uid)
             && takeover::ownership(live, &dead) == Ownership::Rivals;
-        item.is_shared = is_rivals && (item.is_namespace() || covers_spec(item.manifest, live));
+        item.is_shared = is_rivals && (item.is_namespace() || self.covers(item.manifest, live));
         if is_rivals {
             self.memory.note_sharer(item.id(), self.facts.work_name());
         }
@@ -107,6 +118,17 @@ impl Planner<'_> {
             item.todo = Todo::Nothing;
         }
         item.is_shared
+    }
+
+    /// Whether a CRD defines all that a manifest does. The result is remembered, because the cache has no schemas.
+    fn covers(&self, manifest: &Manifest, live: &DynamicObject) -> bool {
+        let (id, work, metadata) = (&manifest.id, self.facts.work_name(), &live.metadata);
+        let inputs = Digest::of_json(&json!([metadata.uid, metadata.generation, manifest.digest]));
+        let covers = self.memory.is_covered(id, work, inputs) || covers_spec(manifest, live);
+        if covers {
+            self.memory.note_covered(id, work, inputs);
+        }
+        covers
     }
 
     /// Decides the action for an existing object, or requests a comparison first if the apply strategy needs one.
@@ -175,6 +197,10 @@ impl Planner<'_> {
                     let (state, now) = (item.state_of(live), clock::monotonic());
                     self.memory
                         .applied(self.facts.work_name(), item.id(), state, false, now);
+                } else if is_definition(item.id()) {
+                    // The next pass need not read the schemas again.
+                    let (uid, version) = item.state_of(live);
+                    self.memory.note_clean(item.id(), &uid, &version);
                 }
             }
             Action::Wait => item.wait(format!(
@@ -243,18 +269,28 @@ impl Planner<'_> {
         if !has_hash_of(live, manifest) || lacks_marks || lacks_share {
             return false;
         }
-        let is_equal = match &item.comparison {
+        if self.has_generation_of_last_apply(manifest, item, live)
+            || self.memory.is_clean(&manifest.id, &item.state_of(live))
+        {
+            return true;
+        }
+        match &item.comparison {
             Some(found) => found.fields.is_empty(),
             None => {
                 first_difference(manifest, live).is_none()
                     && !lists_differ(&manifest.object, &live.data)
             }
-        };
-        if is_equal || self.memory.is_clean(&manifest.id, &item.state_of(live)) {
-            return true;
         }
-        // The server may write a value in another form than the manifest. If the generation is still that of the last
-        // apply, the spec has not changed since then. Labels and annotations don't affect the generation.
+    }
+
+    /// If the generation is still that of the last apply, the spec has not changed since then. That saves comparing it,
+    /// and also holds if the server writes a value in another form. Labels and annotations don't affect the generation.
+    fn has_generation_of_last_apply(
+        &self,
+        manifest: &Manifest,
+        item: &Item<'_>,
+        live: &DynamicObject,
+    ) -> bool {
         self.facts.inventory.get(&manifest.id).is_some_and(|entry| {
             let digest = entry
                 .digest

@@ -96,6 +96,13 @@ pub(crate) async fn ensure_work(
     let works = remover.works;
     let is_being_released =
         |work: &mut AppliedWork| work.metadata.deletion_timestamp.is_some() && is_held(work);
+    // If the cache is behind, the creation fails.
+    if !works.may_exist(name) {
+        match works.own_or_create(None, parent, name, namespace).await {
+            Err(ApiError::AlreadyExists(_)) => {}
+            created => return created,
+        }
+    }
     let mut known = works.find(name).await?;
     if let Some(work) = known.take_if(is_being_released) {
         // The process that started the release may no longer exist.

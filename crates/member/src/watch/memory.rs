@@ -48,6 +48,8 @@ struct Remembered {
     deleted_jobs: HashMap<ManifestId, (String, JobState)>,
     /// By Namespace or CRD: the Works that share it with its owner.
     sharers: HashMap<ManifestId, BTreeSet<String>>,
+    /// By CRD and Work: the digest of a generation and a manifest for which the CRD was good enough to share.
+    covered: HashMap<ManifestId, HashMap<String, Digest>>,
     /// The comparisons of each Work's last pass.
     comparisons: HashMap<String, HashMap<ManifestId, Comparison>>,
 }
@@ -90,6 +92,30 @@ impl Memory {
     pub fn is_clean(&self, id: &ManifestId, state: &(String, String)) -> bool {
         let (uid, version) = state;
         self.lock().clean.get(&id_digest(id)) == Some(&state_digest(uid, version))
+    }
+
+    /// Records that an object matches its manifest, without an apply. Its failures stay.
+    pub(crate) fn note_clean(&self, id: &ManifestId, uid: &str, version: &str) {
+        self.lock()
+            .clean
+            .insert(id_digest(id), state_digest(uid, version));
+    }
+
+    /// Records that a CRD defines all that a Work's manifest does. `inputs` is a digest of both.
+    pub(crate) fn note_covered(&self, id: &ManifestId, work: &str, inputs: Digest) {
+        let mut memory = self.lock();
+        let works = memory.covered.entry(id.any_version()).or_default();
+        works.insert(work.to_owned(), inputs);
+    }
+
+    /// Whether [`Self::note_covered`] has recorded these inputs.
+    pub(crate) fn is_covered(&self, id: &ManifestId, work: &str, inputs: Digest) -> bool {
+        let memory = self.lock();
+        memory
+            .covered
+            .get(&id.any_version())
+            .and_then(|it| it.get(work))
+            == Some(&inputs)
     }
 
     /// The last comparison of an object for a Work, if it had the same inputs.
@@ -293,6 +319,7 @@ impl Memory {
         let mut memory = self.lock();
         memory.failures.remove(&id);
         memory.clean.remove(&id_digest(&id));
+        memory.covered.remove(&id);
         memory.scaled.remove(&id);
         memory.stuck_from.remove(&id);
     }

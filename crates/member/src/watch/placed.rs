@@ -21,7 +21,7 @@ use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{Cache, CacheOptions, Change};
 use windlass_render::availability::{assess, has_earlier_pods, has_outdated_status};
 use windlass_render::cause::Workload;
-use windlass_render::deletion::is_container;
+use windlass_render::deletion::{is_container, is_definition};
 use windlass_render::hooks;
 use windlass_render::manifest::ManifestId;
 
@@ -83,6 +83,7 @@ pub struct Watches {
     client: Client,
     listener: Arc<Listener>,
     state: Arc<Mutex<KindCaches>>,
+    keeps_schemas: bool,
 }
 
 /// Receives changes, and wakes the affected owners.
@@ -119,6 +120,16 @@ impl Watches {
                 rules: RulesByWork::default(),
             }),
             state: Arc::default(),
+            keeps_schemas: true,
+        }
+    }
+
+    /// Caches CustomResourceDefinitions without their schemas, which are most of a large app. Such an object is good
+    /// only for its metadata and status. Its generation shows whether a schema has changed.
+    pub(crate) fn without_schemas(self) -> Self {
+        Self {
+            keeps_schemas: false,
+            ..self
         }
     }
 
@@ -232,7 +243,10 @@ impl Watches {
             })
         };
         let options = CacheOptions {
-            trim: Some(trim as fn(&mut DynamicObject)),
+            trim: match is_definition(&template) && !self.keeps_schemas {
+                true => Some(trim_definition),
+                false => Some(trim),
+            },
             on_change: Arc::new(move |change: &Change<DynamicObject>| {
                 listener.note_deleted_job(&template, change, &is_listed);
                 listener.handle_change(&template, change);
@@ -384,6 +398,15 @@ fn trim(object: &mut DynamicObject) {
     annotations.remove("kubectl.kubernetes.io/last-applied-configuration");
     if let Some(record) = annotations.get_mut(labels::LAST_APPLIED) {
         record.clear();
+    }
+}
+
+fn trim_definition(definition: &mut DynamicObject) {
+    trim(definition);
+    let versions = definition.data.pointer_mut("/spec/versions");
+    let versions = versions.and_then(Value::as_array_mut).into_iter().flatten();
+    for version in versions.filter_map(Value::as_object_mut) {
+        version.remove("schema");
     }
 }
 

@@ -31,7 +31,8 @@ impl Watchers {
             causes: Causes::new(client.clone(), wake.clone()),
             claims: Claims::new(client.clone(), wake.clone()),
             autoscalers: Autoscalers::new(client.clone(), wake.clone()),
-            placed: Watches::new(client, Scope::placed(), wake.clone(), memory.clone()),
+            placed: Watches::new(client, Scope::placed(), wake.clone(), memory.clone())
+                .without_schemas(),
             memory,
             wake,
         }

@@ -21,10 +21,11 @@ pub mod question;
 pub mod report;
 
 use kube_core::ResourceExt;
+use windlass_api::Condition;
 use windlass_api::labels::CLUSTER_UID;
 use windlass_api::member::{AgentStatus, MemberCluster};
 use windlass_api::names::AGENTS_NAMESPACE;
-use windlass_status::conditions::find;
+use windlass_status::conditions::{find, is_true};
 
 use crate::cluster::{MEMBER_AGENT, is_push};
 use crate::legacy;
@@ -37,6 +38,24 @@ pub const HEALTHY: &str = "WindlassAgentHealthy";
 /// See [`HEALTHY`].
 #[doc(hidden)]
 pub const UNHEALTHY: &str = "WindlassAgentUnhealthy";
+
+/// Condition type of an agent that can read packs ([`super::packs`]).
+#[doc(hidden)]
+pub const READS_PACKS: &str = "ReadsPacks";
+
+/// Whether the agent that wrote an `agentStatus` can read packs; none before its first report. An earlier release
+/// leaves the condition in place after a downgrade, but it overwrites the reason of `Healthy`.
+#[doc(hidden)]
+#[must_use]
+pub fn reads_packs(agents: Option<&[AgentStatus]>) -> Option<bool> {
+    let agent = agents?.iter().find(|agent| agent.type_ == MEMBER_AGENT)?;
+    let conditions = agent.conditions.as_deref()?;
+    Some(has_our_reason(conditions) && is_true(conditions, READS_PACKS))
+}
+
+fn has_our_reason(conditions: &[Condition]) -> bool {
+    find(conditions, "Healthy").is_some_and(|it| [HEALTHY, UNHEALTHY].contains(&&*it.reason))
+}
 
 /// The program that applies a cluster's Works.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,12 +75,12 @@ impl AgentKind {
         let agent = agents?.iter().find(|agent| agent.type_ == MEMBER_AGENT)?;
         let conditions = agent.conditions.as_deref()?;
         let joined = find(conditions, "Joined")?;
-        let is_ours = find(conditions, "Healthy")
-            .is_some_and(|healthy| [HEALTHY, UNHEALTHY].contains(&&*healthy.reason));
-        Some(match is_ours || legacy::is_signed(joined) {
-            true => Self::Windlass,
-            false => Self::KubeFleet,
-        })
+        Some(
+            match has_our_reason(conditions) || legacy::is_signed(joined) {
+                true => Self::Windlass,
+                false => Self::KubeFleet,
+            },
+        )
     }
 
     /// The agent of a cluster; none in push mode. A restored MemberCluster may have no report, and then the agent's

@@ -1,5 +1,8 @@
 //! Distributes the manifests of a version over the Works for the Windlass agent. Pure.
 
+#[doc(hidden)]
+pub mod packed;
+
 use std::sync::Arc;
 
 use windlass_render::manifest::Manifest;
@@ -18,11 +21,10 @@ pub fn layout(manifests: &[Arc<Manifest>]) -> (Vec<Group>, Vec<Place>) {
     };
     let mut groups = vec![empty(0, None)];
     let mut place = |manifest: &Arc<Manifest>| {
-        let envelope = manifest.envelope.as_deref();
-        if let Some(problem) = &manifest.problem {
-            let refused = (manifest.id.clone(), envelope.cloned(), problem.clone());
-            return Place::Refused(Box::new(refused));
+        if let Some(refused) = refused(manifest) {
+            return refused;
         }
+        let envelope = manifest.envelope.as_deref();
         let same = |it: &Group| it.part == manifest.part && it.envelope.as_ref() == envelope;
         let at = groups.iter().position(same).unwrap_or_else(|| {
             groups.push(empty(manifest.part, envelope.cloned()));
@@ -33,4 +35,15 @@ pub fn layout(manifests: &[Arc<Manifest>]) -> (Vec<Group>, Vec<Place>) {
     };
     let places = manifests.iter().map(&mut place).collect();
     (groups, places)
+}
+
+/// The place of a manifest that can't be delivered.
+fn refused(manifest: &Manifest) -> Option<Place> {
+    let problem = manifest.problem.clone()?;
+    let refused = (
+        manifest.id.clone(),
+        manifest.envelope.as_deref().cloned(),
+        problem,
+    );
+    Some(Place::Refused(Box::new(refused)))
 }

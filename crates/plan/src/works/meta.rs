@@ -66,7 +66,8 @@ impl From<Stored> for WorkMeta {
 }
 
 /// Labels and annotations by which the hub recognizes a Work.
-const READ: [&str; 14] = [
+const READ: [&str; 15] = [
+    labels::PACKED,
     labels::ANSWER,
     labels::PAUSED,
     labels::PARENT_SNAPSHOT_INDEX,
@@ -113,6 +114,13 @@ impl WorkMeta {
     pub fn report(&self) -> Option<Result<AgentReport, serde_json::Error>> {
         let text = self.head.as_ref()?.report.as_deref()?;
         Some(serde_json::from_str(text))
+    }
+
+    /// Whether the Work is a pack ([`super::packs`]).
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_pack(&self) -> bool {
+        self.mark(labels::PACKED).is_some()
     }
 
     /// Whether the orders and the reports are equal.
@@ -203,7 +211,10 @@ fn trim_marks(work: &mut WorkMeta) {
     }
 }
 
-fn needs_reporting(manifest: &ManifestCondition) -> bool {
+/// Whether an entry says more than that its object is fine.
+#[doc(hidden)]
+#[must_use]
+pub fn needs_reporting(manifest: &ManifestCondition) -> bool {
     manifest.drift_details.is_some()
         || manifest.diff_details.is_some()
         || manifest.back_reported_status.is_some()

@@ -4,6 +4,8 @@ pub mod agent;
 pub mod layout;
 pub mod meta;
 pub mod names;
+#[doc(hidden)]
+pub mod packs;
 pub mod plan;
 pub mod read;
 pub mod retain;

@@ -33,6 +33,7 @@ use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 
 use super::meta::{WorkMeta, is_current, is_untouched, parent_of, written};
+use super::packs;
 
 /// Digits of a hash in a name.
 const HASH_DIGITS: usize = 16;
@@ -46,6 +47,15 @@ pub struct Group {
     pub envelope: Option<EnvelopeIdentifier>,
     /// The manifests, in order. Clusters that get them unchanged share the allocations.
     pub manifests: Vec<Arc<Manifest>>,
+}
+
+impl Group {
+    /// Whether the Work is a pack.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn is_pack(&self) -> bool {
+        self.part >= packs::FIRST_PART
+    }
 }
 
 /// The Works that a binding asks for.
@@ -235,6 +245,7 @@ fn name_of(
     let base = names::work_base(&placement.namespace, &placement.name);
     let part = names::part_work(&base, group.part);
     let name = match &group.envelope {
+        None if group.is_pack() => packs::name(&base, group.part),
         None => part,
         Some(envelope) => names::envelope_work(&part, &envelope_hash(envelope)),
     };
@@ -286,6 +297,17 @@ fn digest_of(group: &Group, desired: &DesiredWorks) -> Digest {
 /// The Work of an item in the form that is sent. This copies the manifests, so build only one at a time.
 #[must_use]
 pub fn build(desired: &DesiredWorks, item: &Item) -> Work {
+    build_with(desired, item, packs::pack)
+}
+
+/// As [`build`]. `pack` returns what [`packs::pack`] does.
+#[doc(hidden)]
+#[must_use]
+pub fn build_with(
+    desired: &DesiredWorks,
+    item: &Item,
+    pack: impl FnOnce(&[Arc<Manifest>]) -> serde_json::Value,
+) -> Work {
     let group = &desired.groups[item.group];
     let (live, generation) = match &item.act {
         Act::Replace(live) => {
@@ -320,11 +342,11 @@ pub fn build(desired: &DesiredWorks, item: &Item) -> Work {
             group,
             written(generation, item.digest),
         ));
-    let manifests = group
-        .manifests
-        .iter()
-        .map(|manifest| RawObject(manifest.object.clone()))
-        .collect();
+    let copy = |manifest: &Arc<Manifest>| RawObject(manifest.object.clone());
+    let manifests = match group.is_pack() {
+        true => vec![RawObject(pack(&group.manifests))],
+        false => group.manifests.iter().map(copy).collect(),
+    };
     Work {
         metadata,
         spec: WorkSpec {
@@ -352,6 +374,9 @@ fn labels_of(desired: &DesiredWorks, group: &Group) -> BTreeMap<String, String> 
             labels::PARENT_NAMESPACE,
             desired.placement.namespace.clone(),
         ));
+    }
+    if group.is_pack() {
+        pairs.push((labels::PACKED, "true".to_owned()));
     }
     if let Some(envelope) = &group.envelope {
         let kind = json!(envelope.type_);

@@ -72,7 +72,8 @@ pub fn losing(desired: &DesiredWorks, plan: &Plan) -> Vec<Arc<WorkMeta>> {
         changed.filter(|(live, objects)| live.mark(labels::WORK_OBJECTS) != Some(objects));
     changed
         .map(|(live, _)| live)
-        .chain(&plan.delete)
+        // KubeFleet's agent can't have applied what is in a pack.
+        .chain(plan.delete.iter().filter(|work| !work.is_pack()))
         .cloned()
         .collect()
 }

@@ -21,6 +21,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let settings = Settings {
         context: context.clone(),
         data_retention: args.data_retention,
+        etcd_quota: args.etcd_quota,
         providers: args.providers.read()?,
     };
     let options = options(args)?;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::{Args as _, Command, FromArgMatches};
 use windlass_api::names::HUB_NAMESPACE;
+use windlass_api::quantity;
 use windlass_client::Failure;
 use windlass_cluster::Rate;
 use windlass_hub::{ExternalUnset, HubOptions, StatusForm};
@@ -57,6 +58,9 @@ pub struct Args {
     /// deleted that very object or its placement. 0 deletes it at once.
     #[arg(long, env = "WINDLASS_DATA_RETENTION", default_value = "24h", value_parser = retention)]
     pub data_retention: Duration,
+    /// How much the etcd of the hub's cluster may hold. The alert WindlassEtcdFilling compares the hub's objects with it.
+    #[arg(long, env = "WINDLASS_ETCD_QUOTA", default_value = "2Gi", value_parser = bytes)]
+    pub etcd_quota: u64,
     /// Create a ClusterProfile (multicluster.x-k8s.io) for each member cluster, if that kind is installed.
     #[arg(long, env = "WINDLASS_ENABLE_CLUSTER_INVENTORY_APIS", default_value = "true", action = clap::ArgAction::Set,
         num_args = 0..=1, require_equals = true, default_missing_value = "true", value_parser = values::yes)]
@@ -119,6 +123,12 @@ fn retention(text: &str) -> Result<Duration, String> {
     }
 }
 
+fn bytes(text: &str) -> Result<u64, String> {
+    let bytes = quantity::nanos(text).and_then(|nanos| u64::try_from(nanos / 1_000_000_000).ok());
+    let bytes = bytes.filter(|bytes| *bytes > 0);
+    bytes.ok_or_else(|| "use a size such as 2Gi or 8Gi".to_owned())
+}
+
 /// Fails if a hub would not start with these flags.
 pub fn check(flags: &[String]) -> Result<(), Failure> {
     let words = ["windlass", "hub"]
@@ -177,6 +187,10 @@ mod tests {
             ("--data-retention=0", None),
             ("--data-retention=168h", None),
             ("--data-retention=-1h", Some("use a duration")),
+            ("--etcd-quota=8Gi", None),
+            ("--etcd-quota=8589934592", None),
+            ("--etcd-quota=8GB", Some("use a size")),
+            ("--etcd-quota=0", Some("use a size")),
             ("--cluster-unhealty-threshold=3m", Some("unhealty")),
             ("--cluster-unhealthy-threshold=soon", Some("use a duration")),
             ("--leader-renew-deadline=1h", Some("renew")),

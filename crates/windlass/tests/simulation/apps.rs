@@ -1,6 +1,7 @@
 //! The manifests that users write for an app.
 
 mod charts;
+pub mod large;
 mod listed;
 
 use std::time::Duration;
@@ -170,6 +171,11 @@ impl Wish {
             )
         };
         let mut secret = self.object("v1", "Secret", "app", json!({}));
+        // Our agent gets every other version in packs.
+        let mut app = config("app");
+        if image.tag % 2 == 1 {
+            app["data"]["padding"] = json!("x".repeat(24_000));
+        }
         secret["metadata"]["labels"]["serial"] = json!(self.secret.to_string());
         let claim = json!({ "spec": crate::sharing::objects::claim_spec("standard") });
         let mut stray = config("stray");
@@ -208,7 +214,7 @@ impl Wish {
             ),
             when(self.app.has_gadget(), gadget),
             when(true, secret),
-            when(self.has_config, config("app")),
+            when(self.has_config, app),
             when(true, self.deployment()),
         ]);
         all

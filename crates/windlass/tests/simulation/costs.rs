@@ -12,8 +12,8 @@ use windlass_cluster::simulated::{Process, Wire};
 use windlass_sim::{Server, text};
 
 use crate::alone;
-use crate::apps::{placement, rolling};
-use crate::fleet::{HUB, apply, ask};
+use crate::apps::{API, large, path, placement, rolling};
+use crate::fleet::{HUB, apply, ask, merge};
 use crate::oracle::view::condition;
 use crate::scale::{PLACEMENTS, is_available, joined, start, write};
 
@@ -245,6 +245,89 @@ fn requests_per_change_do_not_grow_with_fleet_size() {
     let (small, large) = (bytes(&small), bytes(&large));
     assert!(large <= small * 102 / 100, "{small} and {large} bytes");
     assert!(large / EACH < 12_000, "{large} bytes");
+}
+
+#[test]
+fn new_binding_of_two_objects_costs_its_member_six_requests() {
+    let mut requests = on_fleet(EACH, 1, async |fleet| {
+        write(&fleet.hub, "new", 0);
+        placement(
+            &fleet.hub,
+            "new",
+            &first_members(),
+            &rolling(&json!("100%")),
+        );
+        fleet.requests_within(30).await
+    });
+    requests.retain(|sent| !sent.is_periodic() && sent.server == "member-1");
+    let methods = Vec::from_iter(requests.iter().map(|sent| sent.method.as_str()));
+    assert_eq!(methods, ["POST", "GET", "PUT", "PATCH", "PATCH", "PUT"]);
+}
+
+#[test]
+fn unchanged_definitions_cost_no_request_and_an_edit_without_a_hub_is_reverted() {
+    on_fleet(1, 0, async |fleet| {
+        let count = |requests: Vec<Sent>| {
+            let is_about_one = |it: &&Sent| it.server != HUB && it.path.contains("s.example.com");
+            requests.iter().filter(is_about_one).count()
+        };
+        large::place(&fleet.hub);
+        assert_eq!(
+            count(fleet.requests_within(30).await),
+            2 * large::DEFINITIONS
+        );
+        write(&fleet.hub, large::NAME, 1);
+        assert_eq!(count(fleet.requests_within(30).await), 0);
+        fleet.process.kill();
+        fleet.process = start(&fleet.folder.join(HUB));
+        assert_eq!(count(fleet.requests_within(60).await), 0);
+
+        fleet.process.kill();
+        let (wanted, mut edited) = (large::definition(3), large::definition(3));
+        let field = "/spec/versions/0/schema/openAPIV3Schema/properties/field9/type";
+        *edited.pointer_mut(field).unwrap() = json!("integer");
+        assert!(merge(&fleet.members[0], &path(&wanted), &edited));
+        fleet.process = start(&fleet.folder.join(HUB));
+        fleet.requests_within(60).await;
+        let (_, live) = ask(
+            &fleet.members[0],
+            "GET",
+            &path(&wanted),
+            "application/json",
+            &Value::Null,
+        );
+        assert_eq!(live.pointer(field), Some(&json!("string")));
+        write(&fleet.hub, large::NAME, 2);
+        assert_eq!(count(fleet.requests_within(30).await), 0);
+    });
+}
+
+#[test]
+fn shared_definition_is_read_once() {
+    on_fleet(1, 0, async |fleet| {
+        large::place(&fleet.hub);
+        fleet.requests_within(30).await;
+        let mut same = large::definition(0);
+        same["metadata"]["labels"] = json!({ "app": "other" });
+        let envelope = json!({ "apiVersion": API, "kind": "ClusterResourceEnvelope",
+            "metadata": { "name": "other" }, "data": { "definition": same } });
+        apply(&fleet.hub, &path(&envelope), &envelope);
+        let selectors = json!([{ "group": "", "version": "v1", "kind": "Namespace", "name": "other" },
+            { "group": "placement.kubernetes-fleet.io", "version": "v1beta1", "kind": envelope["kind"], "name": "other" }]);
+        let other = json!({ "apiVersion": API, "kind": "ClusterResourcePlacement",
+            "metadata": { "name": "other" }, "spec": { "resourceSelectors": selectors } });
+        for (version, reads) in [(0, 1), (1, 0)] {
+            write(&fleet.hub, "other", version);
+            apply(&fleet.hub, &path(&other), &other);
+            let requests = fleet.requests_within(90).await;
+            let about_it = requests.iter().filter(|it| it.path.contains("thing0s."));
+            assert_eq!(about_it.count(), reads);
+            assert!(is_available(
+                &fleet.hub.objects(PLACEMENTS)[1],
+                &version.to_string()
+            ));
+        }
+    });
 }
 
 #[test]

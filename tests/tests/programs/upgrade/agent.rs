@@ -1,6 +1,6 @@
 //! An agent of the earlier release under this hub.
 
-use windlass_tests::eventually;
+use windlass_tests::{Fleet, eventually, programs};
 
 use super::app::{App, ROLLING};
 use super::{MEMBERS, PULLED, earlier_fleet, rest, upgrade};
@@ -95,4 +95,49 @@ pub fn earlier_agent_keeps_its_version_while_the_next_has_hooks() {
     fleet.kubectl("hub", "delete resourceenvelope hook -n app");
     app.runs_versions("2 2 2");
     app.wait_for("Ready", "ResourceAvailable");
+}
+
+pub fn large_app_is_packed_only_for_this_release_of_the_agent() {
+    let mut fleet = earlier_fleet("packs");
+    let strategy = "strategy: {rollingUpdate: {maxUnavailable: 3, unavailablePeriodSeconds: 0}}";
+    let app = App::new(&fleet, "app");
+    let text = "x".repeat(40_000);
+    fleet.apply(
+        "hub",
+        &format!("{{apiVersion: v1, kind: ConfigMap, metadata: {{name: large, namespace: app}}, data: {{a: {text}}}}}"),
+    );
+    app.place("", strategy)
+        .wait_for("Ready", "ResourceAvailable");
+    let uid = |fleet: &Fleet| fleet.get(PULLED, "configmap large -n app", "{.metadata.uid}");
+    let before = uid(&fleet);
+    upgrade(&mut fleet, &[]);
+    App::named(&fleet, "app").push("2").runs_versions("2 2 2");
+    assert!(!has_packs(&fleet));
+
+    fleet.start_agent(PULLED);
+    eventually("the hub knows the new agent", || {
+        let types = "{.status.agentStatus[*].conditions[*].type}";
+        fleet
+            .get("hub", &format!("cluster {PULLED}"), types)
+            .contains("ReadsPacks")
+    });
+    rest(&fleet);
+    assert!(!has_packs(&fleet), "an upgrade alone writes no Work");
+    App::named(&fleet, "app").push("3").runs_versions("3 3 3");
+    assert!(has_packs(&fleet));
+
+    fleet.use_binary(programs::earlier_binary());
+    fleet.start_agent(PULLED);
+    eventually("the earlier agent has plain Works again", || {
+        !has_packs(&fleet)
+    });
+    App::named(&fleet, "app").push("4").runs_versions("4 4 4");
+    assert_eq!(uid(&fleet), before);
+}
+
+fn has_packs(fleet: &Fleet) -> bool {
+    let packs = format!("works -n fleet-member-{PULLED} -l windlass.dev/packed");
+    !fleet
+        .get("hub", &packs, "{.items[*].metadata.name}")
+        .is_empty()
 }

@@ -95,3 +95,43 @@ pub(super) fn held_deletion_causes_no_further_writes(fleet: &Fleet) {
     fleet.kubectl(MEMBER, &format!("patch cm old -n held {free}"));
     delete(fleet, "held");
 }
+
+pub(super) fn stored_bytes_follow_the_objects_on_the_hub(fleet: &mut Fleet) {
+    const TEXT: usize = 100_000;
+    let stored = |resource: &str| {
+        let (metrics, series) = (
+            fleet.metrics(),
+            format!("windlass_stored_bytes{{resource=\"{resource}\"}} "),
+        );
+        let value = metrics.lines().find_map(|line| line.strip_prefix(&series));
+        value.map_or(0, |it| it.parse::<usize>().unwrap())
+    };
+    let listed = || fleet.get("hub", "works -A", "{.items}").len();
+    let before = stored("clusterresourcesnapshots");
+    let large = format!(
+        "---\n{{apiVersion: v1, kind: ConfigMap, metadata: {{name: large, namespace: stored}}, data: {{a: {}}}}}\n",
+        "x".repeat(TEXT)
+    );
+    fleet.apply(
+        "hub",
+        &(app("stored") + &large + &whole("stored", "stored")),
+    );
+    drop(fleet.settled(|_| true));
+    roll_out(fleet, "stored", "1");
+    assert_eq!((stored("clusterresourcesnapshots") - before) / TEXT, 2);
+    // kubectl omits the managed fields.
+    let (works, listed) = (stored("works"), listed());
+    assert!(
+        (listed * 9 / 10..listed * 2).contains(&works),
+        "{works} for {listed}"
+    );
+    assert!(
+        fleet
+            .metrics()
+            .contains("windlass_etcd_quota_bytes 2147483648")
+    );
+    delete(fleet, "stored");
+    eventually("deleted objects no longer count", || {
+        stored("works") < works && stored("clusterresourcesnapshots") <= before
+    });
+}

@@ -47,6 +47,8 @@ pub(super) struct Agent {
     silent: bool,
     /// The cluster's delivery at the last check.
     kind: DeliveryKind,
+    /// Whether the agent could read packs then.
+    reads_packs: bool,
     /// When the agent last made progress in leaving, and how many Works it had then.
     leave_progress: Option<(Instant, usize)>,
 }
@@ -316,6 +318,7 @@ impl Members {
             known_since: KnownSince::now(),
             silent: false,
             kind: DeliveryKind::KubeFleetAgent,
+            reads_packs: false,
             leave_progress: None,
         })
     }
@@ -335,9 +338,10 @@ impl Members {
         let limit = self.policy.unhealthy_threshold.max(period * MISSED);
         let silent = last_heartbeat.verdict(now, limit) == Verdict::Silent;
         let (known, kind) = (self.agent(name), self.delivery_kind(cluster));
-        if silent != known.silent || kind != known.kind {
+        let reads_packs = self.reads_packs(name);
+        if (silent, kind, reads_packs) != (known.silent, known.kind, known.reads_packs) {
             if let Some(mut entry) = self.agents.get_mut(name) {
-                (entry.silent, entry.kind) = (silent, kind);
+                (entry.silent, entry.kind, entry.reads_packs) = (silent, kind, reads_packs);
             }
             self.wake(name);
         }

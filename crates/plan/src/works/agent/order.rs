@@ -15,6 +15,7 @@ use windlass_render::revision::{Counts, Known};
 use windlass_status::digest::Digest;
 
 use super::pack;
+use crate::works::packs;
 
 /// The longest order that lists [`Version::sources`]. All annotations of an object may have 256 KiB together.
 const MAX_BYTES: usize = 200 * 1024;
@@ -41,7 +42,7 @@ pub struct Order {
 #[non_exhaustive]
 pub enum Task {
     /// Deliver this version.
-    #[serde(alias = "DeliverWithHooks")]
+    #[serde(alias = "DeliverWithHooks", alias = "DeliverPacks")]
     Deliver(Box<Version>),
     /// Remove or release the objects.
     #[serde(rename_all = "camelCase")]
@@ -108,6 +109,10 @@ pub struct Part {
     /// The envelope that the Work contains.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub envelope: Option<EnvelopeIdentifier>,
+    /// The Work is a pack.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_packed: bool,
 }
 
 /// Where a manifest of a version is.
@@ -176,14 +181,20 @@ impl Order {
     #[must_use]
     pub fn text(&self) -> String {
         let text = serde_json::to_string(self).unwrap_or_default();
+        let renamed = |task: &str| {
+            text.replacen(
+                r#""task":{"Deliver":"#,
+                &format!(r#""task":{{"{task}":"#),
+                1,
+            )
+        };
         match &self.task {
             Task::Deliver(version) if text.len() > MAX_BYTES && !version.sources.is_empty() => {
                 self.with(|version| version.sources.clear()).text()
             }
-            // An agent that would apply hooks as ordinary objects can't read this, and so does nothing.
-            Task::Deliver(version) if version.direction.is_some() => {
-                text.replacen(r#""task":{"Deliver":"#, r#""task":{"DeliverWithHooks":"#, 1)
-            }
+            // An agent that would apply packs or hooks as ordinary objects can't read these, and so does nothing.
+            Task::Deliver(version) if version.has_packs() => renamed("DeliverPacks"),
+            Task::Deliver(version) if version.direction.is_some() => renamed("DeliverWithHooks"),
             _ => text,
         }
     }
@@ -230,6 +241,7 @@ impl Part {
             name,
             digest,
             envelope,
+            is_packed: false,
         }
     }
 }
@@ -262,11 +274,27 @@ impl Version {
         }
     }
 
+    /// Whether the objects are in packs.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_packs(&self) -> bool {
+        self.works.iter().any(|it| it.is_packed)
+    }
+
     /// The manifests that the hub has rendered, from the objects of each Work in [`Self::works`]. None if the Works
     /// have more or fewer objects than the order lists.
     #[must_use]
     pub fn assemble(&self, works: Vec<Vec<Value>>) -> Option<Vec<Placed>> {
-        let mut objects: Vec<_> = works.into_iter().map(Vec::into_iter).collect();
+        let open = |(at, manifests): (usize, Vec<Value>)| match self
+            .works
+            .get(at)
+            .is_some_and(|it| it.is_packed)
+        {
+            true => packs::unpack(manifests).map(Vec::into_iter),
+            false => Some(manifests.into_iter()),
+        };
+        let objects = works.into_iter().enumerate().map(open);
+        let mut objects: Vec<_> = objects.collect::<Option<_>>()?;
         let envelopes = self.works.iter().map(|work| work.envelope.clone());
         let envelopes: Vec<_> = envelopes.map(|it| it.map(Arc::new)).collect();
         let mut sources = self.sources.split(',');

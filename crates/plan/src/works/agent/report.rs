@@ -1,7 +1,7 @@
 //! An agent's report on an order. It has everything that the apply engine returns in push mode, so the hub computes
 //! the same status from it.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kube_core::{DynamicObject, ObjectMeta};
@@ -275,16 +275,19 @@ impl Results {
         if self.differences.is_empty() {
             return Vec::new();
         }
-        let placed: BTreeSet<&ManifestId> = ordered.iter().map(|it| &it.id).collect();
-        let known = self.differences.iter().filter(|it| placed.contains(&it.id));
-        let diff = |it: &Difference| ObjectDiff {
-            id: it.id.clone(),
-            envelope: it.envelope.clone().map(Arc::new),
-            kind: it.kind,
-            generation: it.generation,
-            fields: Arc::new(it.fields.clone()),
+        // Of two manifests for one object, the first counts. A pack does not tell the agent its envelopes.
+        let placed = ordered.iter().rev().map(|it| (&it.id, &it.envelope));
+        let envelopes: BTreeMap<&ManifestId, _> = placed.collect();
+        let diff = |it: &Difference| {
+            Some(ObjectDiff {
+                id: it.id.clone(),
+                envelope: Option::clone(envelopes.get(&it.id)?),
+                kind: it.kind,
+                generation: it.generation,
+                fields: Arc::new(it.fields.clone()),
+            })
         };
-        known.map(diff).collect()
+        self.differences.iter().filter_map(diff).collect()
     }
 
     /// Why workloads are not available.

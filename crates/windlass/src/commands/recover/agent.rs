@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use kube::Client;
+use kube::{Client, ResourceExt};
 use serde_json::Value;
+use windlass_plan::works::packs;
 use windlass_render::manifest::Manifest;
 
 use super::compare::{Differences, LiveObject, between};
@@ -20,15 +21,16 @@ pub async fn has_order(hub: &Client, kept: &Kept) -> bool {
 /// The manifests in the Works of a placement for a cluster.
 ///
 /// # Errors
-/// The Works can't be listed.
+/// The Works can't be listed or read.
 pub async fn manifests(hub: &Client, kept: &Kept) -> Result<Vec<Value>, String> {
     let works = works::of(hub, &kept.placement, kept.cluster()).await?;
-    Ok(works
-        .into_iter()
-        .filter_map(|work| work.spec.workload?.manifests)
-        .flatten()
-        .map(|manifest| manifest.0)
-        .collect())
+    let mut all = Vec::new();
+    for work in works {
+        let name = work.name_any();
+        let objects = packs::objects_of(work);
+        all.extend(objects.ok_or_else(|| format!("the objects in Work {name} can't be read"))?);
+    }
+    Ok(all)
 }
 
 /// Compares the hub's version with the manifests in the Works.

@@ -10,7 +10,7 @@ use windlass_sim::text;
 use super::Crew;
 use crate::fleet::{HUB, ask};
 use crate::net::once_in;
-use crate::oracle::conduct::{WORKS, has_task};
+use crate::oracle::conduct::{WORKS, has_task, objects_in};
 use crate::oracle::view::condition;
 
 /// An idle agent must send only heartbeats and watches for this long.
@@ -101,14 +101,32 @@ impl Crew {
     /// The Deployments that a member's agent has applied and must repair.
     fn placed(&self, member: &'static str) -> Vec<Drift> {
         let works = self.fleet.server(HUB).objects(WORKS);
-        let works = works.iter().filter(|work| {
-            work["metadata"]["namespace"] == format!("fleet-member-{member}")
-                && has_task(work, "Deliver")
+        let namespace = format!("fleet-member-{member}");
+        let all = || {
+            works
+                .iter()
+                .filter(|it| it["metadata"]["namespace"] == namespace)
+        };
+        let heads = all().filter(|work| {
+            has_task(work, "Deliver")
                 && condition(&work["status"], "Applied") == "True"
                 && work["spec"]["applyStrategy"]["whenToApply"] != "IfNotDrifted"
         });
-        let manifests = works.filter_map(|work| work["spec"]["workload"]["manifests"].as_array());
-        let deployments = manifests.flatten().filter(|it| it["kind"] == "Deployment");
+        let heads = Vec::from_iter(heads.map(|it| text(it, "/metadata/name")));
+        let head_of = |name: &str| {
+            name.split_once("-pack-")
+                .map(|(base, _)| format!("{base}-work"))
+        };
+        let is_applied = |work: &Value| {
+            let name = text(work, "/metadata/name");
+            heads.contains(&head_of(name).as_deref().unwrap_or(name))
+        };
+        let manifests = Vec::from_iter(
+            all()
+                .filter(|it| is_applied(it))
+                .flat_map(|it| objects_in(it)),
+        );
+        let deployments = manifests.iter().filter(|it| it["kind"] == "Deployment");
         let drift = |it: &Value| Drift {
             member,
             path: format!(

@@ -6,13 +6,14 @@
 //! | `kubefleet` | stands in for KubeFleet's agent |
 //! | `crew` | the agents of one simulation, and their faults |
 //! | `ending` | what must be true of agents once the fleet is idle |
-//! | `crowd`, `costs`, `outages` | fleets in which all clusters have an agent, without random faults |
+//! | `crowd`, `costs`, `large`, `outages` | fleets in which all clusters have an agent, without random faults |
 
 mod costs;
 mod crew;
 mod crowd;
 mod ending;
 pub mod kubefleet;
+mod large;
 mod outages;
 mod pod;
 

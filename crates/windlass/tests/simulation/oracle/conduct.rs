@@ -5,6 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use http::{Method, StatusCode, Uri};
 use serde_json::Value;
 use windlass_cluster::clock::{self, Instant};
@@ -56,7 +58,23 @@ fn message(text: &Value) -> Option<Value> {
 /// Whether the order on a Work has this task: `Deliver` or `Remove`.
 pub fn has_task(work: &Value, task: &str) -> bool {
     let order = message(&work["metadata"]["annotations"][ORDER]);
-    order.is_some_and(|order| order["task"][task].is_object())
+    let names = [task.to_owned(), format!("{task}Packs")];
+    order.is_some_and(|order| names.iter().any(|name| order["task"][name].is_object()))
+}
+
+/// The objects in a Work, which may be a pack.
+pub fn objects_in(work: &Value) -> Vec<Value> {
+    let manifests = &work["spec"]["workload"]["manifests"];
+    let pack = &manifests[0];
+    let objects = match pack["zstd"].as_str() {
+        Some(text) => {
+            let plain = zstd::decode_all(&*STANDARD.decode(text).unwrap()).unwrap();
+            &serde_json::from_slice(&plain).unwrap()
+        }
+        None if pack["kind"] == "Pack" => &pack["objects"],
+        None => manifests,
+    };
+    items(objects).cloned().collect()
 }
 
 /// The report, order or answer in a request for a Work, for the log.
@@ -104,7 +122,7 @@ impl Conduct {
                 let applied = format!("/appliedworks/{}", text(&work, "/metadata/name"));
                 self.removed.insert(spot_of_path(member, &applied));
             }
-            for object in items(&work["spec"]["workload"]["manifests"]) {
+            for object in objects_in(&work) {
                 let metadata = &object["metadata"];
                 let marks = &metadata["annotations"];
                 if marks["windlass.dev/hook"].is_string() || marks[ALLOW_RECREATE] == "true" {
