@@ -70,6 +70,10 @@ func (b *Bench) largeWithAgents(ctx context.Context) {
 	b.must(b.startHub(ctx))
 	b.join(ctx, "large-join")
 	bytes := b.createLarge(ctx)
+	// The API server writes each definition again when it establishes it.
+	for written := -1; b.env.writtenBytes()-written > 1<<16; b.must(pause(ctx, o.Quiet)) {
+		written = b.env.writtenBytes()
+	}
 	b.measureWrites(ctx, "large-place", fmt.Sprintf("%d objects with %d bytes", largeObjects, bytes), b.placeLarge)
 	for k := range o.Repeat {
 		b.measureWrites(ctx, "large-change", "one ConfigMap changed", func(ctx context.Context) error { return b.changeLarge(ctx, k+1) })

@@ -47,7 +47,7 @@ pub(super) fn status_of(passed: &Passed, index: usize, work: &HubWork, now: Time
             let covers = |at| at == index || has_packs && index == 0;
             let mut all = manifests(passed, covers, work, compares, now);
             status.conditions = summary(&all, compares, &writer);
-            all.retain(|it| !has_packs || index > 0 && needs_reporting(it));
+            all.retain(|it| !has_packs || index > 0 && needs_reporting(it) && !only_waits(it));
             status.manifest_conditions = all;
         }
         State::Kept(_) => {
@@ -70,6 +70,19 @@ pub(super) fn status_of(passed: &Passed, index: usize, work: &HubWork, now: Time
         &passed.report,
         &writer,
     )
+}
+
+/// Whether an entry reports only a wait, as for every new CustomResourceDefinition. The head counts these.
+fn only_waits(entry: &ManifestCondition) -> bool {
+    let waits = [
+        ManifestReason::PreparingToProcess,
+        ManifestReason::ManifestNotAvailableYet,
+    ];
+    let is_wait = |it: &Condition| waits.iter().any(|reason| it.reason == reason.as_str());
+    entry.conditions.iter().any(is_wait)
+        && entry.drift_details.is_none()
+        && entry.diff_details.is_none()
+        && entry.back_reported_status.is_none()
 }
 
 /// Shortens a status until it has at most `room` bytes.
