@@ -16,18 +16,25 @@ func (b *Bench) staged(ctx context.Context) {
 	b.content(ctx, stagedApp, 10, true)
 	b.must(b.create(ctx, placementGV, "clusterstagedupdatestrategies", "", stagedStrategy("three")))
 	b.must(b.create(ctx, placementGV, "clusterresourceplacements", "", placement(stagedPlacement, stagedApp, pickAll(), external())))
-	sctx, cancel := context.WithTimeout(ctx, b.o.Timeout)
+	sctx, cancel := context.WithTimeout(ctx, 90*time.Second)
 	_, _, ok := b.crps.await(sctx, []string{stagedPlacement}, func(raw json.RawMessage) bool {
 		p := parsePlacement(raw)
-		return isTrue(p.Status.Conditions, "ClusterResourcePlacementScheduled", p.Meta.Generation)
+		return isTrue(p.Status.Conditions, "ClusterResourcePlacementScheduled", p.Meta.Generation) && len(p.Status.Clusters) == b.o.Clusters
 	})
 	cancel()
 	if !ok {
-		logf("  staged: the placement was not scheduled in time")
+		logf("  staged: placement not scheduled in 90 s")
 	}
 	time.Sleep(b.o.Gap)
 	detail := fmt.Sprintf("External strategy, update run over %d stages, maxConcurrency 100%%, no waits", nStages)
-	r := b.measure(ctx, "g-staged", detail, true, untilDone(func(ctx context.Context) error { return b.updateRun(ctx, "run-g") }))
+	run := untilDone(func(ctx context.Context) error { return b.updateRun(ctx, "run-g") })
+	r := b.measure(ctx, "g-staged", detail, true, func(ctx context.Context) (time.Time, bool, string) {
+		t, ok, note := run(ctx)
+		if n, _ := parsePlacement(b.crps.get(stagedPlacement)).availableOn(""); ok && n < b.o.Clusters {
+			note = fmt.Sprintf("placement status lagged: %d/%d available when the run succeeded", n, b.o.Clusters)
+		}
+		return t, ok, note
+	})
 	r.CRPUpdates = b.crps.eventCount(stagedPlacement)
 }
 
