@@ -167,7 +167,7 @@ func (b *Bench) runParts(ctx context.Context) {
 	}
 }
 
-// onControlPlane starts an API server, and runs scenarios on them.
+// onControlPlane starts an API server, and runs scenarios on it.
 func (b *Bench) onControlPlane(ctx context.Context, name string, scenarios func(context.Context)) error {
 	o, dir := b.o, filepath.Join(b.o.Dir, name)
 	if err := os.MkdirAll(dir, 0o755); err != nil {

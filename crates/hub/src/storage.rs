@@ -1,4 +1,4 @@
-//! Metrics of how much of etcd the hub's objects take. A full etcd refuses all writes, also those that free room.
+//! Metrics of how much of etcd the hub's objects take. A full etcd refuses new data.
 
 use kube::Resource;
 use parking_lot::Mutex;

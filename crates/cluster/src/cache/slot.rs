@@ -27,7 +27,7 @@ static DECODED: LazyLock<usize> = LazyLock::new(|| {
         .and_then(|number| number.parse().ok())
         .unwrap_or(8_192)
 });
-/// An object counts once more for each time that it needs this much memory.
+/// Each multiple of this much memory adds one to an object's weight.
 const OBJECT_BYTES: usize = 8 << 10;
 /// How many objects in use are passed over in a row. The limit keeps a reader from waiting if all are in use.
 const SPARED: usize = 7;
@@ -56,7 +56,7 @@ impl Recent {
     }
 }
 
-/// As how many objects a decoded one counts. Only the objects of users can be large.
+/// How much a decoded object counts towards the limit. Only the objects of users can be large.
 fn weight_of(object: &dyn Object) -> usize {
     let dynamic = <dyn Any>::downcast_ref::<DynamicObject>(object);
     1 + dynamic.map_or(0, |it| memory_of(&it.data) / OBJECT_BYTES)

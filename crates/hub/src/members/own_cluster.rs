@@ -102,7 +102,7 @@ impl Members {
 
     /// Answers [`Self::has_agent_here`] for all agents that have applied a Work, with one list.
     async fn locate_agents(&self) -> Result<(), ApiError> {
-        // The list proves nothing about an agent that applies its first Work after it has started.
+        // The list proves nothing about an agent that applies its first Work after the list request was sent.
         let clusters = self.world.clusters.list().into_iter();
         let applied = clusters.filter_map(|it| Some((self.applied_work(&it.name_any())?, it)));
         let applied = Vec::from_iter(applied);

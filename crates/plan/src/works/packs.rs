@@ -11,11 +11,11 @@ use windlass_api::labels;
 use windlass_api::pull::Work;
 use windlass_render::manifest::Manifest;
 
-/// The part of a pack's group is this plus the number in its name. No snapshot has that many parts.
+/// A pack's `Group::part` is this offset plus the number in the pack's name. No snapshot has that many parts.
 pub(super) const FIRST_PART: usize = 1 << 30;
 /// Hexadecimal digits of the number in a pack's name.
 pub(super) const DIGITS: usize = 7;
-/// Zstandard's level. Higher ones save another 3%, and take five times as long.
+/// Zstandard's level. Higher ones save only another 3%.
 const LEVEL: i32 = 9;
 /// The most bytes that a pack may expand to.
 const EXPANDED: u64 = 16 << 20;
