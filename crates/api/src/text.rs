@@ -115,9 +115,14 @@ pub fn part_are(part: impl Display, total: impl Display, noun: &str) -> String {
 #[must_use]
 pub fn some_of(names: impl IntoIterator<Item = impl ToString>, most: usize) -> String {
     fn listed(mut names: Vec<String>, most: usize) -> String {
+        let more = names.len().saturating_sub(most);
+        if more > 0 {
+            names.select_nth_unstable_by(most, |a, b| natural_order(a, b));
+            names.truncate(most);
+        }
         names.stable_sort_by(|a, b| natural_order(a, b));
-        let named = names[..names.len().min(most)].join(", ");
-        match names.len().saturating_sub(most) {
+        let named = names.join(", ");
+        match more {
             0 => named,
             more => format!("{named} and {more} more"),
         }

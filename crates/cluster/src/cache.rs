@@ -242,6 +242,13 @@ where
         typed(slot.object())
     }
 
+    /// Whether there is an object with that key. This does not decode a packed object.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn contains(&self, key: &ObjectKey) -> bool {
+        self.content.store.read().get(key).is_some()
+    }
+
     /// All objects, sorted by key.
     #[must_use]
     pub fn list(&self) -> Vec<Arc<K>> {
@@ -269,6 +276,14 @@ where
     #[must_use]
     pub fn keys_by_index(&self, index: &'static str, value: &str) -> Vec<ObjectKey> {
         self.content.by_index(index, value, |key, _| key.clone())
+    }
+
+    /// How many objects have `value` in an index.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn count_by_index(&self, index: &'static str, value: &str) -> usize {
+        let position = self.content.position(index);
+        position.map_or(0, |at| self.content.store.read().count(at, value))
     }
 
     /// The values in the index `other` of the objects that have `value` in `index`.

@@ -4,19 +4,19 @@
 //! looked up in its own group and version, at most once per second for each: its CRD may just have been installed,
 //! and a request for one group is much cheaper than one for all.
 
+mod aggregated;
+
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use http::Request;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::APIResourceList;
 use kube::Client;
-use kube::client::{APIGroupDiscoveryList, APIResourceDiscovery};
 use kube::core::discovery::v2::ACCEPT_AGGREGATED_DISCOVERY_V2;
 use kube::core::{ApiResource, GroupVersion, GroupVersionKind};
 use parking_lot::RwLock;
-use serde::Deserialize;
 use tokio::sync::Mutex;
 use windlass_api::collections::StableSort;
 
@@ -28,9 +28,6 @@ use crate::exchange::{ExchangeFailure, decode, exchange};
 const PAUSE: Duration = Duration::from_secs(1);
 /// Limit for one request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// How many different sets of kinds are remembered, so that servers can share them.
-const SHARED_SETS: usize = 32;
 
 /// A kind that a server knows.
 #[derive(Clone, Debug, PartialEq)]
@@ -69,19 +66,6 @@ pub struct Discovery {
 
 type KnownKinds = HashMap<GroupVersionKind, KnownKind>;
 
-/// Returns another server's copy if it has the same kinds. Most members of a fleet do.
-fn shared(known: KnownKinds) -> Arc<KnownKinds> {
-    static RECENT: parking_lot::Mutex<Vec<Weak<KnownKinds>>> = parking_lot::Mutex::new(Vec::new());
-    let mut recent = RECENT.lock();
-    let mut others = recent.iter().filter_map(Weak::upgrade);
-    others.find(|other| **other == known).unwrap_or_else(|| {
-        let known = Arc::new(known);
-        recent.insert(0, Arc::downgrade(&known));
-        recent.truncate(SHARED_SETS);
-        known
-    })
-}
-
 #[derive(Clone, Default)]
 struct Kinds {
     known: Arc<KnownKinds>,
@@ -98,13 +82,6 @@ struct Kinds {
 struct Asked {
     all: Option<(Instant, Result<(), ApiError>)>,
     versions: HashMap<(String, String), (Instant, GroupVersionKinds)>,
-}
-
-/// Decodes only the `kind` field of a response.
-#[derive(Deserialize)]
-struct Typed {
-    #[serde(default)]
-    kind: String,
 }
 
 /// The kinds of one group version.
@@ -270,39 +247,8 @@ impl Discovery {
 
     /// Fetches all kinds without caching them.
     async fn ask_all(&self) -> Result<Kinds, ApiError> {
-        let groups = [self.groups("/apis").await?, self.groups("/api").await?];
-        let (mut known, mut silent) = (HashMap::new(), Vec::new());
-        for group in groups.into_iter().flat_map(|list| list.items) {
-            let name = group
-                .metadata
-                .and_then(|metadata| metadata.name)
-                .unwrap_or_default();
-            let mut version_of = HashMap::<String, String>::new();
-            // Versions are in the order of preference, so the first one with a kind is the preferred one for it.
-            for version in group.versions {
-                let gv = GroupVersion::gv(&name, version.version.as_deref().unwrap_or_default());
-                if version.freshness.as_deref() == Some("Stale") && version.resources.is_empty() {
-                    silent.push(gv.clone());
-                }
-                for mut kind in version
-                    .resources
-                    .iter()
-                    .filter_map(|resource| of_aggregated(&gv, resource))
-                {
-                    let preferred = version_of
-                        .entry(kind.resource.kind.clone())
-                        .or_insert_with(|| gv.version.clone());
-                    kind.preferred = *preferred == gv.version;
-                    insert(&mut known, kind);
-                }
-            }
-        }
-        Ok(Kinds {
-            known: shared(known),
-            silent,
-            complete: false,
-            fetched: true,
-        })
+        let ask = |path| self.get(path, ACCEPT_AGGREGATED_DISCOVERY_V2);
+        aggregated::kinds_in([ask("/apis").await?, ask("/api").await?])
     }
 
     async fn fetch_version(
@@ -343,18 +289,6 @@ impl Discovery {
         answer
     }
 
-    async fn groups(&self, path: &str) -> Result<APIGroupDiscoveryList, ApiError> {
-        let answer = self.get(path, ACCEPT_AGGREGATED_DISCOVERY_V2).await?;
-        // A server without support for the new format answers in the old one.
-        if decode::<Typed>(&answer)?.kind != "APIGroupDiscoveryList" {
-            return Err(ApiError::Rejected(
-                "the server does not support aggregated discovery; use Kubernetes 1.30 or newer"
-                    .to_owned(),
-            ));
-        }
-        decode(&answer)
-    }
-
     async fn get(&self, path: &str, accept: &str) -> Result<String, ApiError> {
         let request = Request::get(path)
             .header(http::header::ACCEPT, accept)
@@ -371,18 +305,6 @@ fn of_version(gv: &GroupVersion, list: APIResourceList) -> Vec<KnownKind> {
         .filter(|resource| !resource.name.contains('/'))
         .map(|of| known_kind(gv, &of.kind, &of.name, of.namespaced, &of.verbs))
         .collect()
-}
-
-fn of_aggregated(gv: &GroupVersion, resource: &APIResourceDiscovery) -> Option<KnownKind> {
-    let kind = resource.response_kind.as_ref()?.kind.as_deref()?;
-    let namespaced = resource.scope.as_deref() == Some("Namespaced");
-    Some(known_kind(
-        gv,
-        kind,
-        resource.resource.as_deref()?,
-        namespaced,
-        &resource.verbs,
-    ))
 }
 
 fn known_kind(

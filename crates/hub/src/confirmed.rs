@@ -30,7 +30,7 @@ impl Confirmed {
         let hash = hash(binding.status.as_ref());
         let before = self.statuses.insert(ObjectKey::of(binding), hash);
         let placement = placement_of(binding).filter(|_| before != Some(hash));
-        placement.filter(|placement| self.is_waiting(placement))
+        placement.filter(|placement| self.waiting.contains(placement))
     }
 
     /// Forgets a deleted binding.
@@ -38,27 +38,21 @@ impl Confirmed {
         self.statuses.remove(binding);
     }
 
-    /// Clusters of a placement that have not answered yet. Their answers wake the placement until
-    /// [`Self::stop_waiting`]. A binding without a snapshot needs nothing from its cluster.
-    pub fn missing(&self, placement: &ObjectKey, bindings: &[Arc<Binding>]) -> BTreeSet<String> {
-        // Register the placement as waiting first, so that no cluster's answer is missed.
-        self.waiting.insert(placement.clone());
-        let missing: BTreeSet<String> = bindings
+    /// The clusters of these bindings that have not answered yet. A binding without a snapshot needs nothing from its
+    /// cluster.
+    pub fn missing(&self, bindings: &[Arc<Binding>]) -> BTreeSet<String> {
+        bindings
             .iter()
             .filter(|binding| binding.metadata.deletion_timestamp.is_none())
             .filter(|binding| !binding.spec.resource_snapshot_name.is_empty())
             .filter(|binding| !self.has(binding))
             .map(|binding| binding.spec.target_cluster.clone())
-            .collect();
-        if missing.is_empty() {
-            self.stop_waiting(placement);
-        }
-        missing
+            .collect()
     }
 
-    /// Whether a placement waits for clusters to answer.
-    pub fn is_waiting(&self, placement: &ObjectKey) -> bool {
-        self.waiting.contains(placement)
+    /// Lets each answer of its clusters wake a placement, until [`Self::stop_waiting`].
+    pub fn wait(&self, placement: &ObjectKey) {
+        self.waiting.insert(placement.clone());
     }
 
     /// Stops waking a placement when its clusters answer.
@@ -105,15 +99,16 @@ mod tests {
         let (confirmed, web) = (Confirmed::default(), ObjectKey::cluster("web"));
         let (a, b) = (binding("a", "new"), binding("b", "new"));
         let all = [Arc::clone(&a), Arc::clone(&b)];
-        let missing = || -> Vec<String> { confirmed.missing(&web, &all).into_iter().collect() };
+        let missing = || -> Vec<String> { confirmed.missing(&all).into_iter().collect() };
         assert_eq!(missing(), ["a", "b"]);
-        assert_eq!(confirmed.note(&a), Some(web.clone()), "it waits");
+        assert_eq!(confirmed.note(&a), None, "it does not wait");
         assert_eq!(missing(), ["b"]);
+        confirmed.wait(&web);
         assert_eq!(confirmed.note(&b), Some(web.clone()));
         assert_eq!(confirmed.note(&b), None, "nothing new");
         assert!(missing().is_empty());
         // After the hub is restored from a backup, the stored status is outdated.
         let restored = [a, binding("b", "old")];
-        assert_eq!(Vec::from_iter(confirmed.missing(&web, &restored)), ["b"]);
+        assert_eq!(Vec::from_iter(confirmed.missing(&restored)), ["b"]);
     }
 }

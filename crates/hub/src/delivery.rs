@@ -54,7 +54,7 @@ use self::budget::{Budget, Share};
 use self::demand::Watched;
 use self::dependents::Waiting;
 use self::health_rules::Chosen;
-use self::sizes::Sizes;
+use self::sizes::ManifestSizes;
 use crate::caches::BY_CLUSTER;
 use crate::contents::Contents;
 use crate::lanes::Lanes;
@@ -79,7 +79,7 @@ pub struct Delivery {
     report_back: ReportBack,
     lanes: Lanes,
     budget: Arc<Budget>,
-    sizes: Sizes,
+    sizes: ManifestSizes,
     packs: Packs,
     confinement: Confinement,
     pull: Pull,
@@ -113,7 +113,7 @@ impl Delivery {
             report_back,
             lanes: Lanes::new(resume.clone()),
             budget: Budget::new(resume),
-            sizes: Sizes::default(),
+            sizes: ManifestSizes::default(),
             packs: Packs::default(),
             confinement,
             watched: Watched::default(),

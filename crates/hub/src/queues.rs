@@ -5,6 +5,7 @@ use std::hash::Hash;
 
 use windlass_api::ObjectKey;
 use windlass_cluster::Queue;
+use windlass_cluster::queue::Depth;
 
 use crate::dependents::Dependents;
 use crate::failovers::Failovers;
@@ -42,6 +43,15 @@ pub struct Queues {
     pub(crate) failovers: Failovers,
     /// Statuses that this process is writing.
     pub(crate) own: OwnStatuses,
+}
+
+impl Queues {
+    /// Enqueues a placement, with a rate limit, after only the status of a binding has changed.
+    pub(crate) fn after_binding_status(&self, placement: ObjectKey) {
+        let Depth { live, working, .. } = self.bindings.depth();
+        self.rate_limit
+            .add(&self.placements, placement, live + working);
+    }
 }
 
 /// A key in the queue of metric checks.

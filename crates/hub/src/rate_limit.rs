@@ -5,6 +5,9 @@
 //! So there is a pause between the starts of two such reconciles. It grows with the number of bindings
 //! ([`PER_BINDING`]), so that reconciles take the same share of the time for any size; a small placement has no
 //! pause. A single change is processed at once, and so is always the last one after its pause.
+//!
+//! While many deliveries are due, more changes are about to follow, so the pause is longer. The change that ends such a
+//! backlog has the usual pause.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,32 +24,50 @@ const PER_BINDING: Duration = Duration::from_micros(50);
 /// Longest pause between two reconciles of a placement.
 const LONGEST: Duration = Duration::from_secs(1);
 
+/// With more deliveries due than this, the pause is [`BACKLOG_FACTOR`] times as long.
+const BACKLOG: usize = 16;
+const BACKLOG_FACTOR: usize = 20;
+
 /// When each placement can be reconciled again. Clones share their state.
 #[derive(Clone, Default)]
 pub struct RateLimit {
-    from: Arc<DashMap<ObjectKey, Instant>>,
+    latest: Arc<DashMap<ObjectKey, Reconcile>>,
+}
+
+#[derive(Clone, Copy)]
+struct Reconcile {
+    began: Instant,
+    bindings: usize,
 }
 
 impl RateLimit {
     /// Records that a reconcile starts for a placement with that many bindings.
     pub fn begins(&self, placement: &ObjectKey, bindings: usize) {
-        match pause(bindings) {
-            Duration::ZERO => drop(self.from.remove(placement)),
-            pause => drop(
-                self.from
-                    .insert(placement.clone(), clock::monotonic() + pause),
-            ),
+        if bindings <= SMALL {
+            return self.forget(placement);
         }
+        let began = clock::monotonic();
+        self.latest
+            .insert(placement.clone(), Reconcile { began, bindings });
     }
 
     /// Forgets a deleted placement.
     pub fn forget(&self, placement: &ObjectKey) {
-        self.from.remove(placement);
+        self.latest.remove(placement);
     }
 
-    /// Enqueues a placement because only the status of one of its bindings has changed.
-    pub fn add(&self, queue: &Queue<ObjectKey>, placement: ObjectKey) {
-        let from = self.from.get(&placement).map(|from| *from);
+    /// Enqueues a placement because only the status of one of its bindings has changed, while that many deliveries are
+    /// due or in progress.
+    pub fn add(&self, queue: &Queue<ObjectKey>, placement: ObjectKey, deliveries: usize) {
+        let factor = if deliveries > BACKLOG {
+            BACKLOG_FACTOR
+        } else {
+            1
+        };
+        let from = self
+            .latest
+            .get(&placement)
+            .map(|it| it.began + pause(it.bindings * factor));
         let wait = from.map(|from| from.saturating_duration_since(clock::monotonic()));
         match wait.filter(|wait| !wait.is_zero()) {
             None => queue.add(placement),
@@ -71,7 +92,7 @@ mod tests {
 
     /// The number of reconciles during a rollout, and how long after the last change the last one started. Each
     /// binding reports twice, at intervals of `every`. A reconcile takes 5 µs per binding.
-    async fn rollout(bindings: usize, every: Duration) -> (usize, Duration) {
+    async fn rollout(bindings: usize, every: Duration, backlog: usize) -> (usize, Duration) {
         let (rate_limit, queue) = (RateLimit::default(), Queue::<ObjectKey>::new());
         let (looks, dirty) = (
             Arc::new(AtomicUsize::new(0)),
@@ -91,9 +112,9 @@ mod tests {
                 }
             })
         };
-        for _ in 0..2 * bindings {
+        for left in (0..2 * bindings).rev() {
             dirty.store(true, Ordering::SeqCst);
-            rate_limit.add(&queue, key.clone());
+            rate_limit.add(&queue, key.clone(), backlog.min(left));
             clock::sleep(every).await;
         }
         let end = clock::monotonic();
@@ -111,7 +132,7 @@ mod tests {
         let every = Duration::from_millis(1);
         // Twice as many clusters report for twice as long, and each reconcile costs twice as much.
         for (bindings, bound) in [(375, 45), (750, 45), (1500, 45), (3000, 45), (5000, 45)] {
-            let (looks, late) = rollout(bindings, every).await;
+            let (looks, late) = rollout(bindings, every, 0).await;
             assert!(looks <= bound, "{bindings} bindings: {looks} looks");
             assert!(looks >= 10, "{bindings} bindings: {looks} looks");
             assert!(late <= pause(bindings), "{bindings} bindings: {late:?}");
@@ -129,10 +150,19 @@ mod tests {
                 3000,
             ),
         ] {
-            let (found, late) = rollout(bindings, every).await;
+            let (found, late) = rollout(bindings, every, 0).await;
             assert_eq!(found, looks, "{about}");
             assert_eq!(late, Duration::ZERO, "{about}");
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_backlog_of_deliveries_saves_reconciles_and_does_not_delay_the_last() {
+        let (bindings, every) = (100, Duration::from_millis(1));
+        let (usual, _) = rollout(bindings, every, BACKLOG).await;
+        let (looks, late) = rollout(bindings, every, bindings).await;
+        assert!(5 * looks <= usual, "{looks} and {usual} looks");
+        assert!(late <= pause(bindings), "{late:?}");
     }
 
     #[test]

@@ -212,8 +212,7 @@ impl Triggers {
 
     /// Enqueues a placement, with a rate limit, after only the status of one of its bindings has changed.
     pub(crate) fn binding_status(&self, placement: ObjectKey) {
-        let queues = &self.queues;
-        queues.rate_limit.add(&queues.placements, placement);
+        self.queues.after_binding_status(placement);
     }
 
     fn is_delivery_due(&self, change: &Change<Binding>) -> bool {

@@ -76,6 +76,13 @@ impl Member {
         })
     }
 
+    /// Promises that the caller delivers or removes each Work without being woken. First lists then wake nobody.
+    #[doc(hidden)]
+    pub fn expect_passes(&self) {
+        self.works.first_list.expect_passes();
+        self.watchers.placed.first_lists().expect_passes();
+    }
+
     /// Ends the watches.
     pub fn stop(&self) {
         self.works.stop();

@@ -170,6 +170,15 @@ impl Store {
         keys.filter_map(|key| Some((&**key, &self.objects.get(key)?.object)))
     }
 
+    /// How many objects have a value of the index at that position.
+    pub(super) fn count(&self, position: usize, value: &str) -> usize {
+        match self.indexes[position].get(value) {
+            None => 0,
+            Some(Keys::One(_)) => 1,
+            Some(Keys::Many(keys)) => keys.len(),
+        }
+    }
+
     /// The values that objects have for the index at that position, in any order.
     pub(super) fn index_values(&self, position: usize) -> impl Iterator<Item = &str> {
         self.indexes[position].keys().map(|value| &**value)

@@ -30,11 +30,22 @@ impl<'a> Body<'a> {
 }
 
 fn with_type(object: String, api_version: &str, kind: &str) -> serde_json::Result<String> {
-    let (api_version, kind) = (to_raw_value(api_version)?, to_raw_value(kind)?);
     // Most types write these fields first.
-    if object.starts_with(&format!(r#"{{"apiVersion":{api_version},"kind":{kind},"#)) {
+    let start = [
+        r#"{"apiVersion":""#,
+        api_version,
+        r#"","kind":""#,
+        kind,
+        r#"","#,
+    ];
+    if start
+        .into_iter()
+        .try_fold(&*object, str::strip_prefix)
+        .is_some()
+    {
         return Ok(object);
     }
+    let (api_version, kind) = (to_raw_value(api_version)?, to_raw_value(kind)?);
     let mut fields: BTreeMap<String, &RawValue> = serde_json::from_str(&object)
         // The decoder's message could quote the content.
         .map_err(|_| serde::ser::Error::custom("it is not an object"))?;

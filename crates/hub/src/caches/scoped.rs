@@ -142,6 +142,11 @@ impl<K: Scoped> ScopedCache<K> {
         all
     }
 
+    /// How many objects [`Self::under`] returns.
+    pub(crate) fn count_under(&self, index: &'static str, key: &ObjectKey) -> usize {
+        self.of(key).count_by_index(index, &key.to_string())
+    }
+
     /// Like [`Cache::index_value`], in the scope of `key`.
     pub(crate) fn index_value(&self, key: &ObjectKey, index: &'static str) -> Option<String> {
         self.of(key).index_value(key, index)

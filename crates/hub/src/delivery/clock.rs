@@ -133,7 +133,8 @@ impl Delivery {
         status: BindingStatus,
         is_known: bool,
     ) -> Result<(), ApiError> {
-        let previous = binding.status.clone().unwrap_or_default();
+        let none = BindingStatus::default();
+        let previous = binding.status.as_ref().unwrap_or(&none);
         let write = |status: BindingStatus| {
             let own = self.world.queues.own.write(binding, &status);
             let mut changed = binding.clone();
@@ -145,9 +146,9 @@ impl Delivery {
                 Ok(live)
             }
         };
-        let written = match status == previous {
+        let written = match status == *previous {
             true => None,
-            false => send(status, &previous, write).await?,
+            false => send(status, previous, write).await?,
         };
         if self.world.awaited.forget(&ObjectKey::of(binding)) {
             self.world.triggers.binding_status(parent(binding));

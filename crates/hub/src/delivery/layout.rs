@@ -29,8 +29,8 @@ impl Delivery {
                 Act::Create | Act::Wait => false,
             })
         };
-        if let Some(packs) = packed::layout(manifests, |it| self.sizes.of(it))
-            && self.members.reads_packs(cluster)
+        if self.members.reads_packs(cluster)
+            && let Some(packs) = packed::layout(manifests, |it| self.sizes.of(it))
             && !is_written(desired)
         {
             (desired.groups, places) = packs;

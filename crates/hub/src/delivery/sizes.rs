@@ -12,9 +12,9 @@ const MAX_KNOWN: usize = 100_000;
 
 /// The sizes by digest. Clones share them.
 #[derive(Clone, Default)]
-pub(super) struct Sizes(Arc<DashMap<Digest, usize>>);
+pub(super) struct ManifestSizes(Arc<DashMap<Digest, usize>>);
 
-impl Sizes {
+impl ManifestSizes {
     /// The bytes of a manifest's JSON.
     pub fn of(&self, manifest: &Manifest) -> usize {
         if let Some(known) = self.0.get(&manifest.digest) {

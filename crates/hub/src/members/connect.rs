@@ -150,6 +150,8 @@ impl Members {
             wake,
             concurrency: 8,
         });
+        // The start of the process and each new connection enqueue all bindings of the cluster.
+        member.expect_passes();
         if let Some(hub) = self.hub_of(name) {
             member.act_for(hub);
         }

@@ -1,10 +1,11 @@
 //! Who applies a placement's objects on a cluster (docs/development/architecture.md#two-ways-to-a-cluster).
 
 use kube::ResourceExt;
-use windlass_api::member::MemberCluster;
+use windlass_api::member::{AgentStatus, MemberCluster};
 use windlass_api::names;
 use windlass_plan::cluster::is_push;
 use windlass_plan::works::agent::{AgentKind, reads_packs};
+use windlass_plan::works::meta::WorkMeta;
 
 use super::Members;
 
@@ -21,47 +22,40 @@ pub(crate) enum DeliveryKind {
 
 impl Members {
     /// How objects reach a cluster now. During a migration, that changes together with the cluster's annotation.
-    ///
-    /// While an agent's report is lost, for example with its namespace, the copy in the MemberCluster decides, and then
-    /// the Works.
     pub(crate) fn delivery_kind(&self, cluster: &MemberCluster) -> DeliveryKind {
         if is_push(cluster) {
             return DeliveryKind::Push;
         }
-        let (name, pull) = (cluster.name_any(), &self.world.pull);
-        let reported =
-            || AgentKind::of(pull.agent(&name)?.status.as_ref()?.agent_status.as_deref());
-        let copied = || AgentKind::of(cluster.status.as_ref()?.agent_status.as_deref());
-        let takes_orders = match reported().or_else(copied) {
-            Some(kind) => kind == AgentKind::Windlass,
-            None => {
-                let works = pull.works.in_namespace(&names::member_namespace(&name));
-                works.iter().any(|work| work.order().is_some())
-            }
-        };
+        let is_ours = |agents: Agents<'_>| Some(AgentKind::of(agents)? == AgentKind::Windlass);
+        let takes_orders = self.agent_does(cluster, is_ours, |work| work.order().is_some());
         match takes_orders {
             true => DeliveryKind::WindlassAgent,
             false => DeliveryKind::KubeFleetAgent,
         }
     }
 
-    /// Whether a cluster's agent can read packs. The same sources decide as for [`Self::delivery_kind`].
+    /// Whether a cluster's agent can read packs.
     pub(crate) fn reads_packs(&self, name: &str) -> bool {
-        let pull = &self.world.pull;
-        let reported = || reads_packs(pull.agent(name)?.status.as_ref()?.agent_status.as_deref());
-        let copied = || {
-            reads_packs(
-                self.world
-                    .cluster(name)?
-                    .status
-                    .as_ref()?
-                    .agent_status
-                    .as_deref(),
-            )
-        };
+        let cluster = self.world.cluster(name);
+        cluster.is_some_and(|it| self.agent_does(&it, reads_packs, WorkMeta::is_pack))
+    }
+
+    /// What an agent's report says. While that is lost, for example with its namespace, the copy in the MemberCluster
+    /// decides, and then whether any Work shows it.
+    fn agent_does(
+        &self,
+        cluster: &MemberCluster,
+        in_report: impl Fn(Agents<'_>) -> Option<bool>,
+        in_work: impl Fn(&WorkMeta) -> bool,
+    ) -> bool {
+        let (name, pull) = (cluster.name_any(), &self.world.pull);
+        let reported = || in_report(pull.agent(&name)?.status.as_ref()?.agent_status.as_deref());
+        let copied = || in_report(cluster.status.as_ref()?.agent_status.as_deref());
         reported().or_else(copied).unwrap_or_else(|| {
-            let works = pull.works.in_namespace(&names::member_namespace(name));
-            works.iter().any(|work| work.is_pack())
+            let works = pull.works.in_namespace(&names::member_namespace(&name));
+            works.iter().any(|work| in_work(work))
         })
     }
 }
+
+type Agents<'a> = Option<&'a [AgentStatus]>;

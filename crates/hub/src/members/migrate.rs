@@ -440,9 +440,13 @@ fn in_words(mut left: Vec<(String, Option<String>)>) -> Option<String> {
 /// The status without the Migrating condition, if it has one. The condition stays if it reports leftovers of a finished
 /// migration.
 fn without_migrating(cluster: &MemberCluster) -> Option<MemberClusterStatus> {
-    let mut status = cluster.status.clone()?;
-    let list = status.conditions.as_mut()?;
-    (is_true(list, MIGRATING) && remove(list, MIGRATING)).then_some(status)
+    let migrates = |it: &&MemberClusterStatus| {
+        it.conditions
+            .as_ref()
+            .is_some_and(|list| is_true(list, MIGRATING))
+    };
+    let mut status = cluster.status.as_ref().filter(migrates)?.clone();
+    remove(status.conditions.as_mut()?, MIGRATING).then_some(status)
 }
 
 /// Whether the hub no longer needs an agent's Works for a binding. Only the Works show which AppliedWorks of the

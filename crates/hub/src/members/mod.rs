@@ -36,7 +36,7 @@ use kube::{Client, ResourceExt};
 use parking_lot::Mutex;
 use prometheus::{IntGaugeVec, Opts, Registry};
 use tokio::sync::{OnceCell, Semaphore};
-use windlass_api::member::MemberCluster;
+use windlass_api::member::{MemberCluster, MemberClusterStatus};
 use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_cluster::clock::{self, Instant};
@@ -335,18 +335,7 @@ impl Members {
             }
         }
         let facts = self.facts(&cluster, connection.as_ref(), invalid);
-        let source = connection.as_ref().map(|it| it.credential_source(&cluster));
-        let source = source.unwrap_or(status::Source::Token);
-        let status = status::desired_with(&cluster, &facts, source, clock::now());
-        let custom = connection.as_ref().and_then(|it| it.collector.custom());
-        let status = status::with_custom(&cluster, status, custom.as_ref(), clock::now());
-        let status = self.with_hosting(
-            &cluster,
-            status,
-            connection.as_ref().map(|it| &*it.collector),
-        );
-        let status = self.with_serving(&cluster, status);
-        if let Some(status) = self.with_claim(&cluster, status) {
+        if let Some(status) = self.push_status(&cluster, connection.as_ref(), &facts) {
             self.put_status(&cluster, status).await?;
         } else {
             skipped(Skipped::Cluster);
@@ -357,6 +346,25 @@ impl Members {
         }
         let recheck = connection.and_then(|connection| connection.recheck(&facts));
         Ok(Next::After(self.until_probe(&cluster)).sooner(recheck))
+    }
+
+    /// The status to write for a cluster in push mode; none if it is up to date.
+    fn push_status(
+        &self,
+        cluster: &MemberCluster,
+        connection: Option<&Connection>,
+        facts: &status::Facts,
+    ) -> Option<MemberClusterStatus> {
+        let source = connection.map_or(status::Source::Token, |it| it.credential_source(cluster));
+        let mut next = status::desired_with(cluster, facts, source, clock::now());
+        if let Some(Connection { collector, .. }) = connection {
+            if let Some(custom) = collector.custom() {
+                status::add_custom(cluster, &mut next, &custom, clock::now());
+            }
+            self.add_hosting(cluster, &mut next, collector);
+        }
+        self.add_serving(cluster, &mut next);
+        self.with_claim(cluster, status::if_changed(cluster, next))
     }
 
     /// While another process is the leader: connects to the cluster and probes it, so that this process is ready to
@@ -402,6 +410,11 @@ impl Members {
         &self,
         cluster: Arc<MemberCluster>,
     ) -> Result<Arc<MemberCluster>, ApiError> {
+        if finalizers::has(&*cluster, labels::MEMBER_FINALIZER)
+            && cluster.labels().get(labels::MEMBER_NAME) == cluster.metadata.name.as_ref()
+        {
+            return Ok(cluster);
+        }
         let mut changed = (*cluster).clone();
         let former = self.recall(&cluster).await?;
         if let Some(former) = &former {
@@ -412,9 +425,6 @@ impl Members {
         changed
             .labels_mut()
             .insert(labels::MEMBER_NAME.to_owned(), name);
-        if changed.metadata == cluster.metadata {
-            return Ok(cluster);
-        }
         let live = self.writer.replace(&changed).await?;
         self.world.clusters.observe(live.clone());
         if former.is_some() {
@@ -445,7 +455,7 @@ impl Members {
     async fn put_status(
         &self,
         cluster: &MemberCluster,
-        status: windlass_api::member::MemberClusterStatus,
+        status: MemberClusterStatus,
     ) -> Result<MemberCluster, ApiError> {
         // Leaving and migrating take several steps, and the status of each one triggers the next.
         let is_steady =

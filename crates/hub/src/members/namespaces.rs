@@ -53,20 +53,16 @@ impl Members {
         self.namespaces_asked.get().is_some() || has_reported(cluster)
     }
 
-    /// The status of a cluster in push mode, with its namespaces and the state of its nodes.
-    pub(super) fn with_hosting(
+    /// Adds the state of the nodes to a status, and the namespaces if a placement needs them.
+    pub(super) fn add_hosting(
         &self,
         cluster: &MemberCluster,
-        next: Option<MemberClusterStatus>,
-        collector: Option<&Collector>,
-    ) -> Option<MemberClusterStatus> {
-        let Some(collector) = collector else {
-            return next;
-        };
+        next: &mut MemberClusterStatus,
+        collector: &Collector,
+    ) {
         if self.wants_namespaces(cluster) {
             collector.watch_namespaces();
         }
-        let mut next = next.or_else(|| cluster.status.clone())?;
         let (conditions, generation) = (
             next.conditions.get_or_insert_default(),
             cluster.metadata.generation,
@@ -74,6 +70,5 @@ impl Members {
         collector
             .hosting()
             .apply(conditions, &mut next.namespaces, generation, clock::now());
-        (cluster.status.as_ref() != Some(&next)).then_some(next)
     }
 }

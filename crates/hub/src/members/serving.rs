@@ -14,14 +14,9 @@ use super::status::{NODE_COUNT, condition_setter};
 use crate::caches::BY_CLUSTER;
 
 impl Members {
-    /// The status to write, with the condition; none if the existing one is up to date.
-    pub(super) fn with_serving(
-        &self,
-        cluster: &MemberCluster,
-        next: Option<MemberClusterStatus>,
-    ) -> Option<MemberClusterStatus> {
-        let (name, mut next) = (cluster.name_any(), next.or_else(|| cluster.status.clone())?);
-        let lacks_nodes = lacks_nodes(&next);
+    /// Adds to a status whether the cluster serves.
+    pub(super) fn add_serving(&self, cluster: &MemberCluster, next: &mut MemberClusterStatus) {
+        let (name, lacks_nodes) = (cluster.name_any(), lacks_nodes(next));
         self.world.queues.failovers.note_nodes(&name, lacks_nodes);
         let bindings = || self.world.bindings.by_index(BY_CLUSTER, &name);
         let list = next.conditions.get_or_insert_default();
@@ -41,8 +36,6 @@ impl Members {
                 "The cluster is not declared lost, and no placed Pod waits for its first node";
             put(SERVING, Status::True, SERVING, message);
         }
-        drop(put);
-        (cluster.status.as_ref() != Some(&next)).then_some(next)
     }
 }
 

@@ -109,18 +109,25 @@ pub fn desired(
     facts: &Facts,
     now: Timestamp,
 ) -> Option<MemberClusterStatus> {
-    desired_with(cluster, facts, Source::Token, now)
+    if_changed(cluster, desired_with(cluster, facts, Source::Token, now))
 }
 
-/// As [`desired`], for any source of credentials.
+/// A status, unless the cluster has it already.
+pub(super) fn if_changed(
+    cluster: &MemberCluster,
+    next: MemberClusterStatus,
+) -> Option<MemberClusterStatus> {
+    (cluster.status.as_ref() != Some(&next)).then_some(next)
+}
+
+/// The status that the cluster should have, for any source of credentials.
 pub(super) fn desired_with(
     cluster: &MemberCluster,
     facts: &Facts,
     source: Source<'_>,
     now: Timestamp,
-) -> Option<MemberClusterStatus> {
-    let previous = cluster.status.clone().unwrap_or_default();
-    let mut next = previous.clone();
+) -> MemberClusterStatus {
+    let mut next = cluster.status.clone().unwrap_or_default();
     let generation = cluster.metadata.generation;
     cluster_conditions(&mut next, facts, source, generation, now);
     agent_conditions(&mut next, facts, generation, now);
@@ -137,23 +144,21 @@ pub(super) fn desired_with(
                     .last_contact
                     .is_some_and(|contact| contact.duration_since(last.0) >= age)
         });
-    if (stale || next != previous)
+    if (stale || cluster.status.as_ref() != Some(&next))
         && let (Some(contact), Some(agent)) = (facts.last_contact, agent_mut(&mut next))
     {
         agent.last_received_heartbeat = Some(Time(contact));
     }
-    (next != previous).then_some(next)
+    next
 }
 
-/// The status to write, including the custom properties if they are known.
-pub(super) fn with_custom(
+/// Adds the custom properties to a status.
+pub(super) fn add_custom(
     cluster: &MemberCluster,
-    next: Option<MemberClusterStatus>,
-    custom: Option<&Custom>,
+    next: &mut MemberClusterStatus,
+    custom: &Custom,
     now: Timestamp,
-) -> Option<MemberClusterStatus> {
-    let Some(custom) = custom else { return next };
-    let mut next = next.or_else(|| cluster.status.clone())?;
+) {
     let conditions = next.conditions.get_or_insert_default();
     custom.apply(
         &mut next.properties,
@@ -161,7 +166,6 @@ pub(super) fn with_custom(
         cluster.metadata.generation,
         now,
     );
-    (cluster.status.as_ref() != Some(&next)).then_some(next)
 }
 
 /// Returns a function that sets conditions in the given list.

@@ -20,6 +20,7 @@ impl Actor {
     pub(super) async fn missing(&self, key: &ObjectKey) -> Result<Next, ApiError> {
         self.forget_content(key);
         self.world.queues.rate_limit.forget(key);
+        self.world.confirmed.stop_waiting(key);
         self.world.decisions.forget(key);
         self.world.history.forget(key);
         let bindings = self.world.bindings_of(key);

@@ -347,7 +347,7 @@ impl Actor {
         picture.policies = self.world.policies.under(BY_PLACEMENT, &key);
         picture.bindings = self.world.bindings_of(&key);
         picture.unreachable = self.members.unreachable(&picture.bindings);
-        picture.unanswered = self.unanswered(&key, &picture.bindings);
+        picture.unanswered = self.unanswered(&picture.bindings);
         picture.pinned = self.world.runs.pinned(&key);
         if picture.is_external() {
             picture.brought = self.world.runs.brought(&key);

@@ -94,11 +94,7 @@ impl Actor {
         let Some(placement) = self.world.placements.get(key) else {
             return self.missing(key).await;
         };
-        let bindings = self
-            .world
-            .bindings
-            .keys_by_index(BY_PLACEMENT, &key.to_string())
-            .len();
+        let bindings = self.world.bindings.count_under(BY_PLACEMENT, key);
         self.world.queues.rate_limit.begins(key, bindings);
         if placement.metadata.deletion_timestamp.is_some() {
             self.world.decisions.forget(key);
@@ -177,7 +173,6 @@ impl Actor {
             if state.picture.refused.is_none() || !state.picture.snapshot_waits {
                 self.store(&key, state, plan).await?;
             }
-            self.note_waiting(&state.picture, &plan.bindings.held);
             let policy = self.write_policy(&key, &plan.policy).await;
             let policy = self.escalate_write_failure(&key, policy).await;
             policy.map_err(FailedWrite::Decision)?;
@@ -266,6 +261,7 @@ impl Actor {
             state.fail("some bindings could not be written", error);
             plan = self.plan(&mut state).await;
         }
+        self.note_waiting(&state.picture, &plan.bindings.held);
         self.publish(&state, &plan);
         let is_decided = state.picture.unselected.is_none();
         let reported = self.report(&mut state, &plan).await;

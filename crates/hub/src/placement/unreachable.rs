@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use windlass_api::ObjectKey;
 use windlass_api::binding::BindingState;
 use windlass_api::scoped::Binding;
 use windlass_cluster::clock;
 use windlass_plan::cluster::is_push;
 use windlass_plan::planner::picture::Picture;
 use windlass_plan::record::{REPLACES, REPLICAS};
+use windlass_plan::selection::error::SelectError;
 use windlass_render::data::only_retains;
 
 use super::actor::Actor;
@@ -22,12 +22,8 @@ const EVICTIONS_WAIT: Duration = Duration::from_secs(60);
 impl Actor {
     /// Clusters of a placement's bindings that have not answered this process yet. For a cluster in pull mode, the hub
     /// knows only what its agent has written.
-    pub(super) fn unanswered(
-        &self,
-        placement: &ObjectKey,
-        bindings: &[Arc<Binding>],
-    ) -> BTreeSet<String> {
-        let mut missing = self.world.confirmed.missing(placement, bindings);
+    pub(super) fn unanswered(&self, bindings: &[Arc<Binding>]) -> BTreeSet<String> {
+        let mut missing = self.world.confirmed.missing(bindings);
         missing.retain(|cluster| {
             let cluster = self.world.cluster(cluster);
             cluster.is_some_and(|cluster| is_push(&cluster))
@@ -37,22 +33,33 @@ impl Actor {
 
     /// Lets the answers of clusters wake the placement only while a rollout, an eviction or a move may wait for them.
     pub(super) fn note_waiting(&self, picture: &Picture, held: &BTreeSet<String>) {
-        let placement = &picture.key();
-        if !self.world.confirmed.is_waiting(placement) {
-            return;
+        if !picture.unanswered.is_empty() && self.needs_answers(picture, held) {
+            self.await_answers(picture);
+        } else {
+            self.world.confirmed.stop_waiting(&picture.key());
         }
+    }
+
+    fn await_answers(&self, picture: &Picture) {
+        self.world.confirmed.wait(&picture.key());
+        // An answer since the picture was read has woken nobody.
+        if self.unanswered(&picture.bindings) != picture.unanswered {
+            self.world.triggers.answered(picture.key());
+        }
+    }
+
+    fn needs_answers(&self, picture: &Picture, held: &BTreeSet<String>) -> bool {
         let is_unscheduled =
             |binding: &Arc<Binding>| binding.spec.state == BindingState::Unscheduled;
         let may_move =
             |binding: &Arc<Binding>| REPLICAS.is_set(binding) || REPLACES.is_set(binding);
         let mut active = picture.bindings.iter().filter(|it| !only_retains(it));
-        let waits = !held.is_empty()
+        !held.is_empty()
             || active.any(|binding| is_unscheduled(binding) || may_move(binding))
             || !picture.runs.is_empty()
-            || !self.open_evictions(placement).is_empty();
-        if !waits {
-            self.world.confirmed.stop_waiting(placement);
-        }
+            || !self.open_evictions(&picture.key()).is_empty()
+            // A plan without a selection does not say what it holds back. A pending one triggers another plan.
+            || !matches!(picture.unselected, None | Some(SelectError::Pending(_)))
     }
 
     /// How long the decision about evictions is postponed. A rejected eviction is final, so clusters get time to
@@ -65,6 +72,8 @@ impl Actor {
             return None;
         }
         let since = *memory.unanswered_since.get_or_insert(now);
+        drop(memory);
+        self.await_answers(picture);
         let left = EVICTIONS_WAIT.saturating_sub(now.saturating_duration_since(since));
         (!left.is_zero()).then_some(left)
     }

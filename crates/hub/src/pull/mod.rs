@@ -10,7 +10,7 @@ pub mod deliver;
 pub(crate) mod end;
 pub(crate) mod left;
 pub(crate) mod orders;
+pub(crate) mod packs;
 mod withheld;
 
 pub use crate::compat::pull::*;
-pub(crate) mod packs;

@@ -15,11 +15,13 @@ use windlass_render::parent::{Parent, Rival, whose};
 
 use crate::client::writer::MemberWriter;
 use crate::rules::marks::state_of_meta;
+use crate::watch::first_list::FirstLists;
 use crate::watch::placed::{AT_ONCE, SYNC_TIMEOUT, Wake};
 
 pub(crate) struct Works {
     writer: MemberWriter,
     cache: Cache<AppliedWork>,
+    pub first_list: FirstLists,
     /// The resourceVersion that this engine last wrote, by the object's UID.
     own: Arc<DashMap<String, String>>,
     /// Locks, because a Work can't be delivered and removed at the same time.
@@ -31,8 +33,13 @@ impl Works {
     pub fn start(writer: MemberWriter, wake: Wake) -> Self {
         let own = Arc::<DashMap<String, String>>::default();
         let written = Arc::clone(&own);
+        let first_list = FirstLists::default();
+        let listed = first_list.clone();
         let options = CacheOptions {
             on_change: Arc::new(move |change: &Change<AppliedWork>| {
+                if listed.cover(change) {
+                    return;
+                }
                 let ours = change.new.as_ref().is_some_and(|new| {
                     let (uid, version) = state_of_meta(&new.metadata);
                     written.get(&uid).is_some_and(|written| *written == version)
@@ -48,6 +55,7 @@ impl Works {
         Self {
             writer,
             cache: Cache::start_packed("applied works", api, all, options, Similar::ByKey),
+            first_list,
             own,
             locks: DashMap::new(),
         }
@@ -69,7 +77,7 @@ impl Works {
 
     /// Whether there may be an AppliedWork of that name. True if unknown.
     pub fn may_exist(&self, name: &str) -> bool {
-        !self.cache.is_synced() || self.cached(name).is_some()
+        !self.cache.is_synced() || self.cache.contains(&ObjectKey::cluster(name))
     }
 
     /// Whether there may be an AppliedWork of that name and UID. True if unknown.
@@ -82,23 +90,36 @@ impl Works {
 
     /// The AppliedWork of that name, only from the cache.
     pub fn cached(&self, name: &str) -> Option<Arc<AppliedWork>> {
+        self.note_use();
         self.cache.get(&ObjectKey::cluster(name))
+    }
+
+    fn note_use(&self) {
+        if !self.cache.is_synced() {
+            self.first_list.miss();
+        }
     }
 
     /// The AppliedWork of that name, from the cache if that is reliable.
     pub async fn find(&self, name: &str) -> Result<Option<AppliedWork>, ApiError> {
+        Ok(self.find_shared(name).await?.map(Arc::unwrap_or_clone))
+    }
+
+    /// As [`Self::find`], without a copy.
+    pub async fn find_shared(&self, name: &str) -> Result<Option<Arc<AppliedWork>>, ApiError> {
         if !self.cache.is_synced() && self.cache.last_error().is_none() {
             // If the list takes too long, the AppliedWork is read from the server.
             drop(tokio::time::timeout(SYNC_TIMEOUT, self.cache.wait_synced()).await);
         }
         if let Some(work) = self.cached(name) {
-            return Ok(Some((*work).clone()));
+            return Ok(Some(work));
         }
-        self.read(name).await
+        Ok(self.read(name).await?.map(Arc::new))
     }
 
     /// The AppliedWork of that name from the server.
     pub async fn read(&self, name: &str) -> Result<Option<AppliedWork>, ApiError> {
+        self.note_use();
         let work = self.writer.get::<AppliedWork>(None, name).await?;
         match (&work, self.cached(name)) {
             (Some(work), _) => self.observe(work.clone()),

@@ -116,11 +116,11 @@ impl Claimant {
         let mut bypass_cache = matches!(intent, Intent::Remove | Intent::Leave);
         for _ in 0..TRIES {
             let read = match bypass_cache {
-                true => self.works.read(NAME).await?,
-                false => self.works.find(NAME).await?,
+                true => self.works.read(NAME).await?.map(Arc::new),
+                false => self.works.find_shared(NAME).await?,
             };
-            let claim = read.as_ref().and_then(Claim::of);
-            let version = read.as_ref().and_then(version);
+            let claim = read.as_deref().and_then(Claim::of);
+            let version = read.as_deref().and_then(version);
             let signed_at = signed.load(Ordering::SeqCst);
             // If an older signature than this process' own is back, the cluster's API server was restored.
             let is_later = version.is_none_or(|version| version > signed_at);
@@ -152,7 +152,7 @@ impl Claimant {
             }
             let mut next = next(me, verdict, claim.as_ref(), cluster);
             next.leaves = intent == Intent::Leave;
-            let is_written = Box::pin(self.put_claim(&next, read.as_ref())).await?;
+            let is_written = Box::pin(self.put_claim(&next, read.as_deref())).await?;
             if !is_written {
                 bypass_cache = true;
             } else if verdict == Verdict::Sign && claim.is_some_and(|old| !old.session.is_empty()) {

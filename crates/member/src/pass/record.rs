@@ -1,7 +1,7 @@
 //! Keeps the AppliedWork up to date before and after the writes of a pass.
 
 use kube::ResourceExt;
-use windlass_api::work::{AppliedResourceMeta, Origin};
+use windlass_api::work::{AppliedResourceMeta, AppliedWorkStatus, Origin};
 use windlass_cluster::ApiError;
 use windlass_render::revision::text_of;
 use windlass_status::defaults::EffectiveApply;
@@ -120,7 +120,8 @@ pub(crate) async fn record_result(
             update_entry(entry, item, facts.apply);
         }
     }
-    let previous = facts.work.status.clone().unwrap_or_default();
+    let none = AppliedWorkStatus::default();
+    let previous = facts.work.status.as_ref().unwrap_or(&none);
     // Release another placement's leftover objects first. Once the record names this placement, they would be deleted.
     let is_released = || {
         let surplus = facts.surplus(items.iter().map(Item::id));

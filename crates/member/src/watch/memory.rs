@@ -339,6 +339,10 @@ impl Memory {
             works.remove(work);
             !works.is_empty()
         });
+        self.lock().covered.retain(|_, works| {
+            works.remove(work);
+            !works.is_empty()
+        });
         self.lock().failures.retain(|_, failures| {
             failures.remove(work);
             !failures.is_empty()

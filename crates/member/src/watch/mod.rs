@@ -3,7 +3,9 @@
 pub(crate) mod autoscalers;
 pub(crate) mod causes;
 pub(crate) mod claims;
+pub(crate) mod first_list;
 pub(crate) mod health_rules;
+mod impact;
 pub mod memory;
 pub mod placed;
 pub(crate) mod unmarked;

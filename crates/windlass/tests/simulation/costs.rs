@@ -11,11 +11,11 @@ use windlass_cluster::clock;
 use windlass_cluster::simulated::{Process, Wire};
 use windlass_sim::{Server, text};
 
-use crate::alone;
 use crate::apps::{API, large, path, placement, rolling};
 use crate::fleet::{HUB, apply, ask, merge};
 use crate::oracle::view::condition;
 use crate::scale::{PLACEMENTS, is_available, joined, start, write};
+use crate::{alone, reconciles};
 
 const BINDINGS: &str = "clusterresourcebindings.placement.kubernetes-fleet.io";
 /// Each request to a member takes this long.
@@ -399,6 +399,40 @@ fn restart_writes_nothing_and_member_reads_do_not_grow_with_placements() {
     assert_eq!(counts, count_by_server(few.iter()));
     assert_eq!(counts.len(), EACH);
     assert!(counts.values().all(|count| *count <= 16), "{counts:?}");
+}
+
+#[test]
+fn restart_delivers_each_binding_once_and_reverts_an_edit_without_a_hub() {
+    const APPS: usize = 3;
+    on_fleet(EACH, APPS, async |fleet| {
+        fleet.process.kill();
+        let (member, name) = (&fleet.members[0], "configmaps");
+        let placed = member.objects(name).into_iter();
+        let mut placed = placed.filter(|it| text(it, "/metadata/namespace") == "app-1");
+        let wanted = placed
+            .find(|it| it["metadata"]["ownerReferences"].is_array())
+            .unwrap();
+        let path = in_app("api/v1", name, text(&wanted, "/metadata/name"));
+        let key = wanted["data"].as_object().unwrap().keys().next().unwrap();
+        assert!(merge(member, &path, &json!({ "data": { key: "edited" } })));
+
+        let restart = async {
+            fleet.process = start(&fleet.folder.join(HUB));
+            fleet.requests_within(60).await
+        };
+        let counts = reconciles::during(restart).await;
+        assert_eq!(counts["binding"], APPS * EACH);
+        // The first lists of the selected kinds wake a placement. The answers of its clusters don't.
+        assert!(counts["placement"] <= 6 * APPS, "{counts:?}");
+        let (_, live) = ask(
+            &fleet.members[0],
+            "GET",
+            &path,
+            "application/json",
+            &Value::Null,
+        );
+        assert_eq!(live["data"], wanted["data"]);
+    });
 }
 
 #[test]

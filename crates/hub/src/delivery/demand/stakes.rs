@@ -154,7 +154,7 @@ impl FleetDemand {
         if may_pick {
             // Not every placement is reconciled when a cluster becomes eligible.
             let queues = &self.delivery.world.queues;
-            queues.rate_limit.add(&queues.placements, key);
+            queues.after_binding_status(key);
         }
         Ok(())
     }

@@ -113,7 +113,13 @@ impl Members {
             is_settled: agent.known_since.is_settled(now, heartbeat_every),
         };
         let status = status::desired(cluster, &facts, clock::now());
-        match self.with_own_cluster(cluster, self.with_serving(cluster, status)) {
+        let status = status
+            .or_else(|| cluster.status.clone())
+            .and_then(|mut status| {
+                self.add_serving(cluster, &mut status);
+                super::status::if_changed(cluster, status)
+            });
+        match self.with_own_cluster(cluster, status) {
             Some(status) => {
                 self.put_status(cluster, status).await?;
             }

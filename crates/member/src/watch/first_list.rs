@@ -1,0 +1,73 @@
+//! Whether the first list of a watch must wake the owners of its objects.
+//!
+//! After a restart, the hub delivers every binding, and each pass waits for the lists that it needs. If those lists
+//! woke the owners, too, every binding would get a second pass that finds nothing new.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+
+use windlass_cluster::Change;
+
+/// Tells which changes no pass has to hear of. By default there are none. Clones share their state.
+#[derive(Clone, Default)]
+pub(crate) struct FirstLists(Arc<State>);
+
+#[derive(Default)]
+struct State {
+    are_expected: AtomicBool,
+    was_missed: AtomicBool,
+}
+
+impl FirstLists {
+    /// Records that every owner gets a pass without being woken.
+    pub fn expect_passes(&self) {
+        self.0.are_expected.store(true, SeqCst);
+    }
+
+    /// Records that somebody continues without a first list. Call it before reading the cache or the server: an object
+    /// is then either read or reported.
+    pub fn miss(&self) {
+        self.0.was_missed.store(true, SeqCst);
+    }
+
+    /// Whether every pass sees this change anyway.
+    pub fn cover<K>(&self, change: &Change<K>) -> bool {
+        change.initial && self.0.are_expected.load(SeqCst) && !self.0.was_missed.load(SeqCst)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use windlass_api::ObjectKey;
+
+    use super::*;
+
+    #[test]
+    fn only_a_first_list_that_all_passes_wait_for_wakes_nobody() {
+        for (initial, expects, misses, is_covered) in [
+            (true, true, false, true),
+            (true, true, true, false),
+            (true, false, false, false),
+            (false, true, false, false),
+        ] {
+            let lists = FirstLists::default();
+            if expects {
+                lists.expect_passes();
+            }
+            if misses {
+                lists.miss();
+            }
+            let change = Change {
+                key: ObjectKey::cluster("a"),
+                old: None,
+                new: Some(Arc::new(())),
+                initial,
+            };
+            assert_eq!(
+                lists.cover(&change),
+                is_covered,
+                "{initial} {expects} {misses}"
+            );
+        }
+    }
+}
