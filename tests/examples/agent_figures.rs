@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! hack/image
-//! export WINDLASS_BINARY=$PWD/target/x86_64-unknown-linux-musl/release/windlass
+//! export WINDLASS_BINARY=$PWD/target/x86_64-unknown-linux-musl/production/windlass
 //! cargo run --package windlass-tests --example agent_figures -- 100 60
 //! ```
 //!
