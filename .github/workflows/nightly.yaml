@@ -15,7 +15,7 @@ jobs:
   # It uses no cache, so it also proves that the tests work on a new machine.
   all:
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 300
     container:
       image: rust:1.95-bookworm
       # The tests run containers and a kubelet. Without --init, nothing reaps the processes of a fleet.
