@@ -55,32 +55,45 @@ type floorApp struct {
 	generation int64
 	// The resourceVersions after the last round.
 	bindings, works []string
+	answers         chan answer
 }
 
-func (b *Bench) newFloorApp(name string, total, configMaps int, deploy bool) *floorApp {
-	return &floorApp{b, name, total, configMaps, deploy, 0, make([]string, total), make([]string, total)}
+// answer says that the Work with this number is available.
+type answer struct {
+	work            int
+	resourceVersion string
+}
+
+func (b *Bench) newFloorApp(ctx context.Context, name string, total, configMaps int, deploy bool) *floorApp {
+	f := &floorApp{b, name, total, configMaps, deploy, 0, make([]string, total), make([]string, total), make(chan answer, total)}
+	go f.watchAnswers(ctx)
+	return f
 }
 
 func (f *floorApp) id(i int) string { return fmt.Sprintf("%s-%d", f.name, i) }
 
-// answers watches the Works, as a hub would, and sends the number of each one that is available in this round.
-func (f *floorApp) answers(ctx context.Context) <-chan int {
-	answered, open, generation := make(chan int, f.total), map[string]int{}, f.generation
+// watchAnswers watches the app's Works, as a hub would. One watch serves all rounds, because a new one would first get
+// all existing Works, and slow down the round.
+func (f *floorApp) watchAnswers(ctx context.Context) {
+	numbers, answered := map[string]int{}, map[string]int64{}
 	for i := range f.total {
-		open[f.id(i)] = i
+		numbers[f.id(i)] = i
 	}
-	go f.raw.watch(ctx, pathWork, func(typ string, o json.RawMessage) {
-		var w workView
-		if json.Unmarshal(o, &w) != nil || typ == "DELETED" {
+	f.raw.watch(ctx, pathWork+"?"+parentLabel+"="+f.name, func(_ string, o json.RawMessage) {
+		var w struct {
+			Meta   meta `json:"metadata"`
+			Status struct {
+				Conditions []condition `json:"conditions"`
+			} `json:"status"`
+		}
+		if json.Unmarshal(o, &w) != nil || answered[w.Meta.Name] == w.Meta.Generation {
 			return
 		}
-		if i, isOpen := open[w.Meta.Name]; isOpen && isTrue(w.Status.Conditions, "Available", generation) {
-			delete(open, w.Meta.Name)
-			f.works[i] = w.Meta.RV
-			answered <- i
+		if isTrue(w.Status.Conditions, "Available", w.Meta.Generation) {
+			answered[w.Meta.Name] = w.Meta.Generation
+			f.answers <- answer{numbers[w.Meta.Name], w.Meta.RV}
 		}
 	})
-	return answered
 }
 
 // round creates the objects, or updates them if they exist.
@@ -93,9 +106,7 @@ func (f *floorApp) round(ctx context.Context, scenario string) {
 	if f.deploy {
 		manifests = append(manifests, deployment("floor"))
 	}
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	answered := f.answers(ctx)
+	encoded := json.RawMessage(mustJSON(manifests))
 	time.Sleep(f.o.Gap)
 	r := f.measure(ctx, scenario, fmt.Sprintf("ideal writes for %d bindings", f.total), false, untilDone(func(ctx context.Context) error {
 		statuses := make(chan error, 1)
@@ -104,12 +115,13 @@ func (f *floorApp) round(ctx context.Context, scenario string) {
 				select {
 				case <-ctx.Done():
 					return ctx.Err()
-				case i := <-answered:
-					return f.writeStatus(ctx, i)
+				case a := <-f.answers:
+					f.works[a.work] = a.resourceVersion
+					return f.writeStatus(ctx, a.work)
 				}
 			})
 		}()
-		if err := parallel(f.o.FloorWorkers, f.total, func(i int) error { return f.writeSpecs(ctx, i, manifests) }); err != nil {
+		if err := parallel(f.o.FloorWorkers, f.total, func(i int) error { return f.writeSpecs(ctx, i, encoded) }); err != nil {
 			return err
 		}
 		return <-statuses
@@ -124,7 +136,7 @@ func (f *floorApp) binding(i int) obj {
 			"targetCluster": cluster, "clusterDecision": obj{"clusterName": cluster, "selected": true, "reason": "picked"}}}
 }
 
-func (f *floorApp) writeSpecs(ctx context.Context, i int, manifests []any) (err error) {
+func (f *floorApp) writeSpecs(ctx context.Context, i int, manifests json.RawMessage) (err error) {
 	if f.bindings[i], err = f.write(ctx, pathBinding, "", f.binding(i), f.bindings[i]); err != nil {
 		return err
 	}

@@ -221,14 +221,14 @@ func (b *Bench) floors(ctx context.Context) {
 	isAlone := !slices.ContainsFunc(withAgents, o.wants)
 	var apps []*floorApp
 	for k := 0; k < o.Repeat && (isAlone || o.wants("b")); k++ {
-		apps = append(apps, b.newFloorApp(fmt.Sprintf("floor-b%d", k), o.Clusters, 10, true))
+		apps = append(apps, b.newFloorApp(ctx, fmt.Sprintf("floor-b%d", k), o.Clusters, 10, true))
 		apps[k].round(ctx, "floor-b")
 	}
 	for k := 0; k < o.Repeat && (isAlone || o.wants("c")); k++ {
 		apps[0].round(ctx, "floor-c")
 	}
 	if isAlone || o.wants("e") {
-		b.newFloorApp("floor-e", o.Placements*min(perGroup, o.Clusters), 2, false).round(ctx, "floor-e")
+		b.newFloorApp(ctx, "floor-e", o.Placements*min(perGroup, o.Clusters), 2, false).round(ctx, "floor-e")
 	}
 	b.floorJoin(ctx)
 }

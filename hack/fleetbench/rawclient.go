@@ -2,8 +2,10 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"strings"
 	"time"
@@ -40,11 +42,13 @@ func version(ctx context.Context, request *rest.Request, path string, body obj) 
 	if err != nil {
 		return "", err
 	}
-	var v struct {
-		Meta meta `json:"metadata"`
+	// Decoding a whole Work would make the floor slower than a hub. No manifest has this field.
+	_, rest, isFound := bytes.Cut(answer, []byte(`"resourceVersion":"`))
+	if !isFound {
+		return "", errors.New("the answer for " + path + " has no resourceVersion")
 	}
-	err = json.Unmarshal(answer, &v)
-	return v.Meta.RV, err
+	resourceVersion, _, _ := bytes.Cut(rest, []byte(`"`))
+	return string(resourceVersion), nil
 }
 
 func (r *Raw) mergePatch(ctx context.Context, path string, body []byte) error {
