@@ -1,9 +1,50 @@
 //! The body of a server-side apply. The API server parses it as YAML, even if it is JSON.
 
+use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::fmt::Write;
 
+use kube::core::{ApiResource, DynamicObject, ObjectMeta};
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::error::ApiError;
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Body<'a> {
+    api_version: &'a str,
+    kind: &'a str,
+    metadata: &'a ObjectMeta,
+    #[serde(flatten)]
+    rest: BTreeMap<&'a str, &'a Value>,
+}
+
+/// The text of an object, with the type of `kind`.
+pub(crate) fn of(kind: &ApiResource, object: &DynamicObject) -> Result<String, ApiError> {
+    let mut metadata = Cow::Borrowed(&object.metadata);
+    // The server rejects an apply that contains managedFields.
+    if metadata.managed_fields.is_some() {
+        metadata.to_mut().managed_fields = None;
+    }
+    let fields = object.data.as_object().into_iter().flatten();
+    let rest = fields
+        .map(|(name, value)| (name.as_str(), value))
+        .filter(|(name, _)| !["apiVersion", "kind", "metadata"].contains(name));
+    let body = Body {
+        api_version: &kind.api_version,
+        kind: &kind.kind,
+        metadata: &metadata,
+        rest: rest.collect(),
+    };
+    let json =
+        serde_json::to_string(&body).map_err(|error| ApiError::Rejected(error.to_string()))?;
+    let is_plain = json.is_ascii() && !json.contains('\u{7f}');
+    Ok(if is_plain { json } else { escaped(&json) })
+}
+
 /// Escapes characters that JSON allows in a text but that YAML treats as line breaks or rejects.
-pub(crate) fn escaped(json: &str) -> String {
+fn escaped(json: &str) -> String {
     let mut body = String::with_capacity(json.len());
     for character in json.chars() {
         match character {
@@ -19,8 +60,9 @@ pub(crate) fn escaped(json: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use kube::core::GroupVersionKind;
     use proptest::prelude::*;
-    use serde_json::Value;
+    use serde_json::json;
 
     use super::*;
 
@@ -38,6 +80,17 @@ mod tests {
         ] {
             assert_eq!(escaped(&Value::from(text).to_string()), expected);
         }
+    }
+
+    #[test]
+    fn body_has_the_type_of_the_kind_and_no_managed_fields() {
+        let object = json!({"apiVersion": "v2", "kind": "B", "data": {"a": "\u{7f}", "kind": "C"},
+            "metadata": {"name": "a", "managedFields": [{"manager": "kubectl"}]}});
+        let kind = ApiResource::from_gvk(&GroupVersionKind::gvk("", "v1", "A"));
+        assert_eq!(
+            of(&kind, &serde_json::from_value(object).unwrap()).unwrap(),
+            r#"{"apiVersion":"v1","kind":"A","metadata":{"name":"a"},"data":{"a":"\u007f","kind":"C"}}"#
+        );
     }
 
     proptest! {

@@ -43,6 +43,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::error::ApiError;
+use crate::managed_fields::decode_without;
 use content::SharedStore;
 use object::{Object, ObjectCodec, trim_metadata, typed};
 pub use set::CacheSet;
@@ -125,7 +126,7 @@ where
     K: Resource + DeserializeOwned + Send + Sync + 'static,
 {
     fn decode(&self, text: &str) -> serde_json::Result<Arc<dyn Object>> {
-        Ok(trimmed(serde_json::from_str(text)?, self.trim))
+        Ok(trimmed(decode_without(text)?, self.trim))
     }
 
     fn index_values(&self, position: usize, object: &dyn Object) -> Vec<String> {

@@ -41,6 +41,7 @@ pub mod gate;
 mod kind_of;
 pub mod kubeconfig;
 pub mod lease;
+mod managed_fields;
 pub mod process;
 #[doc(hidden)]
 pub mod process_group;

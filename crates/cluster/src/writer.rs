@@ -38,7 +38,7 @@ use tokio::sync::Semaphore;
 use windlass_api::finalizers;
 
 use self::body::Body;
-use crate::apply_body::escaped;
+use crate::apply_body;
 use crate::error::ApiError;
 use crate::exchange::{ExchangeFailure, decode};
 use crate::gate::Gate;
@@ -82,6 +82,7 @@ pub struct Writer {
     /// What the server does with unknown fields in a replace.
     field_validation: &'static str,
     in_flight: Option<Arc<Semaphore>>,
+    skips_managed_fields: bool,
 }
 
 impl Writer {
@@ -95,6 +96,7 @@ impl Writer {
             gate: Gate::default(),
             field_validation: "Ignore",
             in_flight: None,
+            skips_managed_fields: false,
         }
     }
 
@@ -104,6 +106,16 @@ impl Writer {
     pub fn with_concurrency(self, writes: usize) -> Self {
         Self {
             in_flight: Some(Arc::new(Semaphore::new(writes))),
+            ..self
+        }
+    }
+
+    /// Lets the results of typed writes lack their managed fields, as cached objects do.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn skipping_managed_fields(self) -> Self {
+        Self {
+            skips_managed_fields: true,
             ..self
         }
     }
@@ -158,7 +170,7 @@ impl Writer {
     {
         let kind = K::DynamicType::of(object);
         let collection = url::collection::<K>(&kind, object.namespace().as_deref())?;
-        decode(&self.post(&collection, &Body::of(object, &kind)?).await?)
+        self.typed(&self.post(&collection, &Body::of(object, &kind)?).await?)
     }
 
     /// Replaces the metadata and spec of an object that was read before.
@@ -170,7 +182,7 @@ impl Writer {
         K: Resource<DynamicType: KindOf<K>> + Serialize + DeserializeOwned,
     {
         let (url, kind) = (url_of(object)?, K::DynamicType::of(object));
-        decode(&self.put(&url, "", &Body::of(object, &kind)?).await?)
+        self.typed(&self.put(&url, "", &Body::of(object, &kind)?).await?)
     }
 
     /// As [`Self::replace`], and ends the tracking of managed fields. That makes the object smaller, and every later
@@ -234,7 +246,7 @@ impl Writer {
         K: Resource<DynamicType: KindOf<K>> + Serialize + DeserializeOwned,
     {
         let (url, kind) = (url_of(object)?, K::DynamicType::of(object));
-        decode(&self.put(&url, "/status", &Body::of(object, &kind)?).await?)
+        self.typed(&self.put(&url, "/status", &Body::of(object, &kind)?).await?)
     }
 
     /// Deletes exactly this object, not a later one of the same name. This succeeds if the object no longer exists.
@@ -381,22 +393,12 @@ impl Writer {
         options: &str,
     ) -> Result<DynamicObject, ApiError> {
         let url = url_in(kind, object)?;
-        let mut body =
-            serde_json::to_value(object).map_err(|error| ApiError::Rejected(error.to_string()))?;
-        if let Some(fields) = body.as_object_mut() {
-            fields.insert("apiVersion".to_owned(), kind.api_version.as_str().into());
-            fields.insert("kind".to_owned(), kind.kind.as_str().into());
-        }
-        // The server rejects an apply that contains managedFields.
-        if let Some(metadata) = body.get_mut("metadata").and_then(Value::as_object_mut) {
-            metadata.remove("managedFields");
-        }
+        let body = apply_body::of(kind, object)?;
         let query = format!(
             "fieldManager={}&{options}&fieldValidation=Ignore",
             self.field_manager
         );
         let path = format!("{url}?{query}");
-        let body = escaped(&body.to_string());
         let answer = self.send(Method::PATCH, &path, APPLY, body).await;
         decode(&answer.map_err(ExchangeFailure::into_error)?)
     }

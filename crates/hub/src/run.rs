@@ -290,7 +290,10 @@ impl Hub {
         process: &Process,
         world: World,
     ) -> Result<Self, HubError> {
-        let (setup, writer) = (&process.setup, process.writer.clone());
+        let (setup, writer) = (
+            &process.setup,
+            process.writer.clone().skipping_managed_fields(),
+        );
         let client = setup.client.clone();
         let policy = MemberPolicy {
             unhealthy_threshold: options.member_unhealthy_threshold,

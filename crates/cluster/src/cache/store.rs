@@ -394,6 +394,15 @@ impl Store {
     }
 
     fn put(&mut self, key: ObjectKey, object: Arc<Slot>, pending: Option<u64>) -> Delta {
+        // Most changes leave the indexes as they are.
+        if let Some(entry) = self.objects.get_mut(&key)
+            && entry.object.indexed == object.indexed
+        {
+            entry.pending = pending;
+            let old = Some(std::mem::replace(&mut entry.object, Arc::clone(&object)));
+            let new = Some(object);
+            return Delta { key, old, new };
+        }
         let old = self.drop_entry(&key).and_then(|change| change.old);
         let shared = Arc::new(key.clone());
         for (position, value) in &object.indexed {

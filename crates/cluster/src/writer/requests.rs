@@ -13,6 +13,7 @@ use super::{JSON, Propagation, Writer, settle, url};
 use crate::error::ApiError;
 use crate::exchange::{ExchangeFailure, decode, exchange};
 use crate::failpoint;
+use crate::managed_fields::decode_without;
 
 /// The part of a response that every object has.
 #[derive(Deserialize)]
@@ -48,6 +49,14 @@ impl Writer {
     ) -> BoxFuture<'a, Result<(), ApiError>> {
         self.delete_and_settle(url, preconditions, uid, propagation)
             .boxed()
+    }
+
+    /// Decodes the answer to a typed write.
+    pub(super) fn typed<K: DeserializeOwned>(&self, answer: &str) -> Result<K, ApiError> {
+        match self.skips_managed_fields {
+            true => decode_without(answer).map_err(|error| ApiError::unreadable(&error)),
+            false => decode(answer),
+        }
     }
 
     pub(super) async fn read_text(&self, url: &str) -> Result<String, ApiError> {

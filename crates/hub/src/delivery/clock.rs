@@ -137,8 +137,11 @@ impl Delivery {
         let previous = binding.status.as_ref().unwrap_or(&none);
         let write = |status: BindingStatus| {
             let own = self.world.queues.own.write(binding, &status);
-            let mut changed = binding.clone();
-            changed.status = Some(status);
+            let changed = Binding {
+                metadata: binding.metadata.clone(),
+                spec: binding.spec.clone(),
+                status: Some(status),
+            };
             async move {
                 let live = self.writer.replace_status(&changed).await?;
                 self.world.bindings.observe(live.clone());

@@ -114,9 +114,12 @@ impl Actor {
         let again = self.copy_status(placement, &mut status).await;
         let size = serde_json::to_vec(&status).map_or(0, |text| text.len());
         if placement.status.as_ref() != Some(&status) {
-            let mut changed = placement.clone();
             let _own = self.world.queues.own.write(placement, &status);
-            changed.status = Some(status);
+            let changed = Placement {
+                metadata: placement.metadata.clone(),
+                spec: placement.spec.clone(),
+                status: Some(status),
+            };
             let traces = &self.world.observer.traces;
             let step = traces.step(
                 &ObjectKey::of(placement),

@@ -45,7 +45,9 @@ pub(crate) struct Connection {
 
 impl Connection {
     pub fn new(cluster: String, client: Client, gate: Gate, concurrency: usize) -> Self {
-        let writer = Writer::new(client.clone(), FIELD_MANAGER).with_gate(gate);
+        let writer = Writer::new(client.clone(), FIELD_MANAGER)
+            .with_gate(gate)
+            .skipping_managed_fields();
         Self {
             cluster,
             applier: Applier::new(writer.clone()),

@@ -21,6 +21,35 @@ pub struct Inventory {
     index: HashMap<ManifestId, usize>,
 }
 
+/// An object in any version. Unlike a [`ManifestId`], it copies no text.
+#[derive(PartialEq, Eq, Hash)]
+struct Identity<'a> {
+    group: &'a str,
+    kind: &'a str,
+    namespace: Option<&'a str>,
+    name: &'a str,
+}
+
+impl<'a> Identity<'a> {
+    fn of(id: &'a ManifestId) -> Self {
+        Self {
+            group: &id.group,
+            kind: &id.kind,
+            namespace: id.namespace.as_deref(),
+            name: &id.name,
+        }
+    }
+
+    fn of_entry(entry: &'a AppliedResourceMeta) -> Self {
+        Self {
+            group: entry.group.as_deref().unwrap_or_default(),
+            kind: entry.kind.as_deref().unwrap_or_default(),
+            namespace: entry.namespace.as_deref().filter(|it| !it.is_empty()),
+            name: entry.name.as_deref().unwrap_or_default(),
+        }
+    }
+}
+
 /// The object that an entry names.
 #[must_use]
 pub fn id_of(entry: &AppliedResourceMeta) -> ManifestId {
@@ -123,10 +152,10 @@ impl Inventory {
         &self,
         wanted: impl Iterator<Item = &'a ManifestId>,
     ) -> Vec<AppliedResourceMeta> {
-        let wanted: HashSet<ManifestId> = wanted.map(ManifestId::any_version).collect();
+        let wanted: HashSet<Identity<'_>> = wanted.map(Identity::of).collect();
         self.entries
             .iter()
-            .filter(|entry| !wanted.contains(&id_of(entry).any_version()))
+            .filter(|entry| !wanted.contains(&Identity::of_entry(entry)))
             .cloned()
             .collect()
     }

@@ -215,7 +215,12 @@ pub fn marked(object: &Value, marks: &Marks<'_>) -> Option<DynamicObject> {
     if let Some(owner) = &marks.owner {
         metadata.insert("ownerReferences".to_owned(), json!([owner]));
     }
-    serde_json::from_value(Value::Object(object)).ok()
+    // Decoding the whole object would copy its content twice.
+    let head = ["apiVersion", "kind", "metadata"].map(|field| object.remove_entry(field));
+    let head = Value::Object(head.into_iter().flatten().collect());
+    let mut marked: DynamicObject = serde_json::from_value(head).ok()?;
+    marked.data.as_object_mut()?.append(&mut object);
+    Some(marked)
 }
 
 /// The object with the `stringData` of a Secret moved to `data`, as the server stores it.

@@ -79,8 +79,12 @@ struct RevertBackoff {
 
 /// A digest of an object's identifier that ignores the API version.
 fn id_digest(id: &ManifestId) -> Digest {
-    let parts = (&id.group, &id.kind, &id.namespace, &id.name);
-    Digest::of_bytes(format!("{parts:?}").as_bytes())
+    let namespace = id.namespace.as_deref().unwrap_or_default();
+    Digest::of_bytes(
+        [&id.group, &id.kind, namespace, &id.name]
+            .join("/")
+            .as_bytes(),
+    )
 }
 
 fn state_digest(uid: &str, version: &str) -> Digest {
@@ -334,19 +338,14 @@ impl Memory {
 
     /// Forgets the failures and comparisons of a deleted Work.
     pub fn end(&self, work: &str) {
-        self.lock().comparisons.remove(work);
-        self.lock().sharers.retain(|_, works| {
+        let mut memory = self.lock();
+        memory.comparisons.remove(work);
+        memory.sharers.retain(|_, works| {
             works.remove(work);
             !works.is_empty()
         });
-        self.lock().covered.retain(|_, works| {
-            works.remove(work);
-            !works.is_empty()
-        });
-        self.lock().failures.retain(|_, failures| {
-            failures.remove(work);
-            !failures.is_empty()
-        });
+        remove_from_all(&mut memory.covered, work);
+        remove_from_all(&mut memory.failures, work);
     }
 
     fn lock(&self) -> MutexGuard<'_, Remembered> {
@@ -364,6 +363,13 @@ impl Remembered {
             self.failures.remove(id);
         }
     }
+}
+
+fn remove_from_all<T>(by_object: &mut HashMap<ManifestId, HashMap<String, T>>, work: &str) {
+    by_object.retain(|_, works| {
+        works.remove(work);
+        !works.is_empty()
+    });
 }
 
 fn pause(count: u32) -> Duration {
