@@ -1,9 +1,17 @@
 //! Limits how many bytes of large apps are delivered at the same time. A delivery holds many times its app's size in
 //! memory, so without a limit the hub's memory would grow with that size times the clusters.
 //!
-//! A binding that does not fit waits without a worker, so small apps pass it.
+//! A binding that does not fit waits without a worker. The smallest delivery is next, so that the rollout of a large app
+//! does not delay the repairs and reports of the others.
+//!
+//! | a delivery | counts |
+//! |---|---|
+//! | in its first [`PERIOD`] | in full |
+//! | in its second, third, and later ones | as a half, a third, and so on. More slow clusters then fit, but an overloaded hub admits fewer and fewer |
+//! | after a period without any progress | no longer, so that clusters that hang don't block the others |
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
+use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,8 +24,10 @@ use windlass_cluster::clock;
 const CAPACITY: usize = 16 << 20;
 /// A delivery up to this size does not count. The number of workers limits these.
 const SMALL: usize = 32 << 10;
-/// A delivery counts only for this long, so that clusters that hang don't block the others.
-const PATIENCE: Duration = Duration::from_secs(3);
+/// A larger delivery counts as this much, so that one slow cluster does not keep it from starting.
+const LARGEST: usize = CAPACITY / 4 * 3;
+/// How often the share of a delivery shrinks.
+const PERIOD: Duration = Duration::from_secs(3);
 
 /// The bytes in use, and the bindings that wait.
 pub(super) struct Budget {
@@ -29,9 +39,9 @@ pub(super) struct Budget {
 #[derive(Default)]
 struct State {
     used: usize,
-    line: VecDeque<ObjectKey>,
-    /// The bytes that the bindings in the line need.
-    needed: HashMap<ObjectKey, usize>,
+    /// The waiting bindings, by the bytes that they need, in the order of their arrival.
+    lines: BTreeMap<usize, VecDeque<ObjectKey>>,
+    waiting: HashSet<ObjectKey>,
     /// The bytes of bindings that were resumed, and whose reconciles have not started.
     reserved: HashMap<ObjectKey, usize>,
 }
@@ -67,41 +77,68 @@ impl Share {
         bytes: usize,
         delivery: impl Future<Output = T>,
     ) -> Option<T> {
-        if bytes > SMALL && !self.take(key, bytes.min(CAPACITY)) {
+        if bytes > SMALL && !self.take(key, bytes.min(LARGEST)) {
             return None;
         }
         let mut delivery = pin!(delivery);
-        if self.bytes > 0 {
+        let (full, mut periods) = (self.bytes, 1);
+        while self.bytes > 0 {
+            let mut polls = 0;
+            let counted = poll_fn(|context| {
+                polls += 1;
+                delivery.as_mut().poll(context)
+            });
             tokio::select! {
                 biased;
-                done = &mut delivery => return Some(done),
-                () = clock::sleep(PATIENCE) => drop(self),
+                () = clock::sleep(PERIOD) => periods += 1,
+                done = counted => return Some(done),
             }
+            // Every poll after the first follows an answer or a timer.
+            self.shrink_to(if polls > 1 { full / periods } else { 0 });
         }
         Some(delivery.await)
+    }
+
+    /// Frees the other bytes, and resumes the bindings that fit then.
+    fn shrink_to(&mut self, bytes: usize) {
+        if self.bytes == bytes {
+            return;
+        }
+        let mut state = self.budget.state.lock();
+        state.used -= std::mem::replace(&mut self.bytes, bytes) - bytes;
+        let admitted = Vec::from_iter(std::iter::from_fn(|| state.admit()));
+        drop(state);
+        admitted.into_iter().for_each(&self.budget.resume);
     }
 
     fn take(&mut self, key: &ObjectKey, bytes: usize) -> bool {
         let state = &mut *self.budget.state.lock();
         let is_its_turn = self.bytes > 0;
-        if is_its_turn || state.line.is_empty() && state.used + bytes <= CAPACITY {
+        let is_next = state.lines.range(..=bytes).next().is_none();
+        if is_its_turn || is_next && state.used + bytes <= CAPACITY {
             state.used = state.used - self.bytes + bytes;
             self.bytes = bytes;
             return true;
         }
-        if !state.reserved.contains_key(key) && state.needed.insert(key.clone(), bytes).is_none() {
-            state.line.push_back(key.clone());
+        if !state.reserved.contains_key(key) && state.waiting.insert(key.clone()) {
+            state.lines.entry(bytes).or_default().push_back(key.clone());
         }
         false
     }
 }
 
 impl State {
-    /// Reserves the bytes of the first binding in the line, if they fit.
+    /// Reserves the bytes of the next binding, if they fit.
     fn admit(&mut self) -> Option<ObjectKey> {
-        let bytes = *self.needed.get(self.line.front()?)?;
-        let key = self.line.pop_front_if(|_| self.used + bytes <= CAPACITY)?;
-        self.needed.remove(&key);
+        let mut line = self.lines.first_entry()?;
+        let bytes = *line.key();
+        let key = line
+            .get_mut()
+            .pop_front_if(|_| self.used + bytes <= CAPACITY)?;
+        if line.get().is_empty() {
+            line.remove();
+        }
+        self.waiting.remove(&key);
         self.used += bytes;
         self.reserved.insert(key.clone(), bytes);
         Some(key)
@@ -110,14 +147,7 @@ impl State {
 
 impl Drop for Share {
     fn drop(&mut self) {
-        if self.bytes == 0 {
-            return;
-        }
-        let mut state = self.budget.state.lock();
-        state.used -= self.bytes;
-        let admitted = Vec::from_iter(std::iter::from_fn(|| state.admit()));
-        drop(state);
-        admitted.into_iter().for_each(&self.budget.resume);
+        self.shrink_to(0);
     }
 }
 
@@ -127,6 +157,7 @@ mod tests {
 
     use futures::FutureExt;
     use futures::future::BoxFuture;
+    use tokio::time::timeout;
 
     use super::*;
 
@@ -151,18 +182,21 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn large_deliveries_wait_in_order_and_small_ones_pass() {
+    async fn deliveries_of_one_size_wait_in_order_and_smaller_ones_pass() {
         let (budget, resumed) = budget();
         let first = start(&budget, "first", 2 * CAPACITY).unwrap();
         for name in ["a", "b", "a", "c"] {
             assert!(start(&budget, name, CAPACITY / 2).is_none());
         }
-        assert!(start(&budget, "small", SMALL).is_some());
+        assert!(start(&budget, "fits", CAPACITY / 4).is_some());
         drop(first);
         assert_eq!(*resumed.lock(), ["a", "b"]);
+        assert!(start(&budget, "small", SMALL).is_some());
         assert!(start(&budget, "late", SMALL + 1).is_none());
         assert!(start(&budget, "b", CAPACITY / 2).is_some());
-        assert_eq!(*resumed.lock(), ["a", "b", "c"]);
+        assert_eq!(*resumed.lock(), ["a", "b", "late"]);
+        assert!(start(&budget, "late", SMALL + 1).is_some());
+        assert_eq!(*resumed.lock(), ["a", "b", "late", "c"]);
     }
 
     #[tokio::test(start_paused = true)]
@@ -175,15 +209,30 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn share_of_a_slow_delivery_shrinks_with_each_period() {
+        let (budget, resumed) = budget();
+        let key = ObjectKey::cluster("slow");
+        let answers = async {
+            loop {
+                clock::sleep(PERIOD / 7).await;
+            }
+        };
+        let mut slow = pin!(budget.share(&key).spend::<()>(&key, LARGEST, answers));
+        assert!(timeout(PERIOD / 2, &mut slow).await.is_err());
+        assert!(start(&budget, "next", LARGEST).is_none());
+        assert!(timeout(PERIOD, &mut slow).await.is_err());
+        assert_eq!(budget.state.lock().used, LARGEST / 2);
+        assert!(resumed.lock().is_empty());
+        assert!(timeout(PERIOD, &mut slow).await.is_err());
+        assert_eq!(*resumed.lock(), ["next"]);
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn delivery_that_hangs_stops_counting() {
         let (budget, resumed) = budget();
         let mut hanging = start(&budget, "hanging", CAPACITY).unwrap();
         assert!(start(&budget, "next", CAPACITY).is_none());
-        assert!(
-            tokio::time::timeout(2 * PATIENCE, &mut hanging)
-                .await
-                .is_err()
-        );
+        assert!(timeout(PERIOD * 5 / 2, &mut hanging).await.is_err());
         assert_eq!(*resumed.lock(), ["next"]);
     }
 }

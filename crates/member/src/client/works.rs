@@ -37,7 +37,7 @@ impl Works {
         let listed = first_list.clone();
         let options = CacheOptions {
             on_change: Arc::new(move |change: &Change<AppliedWork>| {
-                if listed.cover(change) {
+                if listed.is_seen_anyway(change) {
                     return;
                 }
                 let ours = change.new.as_ref().is_some_and(|new| {
@@ -205,11 +205,14 @@ impl Works {
         applied_resources: Option<Vec<AppliedResourceMeta>>,
         digest: Option<String>,
     ) -> Result<AppliedWork, ApiError> {
-        let mut changed = work.clone();
-        changed.status = Some(AppliedWorkStatus {
-            applied_resources,
-            digest,
-        });
+        let changed = AppliedWork {
+            metadata: work.metadata.clone(),
+            spec: work.spec.clone(),
+            status: Some(AppliedWorkStatus {
+                applied_resources,
+                digest,
+            }),
+        };
         let live = self.writer.replace_status(&changed).await?;
         self.observe(live.clone());
         Ok(live)

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use futures::FutureExt;
 use kube::core::DynamicObject;
 use windlass_cluster::{ApiError, clock};
+use windlass_render::deletion::is_definition;
 use windlass_render::immutable::with_advice;
 use windlass_render::manifest::ManifestId;
 
@@ -20,7 +21,15 @@ use crate::rules::field_path::Extent;
 use crate::rules::filled::left_to_cluster;
 use crate::rules::marks::{is_written_by_others, prepared, state_of};
 use crate::rules::waves::wave;
+use crate::watch::placed::trim_definition;
 use crate::watch::watchers::Watchers;
+
+/// The result of an apply.
+struct Applied {
+    /// The object, without what the cache would drop if it is a definition.
+    live: DynamicObject,
+    has_other_writers: bool,
+}
 
 /// Applies the objects of one pass.
 pub(crate) struct WaveApplier<'a> {
@@ -48,7 +57,7 @@ impl WaveApplier<'_> {
                 .iter_mut()
                 .filter(|item| is_due(item) && wave(item.id()) == number)
                 .collect();
-            let requests = batch.iter().map(|item| self.apply(item).boxed());
+            let requests = batch.iter().map(|item| self.apply_and_trim(item).boxed());
             let answers = self.connection.all(requests.collect()).await;
             for (item, answer) in batch.into_iter().zip(answers) {
                 self.settle(item, answer)?;
@@ -60,13 +69,16 @@ impl WaveApplier<'_> {
     fn settle(
         &self,
         item: &mut Item<'_>,
-        answer: Result<DynamicObject, Refusal>,
+        answer: Result<Applied, Refusal>,
     ) -> Result<(), ApiError> {
         let Todo::Apply(basis) = std::mem::replace(&mut item.todo, Todo::Nothing) else {
             return Ok(());
         };
         match answer {
-            Ok(live) => {
+            Ok(Applied {
+                live,
+                has_other_writers,
+            }) => {
                 let before = item.live.as_deref().map(state_of);
                 let changed = before.as_ref() != Some(&state_of(&live));
                 self.watchers.memory.applied(
@@ -76,7 +88,7 @@ impl WaveApplier<'_> {
                     basis.put_back && changed,
                     clock::monotonic(),
                 );
-                item.met = basis.absent && is_written_by_others(&live);
+                item.met = basis.absent && has_other_writers;
                 item.applied = true;
                 item.comparison = None;
                 item.took_fields = basis.takes_fields;
@@ -100,6 +112,20 @@ impl WaveApplier<'_> {
                 item.fail_write(&self.watchers.memory, self.facts, error, message)
             }
         }
+    }
+
+    /// The answers of a wave wait for each other, and decoded schemas take many times their size.
+    async fn apply_and_trim(&self, item: &Item<'_>) -> Result<Applied, Refusal> {
+        let mut live = self.apply(item).await?;
+        let has_other_writers = is_written_by_others(&live);
+        let placed = &self.watchers.placed;
+        if is_definition(item.id()) && !placed.needs_schema(self.facts.work_name(), item.id()) {
+            trim_definition(&mut live);
+        }
+        Ok(Applied {
+            live,
+            has_other_writers,
+        })
     }
 
     async fn apply(&self, item: &Item<'_>) -> Result<DynamicObject, Refusal> {

@@ -82,7 +82,7 @@ impl Planner<'_> {
             && !is_going(&live)
             && self.facts.inventory.get(item.id()).is_some()
             && (held.is_none() && !needs_all || self.is_clean(item, &live))
-            && !self.has_rule_for_definition(item)
+            && !self.watches.needs_schema(self.facts.work_name(), item.id())
         {
             self.check(item, &live, Existing::ours(Basis::default(), self.facts));
         } else if let Some((problem, left)) =
@@ -92,12 +92,6 @@ impl Planner<'_> {
         } else if !self.shares(item) {
             item.todo = Todo::Read;
         }
-    }
-
-    /// A health rule can read any field, also a schema.
-    fn has_rule_for_definition(&self, item: &Item<'_>) -> bool {
-        let rules = || self.watches.health_rules().of(self.facts.work_name());
-        is_definition(item.id()) && rules().is_some_and(|rules| rules.cover(item.id()))
     }
 
     /// Whether another placement owns the item's Namespace, or a CRD that defines all that the item's does. Then

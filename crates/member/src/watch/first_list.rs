@@ -31,7 +31,7 @@ impl FirstLists {
     }
 
     /// Whether every pass sees this change anyway.
-    pub fn cover<K>(&self, change: &Change<K>) -> bool {
+    pub fn is_seen_anyway<K>(&self, change: &Change<K>) -> bool {
         change.initial && self.0.are_expected.load(SeqCst) && !self.0.was_missed.load(SeqCst)
     }
 }
@@ -64,7 +64,7 @@ mod tests {
                 initial,
             };
             assert_eq!(
-                lists.cover(&change),
+                lists.is_seen_anyway(&change),
                 is_covered,
                 "{initial} {expects} {misses}"
             );

@@ -170,6 +170,15 @@ impl Watches {
         &self.listener.rules
     }
 
+    /// Whether an object is a definition with a health rule. A rule can read any field, also a schema.
+    pub(crate) fn needs_schema(&self, work: &str, id: &ManifestId) -> bool {
+        is_definition(id)
+            && self
+                .health_rules()
+                .of(work)
+                .is_some_and(|rules| rules.cover(id))
+    }
+
     fn claimed(&self, work: &str, kinds: &[&KnownKind]) -> Vec<Cache<DynamicObject>> {
         let mut state = self.lock();
         let used: HashSet<_> = kinds
@@ -177,13 +186,15 @@ impl Watches {
             .filter(|kind| kind.watchable)
             .map(|kind| gvk(kind))
             .collect();
-        if used.is_empty() {
-            state.uses.remove(work);
-        } else if state.uses.get(work).is_none_or(|known| **known != used) {
-            let same = state.uses.values().find(|other| ***other == used).cloned();
-            let same = same.unwrap_or_else(|| Arc::new(used.clone()));
-            state.uses.insert(work.to_owned(), same);
-        }
+        let former = match used.is_empty() {
+            true => state.uses.remove(work),
+            false if state.uses.get(work).is_some_and(|known| **known == used) => None,
+            false => {
+                let same = state.uses.values().find(|other| ***other == used).cloned();
+                let same = same.unwrap_or_else(|| Arc::new(used.clone()));
+                state.uses.insert(work.to_owned(), same)
+            }
+        };
         for kind in kinds.iter().filter(|kind| kind.watchable) {
             state
                 .caches
@@ -191,13 +202,13 @@ impl Watches {
                 .or_insert_with(|| self.start(kind));
         }
         let KindCaches { caches, uses } = &mut *state;
-        caches.retain(|kind, cache| {
-            let needed = uses.values().any(|kinds| kinds.contains(kind));
-            if !needed {
+        for kind in former.iter().flat_map(|kinds| kinds.iter()) {
+            if !uses.values().any(|kinds| kinds.contains(kind))
+                && let Some(cache) = caches.remove(kind)
+            {
                 cache.stop();
             }
-            needed
-        });
+        }
         used.iter()
             .filter_map(|kind| caches.get(kind).cloned())
             .collect()
@@ -258,7 +269,7 @@ impl Watches {
                 false => Some(trim),
             },
             on_change: Arc::new(move |change: &Change<DynamicObject>| {
-                if listener.first_lists.cover(change) {
+                if listener.first_lists.is_seen_anyway(change) {
                     return;
                 }
                 listener.note_deleted_job(&template, change, &is_listed);
@@ -414,7 +425,9 @@ fn trim(object: &mut DynamicObject) {
     }
 }
 
-fn trim_definition(definition: &mut DynamicObject) {
+/// Gives a CustomResourceDefinition its cached form. The missing managed fields show that it is incomplete.
+pub(crate) fn trim_definition(definition: &mut DynamicObject) {
+    definition.metadata.managed_fields = None;
     trim(definition);
     let versions = definition.data.pointer_mut("/spec/versions");
     let versions = versions.and_then(Value::as_array_mut).into_iter().flatten();
