@@ -30,6 +30,9 @@ use crate::decisions::Decision;
 use crate::history::Version;
 use crate::world::World;
 
+/// How many contents stay in memory for a placement whose clusters run many versions.
+const MOST_KEPT: usize = 3;
+
 /// Fetches and shares contents. Clones share the fetched contents.
 #[derive(Clone)]
 pub struct Contents {
@@ -39,10 +42,8 @@ pub struct Contents {
     filter: Arc<ApiFilter>,
     /// Contents by the UID of their master snapshot. They are freed when they are no longer used.
     shared: Arc<Mutex<HashMap<String, Weak<Content>>>>,
-    /// The last used content of each placement is kept, because it is most likely needed next.
-    recent: Arc<Mutex<HashMap<ObjectKey, Arc<Content>>>>,
-    /// The last written content of each placement is kept, too. Its clusters may use an earlier one until a run starts.
-    written: Arc<Mutex<HashMap<ObjectKey, Arc<Content>>>>,
+    /// The contents that each placement has used or written last, newest use first.
+    kept: Arc<Mutex<HashMap<ObjectKey, Vec<Arc<Content>>>>>,
     /// Current fetches by UID, because all clusters of a placement need the same content at the same time.
     flights: Arc<Mutex<HashMap<String, Flight>>>,
     /// For each placement, the bytes of the objects in the snapshot that was loaded last.
@@ -61,8 +62,7 @@ impl Contents {
             client,
             filter,
             shared: Arc::default(),
-            recent: Arc::default(),
-            written: Arc::default(),
+            kept: Arc::default(),
             flights: Arc::default(),
             sizes: Arc::default(),
         }
@@ -74,12 +74,23 @@ impl Contents {
     /// The hub's API server did not answer.
     pub async fn get(&self, master: &ObjectKey) -> Result<Option<Arc<Content>>, ApiError> {
         let content = self.peek(master).await?;
-        if let Some(content) = &content {
-            self.recent
-                .lock()
-                .insert(content.placement.clone(), Arc::clone(content));
-        }
+        content.iter().for_each(|content| self.hold(content));
         Ok(content)
+    }
+
+    fn hold(&self, content: &Arc<Content>) {
+        let mut kept = self.kept.lock();
+        let own = kept.entry(content.placement.clone()).or_default();
+        own.retain(|it| it.name != content.name);
+        own.insert(0, Arc::clone(content));
+        own.truncate(MOST_KEPT);
+    }
+
+    /// Frees the contents of a placement, except for those of the snapshots that are still in use.
+    pub(crate) fn keep_only(&self, placement: &ObjectKey, is_used: impl Fn(&str) -> bool) {
+        if let Some(own) = self.kept.lock().get_mut(placement) {
+            own.retain(|content| is_used(&content.name));
+        }
     }
 
     /// Like [`Self::get`], for content that is probably not needed again.
@@ -93,9 +104,7 @@ impl Contents {
         if let Some(master) = created.last().map(ObjectKey::of)
             && let Some(content) = self.read(&master, created).await?
         {
-            self.written
-                .lock()
-                .insert(content.placement.clone(), content);
+            self.hold(&content);
         }
         Ok(())
     }
@@ -297,8 +306,7 @@ impl Contents {
 
     /// Forgets a deleted placement.
     pub fn forget(&self, placement: &ObjectKey) {
-        self.recent.lock().remove(placement);
-        self.written.lock().remove(placement);
+        self.kept.lock().remove(placement);
         self.sizes.lock().remove(placement);
     }
 

@@ -22,7 +22,7 @@ use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self};
 use windlass_plan::planner::bindings;
 use windlass_plan::planner::output::{PlacementPlan, RunStep, sooner};
-use windlass_plan::planner::picture::Writes;
+use windlass_plan::planner::picture::{Picture, Writes};
 use windlass_plan::planner::{readiness_after, summary_after};
 use windlass_rollout::run::is_initialized;
 
@@ -263,6 +263,7 @@ impl Actor {
         }
         self.note_waiting(&state.picture, &plan.bindings.held);
         self.publish(&state, &plan);
+        self.free_contents(&state.picture, &plan);
         let is_decided = state.picture.unselected.is_none();
         let reported = self.report(&mut state, &plan).await;
         if reported.is_ok() {
@@ -283,6 +284,20 @@ impl Actor {
             self.reset_write_failures(&key);
         }
         Ok(self.next(&key, &state))
+    }
+
+    /// Frees the content of snapshots that neither a cluster nor the next plan needs.
+    fn free_contents(&self, picture: &Picture, plan: &PlacementPlan) {
+        // The picture does not show which snapshots the written bindings name.
+        if !plan.bindings.is_empty() {
+            return;
+        }
+        self.contents.keep_only(&picture.key(), |name| {
+            let mut bindings = picture.bindings.iter();
+            name == plan.latest.name
+                || picture.contents.contains_key(name)
+                || bindings.any(|it| it.spec.resource_snapshot_name == name)
+        });
     }
 
     /// Records a written status in traces, metrics and events.

@@ -140,6 +140,7 @@ impl<'a> Pass<'a> {
             self.join(&term.kind, known);
         }
         self.join_services().await?;
+        self.inner.watches.await_first_lists(self.placement).await;
         self.require_synced(false)?;
         let namespaces = self.namespaces(&found)?;
         let terms: Vec<Term> = found.iter().map(|found| found.term.clone()).collect();
@@ -394,6 +395,7 @@ impl<'a> Pass<'a> {
             self.join(&kind_of(known), known);
         }
         self.join_services().await?;
+        self.inner.watches.await_first_lists(self.placement).await;
         self.handle_list_failures(&kinds, whole).await;
         self.require_synced(true)?;
         self.refuse_vanished(&kinds, whole)?;

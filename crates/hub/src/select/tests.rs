@@ -345,6 +345,7 @@ async fn many_objects_are_fetched_with_one_list_request() {
         whole.contains(&"LIST configmaps web/".to_owned()),
         "{whole:?}"
     );
+    f.woken().await;
     f.put("configmaps", "web", "c-00");
     f.until_woken("p").await;
     f.select("p", &namespace("web")).await.unwrap();

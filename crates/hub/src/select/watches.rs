@@ -5,12 +5,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use futures::future::join_all;
 use kube::Client;
 use kube::core::{ApiResource, GroupVersionKind};
 use kube::runtime::watcher;
 use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 use windlass_api::{ObjectKey, backoff};
+use windlass_cluster::clock::Instant;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change, clock};
 use windlass_plan::selection::chosen::Meta;
 use windlass_plan::selection::local::CERTIFICATE;
@@ -23,6 +25,9 @@ const MAX_CHECK_INTERVAL: Duration = Duration::from_secs(30);
 /// A watch that worked before counts as failing after this many failed checks in a row. A cache reports a failure for
 /// two minutes, so a smaller number would also report a short one.
 const LASTING: u32 = 5;
+
+/// For this long after the start of a watch, selections wait for its first list.
+const FIRST_LIST: Duration = Duration::from_secs(1);
 
 /// Called for every change of an object of a kind.
 pub(super) type OnChange = Arc<dyn Fn(&GroupVersionKind, &Change<Meta>) + Send + Sync>;
@@ -63,6 +68,7 @@ pub(super) struct Watches {
 struct Watch {
     resource: ApiResource,
     cache: Cache<Meta>,
+    started: Instant,
     monitor: JoinHandle<()>,
     /// Whether the watch worked before, but has been failing for a while.
     stale: Arc<AtomicBool>,
@@ -113,6 +119,25 @@ impl Watches {
         watch.users.append(&mut users);
         watch.users.insert(placement.clone());
         watch.cache.clone()
+    }
+
+    /// Waits for the first lists of a placement's new watches, but not long. Without this, each list would wake every
+    /// placement after a restart, only to plan without a selection.
+    pub(super) async fn await_first_lists(&self, placement: &ObjectKey) {
+        let is_new = |watch: &&Watch| !watch.cache.is_synced() && watch.users.contains(placement);
+        let first_list = |watch: &Watch| {
+            let (cache, deadline) = (watch.cache.clone(), watch.started + FIRST_LIST);
+            async move {
+                tokio::select! {
+                    biased;
+                    () = cache.wait_synced() => {}
+                    () = cache.wait_failing(true) => {}
+                    () = clock::sleep_until(deadline) => {}
+                }
+            }
+        };
+        let all = join_all(self.running.lock().values().filter(is_new).map(first_list));
+        all.await;
     }
 
     /// The placements that use the watch of a kind.
@@ -223,6 +248,7 @@ impl Watches {
         Watch {
             resource: resource.clone(),
             cache,
+            started: clock::monotonic(),
             monitor,
             stale,
             users: BTreeSet::new(),

@@ -381,6 +381,48 @@ fn hub_does_not_fetch_the_snapshot_that_it_has_just_written() {
 }
 
 #[test]
+fn snapshot_that_clusters_still_run_is_not_fetched_again() {
+    let requests = on_fleet(EACH, 1, async |fleet| {
+        placement(
+            &fleet.hub,
+            "app-1",
+            &first_members(),
+            &json!({ "type": "External" }),
+        );
+        fleet.requests_within(30).await;
+        for version in 1..=2 {
+            write(&fleet.hub, "app-1", version);
+            fleet.requests_within(30).await;
+        }
+        let mut requests = Vec::new();
+        for member in &fleet.members {
+            edit_config_map(member);
+            requests.extend(fleet.requests_within(5).await);
+        }
+        requests
+    });
+    let count = |method: Method, path: &str| {
+        let matches = |sent: &&Sent| sent.method == method && sent.path.contains(path);
+        requests.iter().filter(matches).count()
+    };
+    assert_eq!(count(Method::PATCH, "/configmaps/"), EACH);
+    assert_eq!(count(Method::GET, "/clusterresourcesnapshots/"), 0);
+}
+
+/// Changes a value of the first app on a member. Returns the object's path, and its data before the edit.
+fn edit_config_map(member: &Server) -> (String, Value) {
+    let is_placed = |it: &Value| {
+        text(it, "/metadata/namespace") == "app-1" && it["metadata"]["ownerReferences"].is_array()
+    };
+    let mut all = member.objects("configmaps").into_iter();
+    let placed = all.find(|it| is_placed(it)).unwrap();
+    let path = in_app("api/v1", "configmaps", text(&placed, "/metadata/name"));
+    let key = placed["data"].as_object().unwrap().keys().next().unwrap();
+    assert!(merge(member, &path, &json!({ "data": { key: "edited" } })));
+    (path, placed["data"].clone())
+}
+
+#[test]
 fn restart_writes_nothing_and_member_reads_do_not_grow_with_placements() {
     let [few, many] = [1, 8].map(|apps| {
         let mut requests = on_fleet(EACH, apps, async |fleet| {
@@ -406,24 +448,15 @@ fn restart_delivers_each_binding_once_and_reverts_an_edit_without_a_hub() {
     const APPS: usize = 3;
     on_fleet(EACH, APPS, async |fleet| {
         fleet.process.kill();
-        let (member, name) = (&fleet.members[0], "configmaps");
-        let placed = member.objects(name).into_iter();
-        let mut placed = placed.filter(|it| text(it, "/metadata/namespace") == "app-1");
-        let wanted = placed
-            .find(|it| it["metadata"]["ownerReferences"].is_array())
-            .unwrap();
-        let path = in_app("api/v1", name, text(&wanted, "/metadata/name"));
-        let key = wanted["data"].as_object().unwrap().keys().next().unwrap();
-        assert!(merge(member, &path, &json!({ "data": { key: "edited" } })));
-
+        let (path, wanted) = edit_config_map(&fleet.members[0]);
         let restart = async {
             fleet.process = start(&fleet.folder.join(HUB));
             fleet.requests_within(60).await
         };
         let counts = reconciles::during(restart).await;
         assert_eq!(counts["binding"], APPS * EACH);
-        // The first lists of the selected kinds wake a placement. The answers of its clusters don't.
-        assert!(counts["placement"] <= 6 * APPS, "{counts:?}");
+        // The first lists of the selected kinds wake a placement that has waited for them. Its clusters' answers don't.
+        assert!(counts["placement"] <= 2 * APPS, "{counts:?}");
         let (_, live) = ask(
             &fleet.members[0],
             "GET",
@@ -431,7 +464,7 @@ fn restart_delivers_each_binding_once_and_reverts_an_edit_without_a_hub() {
             "application/json",
             &Value::Null,
         );
-        assert_eq!(live["data"], wanted["data"]);
+        assert_eq!(live["data"], wanted);
     });
 }
 

@@ -66,6 +66,9 @@ async fn cached_selection_is_reused_until_something_changes() {
     f.put("namespaces", "", "api");
     f.put("configmaps", "web", "a");
     let web = namespace("web");
+    // The first lists wake the placement that has started them.
+    f.selected("web", &web).await.outcome.unwrap();
+    f.woken().await;
     let first = f.selected("web", &web).await.outcome.unwrap();
     f.selected("api", &namespace("api")).await.outcome.unwrap();
     f.woken().await;
