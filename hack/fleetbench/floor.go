@@ -1,9 +1,12 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -80,13 +83,8 @@ func (f *floorApp) watchAnswers(ctx context.Context) {
 		numbers[f.id(i)] = i
 	}
 	f.raw.watch(ctx, pathWork+"?"+parentLabel+"="+f.name, func(_ string, o json.RawMessage) {
-		var w struct {
-			Meta   meta `json:"metadata"`
-			Status struct {
-				Conditions []condition `json:"conditions"`
-			} `json:"status"`
-		}
-		if json.Unmarshal(o, &w) != nil || answered[w.Meta.Name] == w.Meta.Generation {
+		w, err := withoutSpec(o)
+		if err != nil || answered[w.Meta.Name] == w.Meta.Generation {
 			return
 		}
 		if isTrue(w.Status.Conditions, "Available", w.Meta.Generation) {
@@ -94,6 +92,29 @@ func (f *floorApp) watchAnswers(ctx context.Context) {
 			f.answers <- answer{numbers[w.Meta.Name], w.Meta.RV}
 		}
 	})
+}
+
+// reportedWork is what the floor reads of a Work.
+type reportedWork struct {
+	Meta   meta `json:"metadata"`
+	Status struct {
+		Conditions []condition `json:"conditions"`
+	} `json:"status"`
+}
+
+// withoutSpec decodes a Work without its manifests, which would take the floor longer than a hub. An API server sorts
+// the fields, so the spec is between the metadata and the status.
+func withoutSpec(work []byte) (w reportedWork, err error) {
+	head, rest, hasSpec := bytes.Cut(work, []byte(`,"spec":{"workload"`))
+	if !hasSpec {
+		err = json.Unmarshal(work, &w)
+		return w, err
+	}
+	if _, conditions, hasStatus := bytes.Cut(rest, []byte(`"status":{"conditions":`)); hasStatus {
+		err = json.NewDecoder(bytes.NewReader(conditions)).Decode(&w.Status.Conditions)
+	}
+	err = errors.Join(err, json.Unmarshal(slices.Concat(head, []byte("}")), &w))
+	return w, err
 }
 
 // round creates the objects, or updates them if they exist.
@@ -163,14 +184,15 @@ func (f *floorApp) writeStatus(ctx context.Context, i int) (err error) {
 	return err
 }
 
-// write creates an object, or replaces that resourceVersion. An update drops the managed fields, which makes it cheaper.
+// write creates an object, or replaces that resourceVersion. An update drops the managed fields and skips the check for
+// unknown fields. Both make it cheaper.
 func (b *Bench) write(ctx context.Context, collection, subresource string, o obj, resourceVersion string) (string, error) {
 	if resourceVersion == "" {
 		return version(ctx, b.raw.c.Post(), collection, o)
 	}
 	metadata := o["metadata"].(obj)
 	metadata["resourceVersion"], metadata["managedFields"] = resourceVersion, []obj{{}}
-	return version(ctx, b.raw.c.Put(), fmt.Sprint(collection, "/", metadata["name"], subresource), o)
+	return version(ctx, b.raw.c.Put().Param("fieldValidation", "Ignore"), fmt.Sprint(collection, "/", metadata["name"], subresource), o)
 }
 
 // prepare creates what the agent of a cluster needs.

@@ -79,15 +79,11 @@ func (r *Raw) watch(ctx context.Context, path string, fn func(typ string, obj js
 		for {
 			line, err := br.ReadBytes('\n')
 			if len(line) > 1 {
-				var ev struct {
-					Type   string          `json:"type"`
-					Object json.RawMessage `json:"object"`
-				}
-				if json.Unmarshal(line, &ev) == nil && ev.Type != "BOOKMARK" {
-					if ev.Type == "ERROR" {
+				if typ, object, ok := splitEvent(line); ok && typ != "BOOKMARK" {
+					if typ == "ERROR" {
 						break
 					}
-					fn(ev.Type, ev.Object)
+					fn(typ, object)
 				}
 			}
 			if err != nil {
@@ -99,4 +95,12 @@ func (r *Raw) watch(ctx context.Context, path string, fn func(typ string, obj js
 		}
 		body.Close()
 	}
+}
+
+// splitEvent returns the parts of a watch event without decoding it. It fails for a line that was cut off.
+func splitEvent(line []byte) (typ string, object json.RawMessage, ok bool) {
+	rest, hasType := bytes.CutPrefix(line, []byte(`{"type":"`))
+	name, rest, hasObject := bytes.Cut(rest, []byte(`","object":`))
+	object, isWhole := bytes.CutSuffix(rest, []byte("}\n"))
+	return string(name), object, hasType && hasObject && isWhole
 }
