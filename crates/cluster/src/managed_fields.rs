@@ -1,5 +1,4 @@
-//! Cuts `metadata.managedFields` out of an object's text. They are often half of it, and skipping them is much cheaper
-//! than decoding them.
+//! Cuts `metadata.managedFields` out of an object's text. Skipping them is cheaper than decoding them.
 
 use std::borrow::Cow;
 
@@ -21,7 +20,7 @@ fn without(text: &str) -> Cow<'_, str> {
         let before = text.strip_suffix(fields)?;
         Some([before, "null", after_value(fields)?].concat())
     };
-    // Most objects of the hub have none, and a search is faster than a walk.
+    // An object without managed fields needs no parsing here.
     let short = text.contains("\"managedFields\"").then(cut).flatten();
     short.map_or(Cow::Borrowed(text), Cow::Owned)
 }

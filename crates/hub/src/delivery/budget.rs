@@ -7,7 +7,7 @@
 //! | a delivery | counts |
 //! |---|---|
 //! | in its first [`PERIOD`] | in full |
-//! | in its second, third, and later ones | as a half, a third, and so on. More slow clusters then fit, but an overloaded hub admits fewer and fewer |
+//! | in its second, third, and later ones | as a half, a third, and so on. Slow clusters then make room for others, but still limit how many start |
 //! | after a period without any progress | no longer, so that clusters that hang don't block the others |
 
 use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
@@ -99,7 +99,7 @@ impl Share {
         Some(delivery.await)
     }
 
-    /// Frees the other bytes, and resumes the bindings that fit then.
+    /// Reduces the share to `bytes`, and resumes the bindings that now fit.
     fn shrink_to(&mut self, bytes: usize) {
         if self.bytes == bytes {
             return;

@@ -26,7 +26,7 @@ use crate::watch::watchers::Watchers;
 
 /// The result of an apply.
 struct Applied {
-    /// The object, without what the cache would drop if it is a definition.
+    /// The stored object. A definition has no schemas, unless a health rule needs them.
     live: DynamicObject,
     has_other_writers: bool,
 }
@@ -114,7 +114,7 @@ impl WaveApplier<'_> {
         }
     }
 
-    /// The answers of a wave wait for each other, and decoded schemas take many times their size.
+    /// Drops the schemas of a definition at once. They are large, and each answer stays in memory until the pass ends.
     async fn apply_and_trim(&self, item: &Item<'_>) -> Result<Applied, Refusal> {
         let mut live = self.apply(item).await?;
         let has_other_writers = is_written_by_others(&live);
