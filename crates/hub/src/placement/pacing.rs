@@ -12,8 +12,7 @@ use windlass_plan::planner::status::pause_after;
 const SLOWER: u32 = 10;
 /// Longest pause between two status writes.
 const LONGEST: Duration = Duration::from_secs(30);
-/// Bounds on the quiet time after which a stream of reports counts as ended. It is twice the duration of a write,
-/// because a busy API server delivers reports in bursts.
+/// Bounds on the quiet time after which a stream of reports counts as ended. It is half the duration of a write.
 const QUIET: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(3));
 /// After a stream of at least this many reports, the final status is written without delay.
 const MANY: usize = 64;
@@ -58,7 +57,7 @@ impl Pacing {
         }
         let mut from = self.written + pause_after(self.size);
         if self.unreported > 0 {
-            let quiet = self.progressed + (self.took * 2).clamp(QUIET.0, QUIET.1);
+            let quiet = self.progressed + (self.took / 2).clamp(QUIET.0, QUIET.1);
             from = from.max(quiet.min(self.written + (self.took * SLOWER).min(LONGEST)));
         }
         Some(from.saturating_duration_since(now)).filter(|wait| !wait.is_zero())
@@ -99,7 +98,7 @@ mod tests {
         for (about, took, clusters, hanging, expected) in [
             ("nobody is about to report", 400, 0, 0, 0),
             ("the last report", 400, 100, 0, 1_000),
-            ("some clusters hang", 400, 100, 10, 1_800),
+            ("some clusters hang", 400, 100, 10, 1_200),
             ("a long rollout", 400, 1_000, 0, 4_000),
             ("a quick API server", 5, 1_000, 0, 50),
             ("a slow API server", 8_000, 5_000, 0, 30_000),
