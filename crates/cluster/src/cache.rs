@@ -364,6 +364,16 @@ where
         self.content.synced.wait_for(true).await;
     }
 
+    /// Waits until the first list is complete, or the watch fails.
+    #[doc(hidden)]
+    pub async fn wait_answered(&self) {
+        tokio::select! {
+            biased;
+            () = self.wait_synced() => {}
+            () = self.wait_failing(true) => {}
+        }
+    }
+
     /// Why the watch currently does not work, if it does not.
     #[must_use]
     pub fn failure(&self) -> Option<ApiError> {

@@ -130,8 +130,7 @@ impl Watches {
             async move {
                 tokio::select! {
                     biased;
-                    () = cache.wait_synced() => {}
-                    () = cache.wait_failing(true) => {}
+                    () = cache.wait_answered() => {}
                     () = clock::sleep_until(deadline) => {}
                 }
             }

@@ -163,11 +163,7 @@ impl Collector {
     /// Waits until each first list has arrived or failed.
     pub async fn wait_listed(&self) {
         let custom = self.custom.lock().clone();
-        tokio::select! {
-            biased;
-            () = custom.wait_synced() => {}
-            () = custom.wait_failing(true) => {}
-        }
+        custom.wait_answered().await;
         tokio::select! {
             biased;
             ((), ()) = futures::future::join(self.nodes.wait_synced(), self.pods.wait_synced()) => {}

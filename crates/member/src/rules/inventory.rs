@@ -53,15 +53,13 @@ impl<'a> Identity<'a> {
 /// The object that an entry names.
 #[must_use]
 pub fn id_of(entry: &AppliedResourceMeta) -> ManifestId {
+    let identity = Identity::of_entry(entry);
     ManifestId {
-        group: entry.group.clone().unwrap_or_default(),
+        group: identity.group.to_owned(),
         version: entry.version.clone().unwrap_or_default(),
-        kind: entry.kind.clone().unwrap_or_default(),
-        namespace: entry
-            .namespace
-            .clone()
-            .filter(|namespace| !namespace.is_empty()),
-        name: entry.name.clone().unwrap_or_default(),
+        kind: identity.kind.to_owned(),
+        namespace: identity.namespace.map(str::to_owned),
+        name: identity.name.to_owned(),
     }
 }
 

@@ -438,14 +438,7 @@ pub(crate) fn trim_definition(definition: &mut DynamicObject) {
 
 /// Waits until the first list of a watch is complete or has failed, but no longer than [`SYNC_TIMEOUT`].
 pub(super) async fn first_answer(cache: &Cache<DynamicObject>) {
-    let answered = async {
-        tokio::select! {
-            biased;
-            () = cache.wait_synced() => {}
-            () = cache.wait_failing(true) => {}
-        }
-    };
-    drop(tokio::time::timeout(SYNC_TIMEOUT, answered).await);
+    drop(tokio::time::timeout(SYNC_TIMEOUT, cache.wait_answered()).await);
 }
 
 #[cfg(test)]

@@ -40,6 +40,12 @@ impl Sent {
     }
 }
 
+/// How many requests have that method, and that text in their path.
+fn count_of(requests: &[Sent], method: &Method, path: &str) -> usize {
+    let matches = |sent: &&Sent| sent.method == method && sent.path.contains(path);
+    requests.iter().filter(matches).count()
+}
+
 type Log = Arc<Mutex<Vec<Sent>>>;
 
 fn wire(name: &str, server: &Server, log: &Log) -> Wire {
@@ -371,12 +377,14 @@ fn hub_does_not_fetch_the_snapshot_that_it_has_just_written() {
             write(&fleet.hub, "app-1", 1);
             fleet.requests_within(30).await
         });
-        let count = |method: Method, path: &str| {
-            let matches = |sent: &&Sent| sent.method == method && sent.path.contains(path);
-            requests.iter().filter(matches).count()
-        };
-        assert_eq!(count(Method::POST, "/clusterresourcesnapshots"), 1);
-        assert_eq!(count(Method::GET, "/clusterresourcesnapshots/"), 0);
+        assert_eq!(
+            count_of(&requests, &Method::POST, "/clusterresourcesnapshots"),
+            1
+        );
+        assert_eq!(
+            count_of(&requests, &Method::GET, "/clusterresourcesnapshots/"),
+            0
+        );
     }
 }
 
@@ -401,12 +409,11 @@ fn snapshot_that_clusters_still_run_is_not_fetched_again() {
         }
         requests
     });
-    let count = |method: Method, path: &str| {
-        let matches = |sent: &&Sent| sent.method == method && sent.path.contains(path);
-        requests.iter().filter(matches).count()
-    };
-    assert_eq!(count(Method::PATCH, "/configmaps/"), EACH);
-    assert_eq!(count(Method::GET, "/clusterresourcesnapshots/"), 0);
+    assert_eq!(count_of(&requests, &Method::PATCH, "/configmaps/"), EACH);
+    assert_eq!(
+        count_of(&requests, &Method::GET, "/clusterresourcesnapshots/"),
+        0
+    );
 }
 
 /// Changes a value of the first app on a member. Returns the object's path, and its data before the edit.
