@@ -50,6 +50,18 @@ func (p *Push) large(ctx context.Context) {
 		p.step(ctx, "change one ConfigMap", func(ctx context.Context) error { return p.changeLarge(ctx, k+1) })
 	}
 	p.start(ctx, "restart")
+	p.step(ctx, "compare it, with ReportDiff", p.compareLarge)
+}
+
+// compareLarge adds a placement that only compares the large app. The hub then keeps what it has read on each cluster.
+func (p *Push) compareLarge(ctx context.Context) error {
+	report := largePlacement()
+	report["metadata"].(obj)["name"] = largeName + "-diff"
+	report["spec"].(obj)["strategy"].(obj)["applyStrategy"] = obj{"type": "ReportDiff"}
+	if _, err := p.raw.post(ctx, pathCRP, mustJSON(report)); err != nil {
+		return err
+	}
+	return p.settle(ctx)
 }
 
 // largeWithAgents measures the large app with a real API server for the hub, and our agent for each simulated member.

@@ -46,6 +46,8 @@ use crate::error::ApiError;
 use crate::managed_fields::decode_without;
 use content::SharedStore;
 use object::{Object, ObjectCodec, trim_metadata, typed};
+#[doc(hidden)]
+pub use packed::Packed;
 pub use set::CacheSet;
 pub use slot::Similar;
 use slot::{Codec, Slot};

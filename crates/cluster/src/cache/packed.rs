@@ -32,13 +32,16 @@ impl Drop for Template {
 
 /// A text, stored as edits of a template. Each edit is three numbers and some bytes: how many bytes of the template to
 /// keep, how many to skip, and how many follow.
-pub(super) struct Packed {
+#[doc(hidden)]
+pub struct Packed {
     template: Arc<Template>,
     edits: Box<[u8]>,
 }
 
 impl Packed {
-    pub(super) fn new(text: &[u8], family: u64) -> Self {
+    /// Packs a text. Texts of one `family` are expected to be similar.
+    #[must_use]
+    pub fn new(text: &[u8], family: u64) -> Self {
         let mut hasher = DefaultHasher::new();
         (family, text.iter().filter(|byte| **byte == b'"').count()).hash(&mut hasher);
         let key = hasher.finish();
@@ -64,7 +67,9 @@ impl Packed {
         })
     }
 
-    pub(super) fn text(&self) -> Vec<u8> {
+    /// The text as it was given.
+    #[must_use]
+    pub fn text(&self) -> Vec<u8> {
         let (mut template, mut edits) = (&*self.template.text, &*self.edits);
         let mut text = Vec::with_capacity(template.len() + edits.len());
         while let Some(([keep, skip, length], rest)) = numbers(edits) {

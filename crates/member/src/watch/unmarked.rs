@@ -7,6 +7,7 @@
 pub(crate) mod endpoints;
 
 use std::collections::HashMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
 use futures::future::join_all;
@@ -16,6 +17,7 @@ use kube::runtime::watcher;
 use parking_lot::Mutex;
 use serde_json::json;
 use windlass_api::ObjectKey;
+use windlass_cluster::cache::Packed;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{Cache, CacheOptions, Change};
 use windlass_render::manifest::ManifestId;
@@ -55,8 +57,21 @@ struct Reads {
 struct Stored {
     version: Option<String>,
     fingerprint: String,
-    /// The object as JSON text, which takes a fraction of the memory.
-    json: String,
+    /// The object as JSON. Its copies on other clusters share most of that memory.
+    json: Packed,
+}
+
+impl Stored {
+    fn of(id: &ManifestId, live: &DynamicObject) -> Self {
+        let mut family = DefaultHasher::new();
+        id.hash(&mut family);
+        let json = serde_json::to_vec(live).unwrap_or_default();
+        Self {
+            version: live.metadata.resource_version.clone(),
+            fingerprint: fingerprint(&live.metadata, counts_generations(&id.kind)),
+            json: Packed::new(&json, family.finish()),
+        }
+    }
 }
 
 /// An object that a pass has read; `live` is none if it does not exist.
@@ -108,7 +123,7 @@ impl Unmarked {
             (Some(Some(stored)), Some(current))
                 if stored.version == current.metadata.resource_version =>
             {
-                serde_json::from_str(&stored.json).map_or(Cached::Unknown, Cached::Object)
+                serde_json::from_slice(&stored.json.text()).map_or(Cached::Unknown, Cached::Object)
             }
             _ => Cached::Unknown,
         }
@@ -146,11 +161,7 @@ impl Unmarked {
     fn register(&self, work: &str, desired: Digest, reads: &[Read<'_>]) -> Vec<KindWatch> {
         let mut by_kind: HashMap<_, (&KnownKind, HashMap<_, _>)> = HashMap::new();
         for read in reads.iter().filter(|read| read.kind.watchable) {
-            let stored = read.live.map(|live| Stored {
-                version: live.metadata.resource_version.clone(),
-                fingerprint: fingerprint(&live.metadata, counts_generations(&read.id.kind)),
-                json: serde_json::to_string(live).unwrap_or_default(),
-            });
+            let stored = read.live.map(|live| Stored::of(read.id, live));
             let (_, objects) = by_kind
                 .entry(gvk(read.kind))
                 .or_insert((read.kind, HashMap::new()));
