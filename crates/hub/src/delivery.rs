@@ -48,6 +48,7 @@ use windlass_render::data::DEFAULT_RETENTION;
 use windlass_render::manifest::Manifest;
 use windlass_render::parent::{Parent, Rival};
 use windlass_render::revision::Counts;
+use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 
 use self::budget::{Budget, Share};
@@ -223,8 +224,10 @@ impl Delivery {
         match kind {
             DeliveryKind::Push => {
                 let member = self.members.get(cluster);
-                let is_there =
-                    |it: &Manifest| member.as_ref().is_some_and(|on| on.has_definition(it));
+                let is_there = |it: &Manifest| {
+                    member.as_ref().is_some_and(|on| on.has_definition(it))
+                        && !sending.reads_whole(it)
+                };
                 all.filter(|it| !is_there(it)).map(size).sum()
             }
             DeliveryKind::WindlassAgent if self.members.reads_packs(cluster) => {
@@ -315,6 +318,13 @@ struct Sending<'a> {
 }
 
 impl Sending<'_> {
+    /// Whether a delivery needs all of an object from the cluster, even if it is up to date.
+    fn reads_whole(&self, manifest: &Manifest) -> bool {
+        let rules = self.rules.for_engine();
+        EffectiveApply::of(self.binding.spec.apply_strategy.as_ref()).reports_diff()
+            || rules.is_some_and(|rules| rules.cover(&manifest.id))
+    }
+
     /// What the cluster records about its divided replicas.
     fn counts(&self) -> Option<Counts> {
         shares::recorded(self.binding, &self.manifests)
