@@ -77,20 +77,21 @@ impl Planner<'_> {
             || shares_fields(item, self.facts)
             || item.needs_managers()
             || item.live.as_deref().is_some_and(has_new_keys);
+        let needs_schema = self.watches.needs_schema(self.facts.work_name(), item.id());
         if let Some(live) = item.live.clone()
             && is_owned_by(&live, &self.facts.work_uid)
             && !is_going(&live)
             && self.facts.inventory.get(item.id()).is_some()
             && (held.is_none() && !needs_all || self.is_clean(item, &live))
-            && !self.watches.needs_schema(self.facts.work_name(), item.id())
+            && !needs_schema
         {
             self.check(item, &live, Existing::ours(Basis::default(), self.facts));
         } else if let Some((problem, left)) =
             held.filter(|_| item.is_namespace() || !self.shares(item))
         {
             item.stop(problem.reason, problem.message, Some(left));
-        } else if !self.shares(item) {
-            item.todo = Todo::Read;
+        } else if needs_schema || !self.shares(item) {
+            (item.todo, item.is_shared) = (Todo::Read, false);
         }
     }
 

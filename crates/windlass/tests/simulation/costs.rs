@@ -308,20 +308,46 @@ fn unchanged_definitions_cost_no_request_and_an_edit_without_a_hub_is_reverted()
     });
 }
 
+/// Places the large app. Returns a placement `other` for one of its definitions and the namespace `other`.
+async fn sharer_of_a_definition(fleet: &Fleet) -> Value {
+    large::place(&fleet.hub);
+    fleet.requests_within(30).await;
+    let mut same = large::definition(0);
+    same["metadata"]["labels"] = json!({ "app": "other" });
+    let envelope = json!({ "apiVersion": API, "kind": "ClusterResourceEnvelope",
+        "metadata": { "name": "other" }, "data": { "definition": same } });
+    apply(&fleet.hub, &path(&envelope), &envelope);
+    let selectors = json!([{ "group": "", "version": "v1", "kind": "Namespace", "name": "other" },
+        { "group": "placement.kubernetes-fleet.io", "version": "v1beta1", "kind": envelope["kind"], "name": "other" }]);
+    json!({ "apiVersion": API, "kind": "ClusterResourcePlacement",
+        "metadata": { "name": "other" }, "spec": { "resourceSelectors": selectors } })
+}
+
+#[test]
+fn health_rule_sees_the_schema_of_a_shared_definition() {
+    on_fleet(1, 0, async |fleet| {
+        let mut other = sharer_of_a_definition(fleet).await;
+        let rule = json!({ "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
+            "current": "has(spec.versions[0].schema)" });
+        let class = json!({ "apiVersion": "placement.windlass.dev/v1alpha1", "kind": "PlacementClass",
+            "metadata": { "name": "schemas" }, "spec": { "healthRules": [rule] } });
+        let classes = "/apis/placement.windlass.dev/v1alpha1/placementclasses";
+        apply(&fleet.hub, &format!("{classes}/schemas"), &class);
+        other["metadata"]["annotations"] = json!({ "windlass.dev/class": "schemas" });
+        for version in 0..2 {
+            write(&fleet.hub, "other", version);
+            apply(&fleet.hub, &path(&other), &other);
+            fleet.requests_within(90).await;
+            let stored = &fleet.hub.objects(PLACEMENTS)[1];
+            assert!(is_available(stored, &version.to_string()), "{stored}");
+        }
+    });
+}
+
 #[test]
 fn shared_definition_is_read_once() {
     on_fleet(1, 0, async |fleet| {
-        large::place(&fleet.hub);
-        fleet.requests_within(30).await;
-        let mut same = large::definition(0);
-        same["metadata"]["labels"] = json!({ "app": "other" });
-        let envelope = json!({ "apiVersion": API, "kind": "ClusterResourceEnvelope",
-            "metadata": { "name": "other" }, "data": { "definition": same } });
-        apply(&fleet.hub, &path(&envelope), &envelope);
-        let selectors = json!([{ "group": "", "version": "v1", "kind": "Namespace", "name": "other" },
-            { "group": "placement.kubernetes-fleet.io", "version": "v1beta1", "kind": envelope["kind"], "name": "other" }]);
-        let other = json!({ "apiVersion": API, "kind": "ClusterResourcePlacement",
-            "metadata": { "name": "other" }, "spec": { "resourceSelectors": selectors } });
+        let other = sharer_of_a_definition(fleet).await;
         for (version, reads) in [(0, 1), (1, 0)] {
             write(&fleet.hub, "other", version);
             apply(&fleet.hub, &path(&other), &other);
