@@ -200,8 +200,14 @@ impl Actor {
             .observer
             .eviction_status_changed(eviction, &live, verdict);
         self.world.evictions.all.observe(live.clone());
+        let key = ObjectKey::cluster(&eviction.spec.placement_name);
+        if old.evicting.is_some()
+            && !matches!(verdict.outcome, Outcome::Evict(_) | Outcome::Executed)
+        {
+            // The binding may have its mark already. The next plan removes that.
+            self.world.queues.placements.add(key.clone());
+        }
         if verdict.outcome == Outcome::Waiting {
-            let key = ObjectKey::cluster(&eviction.spec.placement_name);
             let stated = clock::monotonic() + MESSAGE_INTERVAL;
             self.memory.entry(key).or_default().numbers_from = Some(stated);
         }

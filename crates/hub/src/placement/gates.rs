@@ -93,8 +93,10 @@ impl Actor {
         let mut gates = Gates::read(picture, &Cached(&self.world, &key, class));
         gates.brake = self.world.queues.failovers.brake();
         gates.confirmed = self.world.queues.failovers.confirmed();
-        gates.omits_evictions =
-            picture.evictions.all.is_empty() && !self.open_evictions(&key).is_empty();
+        let open = self.open_evictions(&key);
+        gates.omits_evictions = picture.evictions.all.is_empty() && !open.is_empty();
+        let statuses = open.iter().filter_map(|it| it.status.as_ref());
+        gates.evicting = statuses.filter_map(|it| it.evicting.clone()).collect();
         if let Some(memory) = self.memory.get(&key).filter(|_| !gates.is_empty()) {
             gates.due.clone_from(&memory.due_run);
             gates.write_error.clone_from(&memory.gate_error);

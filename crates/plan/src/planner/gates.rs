@@ -83,6 +83,9 @@ pub struct Gates {
     pub confirmed: BTreeSet<String>,
     /// The placement has unfinished evictions that the picture leaves out, because they can't be decided now.
     pub omits_evictions: bool,
+    /// The UIDs of the bindings that unfinished evictions have begun to delete.
+    #[doc(hidden)]
+    pub evicting: BTreeSet<String>,
 }
 
 /// A placement that another one depends on.

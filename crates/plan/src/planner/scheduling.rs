@@ -56,9 +56,13 @@ pub(crate) fn follow_schedule(
         };
         let (spec, record) = (&stored.binding.spec, &mut cluster.record);
         let was_deselected = spec.state == BindingState::Unscheduled;
+        let uid = stored.binding.metadata.uid.as_ref();
+        let is_evicting = uid.is_some_and(|uid| context.gates.evicting.contains(uid));
         cluster.role = match decisions.get(stored.cluster) {
             None if stored.is_deleting() && context.keeps_replicas(stored) => Role::Draining,
             _ if stored.is_deleting() => Role::Undecided,
+            // An eviction has marked the binding, and was interrupted. Selecting it would undo that step.
+            Some(_) if was_deselected && is_evicting => Role::Undecided,
             Some(&decision) => {
                 let is_outdated = spec.scheduling_policy_snapshot_name != context.policy_snapshot;
                 cluster.decision = is_outdated.then(|| decision.clone());

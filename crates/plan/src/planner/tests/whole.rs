@@ -6,11 +6,15 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use windlass_api::binding::BindingState;
 
 use crate::placement::plan::{Missing, PlacementPlan, plan};
+use crate::planner::Input;
+use crate::planner::gates::Gates;
 use crate::planner::open::OpenRun;
 use crate::planner::picture::{Picture, Writes};
 use crate::planner::runs::is_initialized_by;
+use crate::removal::give_up;
 use crate::selection::error::SelectError;
 use crate::snapshots::{Groups, meta_of};
 
@@ -116,4 +120,24 @@ fn unknown_selection_changes_only_bindings_of_leaving_clusters() {
     assert!(held.snapshots.is_none() && held.policy.create.is_none() && held.bindings.is_empty());
     picture.clusters.clear();
     assert_eq!(plan(&picture).bindings.delete, picture.bindings);
+}
+
+#[test]
+fn binding_that_an_eviction_has_marked_is_selected_again_only_after_the_eviction_ends() {
+    let mut picture = picture("RollingUpdate");
+    picture.bindings = plan(&picture).bindings.after(&[], NOW);
+    let binding = Arc::make_mut(&mut picture.bindings[0]);
+    binding.metadata.uid = Some("b".to_owned());
+    give_up(binding);
+    for (evicting, expected) in [
+        ("b", BindingState::Unscheduled),
+        ("other", BindingState::Bound),
+    ] {
+        let mut gates = Gates::default();
+        gates.evicting.insert(evicting.to_owned());
+        let planned = crate::planner::plan(Input::new(&picture, &gates));
+        let after = planned.placement.bindings.after(&picture.bindings, NOW);
+        let states = Vec::from_iter(after.iter().map(|it| it.spec.state.clone()));
+        assert_eq!(states, [expected], "{evicting}");
+    }
 }
