@@ -6,9 +6,8 @@
 //! ([`PER_BINDING`]), so that reconciles take the same share of the time for any size; a small placement has no
 //! pause. A single change is processed at once, and so is always the last one after its pause.
 //!
-//! While many deliveries are due, more changes are about to follow, so the pause is longer. It grows with the backlog,
-//! because the placement's next deliveries would wait behind that anyway. The change that ends a backlog has the usual
-//! pause.
+//! While many deliveries are due, more changes are about to follow, so the pause is longer. The change that ends such a
+//! backlog has the usual pause.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,11 +24,9 @@ const PER_BINDING: Duration = Duration::from_micros(50);
 /// Longest pause between two reconciles of a placement.
 const LONGEST: Duration = Duration::from_secs(1);
 
-/// With more deliveries due than this, the pause is at least [`BACKLOG_FACTOR`] times as long.
+/// With more deliveries due than this, the pause is [`BACKLOG_FACTOR`] times as long.
 const BACKLOG: usize = 16;
 const BACKLOG_FACTOR: usize = 20;
-/// In a longer backlog, this many deliveries add one usual pause.
-const DELIVERIES_PER_PAUSE: usize = 8;
 
 /// When each placement can be reconciled again. Clones share their state.
 #[derive(Clone, Default)]
@@ -62,23 +59,20 @@ impl RateLimit {
     /// Enqueues a placement because only the status of one of its bindings has changed, while that many deliveries are
     /// due or in progress.
     pub fn add(&self, queue: &Queue<ObjectKey>, placement: ObjectKey, deliveries: usize) {
+        let factor = if deliveries > BACKLOG {
+            BACKLOG_FACTOR
+        } else {
+            1
+        };
         let from = self
             .latest
             .get(&placement)
-            .map(|it| it.began + pause(it.bindings * factor(deliveries)));
+            .map(|it| it.began + pause(it.bindings * factor));
         let wait = from.map(|from| from.saturating_duration_since(clock::monotonic()));
         match wait.filter(|wait| !wait.is_zero()) {
             None => queue.add(placement),
             Some(wait) => queue.add_after(placement, wait),
         }
-    }
-}
-
-/// How many times as long a pause is while that many deliveries are due.
-fn factor(deliveries: usize) -> usize {
-    match deliveries {
-        0..=BACKLOG => 1,
-        _ => BACKLOG_FACTOR.max(deliveries / DELIVERIES_PER_PAUSE),
     }
 }
 
@@ -169,21 +163,6 @@ mod tests {
         let (looks, late) = rollout(bindings, every, bindings).await;
         assert!(5 * looks <= usual, "{looks} and {usual} looks");
         assert!(late <= pause(bindings), "{late:?}");
-    }
-
-    #[test]
-    fn pause_of_100_bindings_grows_with_the_backlog_up_to_a_second() {
-        for (deliveries, millis) in [
-            (0, 5),
-            (BACKLOG, 5),
-            (BACKLOG + 1, 100),
-            (100, 100),
-            (800, 500),
-            (20_000, 1000),
-        ] {
-            let found = pause(100 * factor(deliveries));
-            assert_eq!(found.as_millis(), millis, "{deliveries}");
-        }
     }
 
     #[test]
