@@ -204,7 +204,7 @@ impl Actor {
         if old.evicting.is_some()
             && !matches!(verdict.outcome, Outcome::Evict(_) | Outcome::Executed)
         {
-            // The binding may have its mark already. The next plan removes that.
+            // Plans have left the binding to this eviction, so the next one must decide about it.
             self.world.queues.placements.add(key.clone());
         }
         if verdict.outcome == Outcome::Waiting {

@@ -185,6 +185,12 @@ impl<'a> ClusterPlan<'a> {
         self.role != Role::Removed && !self.stored.is_some_and(StoredBinding::is_deleting)
     }
 
+    /// Whether its binding is given up, but this plan must not remove it. An eviction that has marked a binding still
+    /// has to check its budget.
+    pub fn is_left_undecided(&self) -> bool {
+        self.role == Role::Undecided && self.stays() && self.state() == BindingState::Unscheduled
+    }
+
     /// The state of its binding after this plan.
     pub fn state(&self) -> BindingState {
         let stored = self.stored.map(|it| &it.binding.spec.state);

@@ -35,7 +35,7 @@ pub(crate) fn update<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
         Role::Deselected => !cluster
             .stored
             .is_some_and(|it| would_hold(&picture.placement, it.binding)),
-        _ => true,
+        _ => !cluster.is_left_undecided(),
     };
     let clusters = draft.clusters.iter_mut().filter(takes_part);
     let paused = Paused::of(context);

@@ -121,7 +121,9 @@ fn follow(context: &Context<'_>, step: &RunStep, clusters: &mut Clusters<'_>) {
         .filter_map(|it| Some((it.stored?.name, it)));
     let mut by_binding: HashMap<&str, _> = stored.collect();
     for name in &step.plan.remove {
-        if let Some(cluster) = by_binding.get_mut(&**name) {
+        if let Some(cluster) = by_binding.get_mut(&**name)
+            && !cluster.is_left_undecided()
+        {
             cluster.role = Role::Removed;
         }
     }

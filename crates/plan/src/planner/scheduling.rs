@@ -61,8 +61,10 @@ pub(crate) fn follow_schedule(
         cluster.role = match decisions.get(stored.cluster) {
             None if stored.is_deleting() && context.keeps_replicas(stored) => Role::Draining,
             _ if stored.is_deleting() => Role::Undecided,
-            // An eviction has marked the binding, and was interrupted. Selecting it would undo that step.
-            Some(_) if was_deselected && is_evicting => Role::Undecided,
+            // An eviction has marked the binding, and was interrupted. It deletes the binding, or gives it back.
+            _ if was_deselected && is_evicting && !context.is_leaving(stored.cluster) => {
+                Role::Undecided
+            }
             Some(&decision) => {
                 let is_outdated = spec.scheduling_policy_snapshot_name != context.policy_snapshot;
                 cluster.decision = is_outdated.then(|| decision.clone());
@@ -74,6 +76,8 @@ pub(crate) fn follow_schedule(
             None if context.is_leaving(stored.cluster) || stored.version.is_none() => Role::Removed,
             None => {
                 record.forget_moves();
+                // An eviction that was not executed must not turn off the retention of data.
+                record.evicted = None;
                 if !was_deselected {
                     record.previous_state = Some(spec.state.clone());
                 }

@@ -123,7 +123,7 @@ fn unknown_selection_changes_only_bindings_of_leaving_clusters() {
 }
 
 #[test]
-fn binding_that_an_eviction_has_marked_is_selected_again_only_after_the_eviction_ends() {
+fn binding_that_an_eviction_has_marked_is_left_to_that_eviction() {
     let mut picture = picture("RollingUpdate");
     picture.bindings = plan(&picture).bindings.after(&[], NOW);
     let binding = Arc::make_mut(&mut picture.bindings[0]);
@@ -136,6 +136,7 @@ fn binding_that_an_eviction_has_marked_is_selected_again_only_after_the_eviction
         let mut gates = Gates::default();
         gates.evicting.insert(evicting.to_owned());
         let planned = crate::planner::plan(Input::new(&picture, &gates));
+        assert!(planned.placement.bindings.delete.is_empty(), "{evicting}");
         let after = planned.placement.bindings.after(&picture.bindings, NOW);
         let states = Vec::from_iter(after.iter().map(|it| it.spec.state.clone()));
         assert_eq!(states, [expected], "{evicting}");
