@@ -4,13 +4,19 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::sync::{Arc, Mutex};
 
+use futures::FutureExt;
+use tracing::Dispatch;
 use tracing::field::Field;
+use tracing::level_filters::LevelFilter;
 use tracing::span::{Attributes, Id, Record};
 use tracing_subscriber::Registry;
 use tracing_subscriber::layer::{Context, Layer, SubscriberExt};
 
 /// The reconciles by actor, while a future runs.
 pub async fn during(future: impl Future) -> BTreeMap<&'static str, usize> {
+    // While there is only one subscriber, the first thread that reaches a span decides for all threads whether it is
+    // enabled. With a second one, each thread decides for itself.
+    let _second = Dispatch::new(Registry::default().with(LevelFilter::OFF));
     let counts = Arc::<Mutex<Counts>>::default();
     let subscriber = Registry::default().with(Counter(Arc::clone(&counts)));
     let _default = tracing::subscriber::set_default(subscriber);
@@ -40,4 +46,16 @@ impl Layer<Registry> for Counter {
             }
         });
     }
+}
+
+#[test]
+fn reconcile_is_counted_even_if_another_thread_reaches_its_span_first() {
+    let reconcile = || {
+        tracing::error_span!("work", binding = tracing::field::Empty).record("binding", "web");
+    };
+    let counts = during(async {
+        std::thread::spawn(reconcile).join().unwrap();
+        reconcile();
+    });
+    assert_eq!(counts.now_or_never(), Some([("binding", 1)].into()));
 }
