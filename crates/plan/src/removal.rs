@@ -267,6 +267,18 @@ pub fn give_up(binding: &mut Binding) {
     }
 }
 
+/// As [`give_up`], and records whether an eviction is the cause. The mark of an eviction that was not executed would
+/// turn off the retention of data.
+#[doc(hidden)]
+pub fn give_up_for(binding: &mut Binding, cause: Cause, cluster: &MemberCluster) {
+    give_up(binding);
+    if cause == Cause::Evicted {
+        note_eviction(binding, cluster);
+    } else {
+        EVICTED.set(binding, None);
+    }
+}
+
 /// Whether a user has told a placement's removals to run no `pre-delete` hooks.
 #[doc(hidden)]
 #[must_use]

@@ -204,7 +204,8 @@ impl Actor {
         if old.evicting.is_some()
             && !matches!(verdict.outcome, Outcome::Evict(_) | Outcome::Executed)
         {
-            // Plans have left the binding to this eviction, so the next one must decide about it.
+            // The eviction no longer claims the binding. A status that the hub writes triggers no plan, so ask for one
+            // that removes the mark.
             self.world.queues.placements.add(key.clone());
         }
         if verdict.outcome == Outcome::Waiting {

@@ -165,10 +165,7 @@ impl Actor {
         else {
             return Ok(marked);
         };
-        removal::give_up(&mut marked);
-        if cause == Cause::Evicted {
-            removal::note_eviction(&mut marked, &cluster);
-        }
+        removal::give_up_for(&mut marked, cause, &cluster);
         if marked.spec == binding.spec && marked.metadata == binding.metadata {
             return Ok(marked);
         }

@@ -45,6 +45,9 @@ pub(super) struct ClusterPlan<'a> {
 pub(super) enum Role {
     /// Its binding is being deleted, or the selection is unknown.
     Undecided,
+    /// An eviction was interrupted after it had marked this cluster's binding. It checks its budget again, and then
+    /// deletes the binding or gives it back. No rollout may do so first.
+    Evicting,
     Selected,
     /// A further copy of a slot. A rolling update counts it in addition to those that the policy asks for.
     Extra,
@@ -63,6 +66,11 @@ pub(super) enum Role {
 impl Role {
     pub const fn is_selected(self) -> bool {
         matches!(self, Self::Selected | Self::Extra) || self.is_set_aside()
+    }
+
+    /// Whether this plan has selected or deselected the cluster.
+    pub const fn is_decided(self) -> bool {
+        !matches!(self, Self::Undecided | Self::Evicting)
     }
 
     pub const fn is_set_aside(self) -> bool {
@@ -185,21 +193,13 @@ impl<'a> ClusterPlan<'a> {
         self.role != Role::Removed && !self.stored.is_some_and(StoredBinding::is_deleting)
     }
 
-    /// Whether its binding is given up, but this plan must not remove it. An eviction that has marked a binding still
-    /// has to check its budget.
-    pub fn is_left_undecided(&self) -> bool {
-        self.role == Role::Undecided && self.stays() && self.state() == BindingState::Unscheduled
-    }
-
     /// The state of its binding after this plan.
     pub fn state(&self) -> BindingState {
         let stored = self.stored.map(|it| &it.binding.spec.state);
         match (self.role, stored) {
             (Role::Draining | Role::Deselected, _) => BindingState::Unscheduled,
             _ if self.update.is_some() => BindingState::Bound,
-            (role, Some(state))
-                if role == Role::Undecided || *state != BindingState::Unscheduled =>
-            {
+            (role, Some(state)) if !role.is_decided() || *state != BindingState::Unscheduled => {
                 state.clone()
             }
             _ if self.had().is_some() => BindingState::Bound,

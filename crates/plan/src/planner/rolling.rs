@@ -35,7 +35,7 @@ pub(crate) fn update<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
         Role::Deselected => !cluster
             .stored
             .is_some_and(|it| would_hold(&picture.placement, it.binding)),
-        _ => !cluster.is_left_undecided(),
+        _ => true,
     };
     let clusters = draft.clusters.iter_mut().filter(takes_part);
     let paused = Paused::of(context);
@@ -136,7 +136,7 @@ impl<'a, 'b> Turn<'a, 'b> {
             name: &cluster.binding_name,
             cluster: &cluster.name,
             state: cluster.state(),
-            deleting: !cluster.stays(),
+            deleting: !cluster.stays() || cluster.role == Role::Evicting,
             waits: self.waits != Waits::No,
             on_target: self.gap == Gap::None,
             settings_only: self.gap == Gap::Settings,

@@ -122,7 +122,7 @@ fn follow(context: &Context<'_>, step: &RunStep, clusters: &mut Clusters<'_>) {
     let mut by_binding: HashMap<&str, _> = stored.collect();
     for name in &step.plan.remove {
         if let Some(cluster) = by_binding.get_mut(&**name)
-            && !cluster.is_left_undecided()
+            && cluster.role != Role::Evicting
         {
             cluster.role = Role::Removed;
         }

@@ -61,9 +61,8 @@ pub(crate) fn follow_schedule(
         cluster.role = match decisions.get(stored.cluster) {
             None if stored.is_deleting() && context.keeps_replicas(stored) => Role::Draining,
             _ if stored.is_deleting() => Role::Undecided,
-            // An eviction has marked the binding, and was interrupted. It deletes the binding, or gives it back.
             _ if was_deselected && is_evicting && !context.is_leaving(stored.cluster) => {
-                Role::Undecided
+                Role::Evicting
             }
             Some(&decision) => {
                 let is_outdated = spec.scheduling_policy_snapshot_name != context.policy_snapshot;

@@ -76,7 +76,7 @@ impl<'a> Next<'a> {
         if let Some(update) = &cluster.update {
             next.assign(update);
         }
-        let is_decided = cluster.role != Role::Undecided;
+        let is_decided = cluster.role.is_decided();
         if is_decided {
             next.record.delete_strategy = wants_abandon(picture.strategy()).then_some(Abandon);
         }
@@ -244,7 +244,7 @@ impl<'a> Next<'a> {
 
     /// None if the stored binding is up to date.
     fn replacing(self, stored: &StoredBinding<'_>) -> Option<Binding> {
-        let lacks_finalizer = self.cluster.role != Role::Undecided
+        let lacks_finalizer = self.cluster.role.is_decided()
             && !finalizers::has(&**stored.binding, labels::WORK_FINALIZER);
         if self.spec == stored.binding.spec && self.record == stored.record && !lacks_finalizer {
             return None;

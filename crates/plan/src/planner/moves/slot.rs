@@ -14,7 +14,7 @@ use windlass_rollout::run::is_initialized;
 use windlass_status::ready::Readiness;
 
 use crate::move_plan::{Phase, Step};
-use crate::planner::cluster::{ClusterPlan, Clusters, Role};
+use crate::planner::cluster::{ClusterPlan, Clusters};
 use crate::planner::context::Context;
 use crate::planner::slots;
 use crate::planner::stored::StoredBinding;
@@ -170,7 +170,7 @@ impl<'a, 'b> Slot<'a, 'b> {
     /// All slots, without the copies that are no longer selected.
     pub fn all(context: &Context<'a>, clusters: &'b mut Clusters<'a>) -> Vec<Self> {
         let own = clusters.split().0.into_iter();
-        let own = own.filter(|it| it.role.is_selected() || it.role == Role::Undecided);
+        let own = own.filter(|it| it.role.is_selected() || !it.role.is_decided());
         let own = own.filter_map(|it| SlotCopy::of(context, it));
         let mut own: HashMap<&str, _> = own.map(|it| (it.name, it)).collect();
         let all = slots::all(context.picture)

@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use windlass_api::binding::BindingState;
+use windlass_render::deletion::Cause;
 
 use crate::placement::plan::{Missing, PlacementPlan, plan};
 use crate::planner::Input;
@@ -14,7 +15,8 @@ use crate::planner::gates::Gates;
 use crate::planner::open::OpenRun;
 use crate::planner::picture::{Picture, Writes};
 use crate::planner::runs::is_initialized_by;
-use crate::removal::give_up;
+use crate::record::EVICTED;
+use crate::removal::{give_up, give_up_for};
 use crate::selection::error::SelectError;
 use crate::snapshots::{Groups, meta_of};
 
@@ -140,5 +142,66 @@ fn binding_that_an_eviction_has_marked_is_left_to_that_eviction() {
         let after = planned.placement.bindings.after(&picture.bindings, NOW);
         let states = Vec::from_iter(after.iter().map(|it| it.spec.state.clone()));
         assert_eq!(states, [expected], "{evicting}");
+    }
+}
+
+/// Like [`picture`], with a binding `b` that an eviction has marked, on a cluster that the policy no longer selects.
+fn marked_and_deselected(mut picture: Picture) -> Picture {
+    picture.bindings = plan(&self::picture("RollingUpdate"))
+        .bindings
+        .after(&[], NOW);
+    let binding = Arc::make_mut(&mut picture.bindings[0]);
+    binding.metadata.uid = Some("b".to_owned());
+    give_up_for(binding, Cause::Evicted, &picture.clusters[0]);
+    let policy = json!({"placementType": "PickN", "numberOfClusters": 0});
+    Arc::make_mut(&mut picture.placement).spec.policy = Some(parse(policy));
+    picture
+}
+
+#[test]
+fn run_does_not_remove_a_binding_that_an_eviction_has_marked() {
+    for (evicting, deletions) in [("b", 0), ("other", 1)] {
+        let mut picture = marked_and_deselected(with_run(Some("1")));
+        let mut gates = Gates::default();
+        gates.evicting.insert(evicting.to_owned());
+        let mut most = 0;
+        // The run is initialized, passes its empty stage, and begins to remove.
+        for _ in 0..3 {
+            let planned = crate::planner::plan(Input::new(&picture, &gates)).placement;
+            most = most.max(planned.bindings.delete.len());
+            let status = planned.runs.steps[0].plan.status.clone();
+            Arc::make_mut(&mut picture.runs[0].run).status = Some(status);
+        }
+        let status = json!(picture.runs[0].run.status);
+        assert_eq!(most, deletions, "{evicting}: {status}");
+    }
+}
+
+#[test]
+fn eviction_that_was_not_executed_leaves_no_mark_on_a_deselected_cluster() {
+    let picture = marked_and_deselected(picture("External"));
+    assert!(EVICTED.is_set(&picture.bindings[0]));
+    let after = plan(&picture).bindings.after(&picture.bindings, NOW);
+    assert!(!EVICTED.is_set(&after[0]), "if the binding stays");
+    let mut deleted = (*picture.bindings[0]).clone();
+    give_up_for(&mut deleted, Cause::Deselected, &picture.clusters[0]);
+    assert!(!EVICTED.is_set(&deleted), "if the same plan deletes it");
+}
+
+#[test]
+fn binding_that_an_eviction_has_marked_counts_against_the_surge() {
+    let mut picture = marked_and_deselected(picture("RollingUpdate"));
+    let mut west = (*picture.clusters[0]).clone();
+    west.metadata.name = Some("west".to_owned());
+    picture.clusters.push(Arc::new(west));
+    let mut gates = Gates::default();
+    gates.evicting.insert("b".to_owned());
+    for (surge, expected) in [(0, BindingState::Scheduled), (1, BindingState::Bound)] {
+        Arc::make_mut(&mut picture.placement).spec = parse(json!({"resourceSelectors": [],
+            "policy": {"placementType": "PickFixed", "clusterNames": ["west"]},
+            "strategy": {"rollingUpdate": {"maxSurge": surge, "maxUnavailable": 1}}}));
+        let planned = crate::planner::plan(Input::new(&picture, &gates)).placement;
+        assert_eq!(planned.bindings.create[0].spec.state, expected, "{surge}");
+        assert!(planned.bindings.delete.is_empty(), "{surge}");
     }
 }
