@@ -41,10 +41,13 @@ pub struct Packed {
 impl Packed {
     /// Packs a text. Texts of one `family` are expected to be similar.
     #[must_use]
-    pub fn new(text: &[u8], family: u64) -> Self {
+    pub fn new(text: &[u8], family: impl Hash) -> Self {
         let mut hasher = DefaultHasher::new();
         (family, text.iter().filter(|byte| **byte == b'"').count()).hash(&mut hasher);
-        let key = hasher.finish();
+        Self::with_key(text, hasher.finish())
+    }
+
+    fn with_key(text: &[u8], key: u64) -> Self {
         let known = TEMPLATES.lock().get(&key).and_then(Weak::upgrade);
         let similar = known.and_then(|template| {
             let edits =

@@ -5,7 +5,6 @@
 
 use std::any::{Any, TypeId};
 use std::collections::VecDeque;
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::{Arc, LazyLock, Weak};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -118,9 +117,8 @@ impl Codec {
             Similar::ByKey => metadata.name.as_ref(),
             Similar::ByLabel(key) => metadata.labels.as_ref().and_then(|all| all.get(key)),
         };
-        let mut hasher = DefaultHasher::new();
-        (self.type_, &metadata.namespace, name).hash(&mut hasher);
-        Some(Packed::new(&(self.encode)(object)?, hasher.finish()))
+        let family = (self.type_, &metadata.namespace, name);
+        Some(Packed::new(&(self.encode)(object)?, family))
     }
 }
 

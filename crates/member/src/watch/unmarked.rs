@@ -7,7 +7,6 @@
 pub(crate) mod endpoints;
 
 use std::collections::HashMap;
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
 use futures::future::join_all;
@@ -63,13 +62,11 @@ struct Stored {
 
 impl Stored {
     fn of(id: &ManifestId, live: &DynamicObject) -> Self {
-        let mut family = DefaultHasher::new();
-        id.hash(&mut family);
         let json = serde_json::to_vec(live).unwrap_or_default();
         Self {
             version: live.metadata.resource_version.clone(),
             fingerprint: fingerprint(&live.metadata, counts_generations(&id.kind)),
-            json: Packed::new(&json, family.finish()),
+            json: Packed::new(&json, id),
         }
     }
 }
