@@ -19,6 +19,7 @@
 //! fails, too, the result is transient.
 
 mod body;
+mod reads;
 mod requests;
 mod settle;
 mod url;
@@ -529,42 +530,6 @@ impl Writer {
         });
         self.delete_if(&url, &preconditions, uid.as_deref(), propagation)
             .await
-    }
-
-    /// Reads an object of any kind from the server; none if the object or its kind does not exist.
-    ///
-    /// # Errors
-    /// See [`ApiError`].
-    pub async fn get_dyn(
-        &self,
-        kind: &ApiResource,
-        namespace: Option<&str>,
-        name: &str,
-    ) -> Result<Option<DynamicObject>, ApiError> {
-        let text = self
-            .read(&url::object::<DynamicObject>(kind, namespace, name)?)
-            .await?;
-        text.as_deref().map(decode).transpose()
-    }
-
-    /// Like [`Self::get_dyn`], but none only if the server says that this object does not exist.
-    ///
-    /// # Errors
-    /// [`ApiError::NotFound`] if the server does not serve the kind in this version.
-    #[doc(hidden)]
-    pub async fn get_served_dyn(
-        &self,
-        kind: &ApiResource,
-        namespace: Option<&str>,
-        name: &str,
-    ) -> Result<Option<DynamicObject>, ApiError> {
-        let url = url::object::<DynamicObject>(kind, namespace, name)?;
-        match self.read_text(&url).await {
-            Ok(text) => decode(&text).map(Some),
-            // Only the answer about an object quotes a name: its own, or that of its namespace.
-            Err(ApiError::NotFound(message)) if message.contains("\" not found") => Ok(None),
-            Err(error) => Err(error),
-        }
     }
 
     async fn delete_at(

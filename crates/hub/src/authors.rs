@@ -131,7 +131,7 @@ impl AuthorCheck {
         let policy = self.policy().await?;
         let stored = self
             .writer
-            .get_dyn(&config_maps(), Some(HUB_NAMESPACE), NAME)
+            .find_dyn(&config_maps(), Some(HUB_NAMESPACE), NAME)
             .await?;
         let Some(policy) = policy else {
             // Commands go by the record.
@@ -174,7 +174,7 @@ impl AuthorCheck {
 
     /// What identifies the policy and its binding; none unless they deny in all namespaces.
     async fn policy(&self) -> Result<Option<Value>, ApiError> {
-        let get = async |kind| match self.writer.get_dyn(&admission(kind), None, NAME).await {
+        let get = async |kind| match self.writer.find_dyn(&admission(kind), None, NAME).await {
             // An installation without the guard rails may lack the right to read them.
             Err(ApiError::Rejected(_)) => Ok(None),
             other => other,

@@ -99,19 +99,9 @@ pub(crate) async fn missing_field(
 
 /// Logs the features that this API server is too old for. It logs nothing if the server doesn't answer.
 pub(crate) async fn report_missing_apis(hub: &Client) {
-    let mut kinds = Vec::new();
-    for version in ["v1", "v1beta1"] {
-        let group = format!("admissionregistration.k8s.io/{version}");
-        match hub
-            .list_api_group_resources(&group)
-            .await
-            .map_err(ApiError::from_kube)
-        {
-            Ok(list) => kinds.extend(list.resources.into_iter().map(|resource| resource.kind)),
-            Err(ApiError::NotFound(_)) => {}
-            Err(_) => return,
-        }
-    }
+    let Ok(kinds) = admission_kinds(hub).await else {
+        return;
+    };
     for (kind, since, effect) in [
         (
             "ValidatingAdmissionPolicy",
@@ -130,6 +120,18 @@ pub(crate) async fn report_missing_apis(hub: &Client) {
             );
         }
     }
+}
+
+/// The kinds that the API server has for admission, in any version.
+async fn admission_kinds(hub: &Client) -> kube::Result<Vec<String>> {
+    let mut groups = hub.list_api_groups().await?.groups;
+    groups.retain(|group| group.name == "admissionregistration.k8s.io");
+    let mut kinds = Vec::new();
+    for version in groups.iter().flat_map(|group| &group.versions) {
+        let list = hub.list_api_group_resources(&version.group_version).await?;
+        kinds.extend(list.resources.into_iter().map(|resource| resource.kind));
+    }
+    Ok(kinds)
 }
 
 /// The first of the hub's fields that an installed CRD lacks in a version. For the format of the fields, see

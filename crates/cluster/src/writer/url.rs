@@ -2,6 +2,8 @@
 //! add to the query.
 
 use kube::Resource;
+use kube::core::Request;
+use kube::core::params::ListParams;
 
 use crate::error::ApiError;
 
@@ -24,6 +26,18 @@ pub(super) fn object<K: Resource>(
     name: &str,
 ) -> Result<String, ApiError> {
     in_collection(&collection::<K>(kind, namespace)?, name)
+}
+
+/// Path and query that list only the object of this name.
+pub(super) fn by_name<K: Resource>(
+    kind: &K::DynamicType,
+    namespace: Option<&str>,
+    name: &str,
+) -> Result<String, ApiError> {
+    let only = ListParams::default().fields(&format!("metadata.name={name}"));
+    let request = Request::new(collection::<K>(kind, namespace)?).list(&only);
+    let request = request.map_err(|error| ApiError::Rejected(error.to_string()))?;
+    Ok(request.uri().to_string())
 }
 
 /// Path of one object in a collection.
