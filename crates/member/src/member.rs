@@ -66,10 +66,12 @@ impl Member {
             options.gate,
             options.concurrency,
         ));
-        let works = Arc::new(Works::start(connection.writer.clone(), Arc::clone(&wake)));
+        let watchers = Watchers::new(client, wake);
+        let echoes = watchers.placed.echoes().clone();
+        let works = Arc::new(Works::start(connection.writer.clone(), echoes));
         Arc::new(Self {
             claimant: Claimant::new(Arc::clone(&connection), Arc::clone(&works)),
-            watchers: Watchers::new(client, wake),
+            watchers,
             promised: Promised::default(),
             connection,
             works,

@@ -15,8 +15,9 @@ use windlass_render::parent::{Parent, Rival, whose};
 
 use crate::client::writer::MemberWriter;
 use crate::rules::marks::state_of_meta;
+use crate::watch::echoes::Echoes;
 use crate::watch::first_list::FirstLists;
-use crate::watch::placed::{AT_ONCE, SYNC_TIMEOUT, Wake};
+use crate::watch::placed::SYNC_TIMEOUT;
 
 pub(crate) struct Works {
     writer: MemberWriter,
@@ -24,28 +25,30 @@ pub(crate) struct Works {
     pub first_list: FirstLists,
     /// The resourceVersion that this engine last wrote, by the object's UID.
     own: Arc<DashMap<String, String>>,
+    echoes: Echoes,
     /// Locks, because a Work can't be delivered and removed at the same time.
     locks: DashMap<String, Arc<tokio::sync::Mutex<()>>>,
 }
 
 impl Works {
     /// Starts the watch. When another client changes an AppliedWork, the Work with the same name is woken.
-    pub fn start(writer: MemberWriter, wake: Wake) -> Self {
+    pub fn start(writer: MemberWriter, echoes: Echoes) -> Self {
         let own = Arc::<DashMap<String, String>>::default();
         let written = Arc::clone(&own);
         let first_list = FirstLists::default();
-        let listed = first_list.clone();
+        let (listed, waker) = (first_list.clone(), echoes.clone());
         let options = CacheOptions {
             on_change: Arc::new(move |change: &Change<AppliedWork>| {
                 if listed.is_seen_anyway(change) {
                     return;
                 }
-                let ours = change.new.as_ref().is_some_and(|new| {
-                    let (uid, version) = state_of_meta(&new.metadata);
+                let new = change.new.as_ref().map(|new| &new.metadata);
+                let ours = new.is_some_and(|new| {
+                    let (uid, version) = state_of_meta(new);
                     written.get(&uid).is_some_and(|written| *written == version)
                 });
                 if !ours {
-                    wake(&change.key.name, AT_ONCE);
+                    waker.reported(&change.key.name, new);
                 }
             }),
             ..Default::default()
@@ -57,6 +60,7 @@ impl Works {
             cache: Cache::start_packed("applied works", api, all, options, Similar::ByKey),
             first_list,
             own,
+            echoes,
             locks: DashMap::new(),
         }
     }
@@ -122,7 +126,7 @@ impl Works {
         self.note_use();
         let work = self.writer.get::<AppliedWork>(None, name).await?;
         match (&work, self.cached(name)) {
-            (Some(work), _) => self.observe(work.clone()),
+            (Some(work), _) => self.store(work.clone()),
             (None, Some(gone)) => self.cache.observe_deleted(&gone),
             (None, None) => {}
         }
@@ -237,6 +241,11 @@ impl Works {
 
     /// Adds a write response to the cache without waking a Work.
     pub fn observe(&self, work: AppliedWork) {
+        self.echoes.written(&work.name_any(), &work.metadata);
+        self.store(work);
+    }
+
+    fn store(&self, work: AppliedWork) {
         let (uid, version) = state_of_meta(&work.metadata);
         self.own.insert(uid.clone(), version);
         self.cache.observe(work);

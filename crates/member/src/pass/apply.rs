@@ -193,7 +193,11 @@ impl WaveApplier<'_> {
                 .json_patch_dyn(&kind.resource, item.id(), &patch)
                 .await
             {
-                Ok(live) => self.watchers.placed.observe(kind, live),
+                Ok(live) => {
+                    // The answer may have a newer status, and its event wakes nobody.
+                    self.watchers.placed.observe(kind, live.clone());
+                    item.live = Some(Arc::new(live));
+                }
                 Err(_) => item.retry = Some(COMPARE_INTERVAL),
             }
         }

@@ -62,6 +62,11 @@ impl Pass<'_> {
     pub async fn run(&self) -> Passed {
         let work_lock = self.works.lock(&self.desired.work_name);
         let _guard = work_lock.lock().await;
+        let _pass = self
+            .watchers
+            .placed
+            .echoes()
+            .during(&self.desired.work_name);
         let mut result = self.attempt().await;
         if let Err(ApiError::Conflict(_) | ApiError::NotFound(_)) = result {
             // The AppliedWork has changed. It is read again, and everything is checked once more.

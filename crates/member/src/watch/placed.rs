@@ -27,6 +27,7 @@ use windlass_render::manifest::ManifestId;
 
 use crate::rules::jobs::JobState;
 use crate::rules::marks::{annotation, state_of, works_of};
+use crate::watch::echoes::Echoes;
 use crate::watch::first_list::FirstLists;
 use crate::watch::health_rules::RulesByWork;
 use crate::watch::impact::{Impact, impact, is_status_new};
@@ -94,6 +95,7 @@ struct Listener {
     memory: Arc<Memory>,
     /// The resourceVersion that this engine last wrote, by the object's UID. These versions wake no owner.
     own: DashMap<String, String>,
+    echoes: Echoes,
     /// Works that are woken for every change of a status.
     mirrors: DashSet<String>,
     rules: RulesByWork,
@@ -115,6 +117,7 @@ impl Watches {
             client,
             listener: Arc::new(Listener {
                 scope,
+                echoes: Echoes::new(Arc::clone(&wake)),
                 wake,
                 memory,
                 own: DashMap::new(),
@@ -153,6 +156,10 @@ impl Watches {
 
     pub(crate) fn first_lists(&self) -> &FirstLists {
         &self.listener.first_lists
+    }
+
+    pub(crate) fn echoes(&self) -> &Echoes {
+        &self.listener.echoes
     }
 
     /// Sets whether a Work is woken for every change of a status.
@@ -233,6 +240,9 @@ impl Watches {
         let Some(cache) = self.lock().caches.get(&gvk(kind)).cloned() else {
             return;
         };
+        for work in (self.listener.scope.owners)(&live) {
+            self.echoes().written(&work, &live.metadata);
+        }
         let (uid, version) = state_of(&live);
         self.listener.own.insert(uid.clone(), version);
         cache.observe(live);
@@ -355,7 +365,10 @@ impl Listener {
             .chain(&change.new)
             .flat_map(|object| (self.scope.owners)(object))
             .collect();
-        owners.iter().for_each(|work| (self.wake)(work, AT_ONCE));
+        let new = change.new.as_ref().map(|new| &new.metadata);
+        for work in owners {
+            self.echoes.reported(&work, new);
+        }
     }
 
     /// Wakes the owners whose health rules have another result. A rule can read any field.
@@ -450,12 +463,14 @@ mod tests {
     #[test]
     fn message_only_change_wakes_the_owner_after_a_delay() {
         let (told, woken) = std::sync::mpsc::channel();
+        let wake: Wake = Arc::new(move |work, wait| told.send((work.to_owned(), wait)).unwrap());
         let listener = Listener {
             scope: Scope {
                 owners: Arc::new(|_| vec!["a".to_owned()]),
                 ..Scope::placed()
             },
-            wake: Arc::new(move |work, wait| told.send((work.to_owned(), wait)).unwrap()),
+            echoes: Echoes::new(Arc::clone(&wake)),
+            wake,
             memory: Arc::default(),
             own: DashMap::new(),
             mirrors: DashSet::new(),

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
-use http::{Method, Request};
+use http::{Method, Request, StatusCode};
 use serde_json::{Value, json};
 use windlass_cluster::clock;
 use windlass_cluster::simulated::{Process, Wire};
@@ -20,6 +20,8 @@ use crate::{alone, reconciles};
 const BINDINGS: &str = "clusterresourcebindings.placement.kubernetes-fleet.io";
 /// Each request to a member takes this long.
 const DELAY: Duration = Duration::from_millis(100);
+/// The answer to a write on a member takes this much longer.
+const LATE: Duration = Duration::from_millis(1);
 /// The number of clusters that each app is on.
 const EACH: usize = 10;
 /// The kinds in the app of [`cost_of`]. The hub reads each once before it drops an object.
@@ -30,6 +32,8 @@ struct Sent {
     method: Method,
     path: String,
     bytes: usize,
+    /// None until it is answered.
+    status: Arc<OnceLock<StatusCode>>,
 }
 
 impl Sent {
@@ -55,18 +59,27 @@ fn wire(name: &str, server: &Server, log: &Log) -> Wire {
         Box::pin(async move {
             let (head, body) = request.into_parts();
             let body = body.collect_bytes().await?;
+            let is_member_write = name != HUB && head.method != Method::GET;
             if name != HUB {
                 clock::sleep(DELAY).await;
             }
+            let status = Arc::<OnceLock<StatusCode>>::default();
             log.lock().unwrap().push(Sent {
                 server: name,
                 method: head.method.clone(),
                 path: head.uri.path().to_owned(),
                 bytes: body.len(),
+                status: Arc::clone(&status),
             });
-            server
+            let answer = server
                 .exchange(Request::from_parts(head, body.into()))
-                .await
+                .await?;
+            status.set(answer.status()).unwrap();
+            if is_member_write {
+                // The watch reports a write before its answer arrives, as it often does on a real server.
+                clock::sleep(LATE).await;
+            }
+            Ok(answer)
         })
     })
 }
@@ -467,6 +480,11 @@ fn restart_writes_nothing_and_member_reads_do_not_grow_with_placements() {
         // Heartbeats and the Lease are written regularly anyway.
         let write = requests.iter().find(|sent| sent.method != Method::GET);
         assert_eq!(write.map(|sent| &sent.path), None);
+        let is_missing = |sent: &&Sent| sent.status.get() == Some(&StatusCode::NOT_FOUND);
+        assert_eq!(
+            requests.iter().find(is_missing).map(|sent| &sent.path),
+            None
+        );
         requests.retain(|sent| sent.server != HUB);
         requests
     });
@@ -498,6 +516,23 @@ fn restart_delivers_each_binding_once_and_reverts_an_edit_without_a_hub() {
             &Value::Null,
         );
         assert_eq!(live["data"], wanted);
+    });
+}
+
+#[test]
+fn delivery_is_not_repeated_for_its_own_writes() {
+    on_fleet(EACH, 1, async |fleet| {
+        write(&fleet.hub, "app-1", 1);
+        let change = reconciles::during(fleet.requests_within(30)).await;
+        write(&fleet.hub, "new", 0);
+        placement(
+            &fleet.hub,
+            "new",
+            &first_members(),
+            &rolling(&json!("100%")),
+        );
+        let new = reconciles::during(fleet.requests_within(30)).await;
+        assert_eq!((change["binding"], new["binding"]), (EACH, EACH));
     });
 }
 

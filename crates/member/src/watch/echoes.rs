@@ -1,0 +1,140 @@
+//! Keeps a pass from being woken by its own writes.
+//!
+//! A watch often reports a write before the answer to it is processed. Until then, the change can't be told from
+//! somebody else's. So the changes during a pass wait for its end, and wake the Work only if the pass has not written
+//! them. That delays nothing, because passes of one Work never overlap.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+
+use kube::core::ObjectMeta;
+use parking_lot::Mutex;
+
+use crate::rules::marks::state_of_meta;
+use crate::watch::placed::{AT_ONCE, Wake};
+
+/// The changes during the passes on one cluster. Clones share them.
+#[derive(Clone)]
+pub(crate) struct Echoes {
+    wake: Wake,
+    passes: Arc<Mutex<HashMap<String, Versions>>>,
+}
+
+/// Versions of objects, each as its UID and resourceVersion.
+#[derive(Default)]
+struct Versions {
+    reported: HashSet<(String, String)>,
+    written: HashSet<(String, String)>,
+}
+
+/// A pass in progress. It ends when this is dropped, so a cancelled pass loses no change.
+#[must_use]
+pub(crate) struct During<'a> {
+    echoes: &'a Echoes,
+    work: &'a str,
+}
+
+impl Echoes {
+    pub fn new(wake: Wake) -> Self {
+        Self {
+            wake,
+            passes: Arc::default(),
+        }
+    }
+
+    /// Starts a pass. The caller has the Work's lock.
+    pub fn during<'a>(&'a self, work: &'a str) -> During<'a> {
+        self.passes.lock().entry(work.to_owned()).or_default();
+        During { echoes: self, work }
+    }
+
+    /// Records the answer to a write of a Work's object.
+    pub fn written(&self, work: &str, answer: &ObjectMeta) {
+        if let Some(pass) = self.passes.lock().get_mut(work) {
+            pass.written.insert(state_of_meta(answer));
+        }
+    }
+
+    /// Wakes a Work for a change that a watch has reported. `new` is none after a deletion.
+    pub fn reported(&self, work: &str, new: Option<&ObjectMeta>) {
+        if let Some(new) = new
+            && let Some(pass) = self.passes.lock().get_mut(work)
+        {
+            pass.reported.insert(state_of_meta(new));
+            return;
+        }
+        (self.wake)(work, AT_ONCE);
+    }
+}
+
+impl Drop for During<'_> {
+    fn drop(&mut self) {
+        let pass = self.echoes.passes.lock().remove(self.work);
+        if pass.is_some_and(|pass| !pass.reported.is_subset(&pass.written)) {
+            (self.echoes.wake)(self.work, AT_ONCE);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    enum Event {
+        Reported(&'static str, &'static str),
+        Written(&'static str, &'static str),
+        Deleted,
+    }
+
+    fn object(uid: &str, version: &str) -> ObjectMeta {
+        ObjectMeta {
+            uid: Some(uid.to_owned()),
+            resource_version: Some(version.to_owned()),
+            ..ObjectMeta::default()
+        }
+    }
+
+    #[test]
+    fn pass_is_repeated_only_for_changes_that_it_has_not_written() {
+        use Event::{Deleted, Reported, Written};
+        let table: [(&str, &[Event], usize); 6] = [
+            ("an early echo", &[Reported("a", "2"), Written("a", "2")], 0),
+            ("a lost answer", &[Reported("a", "2")], 1),
+            (
+                "an edit before the write",
+                &[Reported("a", "1"), Reported("a", "2"), Written("a", "2")],
+                1,
+            ),
+            (
+                "an edit after the write",
+                &[Written("a", "2"), Reported("a", "3")],
+                1,
+            ),
+            (
+                "another object",
+                &[Reported("b", "2"), Written("a", "2")],
+                1,
+            ),
+            ("a deletion", &[Written("a", "2"), Deleted], 1),
+        ];
+        for (about, events, expected) in table {
+            let (told, woken) = std::sync::mpsc::channel();
+            let echoes = Echoes::new(Arc::new(move |work, _| told.send(work.to_owned()).unwrap()));
+            let pass = echoes.during("web");
+            for event in events {
+                match event {
+                    Reported(uid, version) => echoes.reported("web", Some(&object(uid, version))),
+                    Written(uid, version) => echoes.written("web", &object(uid, version)),
+                    Deleted => echoes.reported("web", None),
+                }
+            }
+            echoes.reported("other", Some(&object("a", "2")));
+            drop(pass);
+            let all = Vec::from_iter(woken.try_iter());
+            let count = |work| all.iter().filter(|it| *it == work).count();
+            assert_eq!((count("web"), count("other")), (expected, 1), "{about}");
+            echoes.reported("web", Some(&object("a", "2")));
+            assert_eq!(woken.try_iter().count(), 1, "after {about}");
+        }
+    }
+}
