@@ -49,6 +49,10 @@ jobs:
           cache: false
       - name: Install tools
         run: apt-get update -q && apt-get install -y -q --no-install-recommends buildah crossbuild-essential-arm64 gh
+      - name: Record a profile for the compiler
+        run: |
+          record=$(hack/pgo)
+          echo "WINDLASS_PGO=$record" >>"$GITHUB_ENV"
       - name: Log in to the registry
         run: printenv GH_TOKEN | buildah login --username "$GITHUB_ACTOR" --password-stdin "$REGISTRY"
         env:
