@@ -11,12 +11,11 @@ use kube::core::ObjectMeta;
 use parking_lot::Mutex;
 
 use crate::rules::marks::state_of_meta;
-use crate::watch::placed::{AT_ONCE, Wake};
 
 /// The changes during the passes on one cluster. Clones share them.
 #[derive(Clone)]
 pub(crate) struct Echoes {
-    wake: Wake,
+    wake: Arc<dyn Fn(&str) + Send + Sync>,
     passes: Arc<Mutex<HashMap<String, Versions>>>,
 }
 
@@ -35,9 +34,9 @@ pub(crate) struct During<'a> {
 }
 
 impl Echoes {
-    pub fn new(wake: Wake) -> Self {
+    pub fn new(wake: impl Fn(&str) + Send + Sync + 'static) -> Self {
         Self {
-            wake,
+            wake: Arc::new(wake),
             passes: Arc::default(),
         }
     }
@@ -63,7 +62,7 @@ impl Echoes {
             pass.reported.insert(state_of_meta(new));
             return;
         }
-        (self.wake)(work, AT_ONCE);
+        (self.wake)(work);
     }
 }
 
@@ -71,7 +70,7 @@ impl Drop for During<'_> {
     fn drop(&mut self) {
         let pass = self.echoes.passes.lock().remove(self.work);
         if pass.is_some_and(|pass| !pass.reported.is_subset(&pass.written)) {
-            (self.echoes.wake)(self.work, AT_ONCE);
+            (self.echoes.wake)(self.work);
         }
     }
 }
@@ -119,7 +118,7 @@ mod tests {
         ];
         for (about, events, expected) in table {
             let (told, woken) = std::sync::mpsc::channel();
-            let echoes = Echoes::new(Arc::new(move |work, _| told.send(work.to_owned()).unwrap()));
+            let echoes = Echoes::new(move |work| told.send(work.to_owned()).unwrap());
             let pass = echoes.during("web");
             for event in events {
                 match event {

@@ -115,16 +115,7 @@ impl Watches {
     pub fn new(client: Client, scope: Scope, wake: Wake, memory: Arc<Memory>) -> Self {
         Self {
             client,
-            listener: Arc::new(Listener {
-                scope,
-                echoes: Echoes::new(Arc::clone(&wake)),
-                wake,
-                memory,
-                own: DashMap::new(),
-                mirrors: DashSet::new(),
-                rules: RulesByWork::default(),
-                first_lists: FirstLists::default(),
-            }),
+            listener: Arc::new(Listener::new(scope, wake, memory)),
             state: Arc::default(),
             keeps_schemas: true,
         }
@@ -303,6 +294,20 @@ impl Watches {
 }
 
 impl Listener {
+    fn new(scope: Scope, wake: Wake, memory: Arc<Memory>) -> Self {
+        let waker = Arc::clone(&wake);
+        Self {
+            scope,
+            wake,
+            memory,
+            own: DashMap::new(),
+            echoes: Echoes::new(move |work| waker(work, AT_ONCE)),
+            mirrors: DashSet::new(),
+            rules: RulesByWork::default(),
+            first_lists: FirstLists::default(),
+        }
+    }
+
     /// Remembers how a deleted Job has ended. If only a list shows the deletion, it may have finished unseen.
     fn note_deleted_job(
         &self,
@@ -464,19 +469,11 @@ mod tests {
     fn message_only_change_wakes_the_owner_after_a_delay() {
         let (told, woken) = std::sync::mpsc::channel();
         let wake: Wake = Arc::new(move |work, wait| told.send((work.to_owned(), wait)).unwrap());
-        let listener = Listener {
-            scope: Scope {
-                owners: Arc::new(|_| vec!["a".to_owned()]),
-                ..Scope::placed()
-            },
-            echoes: Echoes::new(Arc::clone(&wake)),
-            wake,
-            memory: Arc::default(),
-            own: DashMap::new(),
-            mirrors: DashSet::new(),
-            rules: RulesByWork::default(),
-            first_lists: FirstLists::default(),
+        let scope = Scope {
+            owners: Arc::new(|_| vec!["a".to_owned()]),
+            ..Scope::placed()
         };
+        let listener = Listener::new(scope, wake, Arc::default());
         let site = id_for("example.com/v1", "Site");
         let waits = |reason: &str, message: &str| {
             json!({"metadata": {"name": "a", "generation": 1}, "status": {"conditions": [
