@@ -42,7 +42,8 @@ jobs:
         with:
           init-shell: none
       - run: hack/install-tools
-      - run: hack/test --all
+      # The suites with containers then test an image that is built like a release.
+      - run: WINDLASS_PGO=$(hack/pgo) hack/test --all
 
   # The default version has a package. This one is what the simulated clusters follow.
   kubernetes:
