@@ -112,14 +112,18 @@ impl Fleet {
             log,
         };
         for number in 1..=apps {
-            let app = format!("app-{number}");
-            write(&fleet.hub, &app, 0);
-            placement(&fleet.hub, &app, &first_members(), &rolling(&json!("100%")));
+            fleet.place(&format!("app-{number}"));
         }
         fleet.requests_within(120).await;
         let placements = fleet.hub.objects(PLACEMENTS);
         assert!(placements.iter().all(|one| is_available(one, "0")));
         fleet
+    }
+
+    /// Creates an app, and places it on the first members.
+    fn place(&self, app: &str) {
+        write(&self.hub, app, 0);
+        placement(&self.hub, app, &first_members(), &rolling(&json!("100%")));
     }
 
     async fn requests_within(&self, seconds: u64) -> Vec<Sent> {
@@ -269,13 +273,7 @@ fn requests_per_change_do_not_grow_with_fleet_size() {
 #[test]
 fn new_binding_of_two_objects_costs_its_member_six_requests() {
     let mut requests = on_fleet(EACH, 1, async |fleet| {
-        write(&fleet.hub, "new", 0);
-        placement(
-            &fleet.hub,
-            "new",
-            &first_members(),
-            &rolling(&json!("100%")),
-        );
+        fleet.place("new");
         fleet.requests_within(30).await
     });
     requests.retain(|sent| !sent.is_periodic() && sent.server == "member-1");
@@ -524,13 +522,7 @@ fn delivery_is_not_repeated_for_its_own_writes() {
     on_fleet(EACH, 1, async |fleet| {
         write(&fleet.hub, "app-1", 1);
         let change = reconciles::during(fleet.requests_within(30)).await;
-        write(&fleet.hub, "new", 0);
-        placement(
-            &fleet.hub,
-            "new",
-            &first_members(),
-            &rolling(&json!("100%")),
-        );
+        fleet.place("new");
         let new = reconciles::during(fleet.requests_within(30)).await;
         assert_eq!((change["binding"], new["binding"]), (EACH, EACH));
     });
