@@ -46,7 +46,7 @@ pub(super) enum Role {
     /// Its binding is being deleted, or the selection is unknown.
     Undecided,
     /// An eviction was interrupted after it had marked this cluster's binding. The eviction checks its budget again,
-    /// and then deletes the binding or gives it back. No rollout may do so first.
+    /// and then deletes the binding or gives it back. No rollout or move may do so first.
     Evicting,
     Selected,
     /// A further copy of a slot. A rolling update counts it in addition to those that the policy asks for.

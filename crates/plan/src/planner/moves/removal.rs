@@ -116,6 +116,8 @@ fn wait(
     // The stored mark tells the next hub that a move has unscheduled the binding.
     if copy.stored.record.moves_to.is_none() {
         return Some("in a moment".to_owned());
+    } else if copy.role == Role::Evicting {
+        return Some("when its eviction has ended".to_owned());
     } else if !copy.has_version() {
         return None;
     } else if !copy.can_be_tried() || picture.is_unknown(copy.name) {

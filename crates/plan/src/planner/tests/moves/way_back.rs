@@ -6,6 +6,7 @@ use windlass_api::labels::DELETION_PROTECTION;
 use windlass_api::moves::{FAILED_OVER, MOVES_TO, REPLACES};
 
 use super::world::{AFTER, RETURN_AFTER, World, parse};
+use crate::removal::give_up;
 
 #[test]
 fn on_return_decides_which_copy_stays_once_the_cluster_has_been_healthy_for_long_enough() {
@@ -124,6 +125,26 @@ fn disruption_budget_limits_the_removal_but_not_the_addition() {
         }
         world.expect("d0 e0", "True NotNeeded");
     }
+}
+
+#[test]
+fn removal_waits_for_an_interrupted_eviction_of_the_copy() {
+    let mut world = World::failed_over(1, json!({}));
+    world.set_budget(Some(json!({"minAvailable": 2})));
+    world.recover("e");
+    world.expect("d0 e0", "False RemovalBlocked");
+    let mut bindings = world.picture.bindings.iter_mut();
+    let binding = bindings.find(|it| it.spec.target_cluster == "d").unwrap();
+    give_up(std::sync::Arc::make_mut(binding));
+    world.gates.evicting.extend(binding.uid());
+    world.set_budget(None);
+    world.settle();
+    world.expect("d0 e0", "True Moving");
+    world.says("when its eviction has ended");
+
+    world.gates.evicting.clear();
+    world.settle();
+    world.expect("e0", "True NotNeeded");
 }
 
 #[test]
