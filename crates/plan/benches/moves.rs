@@ -23,26 +23,44 @@ use windlass_plan::workloads::{Scale, Workloads};
 use windlass_render::manifest::Manifest;
 
 const NOW: Timestamp = Timestamp::constant(1_750_000_000, 0);
-const SIZES: [usize; 2] = [1_000, 10_000];
+/// One small fleet stays in the processor's cache between plans. Ten of them take as much memory as the large one.
+const SIZES: [Size; 3] = [size(1, 1_000), size(10, 1_000), size(1, 10_000)];
+
+/// The fleets take turns, so each plan is for one of them.
+#[derive(Clone, Copy, Debug)]
+struct Size {
+    fleets: usize,
+    clusters: usize,
+}
+
+const fn size(fleets: usize, clusters: usize) -> Size {
+    Size { fleets, clusters }
+}
 
 fn main() {
     divan::main();
 }
 
 /// The scheduler searches the whole fleet for a replacement.
-#[divan::bench(args = SIZES, sample_count = 20)]
-fn pick_3_gets_a_replacement(bencher: Bencher<'_, '_>, size: usize) {
+#[divan::bench(args = SIZES, sample_count = 50)]
+fn pick_3_gets_a_replacement(bencher: Bencher<'_, '_>, size: Size) {
     let policy = json!({"placementType": "PickN", "numberOfClusters": 3});
     measure(bencher, size, &policy);
 }
 
 /// Each cluster has a binding and about ten replicas.
-#[divan::bench(args = SIZES, sample_count = 20)]
-fn pick_all_takes_over_replicas(bencher: Bencher<'_, '_>, size: usize) {
+#[divan::bench(args = SIZES, sample_count = 50)]
+fn pick_all_takes_over_replicas(bencher: Bencher<'_, '_>, size: Size) {
     measure(bencher, size, &json!({"placementType": "PickAll"}));
 }
 
-fn measure(bencher: Bencher<'_, '_>, size: usize, policy: &Value) {
+fn measure(bencher: Bencher<'_, '_>, size: Size, policy: &Value) {
+    let fleets = Vec::from_iter((0..size.fleets).map(|_| after_a_loss(size.clusters, policy)));
+    let mut turns = fleets.iter().cycle();
+    bencher.bench_local(|| turns.next().map(|it| plan(Input::new(&it.0, &it.1))));
+}
+
+fn after_a_loss(size: usize, policy: &Value) -> (Picture, Gates) {
     let placement = json!({"metadata": {"name": "web", "uid": "u", "annotations": {"windlass.dev/class": "c"}},
         "spec": {"resourceSelectors": [], "policy": policy}});
     let deployment = json!({"apiVersion": "apps/v1", "kind": "Deployment", "spec": {"replicas": size * 10},
@@ -74,7 +92,7 @@ fn measure(bencher: Bencher<'_, '_>, size: usize, policy: &Value) {
         plan(Input::new(&picture, &gates)).gates.moves.steps.len(),
         1
     );
-    bencher.bench_local(|| plan(Input::new(&picture, &gates)));
+    (picture, gates)
 }
 
 fn parse<T: DeserializeOwned>(value: Value) -> T {
