@@ -154,23 +154,22 @@ tests:
   - interval: 1m
     input_series:
       - {series: 'windlass_etcd_quota_bytes{pod="a"}', values: '1000x120'}
-      - {series: 'windlass_stored_bytes{pod="a",resource="works"}', values: '400x120'}
-      - {series: 'windlass_stored_bytes{pod="a",resource="clusterresourcebindings"}', values: '200x120'}
+      - {series: 'windlass_expected_bytes{pod="a"}', values: '100x9 600x110'}
     alert_rule_test:
       - alertname: WindlassEtcdFilling
         eval_time: 10m
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations:
-              summary: The hub's objects take 60% of etcd's quota.
+              summary: The hub's objects need 60% of etcd's quota.
               runbook_url: docs/operations/monitoring.md#windlassetcdfilling
   # A standby sees the same objects.
   - interval: 1m
     input_series:
       - {series: 'windlass_etcd_quota_bytes{pod="a"}', values: '1000x120'}
-      - {series: 'windlass_stored_bytes{pod="a",resource="works"}', values: '400x120'}
+      - {series: 'windlass_expected_bytes{pod="a"}', values: '400x120'}
       - {series: 'windlass_etcd_quota_bytes{pod="b"}', values: '1000x120'}
-      - {series: 'windlass_stored_bytes{pod="b",resource="works"}', values: '400x120'}
+      - {series: 'windlass_expected_bytes{pod="b"}', values: '400x120'}
     alert_rule_test: [{alertname: WindlassEtcdFilling, eval_time: 10m, exp_alerts: []}]
 
   - interval: 1m

@@ -54,11 +54,10 @@ spec:
             summary: More than a quarter of the {{ $labels.actor }} reconciliations fail.
             runbook_url: docs/operations/monitoring.md#windlassreconcileerrors
         - alert: WindlassEtcdFilling
-          expr: max(sum without (resource) (windlass_stored_bytes) / windlass_etcd_quota_bytes) > 0.5
-          for: 5m
+          expr: max(windlass_expected_bytes / windlass_etcd_quota_bytes) > 0.5
           labels: {severity: warning}
           annotations:
-            summary: The hub's objects take {{ $value | humanizePercentage }} of etcd's quota.
+            summary: The hub's objects need {{ $value | humanizePercentage }} of etcd's quota.
             runbook_url: docs/operations/monitoring.md#windlassetcdfilling
         - alert: WindlassClusterUnhealthy
           expr: cluster:windlass_member_healthy:max == 0

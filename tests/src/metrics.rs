@@ -4,6 +4,12 @@ use std::collections::BTreeMap;
 
 use crate::HubProcess;
 
+/// The bytes that a hub expects in etcd beyond those that are stored.
+#[must_use]
+pub fn unwritten_bytes(metrics: &str) -> usize {
+    (sum(metrics, "windlass_expected_bytes") - sum(metrics, "windlass_stored_bytes")) as usize
+}
+
 /// The sum of all series of a metric.
 #[must_use]
 pub fn sum(metrics: &str, name: &str) -> f64 {

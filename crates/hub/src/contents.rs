@@ -310,13 +310,9 @@ impl Contents {
         self.sizes.lock().remove(placement);
     }
 
-    /// The bytes of the objects in all snapshots of each placement, if they are as large as the one that was loaded last.
-    pub(crate) fn stored_bytes(&self) -> HashMap<ObjectKey, usize> {
-        let mut all = self.sizes.lock().clone();
-        for (placement, bytes) in &mut all {
-            *bytes *= self.world.groups_of(placement).iter().count();
-        }
-        all
+    /// The bytes of the objects in the snapshot of each placement that was loaded last.
+    pub(crate) fn version_bytes(&self) -> HashMap<ObjectKey, usize> {
+        self.sizes.lock().clone()
     }
 
     fn share(&self, uid: &str, content: &Arc<Content>) {

@@ -63,12 +63,9 @@ use crate::members::{DeliveryKind, Members};
 use crate::mirror::ReportBack;
 use crate::observe::log_binding;
 use crate::pull::deliver::Pull;
-use crate::pull::packs::Packs;
+use crate::pull::packs::{COMPRESSION, Packs};
 use crate::worker::{Next, work};
 use crate::world::World;
-
-/// A pack is about this many times smaller than its objects.
-const COMPRESSION: usize = 8;
 
 /// Delivers bindings. Clones share their state.
 #[derive(Clone)]

@@ -34,7 +34,7 @@ use crate::override_snapshots::OverrideActor;
 use crate::placement::actor::Actor;
 use crate::queues::Queues;
 use crate::select::Resources;
-use crate::storage;
+use crate::storage::{self, Storage};
 use crate::world::World;
 
 /// Field manager of every write on the hub, and name of the lease.
@@ -313,8 +313,13 @@ impl Hub {
         let filter = options.filter.with_renders(world.addons.renders());
         let filter = Arc::new(filter);
         let contents = Contents::new(world.clone(), client.clone(), Arc::clone(&filter));
-        let (caches, quota) = (setup.caches.clone(), settings.etcd_quota);
-        storage::register(&setup.registry, caches, contents.clone(), quota)?;
+        let storage = Storage {
+            caches: setup.caches.clone(),
+            world: world.clone(),
+            contents: contents.clone(),
+            members: members.clone(),
+        };
+        storage.register(&setup.registry, settings.etcd_quota)?;
         let triggers = world.triggers.clone();
         let discovery = Discovery::new(client.clone());
         let resources = Resources::with_filter(

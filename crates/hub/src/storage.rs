@@ -1,64 +1,117 @@
 //! Metrics of how much of etcd the hub's objects take. A full etcd refuses new data.
 
-use kube::Resource;
+use std::collections::HashMap;
+
+use kube::{Resource, ResourceExt};
 use parking_lot::Mutex;
 use prometheus::core::{Collector, Desc};
 use prometheus::proto::MetricFamily;
 use prometheus::{IntGauge, IntGaugeVec, Opts, Registry};
+use windlass_api::ObjectKey;
+use windlass_api::pull::Work;
 use windlass_api::scoped::{Scope, Snapshot};
 use windlass_cluster::CacheSet;
 
+use crate::caches::{BY_CLUSTER, BY_PLACEMENT};
 use crate::contents::Contents;
+use crate::members::{DeliveryKind, Members};
+use crate::pull::packs::COMPRESSION;
+use crate::world::World;
 
 /// The default of etcd's `--quota-backend-bytes`, and of the hub's `--etcd-quota`.
 pub(crate) const DEFAULT_QUOTA: u64 = 2 << 30;
 
-/// Registers the metrics. They cost no request.
-pub(crate) fn register(
-    registry: &Registry,
-    caches: CacheSet,
-    contents: Contents,
-    quota: u64,
-) -> Result<(), prometheus::Error> {
-    let limit = IntGauge::new("windlass_etcd_quota_bytes", "The hub's flag --etcd-quota.")?;
-    limit.set(quota.try_into().unwrap_or(i64::MAX));
-    registry.register(Box::new(limit))?;
-    let about = "Estimated size of the hub's current objects in etcd.";
-    registry.register(Box::new(Storage {
-        gauges: IntGaugeVec::new(Opts::new("windlass_stored_bytes", about), &["resource"])?,
-        scrape: Mutex::default(),
-        caches,
-        contents,
-    }))
+/// A smaller app fills etcd so slowly that its stored Works warn early enough. Scrapes skip its bindings.
+const LARGE: usize = 64 << 10;
+
+/// What the metrics are computed from. They cost no request.
+pub(crate) struct Storage {
+    pub caches: CacheSet,
+    pub world: World,
+    pub contents: Contents,
+    pub members: Members,
 }
 
-struct Storage {
-    gauges: IntGaugeVec,
-    /// Keeps two scrapes from mixing their values.
-    scrape: Mutex<()>,
-    caches: CacheSet,
-    contents: Contents,
+impl Storage {
+    /// Registers the metrics.
+    pub fn register(self, registry: &Registry, quota: u64) -> Result<(), prometheus::Error> {
+        let limit = IntGauge::new("windlass_etcd_quota_bytes", "The hub's flag --etcd-quota.")?;
+        limit.set(quota.try_into().unwrap_or(i64::MAX));
+        registry.register(Box::new(limit))?;
+        let about = "Estimated size of the hub's current objects in etcd.";
+        registry.register(Box::new(Gauges {
+            stored: IntGaugeVec::new(Opts::new("windlass_stored_bytes", about), &["resource"])?,
+            expected: IntGauge::new(
+                "windlass_expected_bytes",
+                "Estimated size of the hub's objects in etcd once large apps have all their Works.",
+            )?,
+            storage: Mutex::new(self),
+        }))
+    }
+
+    /// The bytes that the Works of large apps have when each of their bindings is delivered.
+    fn large_works(&self) -> usize {
+        let mut sizes = self.contents.version_bytes();
+        sizes.retain(|_, bytes| *bytes > LARGE);
+        if sizes.is_empty() {
+            return 0;
+        }
+        let (divisors, bindings) = (self.divisors(), &self.world.bindings);
+        let of_placement = |(placement, bytes): (&ObjectKey, &usize)| -> usize {
+            let keys = bindings.keys_under(BY_PLACEMENT, placement).into_iter();
+            let clusters = keys.filter_map(|key| bindings.index_value(&key, BY_CLUSTER));
+            let works = clusters.filter_map(|cluster| Some(bytes / divisors.get(&cluster)?));
+            works.sum()
+        };
+        sizes.iter().map(of_placement).sum()
+    }
+
+    /// For each cluster with an agent, how many times smaller than a large app its Works are.
+    fn divisors(&self) -> HashMap<String, usize> {
+        let clusters = self.world.clusters.list();
+        let divisors = clusters.iter().filter_map(|cluster| {
+            let name = cluster.name_any();
+            let divisor = match self.members.delivery_kind(cluster) {
+                DeliveryKind::Push => return None,
+                DeliveryKind::WindlassAgent if self.members.reads_packs(&name) => COMPRESSION,
+                DeliveryKind::WindlassAgent | DeliveryKind::KubeFleetAgent => 1,
+            };
+            Some((name, divisor))
+        });
+        divisors.collect()
+    }
 }
 
-impl Collector for Storage {
+struct Gauges {
+    stored: IntGaugeVec,
+    expected: IntGauge,
+    /// The lock keeps two scrapes from mixing their values.
+    storage: Mutex<Storage>,
+}
+
+impl Collector for Gauges {
     fn desc(&self) -> Vec<&Desc> {
-        self.gauges.desc()
+        [self.stored.desc(), self.expected.desc()].concat()
     }
 
     fn collect(&self) -> Vec<MetricFamily> {
-        let mut all = self.caches.bytes();
-        // The hub watches only the metadata of snapshots.
-        for (placement, bytes) in self.contents.stored_bytes() {
+        let storage = self.storage.lock();
+        let mut all = storage.caches.bytes();
+        // The hub watches only the metadata of snapshots. It assumes that those of one placement have the same size.
+        for (placement, bytes) in storage.contents.version_bytes() {
             let scope = Scope::of_namespace(Some(&placement.namespace));
+            let versions = storage.world.groups_of(&placement).iter().count();
             *all.entry(Snapshot::plural(&scope).into_owned())
-                .or_default() += bytes;
+                .or_default() += bytes * versions;
         }
-        let _scrape = self.scrape.lock();
-        self.gauges.reset();
+        let works = all.get(&*Work::plural(&())).copied().unwrap_or_default();
+        let expected = all.values().sum::<usize>() + storage.large_works().saturating_sub(works);
+        self.expected.set(expected.try_into().unwrap_or(i64::MAX));
+        self.stored.reset();
         for (resource, bytes) in all.into_iter().filter(|(_, bytes)| *bytes > 0) {
-            let gauge = self.gauges.with_label_values(&[resource]);
+            let gauge = self.stored.with_label_values(&[resource]);
             gauge.set(bytes.try_into().unwrap_or(i64::MAX));
         }
-        self.gauges.collect()
+        [self.stored.collect(), self.expected.collect()].concat()
     }
 }

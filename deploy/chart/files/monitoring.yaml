@@ -603,11 +603,9 @@ spec:
     - alert: WindlassEtcdFilling
       annotations:
         runbook_url: docs/operations/monitoring.md#windlassetcdfilling
-        summary: The hub's objects take {{ $value | humanizePercentage }} of etcd's
+        summary: The hub's objects need {{ $value | humanizePercentage }} of etcd's
           quota.
-      expr: max(sum without (resource) (windlass_stored_bytes) / windlass_etcd_quota_bytes)
-        > 0.5
-      for: 5m
+      expr: max(windlass_expected_bytes / windlass_etcd_quota_bytes) > 0.5
       labels:
         severity: warning
     - alert: WindlassClusterUnhealthy

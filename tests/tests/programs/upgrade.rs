@@ -22,7 +22,8 @@ pub(crate) fn tests() -> Vec<Group> {
         failovers::apps_return_after_an_upgrade_during_the_recovery,
         agent::earlier_agent_places_changes_repairs_and_removes,
         agent::earlier_agent_keeps_its_version_while_the_next_has_hooks,
-        agent::large_app_is_packed_only_for_this_release_of_the_agent,
+        agent::large_app_is_packed_only_if_hub_and_agent_are_of_this_release,
+        agent::plain_works_of_an_earlier_agent_are_expected_at_their_full_size,
     };
     vec![list.build()]
 }

@@ -17,6 +17,7 @@ pub(crate) fn tests() -> Vec<Group> {
         costs::change_costs_one_write_per_work_and_rest_costs_none,
         costs::restarts_of_hub_and_agent_write_nothing,
         costs::stored_bytes_follow_the_objects_on_the_hub,
+        costs::expected_bytes_include_works_before_they_are_written,
         costs::held_deletion_causes_no_further_writes,
         pauses::changed_settings_pause_repairs_while_an_override_fails,
         pauses::protection_reaches_the_agent_and_a_held_deletion_ends_repairs,

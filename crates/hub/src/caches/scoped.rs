@@ -142,6 +142,11 @@ impl<K: Scoped> ScopedCache<K> {
         all
     }
 
+    /// The keys of the objects that [`Self::under`] returns.
+    pub(crate) fn keys_under(&self, index: &'static str, key: &ObjectKey) -> Vec<ObjectKey> {
+        self.of(key).keys_by_index(index, &key.to_string())
+    }
+
     /// How many objects [`Self::under`] returns.
     pub(crate) fn count_under(&self, index: &'static str, key: &ObjectKey) -> usize {
         self.of(key).count_by_index(index, &key.to_string())

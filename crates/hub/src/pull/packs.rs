@@ -10,6 +10,8 @@ use windlass_plan::works::packs::pack;
 use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
 
+/// A pack is about this many times smaller than its objects.
+pub(crate) const COMPRESSION: usize = 8;
 /// All packs are forgotten when they exceed this size. Those of a current rollout are compressed again.
 const MAX_BYTES: usize = 16 << 20;
 

@@ -1,5 +1,6 @@
 //! An agent of the earlier release under this hub.
 
+use windlass_tests::metrics::unwritten_bytes;
 use windlass_tests::{Fleet, eventually, programs};
 
 use super::app::{App, ROLLING};
@@ -97,16 +98,31 @@ pub fn earlier_agent_keeps_its_version_while_the_next_has_hooks() {
     app.wait_for("Ready", "ResourceAvailable");
 }
 
-pub fn large_app_is_packed_only_for_this_release_of_the_agent() {
+/// Creates an app with a ConfigMap of that many bytes.
+fn large_app<'a>(fleet: &'a Fleet, name: &'a str, bytes: usize) -> App<'a> {
+    let app = App::new(fleet, name);
+    let (head, text) = (format!("name: large, namespace: {name}"), "x".repeat(bytes));
+    let config =
+        format!("{{apiVersion: v1, kind: ConfigMap, metadata: {{{head}}}, data: {{a: {text}}}}}");
+    fleet.apply("hub", &config);
+    app
+}
+
+pub fn plain_works_of_an_earlier_agent_are_expected_at_their_full_size() {
+    const BYTES: usize = 100_000;
+    let mut fleet = earlier_fleet("expected");
+    upgrade(&mut fleet, &[]);
+    large_app(&fleet, "app", BYTES).place("", "strategy: {type: External}");
+    eventually("only the cluster with an agent counts", || {
+        (BYTES * 9 / 10..BYTES * 11 / 10).contains(&unwritten_bytes(&fleet.metrics()))
+    });
+}
+
+pub fn large_app_is_packed_only_if_hub_and_agent_are_of_this_release() {
     let mut fleet = earlier_fleet("packs");
     let strategy = "strategy: {rollingUpdate: {maxUnavailable: 3, unavailablePeriodSeconds: 0}}";
-    let app = App::new(&fleet, "app");
-    let text = "x".repeat(40_000);
-    fleet.apply(
-        "hub",
-        &format!("{{apiVersion: v1, kind: ConfigMap, metadata: {{name: large, namespace: app}}, data: {{a: {text}}}}}"),
-    );
-    app.place("", strategy)
+    large_app(&fleet, "app", 40_000)
+        .place("", strategy)
         .wait_for("Ready", "ResourceAvailable");
     let uid = |fleet: &Fleet| fleet.get(PULLED, "configmap large -n app", "{.metadata.uid}");
     let before = uid(&fleet);
@@ -114,13 +130,7 @@ pub fn large_app_is_packed_only_for_this_release_of_the_agent() {
     App::named(&fleet, "app").push("2").runs_versions("2 2 2");
     assert!(!has_packs(&fleet));
 
-    fleet.start_agent(PULLED);
-    eventually("the hub knows the new agent", || {
-        let types = "{.status.agentStatus[*].conditions[*].type}";
-        fleet
-            .get("hub", &format!("cluster {PULLED}"), types)
-            .contains("ReadsPacks")
-    });
+    start_agent_that_reads_packs(&mut fleet);
     rest(&fleet);
     assert!(!has_packs(&fleet), "an upgrade alone writes no Work");
     App::named(&fleet, "app").push("3").runs_versions("3 3 3");
@@ -132,7 +142,29 @@ pub fn large_app_is_packed_only_for_this_release_of_the_agent() {
         !has_packs(&fleet)
     });
     App::named(&fleet, "app").push("4").runs_versions("4 4 4");
+
+    fleet.use_binary(windlass_tests::binary());
+    start_agent_that_reads_packs(&mut fleet);
+    App::named(&fleet, "app").push("5").runs_versions("5 5 5");
+    assert!(has_packs(&fleet));
+    fleet.kill_hub();
+    fleet.use_binary(programs::earlier_binary());
+    fleet.start_hub();
+    eventually("the earlier hub has written plain Works", || {
+        !has_packs(&fleet)
+    });
+    App::named(&fleet, "app").push("6").runs_versions("6 6 6");
     assert_eq!(uid(&fleet), before);
+}
+
+fn start_agent_that_reads_packs(fleet: &mut Fleet) {
+    fleet.start_agent(PULLED);
+    eventually("the hub knows the new agent", || {
+        let types = "{.status.agentStatus[*].conditions[*].type}";
+        fleet
+            .get("hub", &format!("cluster {PULLED}"), types)
+            .contains("ReadsPacks")
+    });
 }
 
 fn has_packs(fleet: &Fleet) -> bool {

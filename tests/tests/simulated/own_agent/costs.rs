@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use windlass_tests::metrics::unwritten_bytes;
 use windlass_tests::{Fleet, eventually};
 
 use super::{MEMBER, roll_out};
-use crate::deletions::app::{app, config, delete, place, reports, whole};
+use crate::deletions::app::{CLUSTER, app, config, delete, place, placement, reports, whole};
 
 /// The agent's requests by verb and resource, without heartbeats and watches.
 fn requests(fleet: &Fleet) -> BTreeMap<String, u64> {
@@ -96,8 +97,18 @@ pub(super) fn held_deletion_causes_no_further_writes(fleet: &Fleet) {
     delete(fleet, "held");
 }
 
+/// About the size of [`large_app`].
+const TEXT: usize = 100_000;
+
+fn large_app(name: &str) -> String {
+    let (head, text) = (format!("name: large, namespace: {name}"), "x".repeat(TEXT));
+    app(name)
+        + &format!(
+            "---\n{{apiVersion: v1, kind: ConfigMap, metadata: {{{head}}}, data: {{a: {text}}}}}\n"
+        )
+}
+
 pub(super) fn stored_bytes_follow_the_objects_on_the_hub(fleet: &mut Fleet) {
-    const TEXT: usize = 100_000;
     let stored = |resource: &str| {
         let (metrics, series) = (
             fleet.metrics(),
@@ -108,14 +119,7 @@ pub(super) fn stored_bytes_follow_the_objects_on_the_hub(fleet: &mut Fleet) {
     };
     let listed = || fleet.get("hub", "works -A", "{.items}").len();
     let before = stored("clusterresourcesnapshots");
-    let large = format!(
-        "---\n{{apiVersion: v1, kind: ConfigMap, metadata: {{name: large, namespace: stored}}, data: {{a: {}}}}}\n",
-        "x".repeat(TEXT)
-    );
-    fleet.apply(
-        "hub",
-        &(app("stored") + &large + &whole("stored", "stored")),
-    );
+    fleet.apply("hub", &(large_app("stored") + &whole("stored", "stored")));
     drop(fleet.settled(|_| true));
     roll_out(fleet, "stored", "1");
     assert_eq!((stored("clusterresourcesnapshots") - before) / TEXT, 2);
@@ -133,5 +137,19 @@ pub(super) fn stored_bytes_follow_the_objects_on_the_hub(fleet: &mut Fleet) {
     delete(fleet, "stored");
     eventually("deleted objects no longer count", || {
         stored("works") < works && stored("clusterresourcesnapshots") <= before
+    });
+}
+
+pub(super) fn expected_bytes_include_works_before_they_are_written(fleet: &mut Fleet) {
+    let waiting = format!("{CLUSTER}, strategy: {{type: External}}");
+    let waiting = placement("expected", "expected", "NamespaceWithResources", &waiting);
+    assert_eq!(unwritten_bytes(&fleet.metrics()), 0);
+    fleet.apply("hub", &(large_app("expected") + &waiting));
+    eventually("the packs count as an eighth of the app", || {
+        (TEXT / 10..TEXT / 7).contains(&unwritten_bytes(&fleet.metrics()))
+    });
+    delete(fleet, "expected");
+    eventually("a deleted placement expects nothing", || {
+        unwritten_bytes(&fleet.metrics()) == 0
     });
 }
