@@ -163,7 +163,7 @@ tests:
             exp_annotations:
               summary: The hub's objects need 60% of etcd's quota.
               runbook_url: docs/operations/monitoring.md#windlassetcdfilling
-  # A standby sees the same objects.
+  # The values of two hubs don't add up.
   - interval: 1m
     input_series:
       - {series: 'windlass_etcd_quota_bytes{pod="a"}', values: '1000x120'}

@@ -46,8 +46,15 @@ pub struct Contents {
     kept: Arc<Mutex<HashMap<ObjectKey, Vec<Arc<Content>>>>>,
     /// Current fetches by UID, because all clusters of a placement need the same content at the same time.
     flights: Arc<Mutex<HashMap<String, Flight>>>,
-    /// For each placement, the bytes of the objects in the snapshot that was loaded last.
-    sizes: Arc<Mutex<HashMap<ObjectKey, usize>>>,
+    /// For each placement, the size of the newest snapshot that was loaded.
+    sizes: Arc<Mutex<HashMap<ObjectKey, Size>>>,
+}
+
+/// The bytes of the objects in a snapshot. A later snapshot compares as greater.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Size {
+    index: u64,
+    bytes: usize,
 }
 
 /// Locked while a content is being fetched.
@@ -170,7 +177,7 @@ impl Contents {
             objects.extend(part.spec.selected_resources.into_iter().map(|raw| raw.0));
         }
         let (hashes, bytes) = (hashes_of(&objects), stored_size(&objects));
-        self.sizes.lock().insert(placement.clone(), bytes);
+        self.note_size(&placement, Size { index, bytes });
         let mut opened = render::open_stored(group, objects, &origins, &self.filter);
         // Sort the objects, because the parts of a snapshot don't keep the order of the selection.
         opened
@@ -310,9 +317,18 @@ impl Contents {
         self.sizes.lock().remove(placement);
     }
 
-    /// The bytes of the objects in the snapshot of each placement that was loaded last.
+    /// The bytes of the objects in each placement's newest snapshot that was loaded.
     pub(crate) fn version_bytes(&self) -> HashMap<ObjectKey, usize> {
-        self.sizes.lock().clone()
+        let all = self.sizes.lock();
+        all.iter()
+            .map(|(key, it)| (key.clone(), it.bytes))
+            .collect()
+    }
+
+    fn note_size(&self, placement: &ObjectKey, size: Size) {
+        let mut all = self.sizes.lock();
+        let known = all.entry(placement.clone()).or_insert(size);
+        *known = size.max(*known);
     }
 
     fn share(&self, uid: &str, content: &Arc<Content>) {

@@ -8,9 +8,10 @@ use prometheus::core::{Collector, Desc};
 use prometheus::proto::MetricFamily;
 use prometheus::{IntGauge, IntGaugeVec, Opts, Registry};
 use windlass_api::ObjectKey;
-use windlass_api::pull::Work;
+use windlass_api::names::member_namespace;
 use windlass_api::scoped::{Scope, Snapshot};
 use windlass_cluster::CacheSet;
+use windlass_plan::works::names::name_of;
 
 use crate::caches::{BY_CLUSTER, BY_PLACEMENT};
 use crate::contents::Contents;
@@ -49,19 +50,22 @@ impl Storage {
         }))
     }
 
-    /// The bytes that the Works of large apps have when each of their bindings is delivered.
-    fn large_works(&self) -> usize {
-        let mut sizes = self.contents.version_bytes();
+    /// The bytes of the Works that large apps still lack on their clusters.
+    fn unwritten(&self, mut sizes: HashMap<ObjectKey, usize>) -> usize {
         sizes.retain(|_, bytes| *bytes > LARGE);
         if sizes.is_empty() {
             return 0;
         }
         let (divisors, bindings) = (self.divisors(), &self.world.bindings);
         let of_placement = |(placement, bytes): (&ObjectKey, &usize)| -> usize {
+            let on = |cluster: String| {
+                let divisor = divisors.get(&cluster)?;
+                let work = ObjectKey::namespaced(member_namespace(&cluster), name_of(placement));
+                (!self.world.pull.works.contains(&work)).then_some(bytes / divisor)
+            };
             let keys = bindings.keys_under(BY_PLACEMENT, placement).into_iter();
             let clusters = keys.filter_map(|key| bindings.index_value(&key, BY_CLUSTER));
-            let works = clusters.filter_map(|cluster| Some(bytes / divisors.get(&cluster)?));
-            works.sum()
+            clusters.filter_map(on).sum()
         };
         sizes.iter().map(of_placement).sum()
     }
@@ -96,16 +100,15 @@ impl Collector for Gauges {
 
     fn collect(&self) -> Vec<MetricFamily> {
         let storage = self.storage.lock();
-        let mut all = storage.caches.bytes();
+        let (mut all, sizes) = (storage.caches.bytes(), storage.contents.version_bytes());
         // The hub watches only the metadata of snapshots. It assumes that those of one placement have the same size.
-        for (placement, bytes) in storage.contents.version_bytes() {
+        for (placement, bytes) in &sizes {
             let scope = Scope::of_namespace(Some(&placement.namespace));
-            let versions = storage.world.groups_of(&placement).iter().count();
+            let versions = storage.world.groups_of(placement).iter().count();
             *all.entry(Snapshot::plural(&scope).into_owned())
                 .or_default() += bytes * versions;
         }
-        let works = all.get(&*Work::plural(&())).copied().unwrap_or_default();
-        let expected = all.values().sum::<usize>() + storage.large_works().saturating_sub(works);
+        let expected = all.values().sum::<usize>() + storage.unwritten(sizes);
         self.expected.set(expected.try_into().unwrap_or(i64::MAX));
         self.stored.reset();
         for (resource, bytes) in all.into_iter().filter(|(_, bytes)| *bytes > 0) {

@@ -114,7 +114,7 @@ pub fn plain_works_of_an_earlier_agent_are_expected_at_their_full_size() {
     upgrade(&mut fleet, &[]);
     large_app(&fleet, "app", BYTES).place("", "strategy: {type: External}");
     eventually("only the cluster with an agent counts", || {
-        (BYTES * 9 / 10..BYTES * 11 / 10).contains(&unwritten_bytes(&fleet.metrics()))
+        (BYTES..BYTES * 11 / 10).contains(&unwritten_bytes(&fleet.metrics()))
     });
 }
 

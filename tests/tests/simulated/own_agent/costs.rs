@@ -6,7 +6,9 @@ use windlass_tests::metrics::unwritten_bytes;
 use windlass_tests::{Fleet, eventually};
 
 use super::{MEMBER, roll_out};
-use crate::deletions::app::{CLUSTER, app, config, delete, place, placement, reports, whole};
+use crate::deletions::app::{
+    CLUSTER, app, config, delete, place, placed, placement, reports, whole,
+};
 
 /// The agent's requests by verb and resource, without heartbeats and watches.
 fn requests(fleet: &Fleet) -> BTreeMap<String, u64> {
@@ -143,12 +145,20 @@ pub(super) fn stored_bytes_follow_the_objects_on_the_hub(fleet: &mut Fleet) {
 pub(super) fn expected_bytes_include_works_before_they_are_written(fleet: &mut Fleet) {
     let waiting = format!("{CLUSTER}, strategy: {{type: External}}");
     let waiting = placement("expected", "expected", "NamespaceWithResources", &waiting);
-    assert_eq!(unwritten_bytes(&fleet.metrics()), 0);
+    fleet.apply(
+        "hub",
+        &(large_app("written") + &whole("written", "written")),
+    );
+    placed(fleet, "written");
+    eventually("a delivered app expects nothing", || {
+        unwritten_bytes(&fleet.metrics()) == 0
+    });
     fleet.apply("hub", &(large_app("expected") + &waiting));
     eventually("the packs count as an eighth of the app", || {
-        (TEXT / 10..TEXT / 7).contains(&unwritten_bytes(&fleet.metrics()))
+        (TEXT / 8..TEXT / 7).contains(&unwritten_bytes(&fleet.metrics()))
     });
     delete(fleet, "expected");
+    delete(fleet, "written");
     eventually("a deleted placement expects nothing", || {
         unwritten_bytes(&fleet.metrics()) == 0
     });
