@@ -22,6 +22,10 @@ use windlass_plan::planner::{Input, plan};
 use windlass_plan::workloads::{Scale, Workloads};
 use windlass_render::manifest::Manifest;
 
+/// The hub's allocator. With glibc's, a plan for the large fleet takes about a third longer.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 const NOW: Timestamp = Timestamp::constant(1_750_000_000, 0);
 /// One small fleet stays in the processor's cache between plans. Ten of them take as much memory as the large one.
 const SIZES: [Size; 3] = [size(1, 1_000), size(10, 1_000), size(1, 10_000)];
