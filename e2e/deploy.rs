@@ -133,6 +133,9 @@ pub(crate) fn tests() -> Vec<Group> {
             examples::an_addon_creates_its_namespace after [member_joins_with_the_shipped_rights],
             examples::sync_waves_example_creates_no_workload_on_the_hub after [member_joins_with_the_shipped_rights],
             member_with_narrow_rights_reports_forbidden_kinds after [hub_starts_with_the_arguments_of_its_deployment],
+            forbidden_object_in_an_existing_namespace_does_not_block_the_removal after [
+                member_with_narrow_rights_reports_forbidden_kinds,
+            ],
             tokens_are_renewed after [
                 member_joins_with_the_shipped_rights,
                 member_with_narrow_rights_reports_forbidden_kinds,
@@ -372,6 +375,23 @@ fn app_is_placed_updated_and_deleted_with_the_shipped_rights(fleet: &Fleet) {
         fleet.get("hub", "crb,crs,csps", "{.items[*].metadata.name}"),
         ""
     );
+}
+
+fn forbidden_object_in_an_existing_namespace_does_not_block_the_removal(fleet: &Fleet) {
+    for cluster in ["hub", "member-2"] {
+        fleet.kubectl(cluster, "create ns given");
+    }
+    fleet.kubectl("hub", "create sa robot -n given");
+    fleet.apply("hub", &placement("given", &namespace("given"), "member-2"));
+    eventually("the object is forbidden", || {
+        let failed = fleet.get(
+            "hub",
+            "crp given",
+            "{.status.placementStatuses[0].failedPlacements}",
+        );
+        failed.contains("forbidden")
+    });
+    fleet.kubectl("hub", "delete crp given --timeout=60s");
 }
 
 /// Uses the example file from the docs.

@@ -62,6 +62,7 @@ pub(crate) fn tests() -> Vec<Group> {
             crd_and_its_resources_are_placed_together,
             list_with_duplicate_keys_is_applied_and_updated,
         ],
+        takeover::apply_without_a_read_creates_only_a_new_namespace,
         takeover::when_to_take_over_controls_adoption,
         takeover::adopted_object_loses_fields_removed_from_its_manifest,
         takeover::stale_fields_of_the_kubefleet_agent_are_removed,

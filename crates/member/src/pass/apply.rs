@@ -13,6 +13,7 @@ use crate::client::applier::{Application, Refusal, quotes_a_secret};
 use crate::client::connection::Connection;
 use crate::pass::facts::PassFacts;
 use crate::pass::item::{COMPARE_INTERVAL, Item, Todo};
+use crate::pass::new_namespaces::{UNUSED_VERSION, retract};
 use crate::pass::overwrite::overwrite;
 use crate::pass::recreate::Rejected;
 use crate::pass::update::{Update, malformed};
@@ -42,7 +43,7 @@ impl WaveApplier<'_> {
     /// Applies the objects that need it. If one fails, the others are still applied.
     ///
     /// # Errors
-    /// The cluster no longer accepts the credentials.
+    /// The cluster no longer accepts the credentials, or did not create a Namespace that was presumed to be new.
     pub async fn run(&self, items: &mut [Item<'_>]) -> Result<(), ApiError> {
         let is_due = |item: &Item<'_>| matches!(item.todo, Todo::Apply(_));
         let mut waves: Vec<u16> = items
@@ -98,6 +99,7 @@ impl WaveApplier<'_> {
                 }
                 Ok(())
             }
+            Err(_) if basis.is_presumed => Err(retract(&self.watchers.memory, item)),
             Err(Refusal::Raced) => {
                 item.wait(
                     "the object has changed or is being replaced on the cluster; the hub will retry".to_owned(),
@@ -137,10 +139,12 @@ impl WaveApplier<'_> {
         let (id, force, work) = (item.id(), self.facts.takes_fields(), &self.facts.work);
         let Some(live) = item.live.as_deref().filter(|_| !basis.absent) else {
             let manifest = left_to_cluster(item.wanted(), None, Extent::InManifest);
+            let mut object = prepared(&manifest, work).ok_or_else(malformed)?;
+            object.metadata.resource_version = basis.is_presumed.then(|| UNUSED_VERSION.to_owned());
             let application = Application {
                 kind,
                 id,
-                object: &prepared(&manifest, work).ok_or_else(malformed)?,
+                object: &object,
                 live: item.live.as_deref(),
                 migration: basis.migration.as_ref(),
                 force,

@@ -33,7 +33,7 @@ use crate::pass::record::{record_result, rule_out_deletion, write_ahead, writes}
 use crate::pass::replace_jobs::JobReplacer;
 use crate::pass::report_only::report_diff;
 use crate::pass::share::Sharer;
-use crate::pass::{related, replicas};
+use crate::pass::{new_namespaces, related, replicas};
 use crate::removal::demand::Demand;
 use crate::removal::release::ensure_work;
 use crate::removal::remover::{Removed, Remover};
@@ -58,7 +58,7 @@ pub(crate) struct Pass<'a> {
 }
 
 impl Pass<'_> {
-    /// Runs the pass under the Work's lock. Retries once if the AppliedWork has changed.
+    /// Runs the pass under the Work's lock. Retries once if the AppliedWork has changed, or a Namespace is not new.
     pub async fn run(&self) -> Passed {
         let work_lock = self.works.lock(&self.desired.work_name);
         let _guard = work_lock.lock().await;
@@ -69,7 +69,7 @@ impl Pass<'_> {
             .during(&self.desired.work_name);
         let mut result = self.attempt().await;
         if let Err(ApiError::Conflict(_) | ApiError::NotFound(_)) = result {
-            // The AppliedWork has changed. It is read again, and everything is checked once more.
+            // The AppliedWork is read again, and everything is checked once more.
             result = match self.works.read(&self.desired.work_name).await {
                 Ok(_) => self.attempt().await,
                 Err(error) => Err(error),
@@ -183,7 +183,13 @@ impl Pass<'_> {
         kinds.extend(hooks.iter().flat_map(|it| it.kinds(&facts)));
         watch_kinds(&watchers.placed, self.desired, &items, &kinds).await;
         follow_autoscalers(watchers, &self.desired.work_name, &items).await;
-        self.inspector(&facts).inspect(&mut items).await?;
+        let inspector = self.inspector(&facts);
+        inspector.inspect_cached(&mut items);
+        // Hooks run first, and depend on what exists.
+        if hooks.is_none() {
+            new_namespaces::presume(&inspector.planner(), &mut items);
+        }
+        inspector.inspect_rest(&mut items).await?;
         replicas::keep_earlier(&mut items, &facts);
         rule_out_outage(connection, &mut items).await?;
         rule_out_deletion(works, &items, &facts).await?;

@@ -39,10 +39,20 @@ impl Inspector<'_> {
     /// # Errors
     /// The cluster did not answer.
     pub async fn inspect(&self, items: &mut [Item<'_>]) -> Result<(), ApiError> {
-        let planner = self.planner();
+        self.inspect_cached(items);
+        self.inspect_rest(items).await
+    }
+
+    /// The first half of [`Self::inspect`], which sends no request.
+    pub fn inspect_cached(&self, items: &mut [Item<'_>]) {
         for item in items.iter_mut().filter(|item| item.problem.is_none()) {
-            planner.decide_cached(item);
+            self.planner().decide_cached(item);
         }
+    }
+
+    /// The second half of [`Self::inspect`].
+    pub async fn inspect_rest(&self, items: &mut [Item<'_>]) -> Result<(), ApiError> {
+        let planner = self.planner();
         // Namespaces come first: a missing namespace is empty, so its objects need no request.
         self.inspect_live(items, |item| item.manifest.id.kind == "Namespace")
             .await?;

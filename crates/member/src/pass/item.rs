@@ -58,6 +58,8 @@ pub(crate) enum Todo {
 pub(crate) struct Basis {
     /// The object does not exist.
     pub absent: bool,
+    /// No read has confirmed that, so the apply must fail if it exists ([`crate::pass::new_namespaces`]).
+    pub is_presumed: bool,
     /// The origin to record in the inventory before the apply.
     pub note: Option<Origin>,
     /// A patch that first moves the ownership of fields to the hub.

@@ -14,6 +14,7 @@ mod hook_runner;
 mod hooks;
 mod inspect;
 mod item;
+mod new_namespaces;
 pub mod outcome;
 mod overwrite;
 mod planner;

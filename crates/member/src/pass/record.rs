@@ -3,14 +3,16 @@
 use kube::ResourceExt;
 use windlass_api::work::{AppliedResourceMeta, AppliedWorkStatus, Origin};
 use windlass_cluster::ApiError;
+use windlass_render::manifest::ManifestId;
 use windlass_render::revision::text_of;
 use windlass_status::defaults::EffectiveApply;
 
 use crate::client::works::Works;
 use crate::pass::facts::PassFacts;
 use crate::pass::item::{Item, Todo};
-use crate::rules::inventory::HANDED_OVER;
+use crate::rules::inventory::{HANDED_OVER, is_intent};
 use crate::rules::jobs::JobState;
+use crate::rules::marks::is_owned_by;
 
 /// If somebody deletes an AppliedWork and keeps its objects, the cluster removes their owner references. The hub
 /// may see that before the deletion. If it restored the owner references then, the cluster would delete the
@@ -78,9 +80,24 @@ async fn put_inventory(
     Ok(())
 }
 
-/// Adds the objects that are about to be applied to the inventory. Returns whether that has changed.
+/// The objects that an earlier pass has recorded in order to create them, and that turned out to belong to others.
+fn never_created(items: &[Item<'_>], facts: &PassFacts) -> Vec<ManifestId> {
+    let is_intended = |id: &&ManifestId| facts.inventory.get(id).is_some_and(is_intent);
+    let others = items.iter().filter(|item| {
+        let live = item.live.as_deref();
+        matches!(item.todo, Todo::Nothing)
+            && live.is_some_and(|live| !is_owned_by(live, &facts.work_uid))
+    });
+    others.map(Item::id).filter(is_intended).cloned().collect()
+}
+
+/// Makes the inventory list the objects that are about to be applied. Returns whether it has changed.
 fn note_objects(items: &[Item<'_>], facts: &mut PassFacts) -> bool {
-    let mut any = false;
+    let wrong = never_created(items, facts);
+    let mut any = !wrong.is_empty();
+    if any {
+        facts.inventory = std::mem::take(&mut facts.inventory).without(&wrong);
+    }
     for item in items {
         let note = match &item.todo {
             Todo::Apply(basis) => basis.note,
@@ -188,6 +205,7 @@ pub(crate) fn writes(items: &[Item<'_>], facts: &PassFacts) -> bool {
     let applies = |item: &Item<'_>| matches!(item.todo, Todo::Apply(_) | Todo::KeepDrift(Some(_)));
     let is_complete = items.iter().all(|item| item.problem.is_none());
     items.iter().any(applies)
+        || !never_created(items, facts).is_empty()
         || is_complete && text_of(&facts.work) != Some(&facts.record())
         || !facts.surplus(items.iter().map(Item::id)).is_empty()
 }

@@ -19,7 +19,7 @@ use crate::client::works::{Works, belongs_to_another};
 use crate::join::claimant::Claimant;
 use crate::removal::release::ensure_work;
 use crate::removal::remover::Remover;
-use crate::rules::inventory::{id_of, inventory_of};
+use crate::rules::inventory::{id_of, inventory_of, is_intent};
 use crate::rules::marks::{OwnerVersion, with_owner};
 
 /// The objects that one AppliedWork should get.
@@ -107,14 +107,12 @@ impl Regrouper<'_> {
         entries: Vec<AppliedResourceMeta>,
         version: OwnerVersion,
     ) -> Result<AppliedWork, ApiError> {
-        let mut all = entries_of(&target, |_| true);
-        let listed = ids_of(&all);
-        let new = |entry: &&AppliedResourceMeta| !listed.contains(&id_of(entry).any_version());
-        all.extend(entries.iter().filter(new).cloned());
-        let target = if all.len() > listed.len() {
-            self.list(&target, all).await?
-        } else {
+        let listed = entries_of(&target, |_| true);
+        let all = joined(listed.clone(), &entries);
+        let target = if all == listed {
             target
+        } else {
+            self.list(&target, all).await?
         };
         self.move_owners(&entries, &source, &target, version)
             .await?;
@@ -188,6 +186,20 @@ fn entries_of(
     all.filter(|entry| wanted(&id_of(entry))).cloned().collect()
 }
 
+/// The entries of a target, with those that move to it. The target's entry for an object wins, unless it is only an
+/// intent: that would turn an adopted object into a created one.
+fn joined(
+    mut all: Vec<AppliedResourceMeta>,
+    moving: &[AppliedResourceMeta],
+) -> Vec<AppliedResourceMeta> {
+    let arriving = ids_of(moving);
+    all.retain(|entry| !is_intent(entry) || !arriving.contains(&id_of(entry).any_version()));
+    let listed = ids_of(&all);
+    let is_new = |entry: &&AppliedResourceMeta| !listed.contains(&id_of(entry).any_version());
+    all.extend(moving.iter().filter(is_new).cloned());
+    all
+}
+
 fn ids_of(entries: &[AppliedResourceMeta]) -> HashSet<ManifestId> {
     let ids = entries.iter().map(|entry| id_of(entry).any_version());
     ids.collect()
@@ -215,6 +227,27 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn moving_entry_replaces_only_an_intent() {
+        use windlass_api::work::Origin::{Adopted, Created};
+        let entry = |name: &str, origin, uid: Option<&str>| AppliedResourceMeta {
+            name: Some(name.to_owned()),
+            origin: Some(origin),
+            uid: uid.map(str::to_owned),
+            ..AppliedResourceMeta::default()
+        };
+        let moving = [entry("a", Adopted, Some("live"))];
+        for (listed, expected) in [
+            (entry("a", Created, None), vec![Adopted]),
+            (entry("a", Created, Some("live")), vec![Created]),
+            (entry("b", Created, None), vec![Created, Adopted]),
+        ] {
+            let all = joined(vec![listed.clone()], &moving);
+            let origins = Vec::from_iter(all.iter().filter_map(|it| it.origin));
+            assert_eq!(origins, expected, "{listed:?}");
+        }
+    }
 
     #[test]
     fn move_patch_replaces_only_the_source_owner_reference() {

@@ -69,6 +69,13 @@ pub fn digest_of(entry: &AppliedResourceMeta) -> Option<&str> {
     entry.digest.as_deref()?.split('/').next()
 }
 
+/// Whether an entry only records that its object is about to be created. The object may belong to somebody else.
+#[doc(hidden)]
+#[must_use]
+pub fn is_intent(entry: &AppliedResourceMeta) -> bool {
+    entry.origin == Some(Origin::Created) && entry.uid.is_none()
+}
+
 impl Inventory {
     /// Builds an inventory from the entries in an AppliedWork's status.
     #[must_use]

@@ -52,6 +52,8 @@ struct Remembered {
     covered: HashMap<ManifestId, HashMap<String, Digest>>,
     /// The comparisons of each Work's last pass.
     comparisons: HashMap<String, HashMap<ManifestId, Comparison>>,
+    /// The cluster has refused a Namespace that was presumed to be new.
+    reads_namespaces: bool,
 }
 
 /// The result of comparing an object with its manifest.
@@ -103,6 +105,16 @@ impl Memory {
         self.lock()
             .clean
             .insert(id_digest(id), state_digest(uid, version));
+    }
+
+    /// Makes every first delivery read its Namespaces from now on.
+    pub(crate) fn read_namespaces(&self) {
+        self.lock().reads_namespaces = true;
+    }
+
+    /// Whether [`Self::read_namespaces`] was called.
+    pub(crate) fn reads_namespaces(&self) -> bool {
+        self.lock().reads_namespaces
     }
 
     /// Records that a CRD defines all that a Work's manifest does. `inputs` is a digest of both.

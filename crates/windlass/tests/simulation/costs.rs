@@ -1,6 +1,7 @@
 //! The requests and bytes that push mode costs. Times are virtual, so they don't depend on the machine.
 
 mod large_apps;
+mod new_namespaces;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -273,14 +274,14 @@ fn requests_per_change_do_not_grow_with_fleet_size() {
 }
 
 #[test]
-fn new_binding_of_two_objects_costs_its_member_six_requests() {
+fn new_binding_of_two_objects_costs_its_member_five_requests() {
     let mut requests = on_fleet(EACH, 1, async |fleet| {
         fleet.place("new");
         fleet.requests_within(30).await
     });
     requests.retain(|sent| !sent.is_periodic() && sent.server == "member-1");
     let methods = Vec::from_iter(requests.iter().map(|sent| sent.method.as_str()));
-    assert_eq!(methods, ["POST", "GET", "PUT", "PATCH", "PATCH", "PUT"]);
+    assert_eq!(methods, ["POST", "PUT", "PATCH", "PATCH", "PUT"]);
 }
 
 #[test]

@@ -1,8 +1,30 @@
 //! Objects that exist on the member before the hub places them.
 
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::metrics::Requests;
+use windlass_tests::{Fleet, eventually, is_pull};
 
 use super::{MEMBER, config, data, failure, is_available, namespace, placement};
+
+pub fn apply_without_a_read_creates_only_a_new_namespace(fleet: &Fleet) {
+    fleet.apply(MEMBER, &namespace("there"));
+    for (name, origin, refusals) in [("fresh", "Created", 0), ("there", "Adopted", 1)] {
+        let before = Requests::parse(&fleet.metrics());
+        fleet.apply("hub", &namespace(name));
+        fleet.apply("hub", &placement(name, ""));
+        let work = format!("appliedwork {name}-work");
+        eventually("it is placed", || {
+            is_available(fleet, name)
+                && fleet.get(MEMBER, &work, "{.status.appliedResources[*].origin}") == origin
+        });
+        if !is_pull() {
+            let sent = Requests::parse(&fleet.metrics()).since(&before);
+            let count = |code| sent.count(&format!("{MEMBER} namespaces {code}"));
+            assert_eq!((count(404), count(409)), (0, refusals), "{sent:?}");
+        }
+    }
+    fleet.kubectl("hub", "delete crp fresh there --timeout=60s");
+    assert_eq!(fleet.get(MEMBER, "ns there", "{.status.phase}"), "Active");
+}
 
 pub fn when_to_take_over_controls_adoption(fleet: &Fleet) {
     fleet.apply(MEMBER, &namespace("taken"));

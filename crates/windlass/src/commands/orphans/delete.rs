@@ -18,7 +18,7 @@ use windlass_cluster::{ApiError, Discovery, Gate, Writer};
 use windlass_hub::caches::scoped::api_in;
 use windlass_hub::preview::deletions::{contents_among, why_released};
 use windlass_member::demand::Demand;
-use windlass_member::inventory::id_of;
+use windlass_member::inventory::{id_of, is_intent};
 use windlass_member::object::as_json;
 use windlass_member::{Member, MemberOptions, Removal};
 use windlass_render::deletion::{Case, Cause, Verdict, decide, is_container};
@@ -113,6 +113,15 @@ fn deletion_preview(orphan: &Orphan, objects: &Objects, heirs: &Successors) -> S
         let id = id_of(entry);
         let live = objects.get(&id);
         let object = live.map_or(&Value::Null, |live| &live.object);
+        let mut owners = object["metadata"]["ownerReferences"]
+            .as_array()
+            .into_iter()
+            .flatten();
+        let is_owned = owners.any(|it| it["uid"].as_str() == orphan.work.metadata.uid.as_deref());
+        if is_intent(entry) && live.is_some() && !is_owned {
+            text += &format!("\n  keep     {id}: it was never placed");
+            continue;
+        }
         let cause = Some(Cause::PlacementDeleted);
         let wants = heirs.wants(&id);
         let mut case = Case::new((&id, object), heirs.placement(), cause, &wants);
@@ -226,6 +235,28 @@ mod tests {
             deletion_preview(&orphan, &Objects::new(), &Successors::none(&orphan)),
             expected
         );
+    }
+
+    #[test]
+    fn object_that_was_about_to_be_created_is_deleted_only_if_the_orphan_owns_it() {
+        for (owner, expected) in [
+            ("work", "  delete   ConfigMap a"),
+            ("other", "  keep     ConfigMap a: it was never placed"),
+        ] {
+            let entry = AppliedResourceMeta {
+                kind: Some("ConfigMap".into()),
+                name: Some("a".into()),
+                origin: Some(Origin::Created),
+                ..Default::default()
+            };
+            let live = json!({"apiVersion": "v1", "kind": "ConfigMap",
+                "metadata": {"name": "a", "ownerReferences": [{"uid": owner}]}});
+            let objects = Objects::from([(id_of(&entry), Manifest::of_snapshot(live))]);
+            let mut orphan = orphan(vec![entry]);
+            orphan.work.metadata.uid = Some("work".into());
+            let text = deletion_preview(&orphan, &objects, &Successors::none(&orphan));
+            assert_eq!(text.lines().nth(1), Some(expected));
+        }
     }
 
     #[test]

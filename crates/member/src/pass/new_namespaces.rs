@@ -1,0 +1,43 @@
+//! A first delivery usually creates its Namespace, so it tries that without a read.
+//!
+//! The apply carries a resourceVersion that no object has. The API server ignores it for a new object, and refuses to
+//! change an existing one. After any refusal, the pass starts again before it writes into the Namespace, and reads.
+//! Until then, the inventory may list objects of others. Such an entry has no UID, so it proves no ownership.
+
+use windlass_api::placement::WhenToTakeOver;
+use windlass_cluster::ApiError;
+
+use crate::pass::item::{Item, Todo};
+use crate::pass::planner::Planner;
+use crate::watch::memory::Memory;
+
+/// The last revision that etcd could reach.
+pub(crate) const UNUSED_VERSION: &str = "9223372036854775807";
+
+/// Treats the unread Namespaces of a first delivery as missing, unless something suggests that they exist.
+pub(crate) fn presume(planner: &Planner<'_>, items: &mut [Item<'_>]) {
+    let expects_objects = planner.facts.work.status.is_some()
+        || planner.facts.apply.when_to_take_over != WhenToTakeOver::Always
+        || planner.memory.reads_namespaces()
+        || items.iter().any(|item| item.live.is_some());
+    // An entry for an object that the hub may not read would block the placement's removal.
+    let mut kinds = items.iter().filter_map(|item| item.kind.as_ref());
+    if expects_objects || !kinds.all(|kind| planner.watches.is_watched(kind)) {
+        return;
+    }
+    for item in items {
+        if item.is_namespace() && matches!(item.todo, Todo::Read) {
+            planner.decide(item, Ok(None));
+            if let Todo::Apply(basis) = &mut item.todo {
+                basis.is_presumed = true;
+            }
+        }
+    }
+}
+
+/// Returns the error that restarts a pass whose Namespace was not created. That costs more than a read, and some
+/// clusters get all their Namespaces from another tool. So later deliveries to this cluster read first.
+pub(crate) fn retract(memory: &Memory, item: &Item<'_>) -> ApiError {
+    memory.read_namespaces();
+    ApiError::Conflict(format!("{} may exist already", item.id()))
+}
