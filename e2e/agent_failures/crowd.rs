@@ -206,7 +206,7 @@ fn agents_reconnect_with_a_few_requests_each() {
     for (name, added) in names.iter().zip(&added) {
         // Each of the two watches needs a list, and may first ask for the server's version.
         let served = added.count("hub 200") - added.count(&beat);
-        // A server that has just started refuses watches. It may have been restored, so each retry asks again.
+        // A starting server refuses watches. After each refusal, the agent checks the version to notice a restore.
         let refused = added.count("hub watch 429");
         assert!(served <= 6 + refused, "{name}: {added:#?}");
         assert!(added.count(&beat) <= 2, "{name}: {added:#?}");

@@ -9,7 +9,7 @@
 //! | ends after its normal time | the next watch, at once: an idle fleet costs nothing else |
 //! | ends early, or fails | the server is asked for its version; if that is lower than the known one, another list |
 //! | ends early, and the server is then down or takes long to report its version | another list: it may have been restored, and its versions may have exceeded the known one |
-//! | is refused with 429, or the request for the version is | after the pause that the server asks for, it is asked for its version as above |
+//! | is refused with 429, or the request for the version is | a pause for `Retry-After`, then the same version check as after a failure |
 //! | does not end after its normal time | another list: the connection was dead for an unknown time |
 //! | continues from a version that the server no longer has (410) | another list |
 

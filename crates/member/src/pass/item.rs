@@ -58,7 +58,7 @@ pub(crate) enum Todo {
 pub(crate) struct Basis {
     /// The object does not exist.
     pub absent: bool,
-    /// No read has confirmed that, so the apply must fail if it exists ([`crate::pass::new_namespaces`]).
+    /// The object was not read, so the apply must fail if it exists ([`crate::pass::new_namespaces`]).
     pub is_presumed: bool,
     /// The origin to record in the inventory before the apply.
     pub note: Option<Origin>,

@@ -1,8 +1,9 @@
 //! A first delivery usually creates its Namespace, so it tries that without a read.
 //!
 //! The apply carries a resourceVersion that no object has. The API server ignores it for a new object, and refuses to
-//! change an existing one. After any refusal, the pass starts again before it writes into the Namespace, and reads.
-//! Until then, the inventory may list objects of others. Such an entry has no UID, so it proves no ownership.
+//! change an existing one. If the apply fails, the pass writes nothing into the Namespace. It starts again, and reads
+//! the objects first. Until then, the inventory may list objects of others. Such an entry has no UID, so it proves no
+//! ownership.
 
 use windlass_api::placement::WhenToTakeOver;
 use windlass_cluster::ApiError;
@@ -18,7 +19,7 @@ pub(crate) const UNUSED_VERSION: &str = "9223372036854775807";
 pub(crate) fn presume(planner: &Planner<'_>, items: &mut [Item<'_>]) {
     let expects_objects = planner.facts.work.status.is_some()
         || planner.facts.apply.when_to_take_over != WhenToTakeOver::Always
-        || planner.memory.reads_namespaces()
+        || planner.memory.has_refused_namespace()
         || items.iter().any(|item| item.live.is_some());
     // An entry for an object that the hub may not read would block the placement's removal.
     let mut kinds = items.iter().filter_map(|item| item.kind.as_ref());
@@ -38,6 +39,6 @@ pub(crate) fn presume(planner: &Planner<'_>, items: &mut [Item<'_>]) {
 /// Returns the error that restarts a pass whose Namespace was not created. That costs more than a read, and some
 /// clusters get all their Namespaces from another tool. So later deliveries to this cluster read first.
 pub(crate) fn retract(memory: &Memory, item: &Item<'_>) -> ApiError {
-    memory.read_namespaces();
+    memory.note_refused_namespace();
     ApiError::Conflict(format!("{} may exist already", item.id()))
 }

@@ -53,7 +53,7 @@ struct Remembered {
     /// The comparisons of each Work's last pass.
     comparisons: HashMap<String, HashMap<ManifestId, Comparison>>,
     /// The cluster has refused a Namespace that was presumed to be new.
-    reads_namespaces: bool,
+    has_refused_namespace: bool,
 }
 
 /// The result of comparing an object with its manifest.
@@ -107,14 +107,14 @@ impl Memory {
             .insert(id_digest(id), state_digest(uid, version));
     }
 
-    /// Makes every first delivery read its Namespaces from now on.
-    pub(crate) fn read_namespaces(&self) {
-        self.lock().reads_namespaces = true;
+    /// Records that the cluster has refused a Namespace that was presumed to be new.
+    pub(crate) fn note_refused_namespace(&self) {
+        self.lock().has_refused_namespace = true;
     }
 
-    /// Whether [`Self::read_namespaces`] was called.
-    pub(crate) fn reads_namespaces(&self) -> bool {
-        self.lock().reads_namespaces
+    /// Whether [`Self::note_refused_namespace`] was called.
+    pub(crate) fn has_refused_namespace(&self) -> bool {
+        self.lock().has_refused_namespace
     }
 
     /// Records that a CRD defines all that a Work's manifest does. `inputs` is a digest of both.

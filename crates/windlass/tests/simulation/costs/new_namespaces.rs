@@ -92,7 +92,8 @@ fn object_of_another_owner_stays_unchanged_and_leaves_the_inventory() {
 
 #[test]
 fn existing_objects_outlive_their_placement_wherever_the_hub_dies() {
-    // The hub dies so many requests after the wrong inventory, and the placement is deleted so many seconds later.
+    // The hub records the existing objects as created, and dies `requests` requests later. The placement is deleted
+    // `seconds` after the restart.
     for (requests, seconds) in (0..12).flat_map(|it| [(it, 0), (it, 30)]) {
         on_fleet(1, 0, async move |fleet| {
             place_existing(fleet, APP, &json!({}));
