@@ -120,26 +120,7 @@ impl<'a> App<'a> {
         );
         let app = Self { fleet, name };
         app.push("1");
-        if fleet.hub_pid().is_some() {
-            app.wait_until_seen();
-        }
         app
-    }
-
-    /// Watches of different kinds report in any order. If the hub saw the placement before the ConfigMap, version 1
-    /// would have index 1. So a placement without clusters first shows that the hub has seen the ConfigMap.
-    fn wait_until_seen(self) {
-        let probe = format!("{}-probe", self.name);
-        let nowhere = "policy: {placementType: PickN, numberOfClusters: 0}";
-        self.place_as(&probe, "", nowhere);
-        let (object, kinds) = (
-            format!("crp {probe}"),
-            "{.status.selectedResources[*].kind}",
-        );
-        eventually(&format!("{probe} selects the ConfigMap"), || {
-            self.fleet.get("hub", &object, kinds).contains("ConfigMap")
-        });
-        self.fleet.kubectl("hub", &format!("delete {object}"));
     }
 
     fn push(self, version: &str) {
@@ -154,18 +135,14 @@ impl<'a> App<'a> {
 
     /// `annotations` and `spec` are the contents of YAML maps.
     fn place(self, annotations: &str, spec: &str) -> Self {
-        self.place_as(self.name, annotations, spec);
-        self
-    }
-
-    fn place_as(self, placement: &str, annotations: &str, spec: &str) {
         let name = self.name;
         let manifest = format!(
             "{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ClusterResourcePlacement,
-              metadata: {{name: {placement}, annotations: {{{annotations}}}}},
+              metadata: {{name: {name}, annotations: {{{annotations}}}}},
               spec: {{resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}], {spec}}}}}"
         );
         self.fleet.apply("hub", &manifest);
+        self
     }
 
     /// Like [`Self::place`], on the members with these numbers.

@@ -19,6 +19,7 @@ use windlass_plan::snapshots::Group;
 use windlass_render::manifest::Manifest;
 
 use super::Resources;
+use super::watches::trim;
 
 /// Maximum number of objects in one answer.
 const PAGE: u32 = 500;
@@ -89,25 +90,30 @@ async fn is_list_seen(
     namespace: &str,
     names: &BTreeSet<&str>,
 ) -> Result<bool, ApiError> {
-    let mut listed_names = BTreeSet::new();
-    let mut page = ListParams::default().limit(PAGE);
+    let listed = list_all(api, ListParams::default()).await?;
+    let is_seen = |object: &Meta| {
+        let key = ObjectKey::namespaced(namespace, object.name_any());
+        is_version_seen(cache, &key, object)
+    };
+    // An object that is no longer listed was deleted.
+    let is_selected = |object: &&Meta| names.contains(object.name_any().as_str());
+    Ok(listed.iter().all(is_seen) && listed.iter().filter(is_selected).count() == names.len())
+}
+
+/// Lists metadata, page by page.
+pub(super) async fn list_all(
+    api: &Api<DynamicObject>,
+    params: ListParams,
+) -> Result<Vec<Meta>, ApiError> {
+    let (mut all, mut page) = (Vec::new(), params.limit(PAGE));
     loop {
-        let listed = api
-            .list_metadata(&page)
-            .await
-            .map_err(ApiError::from_kube)?;
-        let is_seen = |object: &Meta| {
-            let key = ObjectKey::namespaced(namespace, object.name_any());
-            is_version_seen(cache, &key, object)
-        };
-        if !listed.items.iter().all(is_seen) {
-            return Ok(false);
-        }
-        listed_names.extend(listed.items.iter().map(ResourceExt::name_any));
+        let listed = api.list_metadata(&page).await;
+        let mut listed = listed.map_err(ApiError::from_kube)?;
+        listed.items.iter_mut().for_each(trim);
+        all.append(&mut listed.items);
         match listed.metadata.continue_.filter(|token| !token.is_empty()) {
             Some(token) => page = page.continue_token(&token),
-            // An object that is no longer listed was deleted.
-            None => return Ok(names.iter().all(|name| listed_names.contains(*name))),
+            None => return Ok(all),
         }
     }
 }

@@ -22,6 +22,7 @@ use super::watches::Reliability;
 use super::{Inner, api_service_kind, crd_kind};
 use crate::select::unanswered;
 
+mod catch_up;
 mod failing;
 mod pick;
 
@@ -142,9 +143,12 @@ impl<'a> Pass<'a> {
         self.join_services().await?;
         self.inner.watches.await_first_lists(self.placement).await;
         self.require_synced(false)?;
+        self.catch_up_with_cluster_scope(&found).await;
         let namespaces = self.namespaces(&found)?;
         let terms: Vec<Term> = found.iter().map(|found| found.term.clone()).collect();
         self.register(&terms, Some(&namespaces));
+        let namespaced = found.iter().map(|it| &it.known).filter(|it| it.namespaced);
+        self.catch_up_in(&namespaces, namespaced.collect()).await;
         let mut chosen = Vec::new();
         for DiscoveredSelector { term, known } in &found {
             let namespace = if known.namespaced {
@@ -159,7 +163,7 @@ impl<'a> Pass<'a> {
             chosen.extend(picked);
         }
         if !namespaces.whole.is_empty() {
-            chosen.extend(self.contents(&namespaces.whole).await?);
+            chosen.extend(self.contents(&namespaces).await?);
         }
         self.note_stale();
         match self.twice.first() {
@@ -378,11 +382,9 @@ impl<'a> Pass<'a> {
         Ok(namespaces)
     }
 
-    /// All placeable objects in the given namespaces.
-    async fn contents(
-        &mut self,
-        whole: &BTreeMap<String, Term>,
-    ) -> Result<Vec<Chosen>, SelectError> {
+    /// All placeable objects in the namespaces that are selected as a whole.
+    async fn contents(&mut self, namespaces: &Namespaces) -> Result<Vec<Chosen>, SelectError> {
+        let whole = &namespaces.whole;
         let mut kinds = self
             .inner
             .discovery
@@ -398,6 +400,7 @@ impl<'a> Pass<'a> {
         self.inner.watches.await_first_lists(self.placement).await;
         self.handle_list_failures(&kinds, whole).await;
         self.require_synced(true)?;
+        self.catch_up_in(namespaces, kinds.iter().collect()).await;
         self.refuse_vanished(&kinds, whole)?;
         self.refuse_forgotten(&kinds, whole).await?;
         let mut chosen = Vec::new();

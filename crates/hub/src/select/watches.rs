@@ -73,6 +73,8 @@ struct Watch {
     /// Whether the watch worked before, but has been failing for a while.
     stale: Arc<AtomicBool>,
     users: BTreeSet<ObjectKey>,
+    /// The users that have joined after the start of the watch, and have not selected from it yet.
+    late_users: BTreeSet<ObjectKey>,
 }
 
 impl Watches {
@@ -113,12 +115,22 @@ impl Watches {
         {
             users = old.end();
         }
+        let is_running = running.contains_key(kind);
         let watch = running
             .entry(kind.clone())
             .or_insert_with(|| self.start(kind, resource));
         watch.users.append(&mut users);
-        watch.users.insert(placement.clone());
+        if watch.users.insert(placement.clone()) && is_running {
+            watch.late_users.insert(placement.clone());
+        }
         watch.cache.clone()
+    }
+
+    /// Whether a placement has joined the watch of a kind after its start. Only the first call returns true.
+    pub(super) fn take_late_user(&self, placement: &ObjectKey, kind: &GroupVersionKind) -> bool {
+        let mut running = self.running.lock();
+        let watch = running.get_mut(kind);
+        watch.is_some_and(|watch| watch.late_users.remove(placement))
     }
 
     /// Waits for the first lists of a placement's new watches, but not long. Without this, each list would wake every
@@ -189,6 +201,7 @@ impl Watches {
             .filter(|(kind, _)| !kinds.contains(*kind))
         {
             watch.users.remove(placement);
+            watch.late_users.remove(placement);
         }
         for (_, watch) in running.extract_if(|_, watch| watch.users.is_empty()) {
             watch.end();
@@ -214,12 +227,7 @@ impl Watches {
     fn start(&self, kind: &GroupVersionKind, resource: &ApiResource) -> Watch {
         let (of, notify) = (kind.clone(), Arc::clone(&self.on_change));
         let options = CacheOptions {
-            // Drop annotations, because they can be larger than all other metadata.
-            trim: Some(|meta: &mut Meta| {
-                let annotations = meta.metadata.annotations.take();
-                let of_certificate = annotations.and_then(|mut all| all.remove_entry(CERTIFICATE));
-                meta.metadata.annotations = of_certificate.map(|entry| BTreeMap::from([entry]));
-            }),
+            trim: Some(trim),
             on_change: Arc::new(move |change: &Change<Meta>| notify(&of, change)),
             ..CacheOptions::default()
         };
@@ -251,6 +259,7 @@ impl Watches {
             monitor,
             stale,
             users: BTreeSet::new(),
+            late_users: BTreeSet::new(),
         }
     }
 }
@@ -270,6 +279,13 @@ impl Watch {
         self.monitor.abort();
         self.users
     }
+}
+
+/// Drops annotations, because they can be larger than all other metadata.
+pub(super) fn trim(meta: &mut Meta) {
+    let annotations = meta.metadata.annotations.take();
+    let of_certificate = annotations.and_then(|mut all| all.remove_entry(CERTIFICATE));
+    meta.metadata.annotations = of_certificate.map(|entry| BTreeMap::from([entry]));
 }
 
 /// Reports once if the first list fails, and when it is complete. A cache does not report its failures, so this

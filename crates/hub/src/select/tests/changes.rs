@@ -257,6 +257,8 @@ async fn watches_are_shared_and_end_with_their_last_user() {
     let roles = json!([term("ClusterRole", &json!({}))]);
     f.names("p", &namespace("web")).await;
     let before = f.resources.inner.watches.len();
+    // The first selection from a running watch takes one list, and later ones take none.
+    f.names("q", &namespace("web")).await;
     f.names("q", &namespace("web")).await;
     let lists = f
         .server
@@ -264,7 +266,7 @@ async fn watches_are_shared_and_end_with_their_last_user() {
         .iter()
         .filter(|r| r.starts_with("LIST metadata configmaps"))
         .count();
-    assert_eq!((f.resources.inner.watches.len(), lists), (before, 1));
+    assert_eq!((f.resources.inner.watches.len(), lists), (before, 2));
     // The CRDs are still watched, because any kind may come from one.
     f.names("p", &roles).await;
     assert_eq!(f.resources.inner.watches.len(), before + 1);
