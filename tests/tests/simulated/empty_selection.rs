@@ -91,10 +91,8 @@ impl<'a> App<'a> {
     }
 
     fn until_ready(self) -> [String; 4] {
-        eventually("the placement is ready on both clusters", || {
-            // A ResourcePlacement picks a cluster only after that has reported the namespace.
-            self.get("{.status.placementStatuses[*].clusterName}") == "member-1 member-2"
-                && self.condition("Ready", "status") == "True"
+        eventually("the placement is ready", || {
+            self.condition("Ready", "status") == "True"
                 && self.condition("Ready", "observedGeneration")
                     == self.get("{.metadata.generation}")
         });

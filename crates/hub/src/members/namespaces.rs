@@ -8,7 +8,7 @@ use windlass_aggregator::reachable::unreachable_since;
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
 use windlass_cluster::clock;
 use windlass_member::properties::Collector;
-use windlass_scheduler::NAMESPACES_COLLECTED;
+use windlass_scheduler::{NAMESPACES_COLLECTED, Namespaces};
 use windlass_status::conditions::find;
 
 use super::status::conditions_of;
@@ -24,12 +24,6 @@ fn has_reported(cluster: &MemberCluster) -> bool {
 impl Members {
     /// Asks all clusters for their namespaces. Returns how long a new ResourcePlacement should wait for them.
     pub(crate) fn ask_for_namespaces(&self) -> Option<Duration> {
-        let is_awaited = |cluster: &MemberCluster| {
-            !has_reported(cluster)
-                && cluster.status.is_some()
-                && unreachable_since(cluster).is_none()
-                && self.delivery_kind(cluster) != DeliveryKind::KubeFleetAgent
-        };
         let mut is_first = false;
         let asked = *self.namespaces_asked.get_or_init(|| {
             is_first = true;
@@ -41,11 +35,25 @@ impl Members {
             return None;
         }
         let mut awaited = self.world.clusters.list();
-        awaited.retain(|it| is_awaited(it));
+        awaited.retain(|it| !has_reported(it) && self.reports_promptly(it));
         for cluster in awaited.iter().filter(|_| is_first) {
             self.world.queues.clusters.add(cluster.name_any());
         }
         (!awaited.is_empty()).then_some(left)
+    }
+
+    /// Whether the last report of a cluster lacks a namespace, and the next one would come at once.
+    pub(crate) fn may_yet_report(&self, cluster: &MemberCluster, namespace: &str) -> bool {
+        let reported = cluster.status.as_ref().map(Namespaces::of);
+        matches!(reported, Some(Namespaces::Known(all)) if !all.contains_key(namespace))
+            && self.reports_promptly(cluster)
+    }
+
+    /// KubeFleet's agent reports only with its heartbeats.
+    fn reports_promptly(&self, cluster: &MemberCluster) -> bool {
+        cluster.status.is_some()
+            && unreachable_since(cluster).is_none()
+            && self.delivery_kind(cluster) != DeliveryKind::KubeFleetAgent
     }
 
     /// A list that was once reported must stay up to date.

@@ -41,6 +41,8 @@ pub(super) struct Memory {
     pub(super) unwritten_since: Option<Instant>,
     /// Since when a snapshot that drops an object has waited for the watches.
     pub(super) lagging_since: Option<Instant>,
+    /// Since when a new ResourcePlacement has waited for clusters to report its namespace.
+    pub(super) unreported_since: Option<Instant>,
     /// Since when writes have failed while the API server answered.
     pub(super) failing_since: Option<Instant>,
     /// Why the selected resources could not be stored.

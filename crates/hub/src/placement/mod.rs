@@ -17,6 +17,7 @@ mod gates;
 mod held_test;
 mod missing;
 mod moves;
+mod namespaces;
 mod overrides;
 mod pacing;
 mod picture;

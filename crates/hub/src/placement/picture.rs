@@ -56,12 +56,7 @@ impl Actor {
             self.keep_decision(&mut state, lasting(message)).await;
             return state;
         }
-        let namespaces = placement
-            .metadata
-            .namespace
-            .as_ref()
-            .and_then(|_| self.members.ask_for_namespaces());
-        if let Some(wait) = namespaces.filter(|_| self.world.bindings_of(&key).is_empty()) {
+        if let Some(wait) = self.namespaces_wait(&key) {
             let mut state = self.begin(placement);
             state.timers.push(wait);
             let why = SelectError::Pending("the namespaces of the clusters".to_owned());

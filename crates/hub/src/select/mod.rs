@@ -347,6 +347,20 @@ impl Resources {
         self.inner.wake(woken.into_iter().collect());
     }
 
+    /// The placements that select a Namespace of the hub.
+    pub(crate) fn selecting_namespace(&self, name: &str) -> BTreeSet<ObjectKey> {
+        let kind = GroupVersionKind::gvk("", "v1", "Namespace");
+        let Some(meta) = self.inner.watches.get(&kind, &ObjectKey::cluster(name)) else {
+            return BTreeSet::new();
+        };
+        self.inner.interests.lock().selecting(Object {
+            kind: &kind,
+            namespace: None,
+            name,
+            labels: meta.labels(),
+        })
+    }
+
     /// Removes a placement's interest. Watches without users end, and objects that nobody selects are freed.
     pub fn forget(&self, placement: &ObjectKey) {
         self.inner.kept.forget(placement);

@@ -151,6 +151,12 @@ impl Watches {
         all.await;
     }
 
+    /// An object, if its kind is watched.
+    pub(super) fn get(&self, kind: &GroupVersionKind, key: &ObjectKey) -> Option<Arc<Meta>> {
+        let cache = self.running.lock().get(kind)?.cache.clone();
+        cache.get(key)
+    }
+
     /// The placements that use the watch of a kind.
     pub(super) fn users(&self, kind: &GroupVersionKind) -> BTreeSet<ObjectKey> {
         self.running
