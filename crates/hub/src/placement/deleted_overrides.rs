@@ -28,13 +28,15 @@ pub(super) enum Deletion {
     WithNamespace(Instant),
     /// Only the override was deleted.
     Alone,
+    /// The deletion rolls out at once. The API server has confirmed that the placement has no protection or Abandon.
+    Unguarded,
 }
 
 impl Deletion {
     pub(super) const fn until(self) -> Option<Instant> {
         match self {
             Self::Recent(until) | Self::WithNamespace(until) => Some(until),
-            Self::Alone => None,
+            Self::Alone | Self::Unguarded => None,
         }
     }
 }

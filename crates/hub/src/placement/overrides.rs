@@ -1,6 +1,5 @@
 //! How overrides apply to a placement.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1::Namespace;
@@ -70,10 +69,7 @@ impl Actor {
     ) -> Result<(), ApiError> {
         let (key, bindings) = (picture.key(), &picture.bindings);
         let is_protected = is_protected(&picture.placement);
-        let deleted = match is_protected || wants_abandon(picture.strategy()) {
-            true => self.world.overrides.deleted(resolved, bindings),
-            false => BTreeMap::new(),
-        };
+        let deleted = self.world.overrides.deleted(resolved, bindings);
         let mut known = {
             let mut memory = self.memory.entry(key.clone()).or_default();
             let known = &mut memory.deleted_overrides;
@@ -83,6 +79,12 @@ impl Actor {
             }
             known.clone()
         };
+        let has_new = known.states.len() < deleted.len();
+        let is_guarded = is_protected || wants_abandon(picture.strategy());
+        if has_new && !is_guarded && self.was_edited(&picture.placement).await? {
+            deleted.keys().for_each(|it| resolved.defer(it, bindings));
+            return Ok(());
+        }
         let held = windlass_render::placed(known.held.iter().map(|manifest| &manifest.object));
         for (parent, snapshot) in &deleted {
             let last = known.states.remove(parent);
@@ -90,11 +92,14 @@ impl Actor {
                 resolved.keep((parent, snapshot), bindings);
                 continue;
             }
-            let state = self.state_of(parent, last, is_protected).await?;
+            let state = match is_guarded {
+                true => self.state_of(parent, last, is_protected).await?,
+                false => Deletion::Unguarded,
+            };
             match state {
                 Deletion::Recent(_) => resolved.defer(parent, bindings),
                 Deletion::WithNamespace(_) => resolved.keep((parent, snapshot), bindings),
-                Deletion::Alone => {}
+                Deletion::Alone | Deletion::Unguarded => {}
             }
             known.states.insert(parent.clone(), state);
         }
@@ -111,7 +116,7 @@ impl Actor {
         is_protected: bool,
     ) -> Result<Deletion, ApiError> {
         let now = clock::monotonic();
-        let Some(last) = last else {
+        let Some(last) = last.filter(|it| !matches!(it, Deletion::Unguarded)) else {
             return Ok(Deletion::Recent(now + GRACE));
         };
         if last.until().is_none_or(|until| now < until) {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::class::class_of;
 use windlass_api::scoped::Placement;
@@ -10,7 +11,7 @@ use windlass_cluster::{ApiError, clock};
 use windlass_plan::packing::{Places, needs_places};
 use windlass_plan::planner::output::{Missing, PlacementPlan};
 use windlass_plan::planner::picture::Picture;
-use windlass_plan::planner::protection::Protected;
+use windlass_plan::planner::protection::{self, Protected};
 use windlass_plan::planner::runs::wants_latest;
 use windlass_plan::planner::status::contents_shown;
 use windlass_plan::planner::status_copy::problem;
@@ -26,6 +27,7 @@ use windlass_rollout::run::is_initialized;
 use super::actor::Actor;
 use super::state::{ReadClass, State};
 use crate::caches::BY_PLACEMENT;
+use crate::caches::scoped::get_live;
 use crate::observe::rolled_up;
 use crate::select::divided::Which;
 use crate::select::{Known, remembered, waiting_in};
@@ -281,6 +283,15 @@ impl Actor {
         let is_due = runs.any(|open| !is_initialized(&open.run) && wants_latest(&open.run));
         let outdated = latest.filter(|_| changed && stands.is_some() && !is_due);
         let wait = self.snapshot_wait(&key, outdated, &selected).await?;
+        if let Some(latest) = latest.filter(|_| changed && stands.is_some() && wait.is_none())
+            && self.resources.drops(&key, latest, &selected).await?
+            && self.was_edited(&picture.placement).await?
+        {
+            let why = SelectError::Pending("the last edit of the placement".to_owned());
+            state.timers.push(LONGEST_LAG);
+            self.keep_decision(state, why).await;
+            return Ok(());
+        }
         if changed && wait.is_none() {
             state.related = self.resources.related(&key, &selection).await?;
         }
@@ -406,12 +417,11 @@ impl Actor {
     ) -> Result<Option<Duration>, ApiError> {
         let pause = self.pause(placement).filter(|_| outdated.is_some());
         let is_lagging = match outdated.filter(|_| pause.is_none()) {
-            Some(latest) => {
-                self.resources
-                    .drops_early(placement, latest, selected)
-                    .await?
+            Some(latest) if self.resources.drops(placement, latest, selected).await? => {
+                let found = &selected.found.manifests;
+                !self.resources.is_current(placement, found).await?
             }
-            None => false,
+            _ => false,
         };
         let now = clock::monotonic();
         let mut memory = self.memory.entry(placement.clone()).or_default();
@@ -424,6 +434,23 @@ impl Actor {
         memory.lagging_since = Some(since);
         // The watch wakes the placement, unless the change is in an object that it doesn't select.
         Ok(Some(waited.max(LAG_RETRY).min(left)))
+    }
+
+    /// Whether the API server has another spec or protection for a placement. A user may protect an app and then delete
+    /// a part of it, and the watches can report the deletion first. A newer placement enters the cache, which
+    /// triggers the next reconcile.
+    pub(super) async fn was_edited(&self, placement: &Placement) -> Result<bool, ApiError> {
+        let key = ObjectKey::of(placement);
+        let live = get_live::<Placement>(self.writer.client(), &key.namespace, &key.name);
+        let Some(live) = live.await? else {
+            return Ok(true);
+        };
+        let intent = |it: &Placement| (it.uid(), it.metadata.generation, protection::level(it));
+        let differs = intent(&live) != intent(placement);
+        if differs {
+            self.world.placements.observe(live);
+        }
+        Ok(differs)
     }
 
     /// How long a new snapshot must wait. If changes are rare, it is made at once (see [`Debounce`]).

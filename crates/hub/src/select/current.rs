@@ -25,17 +25,17 @@ use super::watches::trim;
 const PAGE: u32 = 500;
 
 impl Resources {
-    /// Whether a selection lacks an object of the `latest` snapshot, while the watches are behind the API server.
-    pub(crate) async fn drops_early(
+    /// Whether a selection lacks an object of the `latest` snapshot.
+    pub(crate) async fn drops(
         &self,
         placement: &ObjectKey,
         latest: &Group,
         selected: &Protected,
     ) -> Result<bool, ApiError> {
-        let found = &selected.found;
-        let stored = self.stored_objects(placement, latest, found).await?;
-        let drops = !missing(&selected.selection.manifests, &stored).is_empty();
-        Ok(drops && !self.is_current(placement, &found.manifests).await?)
+        let stored = self
+            .stored_objects(placement, latest, &selected.found)
+            .await?;
+        Ok(!missing(&selected.selection.manifests, &stored).is_empty())
     }
 
     /// Compares the selected objects with their current versions on the API server, and checks for new objects of the

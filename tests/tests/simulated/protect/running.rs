@@ -127,10 +127,6 @@ fn abandoned_app_keeps_an_override_deleted_just_before(fleet: &Fleet) {
     place_with_override(fleet, name, false);
     let abandon = "strategy: {deleteStrategy: {propagationPolicy: Abandon}, ";
     fleet.apply("hub", &placement(name).replace("strategy: {", abandon));
-    eventually("the hub knows the strategy", || {
-        let of = |path| fleet.get("hub", "crp left", path);
-        of("{.status.observedGeneration}") == of("{.metadata.generation}")
-    });
     fleet.kubectl("hub", "delete resourceoverride prod -n left");
     until_noted(fleet, name, "wait for a few seconds");
     fleet.kubectl("hub", "delete crp left --timeout=60s");
