@@ -15,6 +15,7 @@ mod flapping;
 mod fleet;
 mod net;
 mod oracle;
+mod races;
 mod reconciles;
 mod scale;
 mod scenes;

@@ -72,6 +72,14 @@ enum Fate {
     },
 }
 
+/// The watches of a resource on a server report nothing for a while.
+#[derive(Clone, Copy)]
+struct Lag {
+    server: &'static str,
+    resource: &'static str,
+    until: clock::Instant,
+}
+
 struct State {
     random: Random,
     /// One in this many requests hits a fault. `None` disables faults.
@@ -87,8 +95,7 @@ struct State {
     /// The server whose next client process is cut off by a network partition.
     parts_from: Option<&'static str>,
     apart: Option<(Process, &'static str)>,
-    /// The resource whose open watches report nothing until this time.
-    lag: Option<(&'static str, clock::Instant)>,
+    lag: Option<Lag>,
     /// The number of writes, without heartbeats.
     writes: u64,
     /// The number of those that a server has accepted, without dry runs and measurements.
@@ -103,7 +110,7 @@ struct State {
 struct Cable {
     net: Arc<Net>,
     name: &'static str,
-    path: String,
+    uri: http::Uri,
     body: Box<DynBody>,
     lag: Option<BoxFuture<'static, ()>>,
 }
@@ -119,7 +126,7 @@ impl http_body::Body for Cable {
         if self.net.is_apart(self.name) {
             return Poll::Ready(Some(Err("the network is cut".into())));
         }
-        if let Some(until) = self.net.lag_of(self.name, &self.path) {
+        if let Some(until) = self.net.lag_of(self.name, &self.uri) {
             let sleep = || clock::sleep_until(until).boxed();
             ready!(self.lag.get_or_insert_with(sleep).poll_unpin(context));
         }
@@ -228,15 +235,20 @@ impl Net {
         (state.parts_from, state.apart) = (server, None);
     }
 
-    /// Delays what the hub's API server reports about all objects of a resource. Single objects can still be read.
-    pub fn lag(&self, resource: &'static str, lasts: Duration) {
-        self.state().lag = Some((resource, clock::monotonic() + lasts));
+    /// Delays what a server's watches report about all objects of a resource. Reads are not delayed.
+    pub fn lag(&self, server: &'static str, resource: &'static str, lasts: Duration) {
+        let until = clock::monotonic() + lasts;
+        self.state().lag = Some(Lag {
+            server,
+            resource,
+            until,
+        });
     }
 
-    fn lag_of(&self, server: &str, path: &str) -> Option<clock::Instant> {
-        let (resource, until) = self.state().lag.filter(|_| server == HUB)?;
-        let is_of_all = path.ends_with(resource) && !path.contains("/namespaces/");
-        (is_of_all && clock::monotonic() < until).then_some(until)
+    fn lag_of(&self, server: &str, uri: &http::Uri) -> Option<clock::Instant> {
+        let lag = self.state().lag.filter(|it| it.server == server)?;
+        let is_watch = uri.path().ends_with(lag.resource) && uri.query()?.contains("watch=true");
+        (is_watch && clock::monotonic() < lag.until).then_some(lag.until)
     }
 
     fn is_apart(&self, server: &'static str) -> bool {
@@ -438,7 +450,7 @@ impl Net {
                 Box::new(Cable {
                     net: Arc::clone(self),
                     name,
-                    path: parts.uri.path().to_owned(),
+                    uri: parts.uri.clone(),
                     body,
                     lag: None,
                 }) as Box<DynBody>

@@ -12,7 +12,7 @@ use crate::oracle::view;
 use crate::script::Script;
 use crate::world::World;
 
-async fn until(what: &str, mut is_so: impl FnMut() -> bool) {
+pub async fn until(what: &str, mut is_so: impl FnMut() -> bool) {
     for _ in 0..60_000 {
         if is_so() {
             return;
@@ -128,7 +128,10 @@ fn deletion_never_overtakes_an_earlier_edit_of_another_kind() {
     in_both_modes(async |world| {
         take(world, "web place").await;
         until_ready(world).await;
-        world.stage.net.lag("deployments", Duration::from_secs(3));
+        world
+            .stage
+            .net
+            .lag(HUB, "deployments", Duration::from_secs(3));
         take(world, "web publish quality=good, web drop-config").await;
         until_ready(world).await;
         let hub = world.stage.fleet.server(HUB);

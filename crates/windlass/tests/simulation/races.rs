@@ -1,0 +1,179 @@
+//! A user writes one object and then another, and the watches report them in the other order.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use windlass_cluster::{clock, simulated};
+
+use crate::alone;
+use crate::apps::{API, path};
+use crate::fleet::{Fleet, HUB, Template, epoch, merge};
+use crate::net::{Net, Observer, Write};
+use crate::oracle::view::{self, items};
+use crate::scale::{start, write};
+use crate::scenes::until;
+use crate::script::Setting;
+
+/// It is longer than a delivery, and shorter than the time that clusters wait after the deletion of an override.
+const LAG: Duration = Duration::from_secs(4);
+const CONFIG: &str = "/api/v1/namespaces/web/configmaps/app";
+
+struct Nobody;
+
+impl Observer for Nobody {
+    fn written(&self, _: &Fleet, _: &Write<'_>) {}
+}
+
+/// Plays a scene with three members. Another app has started all watches, and the reports of namespaces.
+fn play(scene: impl AsyncFnOnce(&Fleet, &Net) + Send + 'static) {
+    let played = alone(async move || {
+        let template = Template::new();
+        simulated::begin(epoch(), 0, BTreeMap::new());
+        let (fleet, net) = (
+            template.fleet(),
+            Arc::new(Net::new(&Setting::default(), false)),
+        );
+        simulated::begin(epoch(), 1, net.wires(&fleet, &Arc::new(Nobody)));
+        let _hub = start(&template.kubeconfig());
+        write(fleet.server(HUB), "other", 0);
+        apply(&fleet, &placement("other", &[named("Namespace", "other")]));
+        apply(&fleet, &tenant("other", "absent"));
+        rest().await;
+        scene(&fleet, &net).await;
+        Ok(())
+    });
+    assert_eq!(played, Ok(()));
+}
+
+async fn rest() {
+    clock::sleep(Duration::from_secs(30)).await;
+}
+
+fn apply(fleet: &Fleet, object: &Value) {
+    fleet.apply(&path(object), object);
+}
+
+fn named(kind: &str, name: &str) -> Value {
+    json!({ "group": "", "version": "v1", "kind": kind, "name": name })
+}
+
+/// Selects the Namespace `web`.
+fn scoped(scope: &str) -> Value {
+    let mut selector = named("Namespace", "web");
+    selector["selectionScope"] = scope.into();
+    selector
+}
+
+fn placement(name: &str, selectors: &[Value]) -> Value {
+    json!({ "apiVersion": API, "kind": "ClusterResourcePlacement", "metadata": { "name": name },
+        "spec": { "resourceSelectors": selectors } })
+}
+
+/// A ResourcePlacement of a ConfigMap.
+fn tenant(namespace: &str, name: &str) -> Value {
+    let mut placement = placement(name, &[named("ConfigMap", name)]);
+    placement["kind"] = "ResourcePlacement".into();
+    placement["metadata"]["namespace"] = namespace.into();
+    placement
+}
+
+/// The version of the app `web` on each member that has it.
+fn versions(fleet: &Fleet) -> Vec<Value> {
+    let on = |member| view::object(fleet.server(member), "configmaps", "web", "app");
+    let copies = fleet.members().into_iter().filter_map(on);
+    copies.map(|it| it["data"]["version"].clone()).collect()
+}
+
+#[test]
+fn first_version_has_everything_that_was_written_before_its_placement() {
+    let by_label = json!({ "group": "", "version": "v1", "kind": "Namespace",
+        "labelSelector": { "matchLabels": { "kubernetes.io/metadata.name": "web" } } });
+    let parts = [
+        scoped("NamespaceWithResourceSelectors"),
+        named("ConfigMap", "app"),
+    ];
+    for (placement, objects) in [
+        (placement("app", &[named("Namespace", "web")]), 2),
+        (placement("app", &[by_label]), 2),
+        (
+            placement(
+                "app",
+                &[named("Namespace", "web"), named("Namespace", "shop")],
+            ),
+            4,
+        ),
+        (placement("app", &parts), 2),
+        (tenant("web", "app"), 1),
+    ] {
+        for slow in ["configmaps", "namespaces"] {
+            let placement = placement.clone();
+            play(async move |fleet, net| {
+                net.lag(HUB, slow, LAG);
+                write(fleet.server(HUB), "web", 1);
+                write(fleet.server(HUB), "shop", 1);
+                apply(fleet, &placement);
+                rest().await;
+                let snapshots = view::of_both_scopes(fleet.server(HUB), "resourcesnapshots");
+                let own = snapshots
+                    .iter()
+                    .filter(|it| view::name_of(it).starts_with("app-"));
+                let sizes = own.map(|it| items(&it["spec"]["selectedResources"]).count());
+                assert_eq!(Vec::from_iter(sizes), [objects], "{slow}: {placement}");
+            });
+        }
+    }
+}
+
+#[test]
+fn deletion_never_overtakes_the_edit_that_guards_against_it() {
+    let patch = json!({ "op": "replace", "path": "/data/version", "value": "prod" });
+    let prod = json!({ "apiVersion": API, "kind": "ResourceOverride", "metadata": { "name": "prod", "namespace": "web" },
+        "spec": { "resourceSelectors": [named("ConfigMap", "app")], "policy": { "overrideRules": [
+            { "clusterSelector": { "clusterSelectorTerms": [] }, "jsonPatchOverrides": [patch] }] } } });
+    let web = placement("web", &[named("Namespace", "web")]);
+    let abandon =
+        json!({ "spec": { "strategy": { "deleteStrategy": { "propagationPolicy": "Abandon" } } } });
+    let protect =
+        json!({ "metadata": { "annotations": { "windlass.dev/deletion-protection": "true" } } });
+    for (edit, deleted) in [
+        (abandon, vec![path(&prod), path(&web)]),
+        (protect.clone(), vec![path(&prod), CONFIG.to_owned()]),
+        (protect.clone(), vec![CONFIG.to_owned()]),
+        (protect, vec!["/api/v1/namespaces/web".to_owned()]),
+    ] {
+        let (web, prod) = (web.clone(), prod.clone());
+        play(async move |fleet, net| {
+            write(fleet.server(HUB), "web", 1);
+            apply(fleet, &prod);
+            apply(fleet, &web);
+            rest().await;
+            net.lag(HUB, "clusterresourceplacements", LAG);
+            assert!(merge(fleet.server(HUB), &path(&web), &edit));
+            for path in &deleted {
+                fleet.delete(path);
+                clock::sleep(LAG / 2).await;
+            }
+            rest().await;
+            assert_eq!(versions(fleet), ["prod"; 3], "{edit}, then {deleted:?}");
+        });
+    }
+}
+
+#[test]
+fn resource_placement_is_ready_only_on_all_clusters_that_have_got_its_namespace() {
+    play(async move |fleet, net| {
+        let until_ready = async |name| {
+            let placement = || view::placement(fleet.server(HUB), name).unwrap();
+            until(name, || view::is_ready(&placement())).await;
+        };
+        net.lag("member-2", "namespaces", 3 * LAG);
+        write(fleet.server(HUB), "web", 1);
+        apply(fleet, &placement("namespace", &[scoped("NamespaceOnly")]));
+        until_ready("namespace").await;
+        apply(fleet, &tenant("web", "app"));
+        until_ready("app").await;
+        assert_eq!(versions(fleet), ["1"; 3]);
+    });
+}
