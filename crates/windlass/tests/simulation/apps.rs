@@ -7,7 +7,8 @@ mod listed;
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use windlass_sim::{Server, text};
+pub use windlass_fakes::paths::{collection, path};
+use windlass_sim::Server;
 
 use crate::fleet::{MEMBER_CLUSTERS, MISSING, address, apply, merge};
 use crate::oracle::rules::{Check, ERRORS, Rules, SOAK, STAGES};
@@ -66,28 +67,6 @@ pub fn annotate(hub: &Server, path: &str, key: &str, value: &Value) {
 pub fn label(hub: &Server, member: &str, labels: &Value) {
     let patch = json!({ "metadata": { "labels": labels } });
     merge(hub, &format!("{MEMBER_CLUSTERS}/{member}"), &patch);
-}
-
-/// The path of an object's collection.
-pub fn collection(object: &Value) -> String {
-    let (version, kind) = (
-        text(object, "/apiVersion"),
-        text(object, "/kind").to_lowercase(),
-    );
-    let root = if version == "v1" { "api" } else { "apis" };
-    let plural = match kind.strip_suffix('y') {
-        Some(stem) => format!("{stem}ies"),
-        None if kind.ends_with('s') => format!("{kind}es"),
-        None => format!("{kind}s"),
-    };
-    match text(object, "/metadata/namespace") {
-        "" => format!("/{root}/{version}/{plural}"),
-        namespace => format!("/{root}/{version}/namespaces/{namespace}/{plural}"),
-    }
-}
-
-pub fn path(object: &Value) -> String {
-    format!("{}/{}", collection(object), text(object, "/metadata/name"))
 }
 
 /// An object that users apply if they want it, and otherwise delete.

@@ -1,18 +1,13 @@
-//! A fake Prometheus. Its answers depend on what runs on each cluster, and it adds them to the history.
+//! The answers of the fake Prometheus. They depend on what runs on each cluster, and go into the history.
 
-use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll};
 use std::time::Duration;
 
-use bytes::Bytes;
-use http::{Request, Response};
-use http_body::Frame;
-use kube::client::{Body, DynBody};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::simulated::Wire;
+use windlass_fakes::prometheus as fake;
 
 use super::Stage;
 use super::troubles::Troubles;
@@ -22,8 +17,6 @@ use crate::oracle::rules::{ERRORS, STAGES, UPTIME};
 use crate::oracle::view::{self, condition, items};
 use crate::script::MetricFault as Fault;
 use crate::wish::Wish;
-
-type Error = Box<dyn std::error::Error + Send + Sync>;
 
 /// A fault that may concern only one cluster.
 #[derive(Clone, Copy)]
@@ -45,21 +38,6 @@ pub struct Prometheus {
     pub state: Mutex<State>,
 }
 
-/// A body with one frame.
-pub struct Whole(pub Option<Bytes>);
-
-impl http_body::Body for Whole {
-    type Data = Bytes;
-    type Error = Error;
-
-    fn poll_frame(
-        mut self: Pin<&mut Self>,
-        _: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, Error>>> {
-        Poll::Ready(self.0.take().map(|bytes| Ok(Frame::data(bytes))))
-    }
-}
-
 fn label<'a>(query: &'a str, name: &str) -> Option<&'a str> {
     let (_, rest) = query.split_once(&format!("{name}=\""))?;
     rest.split('"').next()
@@ -68,19 +46,10 @@ fn label<'a>(query: &'a str, name: &str) -> Option<&'a str> {
 impl Prometheus {
     pub fn wire(self: &Arc<Self>) -> Wire {
         let server = Arc::clone(self);
-        Arc::new(move |request| {
-            let server = Arc::clone(&server);
-            Box::pin(async move { server.serve(request).await })
-        })
+        fake::serve(move |asked| Arc::clone(&server).answer(asked.query))
     }
 
-    async fn serve(&self, request: Request<Body>) -> Result<Response<Box<DynBody>>, Error> {
-        let (parts, body) = request.into_parts();
-        assert_eq!(parts.uri.path(), "/api/v1/query");
-        let body = body.collect_bytes().await?;
-        let form = parts.uri.query().map_or(&body[..], str::as_bytes);
-        let mut fields = url::form_urlencoded::parse(form);
-        let (_, query) = fields.find(|(name, _)| name == "query").unwrap();
+    async fn answer(self: Arc<Self>, query: String) -> fake::Sample {
         clock::sleep(Duration::from_millis(20)).await;
         self.state.lock().queries += 1;
         let glitch = self
@@ -90,26 +59,18 @@ impl Prometheus {
             .filter(|it| it.until > clock::monotonic());
         let fault = glitch.map(|it| it.fault);
         if fault == Some(Fault::Hangs) {
-            return std::future::pending().await;
+            return fake::Sample::Held;
         }
         let series = self.series(&query, glitch);
-        let (status, answer) = match fault {
-            Some(Fault::Refuses) => return Err("the connection was refused".into()),
-            Some(Fault::Unavailable) => (
-                503,
-                json!({ "status": "error", "errorType": "unavailable" }),
-            ),
-            _ => (
-                200,
-                json!({ "status": "success", "warnings": (fault == Some(Fault::Warns)).then_some(["a store is down"]),
-                        "data": { "resultType": "vector", "result": series } }),
-            ),
-        };
-        let body: Box<DynBody> = Box::new(Whole(Some(answer.to_string().into())));
-        let response = Response::builder().status(status);
-        Ok(response
-            .header("content-type", "application/json")
-            .body(body)?)
+        match fault {
+            Some(Fault::Refuses) => fake::Sample::Refused,
+            Some(Fault::Unavailable) => {
+                let answer = json!({ "status": "error", "errorType": "unavailable" });
+                fake::Sample::Raw(503, answer.to_string())
+            }
+            Some(Fault::Warns) => fake::Sample::vector(&series, &["a store is down"]),
+            _ => fake::Sample::vector(&series, &[]),
+        }
     }
 
     /// The clusters that a stage's query matches: those of the run, where a replacement has the lost cluster's stage.
@@ -158,8 +119,7 @@ impl Prometheus {
                 _ => "NaN",
             };
             if version.is_some() && fault != Some(Fault::Empty) {
-                let time = clock::now().as_second();
-                all.push(json!({ "metric": { "cluster": cluster }, "value": [time, value] }));
+                all.push(fake::series(&json!({ "cluster": cluster }), value));
             }
             let stage = STAGES.iter().position(|it| *it == stage).unwrap();
             oracle.add(

@@ -13,7 +13,6 @@ use windlass_cluster::simulated::Wire;
 use windlass_sim::Server;
 
 use super::Stage;
-use super::prometheus::Whole;
 use super::troubles::Troubles;
 use crate::fleet::{HUB, MEMBERS, address, merge};
 use crate::oracle::view;
@@ -62,8 +61,7 @@ pub fn program(stage: &Stage, troubles: &Troubles) -> Wire {
             let token = token(stage.fleet.server(HUB), &member).filter(|_| works);
             let expires = clock::now() + SignedDuration::from_secs(15);
             let status = json!({ "token": token.ok_or("the program fails")?, "expirationTimestamp": expires });
-            let body: Box<DynBody> =
-                Box::new(Whole(Some(json!({ "status": status }).to_string().into())));
+            let body: Box<DynBody> = windlass_fakes::body(json!({ "status": status }).to_string());
             Ok(Response::new(body))
         })
     })
