@@ -8,7 +8,7 @@ use k8s_openapi::ByteString;
 use windlass_api::names::{AGENT, HUB_NAMESPACE};
 
 use crate::deaths::ALONE;
-use crate::{Fleet, HubProcess, eventually};
+use crate::{Fleet, HubProcess, eventually, run, time};
 
 impl Fleet {
     /// Runs `windlass join NAME --pull` with extra arguments, and starts the agent in place of its Pod.
@@ -34,8 +34,9 @@ impl Fleet {
     /// # Panics
     /// If the command does not end.
     pub fn installing_agent(&self, name: &str, args: &[&str]) -> Result<String, String> {
-        std::thread::scope(|scope| {
-            let command = scope.spawn(|| self.windlass(args));
+        let command = self.windlass_command(args);
+        time::at_real_speed(|| {
+            let command = std::thread::spawn(|| run(command, None));
             eventually("the command that installs the agent ends", || {
                 let has_ended = command.is_finished();
                 let installed = self.installed_kubeconfig(name);

@@ -2,7 +2,9 @@
 
 mod prometheus;
 
-pub use self::prometheus::{Asked, FakePrometheus, Sample};
+pub use windlass_fakes::prometheus::{Asked, Sample, series};
+
+pub use self::prometheus::FakePrometheus;
 use crate::{Fleet, eventually};
 
 const API: &str = "apiVersion: placement.kubernetes-fleet.io/v1beta1";

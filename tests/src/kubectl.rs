@@ -324,11 +324,11 @@ async fn wait(server: &mut Server, args: &Args) -> OrStderr<String> {
     let limit = args
         .duration("--timeout")
         .unwrap_or(Duration::from_secs(30));
-    let deadline = std::time::Instant::now() + limit;
+    let deadline = tokio::time::Instant::now() + limit;
     let paths = paths(server, args).await?;
     for path in paths {
         while !holds(server, &path, &wanted).await? {
-            if std::time::Instant::now() > deadline {
+            if tokio::time::Instant::now() > deadline {
                 return Err(format!(
                     "error: timed out waiting for the condition on {path}\n"
                 ));

@@ -16,6 +16,7 @@ pub mod checks;
 pub mod dashboard;
 pub mod deaths;
 pub mod discover;
+mod endpoint;
 mod joining;
 mod kubectl;
 pub mod metrics;
@@ -31,6 +32,8 @@ mod reader;
 mod scenarios;
 pub mod shop;
 mod simulated;
+mod task;
+pub mod time;
 mod waiting;
 
 use std::collections::BTreeMap;
@@ -40,10 +43,14 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use self::simulated::Simulated;
+pub use endpoint::Endpoint;
 pub use mode::is_pull;
 pub use process::HubProcess;
 pub use scenarios::{Concurrent, Group, Scenarios, pulled, run as run_suites};
 pub use waiting::{eventually, unchanged_for, within};
+
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// The hub is idle when it has written nothing for this long.
 pub const QUIET: Duration = Duration::from_secs(4);
@@ -77,6 +84,8 @@ pub struct Fleet {
     hub: Option<HubProcess>,
     /// The processes of our agent, by member.
     agents: Mutex<BTreeMap<String, HubProcess>>,
+    /// It comes last, so that it ends after everything that uses it.
+    virtual_time: Option<time::VirtualTime>,
 }
 
 impl Fleet {
@@ -93,6 +102,16 @@ impl Fleet {
         std::fs::create_dir_all(&dir).expect("a folder can be made");
         let simulated = Simulated::up(&dir, members);
         Self::of(dir, Some(simulated), PathBuf::new())
+    }
+
+    /// Like [`Self::up`], but a simulated fleet has [virtual time](time).
+    #[must_use]
+    pub fn in_virtual_time(suite: &str, members: usize) -> Self {
+        let is_simulated = std::env::var_os("WINDLASS_REAL").is_none();
+        let virtual_time = is_simulated.then(time::VirtualTime::begin);
+        let mut fleet = Self::up(suite, members);
+        fleet.virtual_time = virtual_time;
+        fleet
     }
 
     /// Starts real control planes, for a suite that can't run on simulated ones.
@@ -153,6 +172,7 @@ impl Fleet {
             reader: Mutex::new(reader::Reader::new()),
             hub: None,
             agents: Mutex::default(),
+            virtual_time: None,
         }
     }
 
@@ -240,9 +260,15 @@ impl Fleet {
     /// # Errors
     /// Everything that it printed, if it fails.
     pub fn windlass(&self, args: &[&str]) -> Result<String, String> {
+        let command = self.windlass_command(args);
+        time::at_real_speed(|| time::blocking(|| run(command, None)))
+    }
+
+    fn windlass_command(&self, args: &[&str]) -> Command {
         let mut command = Command::new(&self.binary);
-        command.args(args);
-        run(command, None)
+        let skew = time::skew().map(|it| ("WINDLASS_CLOCK_SKEW_SECONDS", it.to_string()));
+        command.args(args).envs(skew);
+        command
     }
 
     /// Starts a hub process with extra flags. Doesn't wait until it is ready.
@@ -278,22 +304,16 @@ impl Fleet {
         flags: &[&str],
         variables: &[(&str, &str)],
     ) -> HubProcess {
-        let port = programs::free_port();
         let log = std::fs::OpenOptions::new()
             .create(true)
             .append(true)
             .open(self.dir.join(format!("{program}.log")));
-        let child = Command::new(&self.binary)
+        let mut command = Command::new(&self.binary);
+        command
             .args([program, "--kubeconfig", &kubeconfig.to_string_lossy()])
-            .args(["--metrics-bind-address", &format!("127.0.0.1:{port}")])
             .args(flags)
-            // As in a large fleet, most objects in the caches are packed.
-            .env("WINDLASS_DECODED_OBJECTS", "32")
-            .envs(variables.iter().copied())
-            .stderr(log.expect("the log can be written"))
-            .spawn()
-            .expect("the process starts");
-        HubProcess { child, port }
+            .envs(variables.iter().copied());
+        HubProcess::start(command, log.expect("the log can be written"))
     }
 
     /// Starts the hub, and waits until it is the ready leader.
@@ -385,7 +405,7 @@ impl Fleet {
     /// The hub's process id, while it runs.
     #[must_use]
     pub fn hub_pid(&self) -> Option<u32> {
-        self.hub.as_ref().map(|hub| hub.child.id())
+        self.hub.as_ref().map(HubProcess::pid)
     }
 
     /// Sends a GET request to the hub's metrics port.
@@ -501,7 +521,7 @@ impl Fleet {
     pub fn control(&self, command: &str, name: &str) {
         if let Some(simulated) = &self.simulated {
             let mut simulated = simulated.lock().unwrap_or_else(PoisonError::into_inner);
-            return simulated.control(command, name);
+            return time::entered(|| simulated.control(command, name));
         }
         let out = Command::new(root().join("hack/fleet"))
             .arg(command)

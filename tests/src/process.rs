@@ -1,31 +1,67 @@
 //! Observes and controls a hub process from outside.
 
-use std::process::{Child, Command, ExitStatus};
+use std::fs::File;
+use std::io::{Read, Write};
+use std::process::{Command, ExitStatus};
 use std::time::Duration;
+
+use crate::programs::{Background, free_port};
+use crate::task::Task;
+use crate::time;
 
 /// A hub process; killed when dropped.
 pub struct HubProcess {
-    pub(crate) child: Child,
-    pub(crate) port: u16,
+    running: Running,
+    port: u16,
+}
+
+enum Running {
+    Process(Background),
+    InVirtualTime(Task),
+}
+
+fn http_get(port: u16, path: &str) -> std::io::Result<String> {
+    let mut stream = std::net::TcpStream::connect(("127.0.0.1", port))?;
+    stream.set_read_timeout(Some(Duration::from_secs(5)))?;
+    let request = format!("GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
+    stream.write_all(request.as_bytes())?;
+    let mut text = String::new();
+    stream.read_to_string(&mut text)?;
+    let body = text.split_once("\r\n\r\n").map(|(_, body)| body.to_owned());
+    Ok(body.unwrap_or_default())
 }
 
 impl HubProcess {
+    /// Starts a command of `windlass` that serves metrics.
+    pub(crate) fn start(mut command: Command, log: File) -> Self {
+        let port = free_port();
+        command.args(["--metrics-bind-address", &format!("127.0.0.1:{port}")]);
+        let running = if time::is_virtual() {
+            assert_eq!(
+                command.get_envs().len(),
+                0,
+                "environment variables need real time"
+            );
+            let words = std::iter::once(command.get_program()).chain(command.get_args());
+            let words = words.map(|it| it.to_string_lossy().into_owned());
+            Running::InVirtualTime(Task::start(words.collect(), log))
+        } else {
+            // As in a large fleet, most objects in the caches are packed. For tasks, hack/test sets this.
+            command.env("WINDLASS_DECODED_OBJECTS", "32");
+            Running::Process(Background(
+                command.stderr(log).spawn().expect("the process starts"),
+            ))
+        };
+        Self { running, port }
+    }
+
     /// Sends a GET request to the process's metrics port, and returns the body.
     ///
     /// # Errors
     /// If the process doesn't respond.
     pub fn http(&self, path: &str) -> std::io::Result<String> {
-        use std::io::{Read, Write};
-        let mut stream = std::net::TcpStream::connect(("127.0.0.1", self.port))?;
-        stream.set_read_timeout(Some(Duration::from_secs(5)))?;
-        write!(
-            stream,
-            "GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
-        )?;
-        let mut text = String::new();
-        stream.read_to_string(&mut text)?;
-        let body = text.split_once("\r\n\r\n").map(|(_, body)| body.to_owned());
-        Ok(body.unwrap_or_default())
+        let (port, path) = (self.port, path.to_owned());
+        time::blocking(move || http_get(port, &path))
     }
 
     /// Whether `/readyz` reports that the process is ready.
@@ -78,7 +114,7 @@ impl HubProcess {
     /// If the signal can't be sent.
     pub fn signal(&self, signal: &str) {
         let status = Command::new("kill")
-            .args([format!("-{signal}"), self.child.id().to_string()])
+            .args([format!("-{signal}"), self.pid().to_string()])
             .status();
         assert!(status.expect("kill runs").success(), "kill -{signal}");
     }
@@ -86,7 +122,10 @@ impl HubProcess {
     /// The process ID.
     #[must_use]
     pub fn pid(&self) -> u32 {
-        self.child.id()
+        match &self.running {
+            Running::Process(process) => process.0.id(),
+            Running::InVirtualTime(_) => panic!("a process ID needs real time"),
+        }
     }
 
     /// The exit status, or `None` while the process runs.
@@ -94,14 +133,9 @@ impl HubProcess {
     /// # Panics
     /// If the status can't be read.
     pub fn ended(&mut self) -> Option<ExitStatus> {
-        self.child.try_wait().expect("it is our child")
-    }
-}
-
-impl Drop for HubProcess {
-    fn drop(&mut self) {
-        // The process may have exited already.
-        drop(self.child.kill());
-        drop(self.child.wait());
+        match &mut self.running {
+            Running::Process(process) => process.0.try_wait().expect("it is our child"),
+            Running::InVirtualTime(task) => task.ended(),
+        }
     }
 }

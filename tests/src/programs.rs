@@ -1,7 +1,7 @@
 //! Other programs that suites run: Helm, kubectl, Prometheus and the like.
 
 use std::ffi::OsStr;
-use std::net::TcpListener;
+use std::net::{TcpListener, TcpStream};
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 
@@ -111,14 +111,21 @@ pub fn kustomize(folder: impl AsRef<OsStr>) -> Vec<Value> {
     documents(&text.unwrap_or_else(|error| panic!("{error}")))
 }
 
-/// A port on 127.0.0.1 that was free a moment ago.
+/// A free port on 127.0.0.1. For a minute, the kernel gives it only to a process that asks for this very port, because
+/// a closed connection still uses it.
 ///
 /// # Panics
 /// If there is none.
 #[must_use]
 pub fn free_port() -> u16 {
-    let address = TcpListener::bind("127.0.0.1:0").and_then(|listener| listener.local_addr());
-    address.expect("a free port").port()
+    let reserve = || -> std::io::Result<u16> {
+        let listener = TcpListener::bind("127.0.0.1:0")?;
+        let address = listener.local_addr()?;
+        let _client = TcpStream::connect(address)?;
+        drop(listener.accept()?);
+        Ok(address.port())
+    };
+    reserve().expect("a free port")
 }
 
 /// A process that is killed when this is dropped.

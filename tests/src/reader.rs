@@ -5,14 +5,15 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::path::Path;
 
-use kube::Client;
+use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::core::Request;
 use kube::core::params::ListParams;
+use kube::{Client, Config};
 use serde_json::{Value, json};
 use windlass_sim::jsonpath;
 
 use crate::Fleet;
-use crate::agents::connect;
+use crate::time::Tasks;
 
 /// The `Accept` header for aggregated discovery.
 const DISCOVERY: &str = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
@@ -29,7 +30,7 @@ pub(crate) struct Kind {
 /// Keeps a client and the discovered kinds for each API server.
 pub(crate) struct Reader {
     /// The async runtime. It is created on first use, because dropping a runtime inside another one panics.
-    runtime: Option<tokio::runtime::Runtime>,
+    runtime: Option<Tasks>,
     servers: BTreeMap<String, Server>,
 }
 
@@ -72,12 +73,16 @@ impl<'a> Query<'a> {
     }
 }
 
-fn runtime() -> tokio::runtime::Runtime {
-    tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(1)
-        .enable_all()
-        .build()
-        .expect("a runtime can be made")
+/// A client for the API server in a kubeconfig.
+pub(crate) async fn connect(kubeconfig: &Path) -> Client {
+    windlass_cluster::clock::install_crypto();
+    let kubeconfig = Kubeconfig::read_from(kubeconfig).expect("the kubeconfig can be read");
+    let config = Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await;
+    let config = config.expect("it says where");
+    match windlass_cluster::simulated::wire(&config) {
+        Some(wire) => Client::new(wire, "default"),
+        None => Client::try_from(config).expect("a client can be made"),
+    }
 }
 
 impl Reader {
@@ -88,8 +93,8 @@ impl Reader {
         }
     }
 
-    fn server(&mut self, kubeconfig: &Path) -> (&tokio::runtime::Runtime, &mut Server) {
-        let runtime = self.runtime.get_or_insert_with(runtime);
+    fn server(&mut self, kubeconfig: &Path) -> (&Tasks, &mut Server) {
+        let runtime = self.runtime.get_or_insert_with(Tasks::new);
         let name = kubeconfig.to_string_lossy().into_owned();
         let server = match self.servers.entry(name) {
             Entry::Occupied(known) => known.into_mut(),
@@ -109,12 +114,15 @@ impl Reader {
         args: &str,
         input: Option<&str>,
     ) -> Result<String, String> {
-        // Use a new thread, because the caller may be inside another runtime.
+        let mut run = || {
+            let (runtime, server) = self.server(kubeconfig);
+            runtime.block_on(crate::kubectl::run(server, args, input))
+        };
+        if tokio::runtime::Handle::try_current().is_err() {
+            return run();
+        }
+        // Blocking on a runtime inside another one panics.
         std::thread::scope(|scope| {
-            let run = || {
-                let (runtime, server) = self.server(kubeconfig);
-                runtime.block_on(crate::kubectl::run(server, args, input))
-            };
             scope
                 .spawn(run)
                 .join()

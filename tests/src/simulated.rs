@@ -3,15 +3,19 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::Arc;
 
-use windlass_sim::{Backup, Certificate, Node, Server, Workloads};
+use windlass_cluster::simulated::Wire;
+use windlass_sim::{Backup, Certificate, Node, Server, Workloads, text};
+
+use crate::time::{self, Tasks};
 
 /// The simulated API servers. They stop when this is dropped.
 pub(crate) struct Simulated {
     servers: BTreeMap<String, Server>,
     backups: BTreeMap<String, Backup>,
     // Keeps the servers running.
-    _runtime: tokio::runtime::Runtime,
+    _runtime: Tasks,
 }
 
 /// Adds the same nodes as `hack/fleet` does.
@@ -36,15 +40,18 @@ fn add_nodes(server: &Server, member: &str) {
     }
 }
 
+fn wire(server: Server) -> Wire {
+    Arc::new(move |request| {
+        let server = server.clone();
+        Box::pin(async move { server.exchange(request).await })
+    })
+}
+
 impl Simulated {
     /// Starts a hub's API server and those of its members.
     pub(crate) fn up(dir: &Path, members: usize) -> Self {
         windlass_cluster::clock::install_crypto();
-        let runtime = tokio::runtime::Builder::new_multi_thread()
-            .worker_threads(1)
-            .enable_all()
-            .build();
-        let runtime = runtime.expect("a runtime can be made");
+        let runtime = Tasks::new();
         let certificate = Certificate::new().expect("a certificate can be made");
         let names = (1..=members).map(|number| format!("member-{number}"));
         let servers = std::iter::once("hub".to_owned()).chain(names).map(|name| {
@@ -54,9 +61,14 @@ impl Simulated {
             let server = runtime.block_on(async {
                 let server = Server::new();
                 let kubeconfig = server.listen(&name, &certificate).await;
-                let text = kubeconfig.expect("there is a free port").to_string();
-                std::fs::write(dir.join(format!("{name}.kubeconfig")), text)
-                    .expect("it can be written");
+                let kubeconfig = kubeconfig.expect("there is a free port");
+                let origin = text(&kubeconfig["clusters"][0], "/cluster/server");
+                time::add_wire(origin, wire(server.clone()));
+                std::fs::write(
+                    dir.join(format!("{name}.kubeconfig")),
+                    kubeconfig.to_string(),
+                )
+                .expect("it can be written");
                 server
             });
             match name.as_str() {
@@ -64,7 +76,7 @@ impl Simulated {
                     ready_after: None,
                     ..Workloads::default()
                 }),
-                member => add_nodes(&server, member),
+                member => time::entered(|| add_nodes(&server, member)),
             }
             (name, server)
         });

@@ -1,7 +1,9 @@
 //! Waits for conditions by polling.
 
 use std::cell::RefCell;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use crate::time::{self, monotonic};
 
 thread_local! {
     /// The errors of this thread's current poll. `None` outside a wait.
@@ -21,13 +23,13 @@ pub fn eventually(what: &str, holds: impl FnMut() -> bool) {
 /// # Panics
 /// If the counts keep changing for a minute.
 pub fn unchanged_for<T: PartialEq>(quiet: Duration, counts: impl Fn() -> T) -> T {
-    let mut seen = (counts(), Instant::now());
+    let mut seen = (counts(), monotonic());
     eventually("the hub is at rest", || {
         let now = counts();
         if now != seen.0 {
-            seen = (now, Instant::now());
+            seen = (now, monotonic());
         }
-        seen.1.elapsed() >= quiet
+        monotonic() - seen.1 >= quiet
     });
     seen.0
 }
@@ -37,7 +39,7 @@ pub fn unchanged_for<T: PartialEq>(quiet: Duration, counts: impl Fn() -> T) -> T
 /// # Panics
 /// If the wait times out. The message has the errors of the last poll.
 pub fn within(limit: Duration, what: &str, mut holds: impl FnMut() -> bool) {
-    let deadline = Instant::now() + limit;
+    let deadline = monotonic() + limit;
     loop {
         // Waits can be nested.
         let outer = LOOK.replace(Some(Vec::new()));
@@ -47,12 +49,12 @@ pub fn within(limit: Duration, what: &str, mut holds: impl FnMut() -> bool) {
             return;
         }
         assert!(
-            Instant::now() < deadline,
+            monotonic() < deadline,
             "not within {} s: {what}\n{}",
             limit.as_secs(),
             wrong.join("\n")
         );
-        std::thread::park_timeout(Duration::from_millis(100));
+        time::pass(Duration::from_millis(100));
     }
 }
 

@@ -69,7 +69,9 @@ pub fn wire_to(origin: &str) -> Option<Wire> {
 }
 
 /// The service for the server in a configuration, if it is simulated.
-pub(crate) fn wire(config: &Config) -> Option<Wired> {
+#[doc(hidden)]
+#[must_use]
+pub fn wire(config: &Config) -> Option<Wired> {
     let wire = SIMULATION.with_borrow(|simulation| {
         let wires = &simulation.as_ref()?.wires;
         let address = config.cluster_url.to_string();
@@ -86,7 +88,8 @@ pub(crate) fn wire(config: &Config) -> Option<Wired> {
 }
 
 /// A service that sends requests to a simulated server.
-pub(crate) struct Wired {
+#[doc(hidden)]
+pub struct Wired {
     wire: Wire,
     authorization: HeaderValue,
 }

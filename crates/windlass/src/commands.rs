@@ -12,7 +12,7 @@ mod discover;
 mod drain;
 mod history;
 mod hook;
-mod hub;
+pub mod hub;
 mod join;
 mod leave;
 mod migrate;

@@ -21,11 +21,12 @@ use std::panic::AssertUnwindSafe;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use futures::future::BoxFuture;
 use tokio::runtime::Runtime;
 use windlass_client::Failure;
 use windlass_cluster::clock;
 
-use self::commands::{Command, agent};
+use self::commands::{Command, agent, hub};
 use self::exit::Exit;
 
 /// Places Kubernetes resources on a fleet of clusters, and reports what really runs where.
@@ -42,6 +43,21 @@ struct Cli {
 /// The arguments are invalid, or the command fails.
 pub async fn execute(args: &[&str]) -> Result<(), Failure> {
     Cli::try_parse_from(args)?.command.run().await
+}
+
+/// Runs `windlass hub …` or `windlass agent …` as a task of a test, which keeps its own log and signal handlers.
+#[doc(hidden)]
+#[inline(never)]
+pub fn serve(args: Vec<String>) -> BoxFuture<'static, Result<(), Failure>> {
+    Box::pin(async move {
+        let forever = Box::pin(std::future::pending());
+        let command = Cli::try_parse_from(args)?.command;
+        match command {
+            Command::Hub(args) => hub::serve(*args, forever).await,
+            Command::Agent(args) => agent::serve(args, forever).await,
+            _ => Err("only the hub and the agent can run as a task".into()),
+        }
+    })
 }
 
 /// Reads the process's command line, or exits with a message.

@@ -298,14 +298,14 @@ pub(super) async fn delete(server: &mut Server, args: &Args, input: &str) -> OrS
             }
         }
     }
-    let deadline = std::time::Instant::now() + args.duration("--timeout").unwrap_or(PATIENCE);
+    let deadline = tokio::time::Instant::now() + args.duration("--timeout").unwrap_or(PATIENCE);
     for (path, uid) in uids.iter().filter(|_| waits) {
         // A recreated object has another UID, and counts as deleted.
         while send(server, "GET", path, "", None)
             .await
             .is_ok_and(|live| live.pointer("/metadata/uid") == uid.as_ref())
         {
-            if std::time::Instant::now() > deadline {
+            if tokio::time::Instant::now() > deadline {
                 return Err(format!(
                     "error: timed out waiting for the condition on {path}\n"
                 ));

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 use super::{Body, Scenarios};
+use crate::time;
 
 /// Whether scenarios share a fixture, or each gets a new one.
 #[derive(Clone, Copy, PartialEq)]
@@ -118,8 +119,8 @@ impl<F: Sync> Runner<F> {
         });
         let needed = self.with_needs(open);
         let batch = |position: usize| match self.scenarios.list[position].body {
-            Body::Exclusive(_) => position,
-            Body::Concurrent(first, _) => first,
+            Body::Concurrent(first, _) if !time::is_virtual() => first,
+            _ => position,
         };
         let remaining = needed.difference(passed).copied();
         let first = remaining.clone().next().map(batch);
@@ -134,6 +135,8 @@ impl<F: Sync> Runner<F> {
         for &position in batch {
             match &self.scenarios.list[position].body {
                 Body::Exclusive(body) => body(fixture),
+                // Virtual time belongs to this thread, and waiting takes no time in it.
+                Body::Concurrent(_, body) if time::is_virtual() => body(fixture),
                 Body::Concurrent(_, body) => concurrent.push((position, body)),
             }
         }

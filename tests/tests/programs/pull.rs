@@ -347,7 +347,7 @@ fn agent_failures_drift_and_timeouts_are_reported(Bed { agents, fleet }: &Bed) {
     let failed = entry(fleet, "agent-03", "failedPlacements[*].kind");
     assert_eq!(failed, "ConfigMap Namespace", "sorted");
     let why = entry(fleet, "agent-03", "failedPlacements[0].condition.message");
-    assert_eq!(why, "Applied, says the agent");
+    assert_eq!(why, "ManifestApplyFailed, says the agent");
     assert_eq!(entry(fleet, "agent-04", "failedPlacements"), "");
     agents.behave("agent-03", Behaviour::Drifts);
     eventually("the drift is told", || {

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use ring::hmac;
 use windlass_tests::charts::{Reply, Web};
+use windlass_tests::checks::{FakePrometheus, Sample};
 use windlass_tests::pages::run;
 use windlass_tests::{Fleet, Group, eventually, scenarios};
 
@@ -206,9 +207,8 @@ fn automatic_runs_send_signed_events_for_approvals_and_rollbacks(fleet: &Fleet) 
 }
 
 fn a_failed_check_is_reported_before_its_run_fails(fleet: &Fleet) {
-    let (hook, prometheus) = (receiver(fleet, "checked", &[]), Web::start());
-    let answer = r#"{"status":"success","data":{"resultType":"vector","result":[{"metric":{},"value":[1,"0.5"]}]}}"#;
-    prometheus.reply("/api/v1/query", Reply::text(answer));
+    let (hook, prometheus) = (receiver(fleet, "checked", &[]), FakePrometheus::start());
+    prometheus.script("errors", &[Sample::Value("0.5")]);
     let spec = format!(
         "checks: [{{name: errors, prometheus: {{url: '{}'}}, query: errors, max: '0.01', interval: 1s}}], \
          notifications: [{{secretRef: {{name: checked}}, events: [CheckFailed, RunFailed]}}]",

@@ -4,6 +4,8 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use clap::Parser;
+use futures::FutureExt;
+use futures::future::BoxFuture;
 use tokio::runtime::{Builder, Runtime};
 use windlass_agent::AgentOptions;
 use windlass_client::Failure;
@@ -73,12 +75,17 @@ pub fn runtime() -> std::io::Result<Runtime> {
 
 pub async fn run(args: Args) -> Result<(), Failure> {
     log::start(args.log.log_format, &args.log.log_level)?;
+    serve(args, shutdown_signal()?.boxed()).await
+}
+
+/// Runs the agent until `shutdown` is done.
+pub async fn serve(args: Args, shutdown: BoxFuture<'static, ()>) -> Result<(), Failure> {
     let mut options = AgentOptions::new(args.name, args.hub_kubeconfig);
     options.kubeconfig = args.kubeconfig;
     options.context = args.context;
     options.metrics_bind_address = listen::on(args.metrics_bind_address, 8080, Some(8080));
     options.leader_election = args.election.timing()?;
-    Ok(windlass_agent::run(options, shutdown_signal()?).await?)
+    Ok(windlass_agent::run(options, shutdown).await?)
 }
 
 #[cfg(test)]

@@ -1,5 +1,7 @@
 //! `windlass hub`: runs the hub until it gets a signal.
 
+use futures::FutureExt;
+use futures::future::BoxFuture;
 use windlass_client::Failure;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::signals::shutdown_signal;
@@ -11,6 +13,11 @@ use crate::serve::{log, otlp};
 
 pub async fn run(args: Args) -> Result<(), Failure> {
     log::start(args.log.log_format, &args.log.log_level)?;
+    serve(args, shutdown_signal()?.boxed()).await
+}
+
+/// Runs the hub until `shutdown` is done.
+pub async fn serve(args: Args, shutdown: BoxFuture<'static, ()>) -> Result<(), Failure> {
     for warning in args.without_effect.warnings() {
         tracing::warn!("{warning}");
     }
@@ -27,7 +34,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let options = options(args)?;
     let files = Files::of_process(options.kubeconfig.as_deref(), context.as_deref());
     let dashboard = dashboard.listen(&files, options.filter.clone()).await?;
-    let hub = run_with(options, settings, shutdown_signal()?);
+    let hub = run_with(options, settings, shutdown);
     tokio::select! {
         biased;
         ended = hub => Ok(ended?),

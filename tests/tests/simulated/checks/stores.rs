@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use windlass_tests::charts::{Reply, Web};
-use windlass_tests::checks::{CheckedApp, FakePrometheus, Sample};
+use windlass_tests::checks::{CheckedApp, FakePrometheus, Sample, series};
 use windlass_tests::discover::secret;
 use windlass_tests::provider::Provider;
 use windlass_tests::{Fleet, Group, eventually, scenarios};
@@ -11,7 +11,6 @@ use crate::fleets;
 
 const MEMBER: &str = "member-1";
 const STAGES: &str = "[{name: all, labelSelector: {}}]";
-const QUERY: &str = "/api/v1/query";
 
 pub fn tests() -> Group {
     let list = scenarios! { set_up;
@@ -62,28 +61,21 @@ impl Bed {
     }
 }
 
-fn answer(value: &str, warnings: &[&str]) -> String {
-    let data = json!({ "resultType": "vector", "result": [{ "value": [0, value] }] });
-    json!({ "status": "success", "data": data, "warnings": warnings }).to_string()
-}
-
-fn only_for(token: &str, value: &str) -> Reply {
-    Reply::Guarded(
-        format!("Bearer {token}"),
-        Box::new(Reply::text(&answer(value, &[]))),
-    )
+fn answer_only(store: &FakePrometheus, token: &str, value: &'static str) {
+    store.require_token(token);
+    store.script("", &[Sample::Value(value)]);
 }
 
 fn a_cluster_has_its_own_url_tenant_and_parameters(bed: &Bed) {
-    let (store, stranger, path) = (Web::start(), Web::start(), format!("/{MEMBER}{QUERY}"));
-    let port = |web: &Web| web.url().rsplit(':').next().unwrap().to_owned();
+    let (store, stranger) = (FakePrometheus::start(), FakePrometheus::start());
+    let port = |it: &FakePrometheus| it.url().rsplit(':').next().unwrap().to_owned();
     let label = |port: &str| {
         bed.fleet.kubectl(
             "hub",
             &format!("label --overwrite cluster {MEMBER} port={port}"),
         )
     };
-    store.reply(&path, only_for("key", "0.001"));
+    answer_only(&store, "key", "0.001");
     bed.secret("tenant", &[("headers", "Authorization: Bearer key\n")]);
     label(&port(&store));
     let prometheus = json!({
@@ -93,22 +85,25 @@ fn a_cluster_has_its_own_url_tenant_and_parameters(bed: &Bed) {
     });
     let check = bed.start("tenant", &prometheus, "");
     bed.says(&check, "0.001 on cluster member-1 is within the limits");
-    let request = &store.requests(&path)[0];
+    let request = &store.asked("")[0];
+    assert_eq!(request.uri.path(), "/member-1/api/v1/query");
     assert!(
         request
-            .query
+            .uri
+            .query()
+            .unwrap()
             .starts_with("namespace=tenant&query=tenant_errors"),
         "{request:?}"
     );
     assert_eq!(request.headers["x-scope-orgid"], "all");
     label(&port(&stranger));
     bed.says(&check, "allowedHosts does not have");
-    assert_eq!(stranger.count(), 0);
+    assert_eq!(stranger.asked("").len(), 0);
 }
 
 fn an_oauth_token_is_cached_and_replaced_when_it_is_rejected(bed: &Bed) {
-    let web = Web::start();
-    let issue = |token: &str, value: &str| {
+    let (web, store) = (Web::start(), FakePrometheus::start());
+    let issue = |token: &str, value| {
         let answer =
             Reply::text(&json!({ "access_token": token, "expires_in": "3600" }).to_string());
         // The client's ID and secret, each escaped as in a form.
@@ -116,7 +111,7 @@ fn an_oauth_token_is_cached_and_replaced_when_it_is_rejected(bed: &Bed) {
             "/token",
             Reply::Guarded("Basic aHViOmElMkJi".to_owned(), Box::new(answer)),
         );
-        web.reply(QUERY, only_for(token, value));
+        answer_only(&store, token, value);
     };
     issue("first", "0.001");
     let url = format!("{}/token", web.url());
@@ -129,11 +124,11 @@ fn an_oauth_token_is_cached_and_replaced_when_it_is_rejected(bed: &Bed) {
     bed.secret("oauth", &entries);
     let check = bed.start(
         "oauth",
-        &json!({ "url": web.url(), "secretRef": { "name": "oauth" } }),
+        &json!({ "url": store.url(), "secretRef": { "name": "oauth" } }),
         "",
     );
     eventually("the hub has asked three times", || {
-        web.requests(QUERY).len() >= 3
+        store.asked("").len() >= 3
     });
     let bodies = || Vec::from_iter(web.requests("/token").into_iter().map(|it| it.body));
     assert_eq!(bodies(), ["grant_type=client_credentials&scope=a+b"]);
@@ -153,9 +148,9 @@ fn an_oauth_token_is_cached_and_replaced_when_it_is_rejected(bed: &Bed) {
 }
 
 fn a_providers_token_goes_only_to_its_hosts(bed: &Bed) {
-    let (store, stranger) = (Web::start(), Web::start());
+    let (store, stranger) = (FakePrometheus::start(), FakePrometheus::start());
     bed.provider.issue("metrics", Some("issued"));
-    store.reply(QUERY, only_for("issued", "0.001"));
+    answer_only(&store, "issued", "0.001");
     let check = bed.start(
         "provided",
         &json!({ "url": store.url(), "credentialProvider": "cloud" }),
@@ -171,7 +166,7 @@ fn a_providers_token_goes_only_to_its_hosts(bed: &Bed) {
         &check,
         "credential provider elsewhere does not allow this server",
     );
-    assert_eq!(stranger.count(), 0);
+    assert_eq!(stranger.asked("").len(), 0);
 }
 
 fn an_outage_passes_nothing_and_a_warning_hides_no_bad_value(bed: &Bed) {
@@ -193,7 +188,10 @@ fn an_outage_passes_nothing_and_a_warning_hides_no_bad_value(bed: &Bed) {
     ] {
         store.script(
             "thanos_errors",
-            &[Sample::Raw(200, answer(value, &["a store is down"]))],
+            &[Sample::vector(
+                &[series(&json!({}), value)],
+                &["a store is down"],
+            )],
         );
         bed.says(&check, expected);
     }

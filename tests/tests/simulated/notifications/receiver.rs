@@ -2,13 +2,12 @@
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
-use std::time::Instant;
 
-use axum::Router;
-use axum::http::{HeaderMap, Response};
+use http::{HeaderMap, Response};
 use serde_json::Value;
 use tokio::sync::watch;
-use windlass_tests::eventually;
+use windlass_cluster::clock::{self, Instant};
+use windlass_tests::{Endpoint, eventually};
 
 /// The path of every webhook, which is its credential.
 pub const PATH: &str = "/hooks/path-of-the-webhook";
@@ -35,47 +34,49 @@ impl Request {
 
 /// A running webhook. It stops when this is dropped.
 pub struct Receiver {
-    port: u16,
+    endpoint: Endpoint,
     requests: Arc<Mutex<Vec<Request>>>,
     answers: watch::Sender<bool>,
-    _runtime: tokio::runtime::Runtime,
 }
 
 impl Receiver {
     /// Starts a webhook that answers with these statuses, and then with 204. Every answer has a `Retry-After` of two
     /// seconds, a `Location`, and a body that quotes the path.
     pub fn start(statuses: &[u16]) -> Self {
-        let mut builder = tokio::runtime::Builder::new_multi_thread();
-        let runtime = builder.worker_threads(1).enable_all().build().unwrap();
-        let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0"));
-        let listener = listener.unwrap();
-        let port = listener.local_addr().unwrap().port();
         let requests = Arc::<Mutex<Vec<Request>>>::default();
         let statuses = Arc::new(Mutex::new(VecDeque::from(statuses.to_vec())));
-        let (answers, mut may_answer) = watch::channel(true);
+        let (answers, may_answer) = watch::channel(true);
         let recorded = Arc::clone(&requests);
-        let handler = move |headers: HeaderMap, body: String| async move {
-            #[allow(clippy::disallowed_methods, reason = "the hub runs on the real clock")]
-            let at = Instant::now();
-            recorded.lock().unwrap().push(Request { headers, body, at });
-            drop(may_answer.wait_for(|may| *may).await);
-            let status = statuses.lock().unwrap().pop_front().unwrap_or(204);
-            let answer = Response::builder().status(status);
-            let answer = answer.header("retry-after", "2").header("location", PATH);
-            answer.body(format!("this is {PATH}")).unwrap()
-        };
-        let app = Router::new().route(PATH, axum::routing::post(handler));
-        runtime.spawn(async move { axum::serve(listener, app).await });
+        let endpoint = Endpoint::start(Arc::new(move |request| {
+            let (recorded, statuses, mut may_answer) = (
+                Arc::clone(&recorded),
+                Arc::clone(&statuses),
+                may_answer.clone(),
+            );
+            Box::pin(async move {
+                assert_eq!(
+                    (request.method().as_str(), request.uri().path()),
+                    ("POST", PATH)
+                );
+                let (at, headers) = (clock::monotonic(), request.headers().clone());
+                let body = String::from_utf8(request.into_body().collect_bytes().await?.into())?;
+                recorded.lock().unwrap().push(Request { headers, body, at });
+                drop(may_answer.wait_for(|may| *may).await);
+                let status = statuses.lock().unwrap().pop_front().unwrap_or(204);
+                let answer = Response::builder().status(status);
+                let answer = answer.header("retry-after", "2").header("location", PATH);
+                Ok(answer.body(windlass_fakes::body(format!("this is {PATH}")))?)
+            })
+        }));
         Self {
-            port,
+            endpoint,
             requests,
             answers,
-            _runtime: runtime,
         }
     }
 
     pub fn url(&self) -> String {
-        format!("http://127.0.0.1:{}{PATH}", self.port)
+        format!("{}{PATH}", self.endpoint.origin)
     }
 
     /// While it hangs, the webhook records requests and doesn't answer.
