@@ -5,6 +5,7 @@
 mod guard_rails;
 mod planted;
 
+use windlass_tests::manifests::Placement;
 use windlass_tests::{Fleet, Group, condition, eventually, root, scenarios};
 
 const SETTING: &str = r"
@@ -41,11 +42,8 @@ spec: {identity: {kind: ServiceAccount, name: windlass-hub, namespace: fleet-sys
 ";
 
 fn placement(name: &str, selector: &str) -> String {
-    format!(
-        "apiVersion: placement.kubernetes-fleet.io/v1beta1\nkind: ClusterResourcePlacement\n\
-         metadata: {{name: {name}}}\nspec:\n  \
-         resourceSelectors: [{{group: '', version: v1, kind: Namespace, {selector}}}]\n"
-    )
+    let selector = format!("{{group: '', version: v1, kind: Namespace, {selector}}}");
+    Placement::new(name).select(&selector).yaml()
 }
 
 pub(crate) fn tests() -> Vec<Group> {

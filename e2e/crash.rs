@@ -1,7 +1,8 @@
 //! The hub crashes at every write of a placement's lifecycle, and at random moments of a rollout.
 
 use windlass_tests::deaths::{ALONE, Deaths, Mortal, alone};
-use windlass_tests::{Fleet, Group, eventually, scenarios};
+use windlass_tests::manifests::Placement;
+use windlass_tests::{Fleet, Group, eventually, fleets, manifests, scenarios};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 /// How often the hub is killed during a rollout.
@@ -31,21 +32,15 @@ fn content(value: &str) -> String {
 
 /// A placement on these clusters, which keeps no old versions.
 fn placement(clusters: &[&str]) -> String {
-    format!(
-        "
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: web}}
-spec:
-  resourceSelectors:
-  - {{group: '', version: v1, kind: Namespace, name: kept}}
-  - {{group: rbac.authorization.k8s.io, version: v1, kind: ClusterRole, name: web}}
-  policy: {{placementType: PickFixed, clusterNames: [{}]}}
-  revisionHistoryLimit: 1
-  strategy: {{rollingUpdate: {{maxUnavailable: 100%, unavailablePeriodSeconds: 1}}}}
-",
-        clusters.join(", ")
-    )
+    Placement::new("web")
+        .select(&manifests::selector("Namespace", "kept"))
+        .also_select(
+            "{group: rbac.authorization.k8s.io, version: v1, kind: ClusterRole, name: web}",
+        )
+        .on(clusters)
+        .spec("revisionHistoryLimit: 1")
+        .strategy("rollingUpdate: {maxUnavailable: 100%, unavailablePeriodSeconds: 1}")
+        .yaml()
 }
 
 /// Whether these clusters have this version, and the status says so.
@@ -190,9 +185,7 @@ struct Fixture {
 }
 
 fn set_up() -> Fixture {
-    let fleet = Fleet::up("crash", MEMBERS.len());
-    let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
+    let fleet = fleets::with_crds("crash", MEMBERS.len());
     let mut foreign = Vec::new();
     for member in MEMBERS {
         fleet.join(member);

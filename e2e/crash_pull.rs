@@ -3,7 +3,7 @@
 
 use windlass_tests::agents::Agents;
 use windlass_tests::deaths::{Deaths, Mortal};
-use windlass_tests::{Fleet, Group, condition, scenarios};
+use windlass_tests::{Fleet, Group, condition, fleets, scenarios};
 
 use crate::crash::{STRIDE, full_strides, name_of};
 
@@ -189,9 +189,8 @@ struct Fixture {
 }
 
 fn set_up() -> Fixture {
-    let fleet = Fleet::up("crash-pull", 1);
+    let fleet = fleets::with_crds("crash-pull", 1);
     let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
     // An agent expects the AppliedWork CRD on its member.
     fleet.apply("member-1", &crds);
     let agents = Agents::start(&fleet);

@@ -3,7 +3,8 @@
 //! before its turn, and no approval may be lost.
 
 use windlass_tests::deaths::{Deaths, Mortal, alone};
-use windlass_tests::{Fleet, Group, eventually, scenarios};
+use windlass_tests::manifests::Placement;
+use windlass_tests::{Fleet, Group, eventually, fleets, manifests, scenarios};
 
 use crate::crash::{STRIDE, full_strides, name_of};
 
@@ -42,19 +43,11 @@ fn content(value: &str) -> String {
 
 /// A placement on the clusters that have a label.
 fn placement(label: &str) -> String {
-    format!(
-        "
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: web}}
-spec:
-  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: kept}}]
-  policy:
-    placementType: PickAll
-    affinity: {{clusterAffinity: {{requiredDuringSchedulingIgnoredDuringExecution: {{clusterSelectorTerms: [{{labelSelector: {{matchExpressions: [{{key: {label}, operator: Exists}}]}}}}]}}}}}}
-  strategy: {{type: External}}
-"
-    )
+    let policy = format!(
+        "policy: {{placementType: PickAll, affinity: {{clusterAffinity: {{requiredDuringSchedulingIgnoredDuringExecution:
+           {{clusterSelectorTerms: [{{labelSelector: {{matchExpressions: [{{key: {label}, operator: Exists}}]}}}}]}}}}}}}}");
+    let placement = Placement::new("web").select(&manifests::selector("Namespace", "kept"));
+    placement.spec(&policy).strategy("type: External").yaml()
 }
 
 fn run(name: &str, strategy: &str, more: &str) -> String {
@@ -69,10 +62,7 @@ spec: {{placementName: web, stagedRolloutStrategyName: {strategy}, {more}}}
 }
 
 fn told(fleet: &Fleet, run: &str, type_: &str) -> String {
-    let field = |field: &str| {
-        let path = format!("{{.status.conditions[?(@.type==\"{type_}\")].{field}}}");
-        fleet.get("hub", &format!("csur {run}"), &path)
-    };
+    let field = |field: &str| fleet.condition(&format!("csur {run}"), type_, field);
     format!("{}/{}", field("status"), field("reason"))
 }
 
@@ -211,10 +201,7 @@ fn evicts(fleet: &Fleet, hub: &mut Mortal<'_>) {
         "hub",
         "{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ClusterResourcePlacementEviction, metadata: {name: out}, spec: {placementName: web, clusterName: member-1, retry: WhenAllowed}}",
     );
-    let says = |type_: &str| {
-        let path = format!("{{.status.conditions[?(@.type==\"{type_}\")].status}}");
-        fleet.get("hub", "crpe out", &path)
-    };
+    let says = |type_: &str| fleet.condition("crpe out", type_, "status");
     hub.survive("it is seen", || says("Valid") == "True");
     assert_ne!(says("Executed"), "True");
     assert_eq!(versions(fleet), "1 1");
@@ -263,9 +250,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fleet {
-    let fleet = Fleet::up("crash-runs", 2);
-    let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
+    let fleet = fleets::with_crds("crash-runs", 2);
     {
         let _hub = alone(&fleet, None);
         for (member, stage) in MEMBERS.iter().zip(["canary", "prod"]) {

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value, json};
 use windlass_tests::agents::{Agents, may_bypass};
 use windlass_tests::charts::Helm;
+use windlass_tests::manifests::Placement;
 use windlass_tests::{Fleet, Group, condition, eventually, root, scenarios};
 
 /// The account that the hub runs as.
@@ -63,11 +64,7 @@ dish: soup
 ";
 
 fn placement(name: &str, selectors: &str, cluster: &str) -> String {
-    format!(
-        "apiVersion: placement.kubernetes-fleet.io/v1beta1\nkind: ClusterResourcePlacement\n\
-         metadata: {{name: {name}}}\nspec:\n  resourceSelectors: [{selectors}]\n  \
-         policy: {{placementType: PickFixed, clusterNames: [{cluster}]}}\n"
-    )
+    Placement::new(name).select(selectors).on(&[cluster]).yaml()
 }
 
 fn namespace(name: &str) -> String {

@@ -6,9 +6,10 @@ mod app;
 mod apps;
 mod drains;
 
-use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
+use windlass_tests::manifests::placement;
+use windlass_tests::{Fleet, Group, condition, eventually, is_available, scenarios};
 
-use self::app::{content, is_available, placement, value};
+use self::app::{content, value};
 
 pub(crate) fn tests() -> Vec<Group> {
     vec![

@@ -103,8 +103,7 @@ fn join(
 }
 
 fn cluster(hub: &Fleet, name: &str, type_: &str, field: &str) -> String {
-    let path = format!("{{.status.conditions[?(@.type==\"{type_}\")].{field}}}");
-    hub.get("hub", &format!("cluster {name}"), &path)
+    hub.condition(&format!("cluster {name}"), type_, field)
 }
 
 fn is_lost(hub: &Fleet, name: &str) -> bool {

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use windlass_tests::charts::{Chart, Helm, Reply, Web};
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::{Fleet, eventually, fleets};
 
 pub const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 /// Updates one cluster at a time.
@@ -19,9 +19,7 @@ pub struct Bed {
 
 impl Bed {
     pub fn up() -> Self {
-        let mut fleet = Fleet::up("addons", MEMBERS.len());
-        let crds = fleet.windlass(&["crds"]).unwrap();
-        fleet.apply("hub", &crds);
+        let mut fleet = fleets::with_crds("addons", MEMBERS.len());
         let (helm, web) = (Helm::new("addons"), Web::start());
         std::fs::create_dir_all(helm.path("charts")).unwrap();
         web.serve("/charts", &helm.path("charts"));

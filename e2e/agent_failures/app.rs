@@ -1,6 +1,7 @@
 //! The apps of the scenarios. Each has a Namespace and a placement of its own name.
 
-use windlass_tests::{Fleet, condition, eventually};
+use windlass_tests::manifests::Placement;
+use windlass_tests::{Fleet, condition, eventually, manifests};
 
 use super::{IN_WORKS, MEMBER};
 
@@ -19,11 +20,11 @@ fn config(namespace: &str, name: &str, value: &str) -> String {
 }
 
 fn placement(name: &str, namespace: &str, when_to_apply: &str) -> String {
-    format!(
-        "---\n{{apiVersion: {GROUP}, kind: ClusterResourcePlacement, metadata: {{name: {name}}}, spec: {{
-          resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {namespace}}}],
-          strategy: {{applyStrategy: {{whenToApply: {when_to_apply}}}, rollingUpdate: {{maxUnavailable: 100%}}}}}}}}\n"
-    )
+    let strategy = format!(
+        "applyStrategy: {{whenToApply: {when_to_apply}}}, rollingUpdate: {{maxUnavailable: 100%}}"
+    );
+    let placement = Placement::new(name).select(&manifests::selector("Namespace", namespace));
+    format!("---{}", placement.strategy(&strategy).yaml())
 }
 
 /// A Namespace with the ConfigMap `c`, whose value is 1, and its placement on all clusters.

@@ -17,7 +17,7 @@ use windlass_sim::{Backup, Certificate, Server};
 use windlass_tests::deaths::ALONE;
 use windlass_tests::metrics::Requests;
 use windlass_tests::programs::free_port;
-use windlass_tests::{Fleet, Group, scenarios, within};
+use windlass_tests::{Fleet, Group, fleets, scenarios, within};
 
 use super::{WRITE, app};
 
@@ -175,9 +175,8 @@ fn total(all: &[Requests]) -> Requests {
 fn agents_reconnect_with_a_few_requests_each() {
     let count: usize = std::env::var("WINDLASS_TEST_AGENTS").map_or(200, |it| it.parse().unwrap());
     let names: Vec<String> = (0..count).map(|at| format!("c-{at:04}")).collect();
-    let mut fleet = Fleet::up("agent-crowd", 0);
+    let mut fleet = fleets::with_crds("agent-crowd", 0);
     let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
     fleet.start_hub_with(&ALONE);
     register(&fleet, &names);
     let runtime = Runtime::new().unwrap();

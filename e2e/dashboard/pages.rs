@@ -3,7 +3,7 @@
 use serde_json::json;
 use windlass_tests::browser::{ENTER, TAB};
 use windlass_tests::charts::{Chart, Helm, Web};
-use windlass_tests::eventually;
+use windlass_tests::{eventually, manifests};
 
 use super::{Bed, MARKUP};
 
@@ -29,10 +29,7 @@ pub fn shop(bed: &Bed, greeting: &str) {
 
 /// A placement that selects the namespace with the placement's name.
 pub fn placement(name: &str, rest: &str) -> String {
-    format!(
-        "apiVersion: placement.kubernetes-fleet.io/v1\nkind: ClusterResourcePlacement\nmetadata: {{name: {name}}}\n\
-         spec:\n  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}]\n  {rest}\n"
-    )
+    manifests::placement(name, rest).replace("/v1beta1", "/v1")
 }
 
 /// Changes one object, so that there is exactly one new version.

@@ -164,8 +164,7 @@ impl Bed {
     }
 
     fn condition(&self, object: &str, type_: &str, field: &str) -> String {
-        let path = format!("{{.status.conditions[?(@.type==\"{type_}\")].{field}}}");
-        self.fleet.get("hub", object, &path)
+        self.fleet.condition(object, type_, field)
     }
 }
 

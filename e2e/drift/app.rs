@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use serde_json::{Value, json};
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::{Fleet, eventually, manifests};
 
 pub const MEMBER: &str = "member-1";
 
@@ -18,10 +18,7 @@ impl<'a> App<'a> {
     /// Creates the namespace on the hub and on the member.
     pub fn new(fleet: &'a Fleet, name: &'a str) -> Self {
         for plane in ["hub", MEMBER] {
-            fleet.apply(
-                plane,
-                &format!("{{apiVersion: v1, kind: Namespace, metadata: {{name: {name}}}}}"),
-            );
+            fleet.apply(plane, &manifests::namespace(name));
         }
         Self { fleet, name }
     }

@@ -21,7 +21,7 @@ use std::time::Instant;
 
 use windlass_tests::agents::Agents;
 use windlass_tests::checks::{CheckedApp, FakePrometheus, Sample};
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::{Fleet, eventually, fleets};
 
 use self::hundred::{CLUSTERS, join, time_until};
 
@@ -31,8 +31,7 @@ const ROLLBACKS: usize = 9;
 const LAST: &str = "c-099";
 
 fn main() {
-    let mut fleet = Fleet::up("check-figures", 1);
-    fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
+    let mut fleet = fleets::with_crds("check-figures", 1);
     fleet.start_hub_with(&["--leader-elect=false"]);
     let (_agents, prometheus) = (Agents::start(&fleet), FakePrometheus::start());
     join(&fleet);

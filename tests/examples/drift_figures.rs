@@ -15,7 +15,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use windlass_tests::{Fleet, eventually, unchanged_for};
+use windlass_tests::{Fleet, eventually, manifests, unchanged_for};
 
 const MEMBER: &str = "member-1";
 /// The apply strategies to measure. Each is used by a quarter of the placements.
@@ -37,10 +37,7 @@ fn config(name: &str, value: &str) -> String {
 
 fn place(fleet: &Fleet, name: &str, strategy: &str) {
     for plane in ["hub", MEMBER] {
-        fleet.apply(
-            plane,
-            &format!("{{apiVersion: v1, kind: Namespace, metadata: {{name: {name}}}}}"),
-        );
+        fleet.apply(plane, &manifests::namespace(name));
         fleet.apply(plane, &config(name, plane));
     }
     let placement = format!(

@@ -17,7 +17,7 @@ use std::time::{Duration, SystemTime};
 
 use jiff::Timestamp;
 use windlass_tests::shop::{PICK_ONE, Shop};
-use windlass_tests::{Fleet, within};
+use windlass_tests::{fleets, within};
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 const AFTER: Duration = Duration::from_secs(5);
@@ -41,8 +41,7 @@ fn measure(shop: &Shop<'_>, replacement: &str) -> Duration {
 }
 
 fn main() {
-    let mut fleet = Fleet::up("failover-figures", MEMBERS.len());
-    fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
+    let mut fleet = fleets::with_crds("failover-figures", MEMBERS.len());
     fleet.start_hub();
     for member in MEMBERS {
         fleet.join_pull(member, &[]);

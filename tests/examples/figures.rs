@@ -21,6 +21,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{Api, PostParams};
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Client, Config};
+use windlass_tests::manifests::Placement;
 use windlass_tests::{Fleet, within};
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
@@ -76,16 +77,9 @@ fn app(name: &str, value: &str) -> String {
 }
 
 fn placement(name: &str) -> String {
-    format!(
-        "
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: {name}}}
-spec:
-  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}]
-  strategy: {{rollingUpdate: {{maxUnavailable: 100%, unavailablePeriodSeconds: 1}}}}
-"
-    )
+    Placement::new(name)
+        .strategy("rollingUpdate: {maxUnavailable: 100%, unavailablePeriodSeconds: 1}")
+        .yaml()
 }
 
 /// Requests by target (hub or member), verb and resource.

@@ -12,7 +12,7 @@
 
 use std::collections::BTreeMap;
 
-use windlass_tests::{Fleet, condition, eventually};
+use windlass_tests::{Fleet, eventually, fleets, is_available_at};
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 
@@ -46,31 +46,28 @@ fn reconciles(fleet: &Fleet) -> BTreeMap<String, u32> {
     page.lines().filter_map(count).collect()
 }
 
-fn is_available(fleet: &Fleet, index: &str) -> bool {
-    let status = fleet.get("hub", "crp shop", "{.status.observedResourceIndex}");
-    status == index && condition(fleet, "shop", "Available", "status") == "True"
-}
-
 /// Whether a write belongs to the placement. Excludes heartbeats and lease renewals, which never stop.
 fn is_of_placement(write: &str) -> bool {
     write.contains("placement.kubernetes-fleet.io") || write.contains("member-")
 }
 
 fn main() {
-    let mut fleet = Fleet::up("reconciles", MEMBERS.len());
-    let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
+    let mut fleet = fleets::with_crds("reconciles", MEMBERS.len());
     fleet.start_hub();
     for member in MEMBERS {
         fleet.join(member);
     }
     fleet.apply("hub", &APP.replace("VALUE", "0"));
-    eventually("the app is available", || is_available(&fleet, "0"));
+    eventually("the app is available", || {
+        is_available_at(&fleet, "shop", "0")
+    });
     for value in ["1", "2", "3", "4"] {
         let _ = fleet.settled(is_of_placement);
         let before = reconciles(&fleet);
         fleet.apply("hub", &APP.replace("VALUE", value));
-        eventually("the change is available", || is_available(&fleet, value));
+        eventually("the change is available", || {
+            is_available_at(&fleet, "shop", value)
+        });
         let _ = fleet.settled(is_of_placement);
         let after = reconciles(&fleet);
         let cost = |actor: &str| after[actor] - before[actor];

@@ -19,7 +19,7 @@ use std::time::{Duration, Instant};
 
 use windlass_tests::agents::Agents;
 use windlass_tests::checks::CheckedApp;
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::{Fleet, eventually, fleets};
 
 use self::hundred::{CLUSTERS, join, time_until};
 
@@ -88,8 +88,7 @@ impl Shop<'_> {
 }
 
 fn main() {
-    let mut fleet = Fleet::up("rollback-figures", 1);
-    fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
+    let mut fleet = fleets::with_crds("rollback-figures", 1);
     fleet.start_hub_with(&["--leader-elect=false"]);
     let _agents = Agents::start(&fleet);
     join(&fleet);

@@ -5,7 +5,7 @@ mod prometheus;
 pub use windlass_fakes::prometheus::{Asked, Sample, series};
 
 pub use self::prometheus::FakePrometheus;
-use crate::{Fleet, eventually};
+use crate::{Fleet, eventually, manifests};
 
 const API: &str = "apiVersion: placement.kubernetes-fleet.io/v1beta1";
 
@@ -36,12 +36,8 @@ impl<'a> CheckedApp<'a> {
 
     /// Creates or changes the class. Each check is the inside of a YAML map.
     pub fn set_checks(&self, checks: &[String]) {
-        let (name, checks) = (self.name, checks.join("}, {"));
-        let class = format!(
-            "{{apiVersion: placement.windlass.dev/v1alpha1, kind: PlacementClass, metadata: {{name: {name}}}, \
-             spec: {{checks: [{{{checks}}}]}}}}"
-        );
-        self.fleet.apply("hub", &class);
+        let spec = format!("checks: [{{{}}}]", checks.join("}, {"));
+        self.fleet.apply("hub", &manifests::class(self.name, &spec));
     }
 
     /// Creates version 1, a strategy with these stages, and the placement.
@@ -63,12 +59,9 @@ impl<'a> CheckedApp<'a> {
 
     /// Changes the version on the hub.
     pub fn set_version(&self, version: &str) {
-        let name = self.name;
-        let manifests = format!(
-            "{{apiVersion: v1, kind: Namespace, metadata: {{name: {name}}}}}\n---\n\
-             {{apiVersion: v1, kind: ConfigMap, metadata: {{name: app, namespace: {name}}}, data: {{version: '{version}'}}}}"
-        );
-        self.fleet.apply("hub", &manifests);
+        self.fleet.apply("hub", &manifests::namespace(self.name));
+        self.fleet
+            .apply("hub", &manifests::versioned(self.name, version));
     }
 
     /// Starts a run of the latest version, after deleting the previous run. `more` has further fields of its spec.
@@ -109,9 +102,8 @@ impl<'a> CheckedApp<'a> {
     /// A field of a condition of the run.
     #[must_use]
     pub fn condition(&self, type_: &str, field: &str) -> String {
-        self.of_run(&format!(
-            "{{.status.conditions[?(@.type==\"{type_}\")].{field}}}"
-        ))
+        self.fleet
+            .condition(&self.object("StagedUpdateRun", self.name), type_, field)
     }
 
     /// Waits until a condition of the run has this status.

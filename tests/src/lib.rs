@@ -13,12 +13,15 @@ pub mod browser;
 pub mod builtin;
 pub mod charts;
 pub mod checks;
+mod conditions;
 pub mod dashboard;
 pub mod deaths;
 pub mod discover;
 mod endpoint;
+pub mod fleets;
 mod joining;
 mod kubectl;
+pub mod manifests;
 pub mod metrics;
 mod mode;
 mod operator;
@@ -43,6 +46,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use self::simulated::Simulated;
+pub use conditions::{condition, is_available, is_available_at};
 pub use endpoint::Endpoint;
 pub use mode::is_pull;
 pub use process::HubProcess;
@@ -606,12 +610,4 @@ fn run(mut command: Command, input: Option<&str>) -> Result<String, String> {
     } else {
         Err(format!("{text}{}", String::from_utf8_lossy(&out.stderr)))
     }
-}
-
-/// A field of a placement's condition. `type_` omits the prefix `ClusterResourcePlacement`.
-#[must_use]
-pub fn condition(fleet: &Fleet, placement: &str, type_: &str, field: &str) -> String {
-    let path =
-        format!("{{.status.conditions[?(@.type==\"ClusterResourcePlacement{type_}\")].{field}}}");
-    fleet.get("hub", &format!("crp {placement}"), &path)
 }

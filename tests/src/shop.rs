@@ -1,5 +1,6 @@
 //! A small app with a class, for scenarios about failover and divided replicas.
 
+use crate::manifests::Placement;
 use crate::{Fleet, eventually};
 
 /// The policy that chooses one cluster. On a tie, that is the last name.
@@ -52,11 +53,12 @@ impl Shop<'_> {
     /// Applies the placement. `dependencies` may be empty.
     pub fn place(&self, policy: &str, dependencies: &str) {
         let name = self.name;
-        self.fleet.apply("hub", &format!(
-            "{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ClusterResourcePlacement,
-               metadata: {{name: {name}, annotations: {{windlass.dev/class: {name}, windlass.dev/depends-on: '{dependencies}'}}}},
-               spec: {{resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}], policy: {policy}}}}}"
-        ));
+        let annotations =
+            format!("windlass.dev/class: {name}, windlass.dev/depends-on: '{dependencies}'");
+        let placement = Placement::new(name)
+            .annotations(&annotations)
+            .spec(&format!("policy: {policy}"));
+        self.fleet.apply("hub", &placement.yaml());
     }
 
     /// A field of the Deployment on a server; empty if there is none.

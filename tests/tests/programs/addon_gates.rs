@@ -1,7 +1,7 @@
 //! An Addon passes its class and its dependencies to its placement, and reports the gate that it waits for.
 
 use windlass_tests::charts::{Chart, Helm, Web};
-use windlass_tests::{Fleet, Group, eventually, scenarios};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 const CONFIG: &str =
     "{apiVersion: v1, kind: ConfigMap, metadata: {name: c}, data: {v: '{{ .Values.v }}'}}";
@@ -40,8 +40,7 @@ struct Bed {
 
 impl Bed {
     fn up() -> Self {
-        let mut fleet = Fleet::up("addon-gates", 1);
-        fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
+        let mut fleet = fleets::with_crds("addon-gates", 1);
         let (helm, web) = (Helm::new("addon-gates"), Web::start());
         std::fs::create_dir_all(helm.path("charts")).unwrap();
         web.serve("/charts", &helm.path("charts"));

@@ -13,7 +13,7 @@ use std::cell::RefCell;
 use serde_json::Value;
 use windlass_status::kstatus;
 use windlass_tests::charts::{Helm, Registry, Web};
-use windlass_tests::{Fleet, Group, eventually, scenarios};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 /// The password of the classic repository that requires one.
 const PASSWORD: &str = "bollard-and-cleat";
@@ -249,9 +249,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Bed {
-    let mut fleet = Fleet::up("addon-repositories", 0);
-    let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
+    let mut fleet = fleets::with_crds("addon-repositories", 0);
     let account = fleet.hub_kubeconfig();
     fleet.start_hub_in(&account, &[], &[LOUD]);
     Bed {

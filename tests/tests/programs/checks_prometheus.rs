@@ -9,7 +9,7 @@ use serde_json::json;
 use windlass_tests::charts::{Registry, Reply, Web};
 use windlass_tests::checks::CheckedApp;
 use windlass_tests::programs::{Background, built, free_port, packaged};
-use windlass_tests::{Fleet, Group, eventually, scenarios};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 const MEMBER: &str = "member-1";
 const STAGES: &str = "[{name: all, labelSelector: {}}]";
@@ -53,8 +53,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Bed {
-    let mut fleet = Fleet::up("checks-prometheus", 1);
-    fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
+    let mut fleet = fleets::with_crds("checks-prometheus", 1);
     fleet.start_hub();
     fleet.join(MEMBER);
     fleet.kubectl("hub", &format!("label cluster {MEMBER} zone=a.b"));

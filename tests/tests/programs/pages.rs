@@ -8,7 +8,7 @@ use std::process::Command;
 use windlass_tests::charts::{Chart, Helm, Web};
 use windlass_tests::pages::{Example, commands, examples, run, shell, stdout};
 use windlass_tests::programs::{Background, built};
-use windlass_tests::{Fleet, Group, binary, eventually, root, scenarios};
+use windlass_tests::{Group, binary, eventually, fleets, root, scenarios};
 
 /// These guides need what the demo lacks: apps that were there first, or an image. The suite `drift` follows the
 /// first, and `runtimes` covers the task of the second.
@@ -45,8 +45,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn commands_on_the_clusters_page_work() {
-    let mut fleet = Fleet::up("pages", 3);
-    fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
+    let mut fleet = fleets::with_crds("pages", 3);
     fleet.start_hub();
     let mut said = Vec::new();
     let pages = ["operations/clusters.md", "reference/member-clusters.md"];
@@ -83,8 +82,7 @@ fn commands_on_the_clusters_page_work() {
 }
 
 fn scheduling_examples_print_the_documented_output() {
-    let mut fleet = Fleet::up("scheduling", 4);
-    fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
+    let mut fleet = fleets::with_crds("scheduling", 4);
     fleet.start_hub();
     for member in 1..=4 {
         fleet.join(&format!("member-{member}"));

@@ -6,8 +6,9 @@ mod gates;
 use std::path::PathBuf;
 
 use serde_json::Value;
+use windlass_tests::manifests::Placement;
 use windlass_tests::pages::run;
-use windlass_tests::{Fleet, Group, eventually, scenarios};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 const NAMESPACE: &str = "{apiVersion: v1, kind: Namespace, metadata: {name: web}}";
 
@@ -18,17 +19,12 @@ fn config(version: u8) -> String {
 }
 
 fn placement(number: u8) -> String {
-    format!(
-        "
-apiVersion: placement.kubernetes-fleet.io/v1
-kind: ClusterResourcePlacement
-metadata: {{name: web}}
-spec:
-  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: web}}]
-  policy: {{placementType: PickN, numberOfClusters: {number}}}
-  strategy: {{rollingUpdate: {{maxUnavailable: 1}}}}
-"
-    )
+    let policy = format!("policy: {{placementType: PickN, numberOfClusters: {number}}}");
+    Placement::new("web")
+        .spec(&policy)
+        .strategy("rollingUpdate: {maxUnavailable: 1}")
+        .yaml()
+        .replace("/v1beta1", "/v1")
 }
 
 fn file(fleet: &Fleet, name: &str, text: &str) -> PathBuf {
@@ -142,9 +138,7 @@ fn set_up() -> Fleet {
 }
 
 fn fleet_of(suite: &str, members: usize) -> Fleet {
-    let mut fleet = Fleet::up(suite, members);
-    let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
+    let mut fleet = fleets::with_crds(suite, members);
     fleet.start_hub();
     for number in 1..=members {
         fleet.join(&format!("member-{number}"));

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 
 use windlass_tests::agents::{Agents, Behaviour, may_bypass};
-use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
+use windlass_tests::{Fleet, Group, condition, eventually, fleets, scenarios};
 
 const AGENTS: usize = 50;
 
@@ -151,9 +151,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Bed {
-    let mut fleet = Fleet::up("pull", 2);
-    let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
+    let mut fleet = fleets::with_crds("pull", 2);
     fleet.start_hub();
     for member in ["member-1", "member-2"] {
         fleet.join(member);

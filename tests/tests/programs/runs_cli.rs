@@ -1,7 +1,7 @@
 //! Commands create, start, approve, stop, resume and roll back update runs.
 
 use windlass_tests::pages::{commands, run};
-use windlass_tests::{Fleet, Group, eventually, root, scenarios};
+use windlass_tests::{Fleet, Group, eventually, fleets, root, scenarios};
 
 /// The state that `windlass run show` reports.
 fn state(fleet: &Fleet, name: &str) -> String {
@@ -66,8 +66,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fleet {
-    let mut fleet = Fleet::up("runs-cli", 3);
-    fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
+    let mut fleet = fleets::with_crds("runs-cli", 3);
     fleet.start_hub();
     for member in ["member-1", "member-2", "member-3"] {
         fleet.join(member);

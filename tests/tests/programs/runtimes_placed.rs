@@ -1,6 +1,6 @@
 //! The hub places Runtimes and their operator on members, and rolls up the Runtimes' statuses.
 
-use windlass_tests::{Fleet, Group, HubProcess, eventually, scenarios};
+use windlass_tests::{Fleet, Group, HubProcess, eventually, fleets, is_available, scenarios};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 
@@ -46,11 +46,6 @@ fn failed(fleet: &Fleet, member: &str) -> String {
     fleet.get("hub", "crp chat", &path)
 }
 
-fn is_available(fleet: &Fleet) -> bool {
-    let path = "{.status.conditions[?(@.type==\"ClusterResourcePlacementAvailable\")].status}";
-    fleet.get("hub", "crp chat", path) == "True"
-}
-
 fn secret(fleet: &Fleet, member: &str) {
     fleet.kubectl(
         member,
@@ -89,9 +84,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn a_placement_is_available_where_its_runtime_is_ready() {
-    let mut fleet = Fleet::up("runtimes-placed", MEMBERS.len());
-    let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
+    let mut fleet = fleets::with_crds("runtimes-placed", MEMBERS.len());
     fleet.start_hub();
     MEMBERS.iter().for_each(|member| fleet.join(member));
     let _operators = operators(&fleet);
@@ -111,7 +104,7 @@ fn a_placement_is_available_where_its_runtime_is_ready() {
     eventually("it is said what is missing where", || {
         on(&fleet, "member-2").starts_with("False") && failed(&fleet, "member-2").contains(missing)
     });
-    assert!(!is_available(&fleet));
+    assert!(!is_available(&fleet, "chat"));
     assert_eq!(failed(&fleet, "member-1"), "");
     let hub = fleet.kubeconfig("hub");
     let status = ["status", "chat", "--kubeconfig", hub.to_str().unwrap()];
@@ -127,7 +120,9 @@ fn a_placement_is_available_where_its_runtime_is_ready() {
     assert!(!shown.contains("s3cr3t"));
 
     secret(&fleet, "member-2");
-    eventually("it is available everywhere", || is_available(&fleet));
+    eventually("it is available everywhere", || {
+        is_available(&fleet, "chat")
+    });
 
     // A Runtime that is scaled to zero counts as available, and the message says so.
     fleet.kubectl(
@@ -140,5 +135,5 @@ fn a_placement_is_available_where_its_runtime_is_ready() {
             said.starts_with("True") && said.contains("ScaledToZero: Runtime ai/chat")
         });
     }
-    eventually("it is available at zero", || is_available(&fleet));
+    eventually("it is available at zero", || is_available(&fleet, "chat"));
 }

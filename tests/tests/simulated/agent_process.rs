@@ -8,10 +8,9 @@ use std::path::PathBuf;
 
 use serde_json::{Value, json};
 use windlass_tests::deaths::ALONE;
-use windlass_tests::{Fleet, Group, HubProcess, eventually, scenarios};
+use windlass_tests::{Fleet, Group, HubProcess, eventually, fleets, scenarios};
 
 use crate::deletions::app::place;
-use crate::fleets;
 
 const MEMBER: &str = "member-1";
 /// A member in push mode.
@@ -129,8 +128,7 @@ fn sends_heartbeats(agent: &HubProcess, count: u64) {
 
 /// A field of a MemberCluster's condition.
 fn condition(fleet: &Fleet, cluster: &str, type_: &str, field: &str) -> String {
-    let path = format!(r#"{{.status.conditions[?(@.type=="{type_}")].{field}}}"#);
-    fleet.get("hub", &format!("cluster {cluster}"), &path)
+    fleet.condition(&format!("cluster {cluster}"), type_, field)
 }
 
 /// Sets the key `a` of the placed ConfigMap.

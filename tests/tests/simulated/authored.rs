@@ -1,8 +1,6 @@
 //! Fields that an author wrote reach the members, or the status reports that they were left out.
 
-use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, condition, eventually, fleets, scenarios};
 
 const APP: &str = r"
 {apiVersion: v1, kind: Namespace, metadata: {name: shop}}

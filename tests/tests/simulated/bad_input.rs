@@ -2,25 +2,18 @@
 
 use std::time::Duration;
 
-use windlass_tests::{Fleet, Group, condition, eventually, scenarios, within};
-
-use crate::fleets;
+use windlass_tests::manifests::Placement;
+use windlass_tests::{Fleet, Group, condition, eventually, fleets, scenarios, within};
 
 const GOOD: &str = "good";
 /// The timeout for rejected applies, which are retried with backoff.
 const AGAIN: Duration = Duration::from_secs(120);
 
 fn placement(name: &str, selectors: &str) -> String {
-    format!(
-        "
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: {name}}}
-spec:
-  resourceSelectors: [{selectors}]
-  strategy: {{rollingUpdate: {{maxUnavailable: 100%, unavailablePeriodSeconds: 1}}}}
-"
-    )
+    Placement::new(name)
+        .select(selectors)
+        .strategy("rollingUpdate: {maxUnavailable: 100%, unavailablePeriodSeconds: 1}")
+        .yaml()
 }
 
 fn of_namespace(name: &str) -> String {

@@ -1,13 +1,10 @@
 //! The fleet-wide brake on failovers, and how moves are reported. member-3 has an agent.
 
 use jiff::Timestamp;
-use windlass_tests::{Fleet, Group, eventually, scenarios};
+use windlass_tests::manifests::class;
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
-use crate::fleets;
-use crate::moving::{
-    assert_has, class, cli, field, pick, place, prefer, wait_for_event, wait_for_reason,
-    wait_for_series,
-};
+use crate::moving::{assert_has, cli, pick, place, prefer, wait_for_event, wait_for_series};
 use crate::notifications::receiver::Receiver;
 
 const HUB_FLAGS: [&str; 1] = ["--leader-elect=false"];
@@ -79,7 +76,10 @@ fn permissions_are_limited_in_rate_and_outlast_a_restart(Bed { fleet, .. }: &mut
     fleet.control("stop", "member-1");
     fleet.kill_agent("member-3");
     let last = permissions(fleet);
-    assert_eq!(field(fleet, "crp batch", "Failover", "reason"), "Waiting");
+    assert_eq!(
+        fleet.condition("crp batch", "Failover", "reason"),
+        "Waiting"
+    );
     let text = cli(fleet, "plan batch");
     println!("{text}");
     assert_has(
@@ -92,7 +92,7 @@ fn permissions_are_limited_in_rate_and_outlast_a_restart(Bed { fleet, .. }: &mut
     );
 
     // The new process must not trust the stored health: the agent may be back. But the time so far counts.
-    let message = |fleet: &Fleet| field(fleet, "crp batch", "Failover", "message");
+    let message = |fleet: &Fleet| fleet.condition("crp batch", "Failover", "message");
     eventually("both failovers have a time", || {
         !message(fleet).contains("rate limit")
     });
@@ -109,7 +109,7 @@ fn permissions_are_limited_in_rate_and_outlast_a_restart(Bed { fleet, .. }: &mut
         message(fleet) == before
     });
     assert_eq!(permissions(fleet), last);
-    assert_eq!(field(fleet, "cluster member-2", ALLOWED, "status"), "");
+    assert_eq!(fleet.condition("cluster member-2", ALLOWED, "status"), "");
     wait_for_series(fleet, "windlass_failover_brake_engaged 0");
 }
 
@@ -122,8 +122,8 @@ fn the_brake_stops_failovers_except_from_a_lost_cluster(Bed { fleet, receiver }:
         ],
     );
     fleet.control("stop", "member-2");
-    wait_for_reason(fleet, "crp web", "Failover", "FleetUnhealthy");
-    wait_for_reason(fleet, "cluster member-2", ALLOWED, "FleetUnhealthy");
+    fleet.wait_for_reason("crp web", "Failover", "FleetUnhealthy");
+    fleet.wait_for_reason("cluster member-2", ALLOWED, "FleetUnhealthy");
     wait_for_series(fleet, "windlass_failover_brake_engaged 1");
     wait_for_event(fleet, "web", "Warning MoveBlocked Move");
     assert_eq!(
@@ -139,14 +139,14 @@ fn the_brake_stops_failovers_except_from_a_lost_cluster(Bed { fleet, receiver }:
     eventually("the replacement has the app", || {
         fleet.get(replacement, "ns web", "{.kind}") == "Namespace"
     });
-    wait_for_reason(fleet, "crp web", "Failover", "FailedOver");
+    fleet.wait_for_reason("crp web", "Failover", "FailedOver");
     wait_for_event(fleet, "web", "Normal MoveStarted Failover");
     wait_for_series(
         fleet,
         r#"windlass_moves_total{phase="Started",reason="Failover"} 1"#,
     );
     assert_eq!(
-        field(fleet, "crp batch", "Failover", "reason"),
+        fleet.condition("crp batch", "Failover", "reason"),
         "FleetUnhealthy"
     );
 }
@@ -157,7 +157,7 @@ fn a_recovery_releases_the_brake_and_the_app_returns(Bed { fleet, receiver }: &m
     fleet.start_agent("member-3");
     fleet.kubectl("hub", "annotate cluster member-2 windlass.dev/lost-");
     for cluster in ["member-1", "member-2", "member-3"] {
-        wait_for_reason(fleet, &format!("cluster {cluster}"), ALLOWED, "");
+        fleet.wait_for_reason(&format!("cluster {cluster}"), ALLOWED, "");
     }
     wait_for_series(fleet, "windlass_failover_brake_engaged 0");
     let text = cli(fleet, "plan web");
@@ -177,6 +177,6 @@ fn a_recovery_releases_the_brake_and_the_app_returns(Bed { fleet, receiver }: &m
     wait_for_event(fleet, "web", "Normal MoveFinished Return");
     receiver.wait_for("The return of placement web");
     for placement in ["crp web", "crp batch"] {
-        wait_for_reason(fleet, placement, "Failover", "NotNeeded");
+        fleet.wait_for_reason(placement, "Failover", "NotNeeded");
     }
 }

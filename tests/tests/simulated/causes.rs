@@ -1,8 +1,6 @@
 //! The rights that the hub needs to find out why a workload fails. The simulation `causes` tests times and costs.
 
-use windlass_tests::{Fleet, Group, eventually, root, scenarios};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, eventually, fleets, root, scenarios};
 
 const APP: &str = "
 apiVersion: v1

@@ -6,9 +6,7 @@ mod server;
 mod stores;
 
 use windlass_tests::checks::{CheckedApp, FakePrometheus, Sample};
-use windlass_tests::{Fleet, Group, Scenarios, concurrent, eventually};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, Scenarios, concurrent, eventually, fleets};
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 const STAGES: &str = "[{name: canary, labelSelector: {matchLabels: {stage: canary}}, maxConcurrency: 2}, \

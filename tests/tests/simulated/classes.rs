@@ -8,9 +8,8 @@ mod restarts;
 mod wanted;
 mod windows;
 
-use windlass_tests::{Fleet, Group, concurrent, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::manifests::Placement;
+use windlass_tests::{Fleet, Group, concurrent, eventually, fleets, manifests, scenarios};
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 const EXTERNAL: &str = "strategy: {type: External}";
@@ -97,11 +96,7 @@ fn strategy(fleet: &Fleet, name: &str, stages: &str) {
 }
 
 fn class(fleet: &Fleet, name: &str, spec: &str) {
-    let head = "apiVersion: placement.windlass.dev/v1alpha1, kind: PlacementClass";
-    fleet.apply(
-        "hub",
-        &format!("{{{head}, metadata: {{name: {name}}}, spec: {{{spec}}}}}"),
-    );
+    fleet.apply("hub", &manifests::class(name, spec));
 }
 
 /// A namespace with a ConfigMap, and the placement of the same name.
@@ -114,34 +109,21 @@ struct App<'a> {
 impl<'a> App<'a> {
     /// Creates version 1 of an app, without a placement.
     fn new(fleet: &'a Fleet, name: &'a str) -> Self {
-        fleet.apply(
-            "hub",
-            &format!("{{apiVersion: v1, kind: Namespace, metadata: {{name: {name}}}}}"),
-        );
+        fleet.apply("hub", &manifests::namespace(name));
         let app = Self { fleet, name };
         app.push("1");
         app
     }
 
     fn push(self, version: &str) {
-        let name = self.name;
-        let head =
-            format!("apiVersion: v1, kind: ConfigMap, metadata: {{name: app, namespace: {name}}}");
-        self.fleet.apply(
-            "hub",
-            &format!("{{{head}, data: {{version: '{version}'}}}}"),
-        );
+        self.fleet
+            .apply("hub", &manifests::versioned(self.name, version));
     }
 
     /// `annotations` and `spec` are the contents of YAML maps.
     fn place(self, annotations: &str, spec: &str) -> Self {
-        let name = self.name;
-        let manifest = format!(
-            "{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ClusterResourcePlacement,
-              metadata: {{name: {name}, annotations: {{{annotations}}}}},
-              spec: {{resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}], {spec}}}}}"
-        );
-        self.fleet.apply("hub", &manifest);
+        let placement = Placement::new(self.name).annotations(annotations);
+        self.fleet.apply("hub", &placement.fields(spec).yaml());
         self
     }
 
@@ -188,12 +170,14 @@ impl<'a> App<'a> {
     }
 
     fn condition(self, type_: &str, field: &str) -> String {
-        condition(self.fleet, &format!("crp {}", self.name), type_, field)
+        self.fleet
+            .condition(&format!("crp {}", self.name), type_, field)
     }
 
     /// Waits until a condition has a reason, and returns its message.
     fn wait_for(self, type_: &str, reason: &str) -> String {
-        wait_for(self.fleet, &format!("crp {}", self.name), type_, reason)
+        self.fleet
+            .wait_for_reason(&format!("crp {}", self.name), type_, reason)
     }
 
     /// Waits until the clusters have these versions, and no run is active or due.
@@ -258,25 +242,8 @@ impl<'a> App<'a> {
     /// Approves the stage prod of the open run with this index.
     fn approve(self, index: &str) {
         let run = self.run(&format!("{index}/Open"));
-        wait_for(
-            self.fleet,
-            &format!("csur {run}"),
-            "Progressing",
-            "UpdateRunWaiting",
-        );
+        self.fleet
+            .wait_for_reason(&format!("csur {run}"), "Progressing", "UpdateRunWaiting");
         self.windlass(&["run", "approve", &run]);
     }
-}
-
-fn condition(fleet: &Fleet, object: &str, type_: &str, field: &str) -> String {
-    let path = format!("{{.status.conditions[?(@.type==\"{type_}\")].{field}}}");
-    fleet.get("hub", object, &path)
-}
-
-fn wait_for(fleet: &Fleet, object: &str, type_: &str, reason: &str) -> String {
-    eventually(
-        &format!("{type_} of {object} has the reason {reason}"),
-        || condition(fleet, object, type_, "reason") == reason,
-    );
-    condition(fleet, object, type_, "message")
 }

@@ -10,9 +10,7 @@ mod refused;
 
 use k8s_openapi::ByteString;
 use serde_json::{Value, json};
-use windlass_tests::{Fleet, Group, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, eventually, fleets, manifests, scenarios};
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 
@@ -39,17 +37,8 @@ const BEFORE: &str = r"
 const RIGHTS: &str = "[{apiGroups: [''], resources: [namespaces, configmaps], verbs: ['*']}, {apiGroups: ['*'], resources: ['*'], verbs: [list]}]";
 
 fn placement(name: &str) -> String {
-    format!(
-        "
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: {name}}}
-spec:
-  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}]
-  # One cluster that can't be reached uses up a small budget.
-  strategy: {{rollingUpdate: {{maxUnavailable: 100%}}}}
-"
-    )
+    // One cluster that can't be reached uses up a small budget.
+    manifests::placement(name, "strategy: {rollingUpdate: {maxUnavailable: 100%}}")
 }
 
 pub(crate) fn tests() -> Vec<Group> {
@@ -132,8 +121,7 @@ fn is_on(fleet: &Fleet, placement: &str, members: &[&str]) -> bool {
 }
 
 fn condition(fleet: &Fleet, cluster: &str, type_: &str, field: &str) -> String {
-    let path = format!("{{.status.conditions[?(@.type==\"{type_}\")].{field}}}");
-    fleet.get("hub", &format!("cluster {cluster}"), &path)
+    fleet.condition(&format!("cluster {cluster}"), type_, field)
 }
 
 fn secret_of(cluster: &str) -> String {

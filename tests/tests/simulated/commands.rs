@@ -3,9 +3,7 @@
 use serde_json::{Value, json};
 use windlass_tests::pages::shell;
 use windlass_tests::programs::documents;
-use windlass_tests::{Fleet, Group, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 const API: &str = "apiVersion: placement.kubernetes-fleet.io/v1beta1";
 const PLACED: &str = r"

@@ -7,9 +7,7 @@ use windlass_tests::metrics::sum;
 use windlass_tests::place::has_all;
 use windlass_tests::provider::Provider;
 use windlass_tests::shop::{PICK_ONE, Shop};
-use windlass_tests::{Fleet, Group, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 /// On a tie, PickN chooses the last name.
 const HOME: &str = "member-2";

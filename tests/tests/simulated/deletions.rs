@@ -6,9 +6,7 @@ pub(crate) mod app;
 mod hand_over;
 mod staying;
 
-use windlass_tests::{Fleet, Group, scenarios};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, fleets, scenarios};
 
 pub(crate) fn tests() -> Vec<Group> {
     let push = scenarios! { || -> Fleet { fleets::joined("deletions", &["member-1"]) };

@@ -8,9 +8,7 @@ mod once;
 
 use std::time::Duration;
 
-use windlass_tests::{Fleet, Group, HubProcess, unchanged_for};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, HubProcess, fleets, unchanged_for};
 
 pub(crate) fn tests() -> Vec<Group> {
     [

@@ -8,10 +8,9 @@ use std::path::Path;
 
 use serde_json::json;
 use windlass_tests::dashboard::Dashboard;
-use windlass_tests::{Fleet, Group, eventually, root, scenarios};
+use windlass_tests::{Fleet, Group, eventually, fleets, root, scenarios};
 
 use self::app::{API, App};
-use crate::fleets;
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 

@@ -1,9 +1,7 @@
 //! An edit that makes a placement select nothing is held while what it selected exists on the hub.
 
 use windlass_tests::pages::shell;
-use windlass_tests::{Fleet, Group, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 const API: &str = "apiVersion: placement.kubernetes-fleet.io/v1beta1";
 const ROLLING: &str = "strategy: {rollingUpdate: {maxUnavailable: 1}}";
@@ -108,9 +106,7 @@ impl<'a> App<'a> {
     }
 
     fn condition(self, type_: &str, field: &str) -> String {
-        self.get(&format!(
-            "{{.status.conditions[?(@.type==\"{type_}\")].{field}}}"
-        ))
+        self.fleet.condition(&self.reference(), type_, field)
     }
 
     fn held(self) -> String {

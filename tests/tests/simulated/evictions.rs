@@ -3,10 +3,9 @@
 mod apps;
 
 use serde_json::Value;
-use windlass_tests::{Fleet, Group, eventually, scenarios};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 use self::apps::{app, budget, is_whole, place};
-use crate::fleets;
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 
@@ -27,8 +26,7 @@ fn outcome(fleet: &Fleet, name: &str) -> String {
 }
 
 fn message(fleet: &Fleet, name: &str, type_: &str) -> String {
-    let path = format!("{{.status.conditions[?(@.type==\"{type_}\")].message}}");
-    fleet.get("hub", &format!("crpe {name}"), &path)
+    fleet.condition(&format!("crpe {name}"), type_, "message")
 }
 
 /// UID of the binding of a placement on a cluster.

@@ -4,9 +4,8 @@
 use std::time::{Duration, SystemTime};
 
 use jiff::Timestamp;
-use windlass_tests::{Fleet, Group, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::manifests::{class, versioned};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 /// On a tie, PickN chooses the last name.
@@ -83,25 +82,14 @@ fn set_up() -> Fleet {
     fleet.apply("hub", &all.join("\n---\n"));
     wait_for_members(&fleet, 0);
     // Version 2 of `staged` waits for a run that never comes.
-    fleet.apply("hub", &settings("staged", "2"));
+    fleet.apply("hub", &versioned("staged", "2"));
     fleet
-}
-
-fn class(name: &str, spec: &str) -> String {
-    let head = "apiVersion: placement.windlass.dev/v1alpha1, kind: PlacementClass";
-    format!("{{{head}, metadata: {{name: {name}}}, spec: {{{spec}}}}}")
-}
-
-fn settings(app: &str, version: &str) -> String {
-    let head =
-        format!("apiVersion: v1, kind: ConfigMap, metadata: {{name: app, namespace: {app}}}");
-    format!("{{{head}, data: {{version: '{version}'}}}}")
 }
 
 fn app(name: &str, class: &str) -> String {
     let mut all = vec![
         format!("{{apiVersion: v1, kind: Namespace, metadata: {{name: {name}}}}}"),
-        settings(name, "1"),
+        versioned(name, "1"),
     ];
     let mut kind = "ClusterResourcePlacement".to_owned();
     let mut metadata = format!("name: {name}, annotations: {{windlass.dev/class: '{class}'}}");
@@ -182,21 +170,13 @@ fn wait_for_replicas(fleet: &Fleet, members: &[&str], count: &str) {
     });
 }
 
-fn condition(fleet: &Fleet, object: &str, type_: &str, field: &str) -> String {
-    let path = format!("{{.status.conditions[?(@.type==\"{type_}\")].{field}}}");
-    fleet.get("hub", object, &path)
-}
-
 /// Waits until the condition Failover has a reason, and returns its message.
 fn wait_for(fleet: &Fleet, app: &str, reason: &str) -> String {
     let object = match app {
         "tenant" => "-n tenant rp tenant".to_owned(),
         _ => format!("crp {app}"),
     };
-    eventually(&format!("{app} reports {reason}"), || {
-        condition(fleet, &object, "Failover", "reason") == reason
-    });
-    condition(fleet, &object, "Failover", "message")
+    fleet.wait_for_reason(&object, "Failover", reason)
 }
 
 fn class_with_a_mistake_is_rejected_or_reported(fleet: &Fleet) {
@@ -207,7 +187,8 @@ fn class_with_a_mistake_is_rejected_or_reported(fleet: &Fleet) {
         Ok(_) => {
             fleet.apply("hub", &app("typo", "typo"));
             eventually("the placement names the mistake", || {
-                condition(fleet, "crp typo", "ClassReady", "message")
+                fleet
+                    .condition("crp typo", "ClassReady", "message")
                     .contains("min 3 is more than max 2")
             });
         }
@@ -252,12 +233,12 @@ fn apps_move_when_a_member_stops(fleet: &mut Fleet) {
         REPLACEMENT
     );
     assert!(wait_for(fleet, "data", "HasVolumes").contains("allowVolumes"));
-    assert_eq!(condition(fleet, "crp off", "Failover", "reason"), "");
+    assert_eq!(fleet.condition("crp off", "Failover", "reason"), "");
     wait_for_replicas(fleet, &MEMBERS[..2], "3");
     let states = fleet.get("hub", "crb", "{.items[*].spec.state}");
     assert!(!states.contains("Unscheduled"), "{states}");
     // The lost cluster does not hold up the next version.
-    fleet.apply("hub", &settings("back", "2"));
+    fleet.apply("hub", &versioned("back", "2"));
     eventually("the replacement has version 2", || {
         on(fleet, REPLACEMENT, "back", "{.data.version}") == "2"
     });
@@ -265,8 +246,7 @@ fn apps_move_when_a_member_stops(fleet: &mut Fleet) {
 
 /// Prints the figure of docs/reference/performance.md.
 fn print_delay(fleet: &Fleet) {
-    let allowed = condition(
-        fleet,
+    let allowed = fleet.condition(
         &format!("cluster {HOME}"),
         "FailoverAllowed",
         "lastTransitionTime",

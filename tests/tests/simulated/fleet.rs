@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use windlass_tests::{Fleet, Group, condition, eventually, scenarios, within};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, condition, eventually, fleets, scenarios, within};
 
 const APP: &str = r"
 apiVersion: v1

@@ -7,10 +7,9 @@ use std::path::Path;
 
 use windlass_tests::checks::{FakePrometheus, Sample};
 use windlass_tests::dashboard::Dashboard;
-use windlass_tests::{Fleet, Group, eventually, root, scenarios};
+use windlass_tests::{Fleet, Group, eventually, fleets, root, scenarios};
 
 use self::app::{AUTO_RUN, App};
-use crate::fleets;
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 

@@ -2,9 +2,8 @@
 //! statuses as a controller would.
 
 use serde_json::{Value, json};
-use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::manifests::Placement;
+use windlass_tests::{Fleet, Group, condition, eventually, fleets, scenarios};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 const NO_SECRET: &str = "Secret shop/openai is not there; create it";
@@ -72,17 +71,10 @@ fn placement() -> String {
     let crds = ["sites.demo.example.com", "probes.demo.windlass.dev"].map(|name| {
         format!("{{group: apiextensions.k8s.io, version: v1, kind: CustomResourceDefinition, name: {name}}}")
     });
-    format!(
-        "
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: shop}}
-spec:
-  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: shop}}, {}]
-  strategy: {{rollingUpdate: {{maxUnavailable: 1, unavailablePeriodSeconds: 1}}}}
-",
-        crds.join(", ")
-    )
+    Placement::new("shop")
+        .also_select(&crds.join(", "))
+        .strategy("rollingUpdate: {maxUnavailable: 1, unavailablePeriodSeconds: 1}")
+        .yaml()
 }
 
 /// Writes an object's status on a cluster for generation `of`. Each condition is (type, status, reason, message).

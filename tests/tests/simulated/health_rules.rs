@@ -3,9 +3,8 @@
 
 use serde_json::{Value, json};
 use windlass_tests::agents::Agents;
-use windlass_tests::{Fleet, Group, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::manifests::Placement;
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 const API: &str = "placement.kubernetes-fleet.io/v1beta1";
@@ -51,10 +50,11 @@ impl App<'_> {
     fn place(&self, object: &Value, clusters: &[&str], strategy: &Value) {
         self.apply(&self.namespace());
         self.send(object);
-        self.apply(&json!({"apiVersion": API, "kind": "ClusterResourcePlacement",
-            "metadata": {"name": self.1, "annotations": {"windlass.dev/class": self.1}},
-            "spec": {"resourceSelectors": [{"group": "", "version": "v1", "kind": "Namespace", "name": self.1}],
-                     "policy": {"placementType": "PickFixed", "clusterNames": clusters}, "strategy": strategy}}));
+        let placement = Placement::new(self.1)
+            .class(self.1)
+            .on(clusters)
+            .spec(&format!("strategy: {strategy}"));
+        self.0.apply("hub", &placement.yaml());
     }
 
     fn send(&self, object: &Value) {
@@ -149,8 +149,7 @@ impl App<'_> {
     }
 
     fn condition(&self, what: &str, type_: &str, field: &str) -> String {
-        let path = format!("{{.status.conditions[?(@.type==\"{type_}\")].{field}}}");
-        self.0.get("hub", what, &path)
+        self.0.condition(what, type_, field)
     }
 
     fn has_reason(&self, type_: &str, reason: &str) -> String {

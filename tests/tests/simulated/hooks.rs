@@ -8,10 +8,9 @@ use std::collections::BTreeSet;
 use serde_json::json;
 use windlass_tests::deaths::{Deaths, Mortal, MortalAgent};
 use windlass_tests::pages::run;
-use windlass_tests::{Fleet, Group, condition, eventually, is_pull, scenarios};
+use windlass_tests::{Fleet, Group, condition, eventually, fleets, is_pull, scenarios};
 
 use self::app::{App, MEMBER, core, deployment, job, slow, temporary, with};
-use crate::fleets;
 
 const BEFORE: &str = "pre-install,pre-upgrade";
 

@@ -1,10 +1,9 @@
 //! Jobs whose manifest changes.
 
 use serde_json::{Value, json};
+use windlass_tests::manifests::Placement;
 use windlass_tests::pages::run;
-use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, condition, eventually, fleets, scenarios};
 
 const MEMBER: &str = "member-1";
 const WAITS: &str = "will replace the Job once it has finished";
@@ -40,11 +39,10 @@ impl App<'_> {
     }
 
     fn place(&self, object: &Value, apply: &Value) {
-        let placement = json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ClusterResourcePlacement",
-            "metadata": {"name": self.1},
-            "spec": {"resourceSelectors": [{"group": "", "version": "v1", "kind": "Namespace", "name": self.1}],
-                     "strategy": {"rollingUpdate": {"unavailablePeriodSeconds": 0}, "applyStrategy": apply}}});
-        let all = format!("{}\n---\n{object}\n---\n{placement}", self.namespace());
+        let strategy =
+            format!("rollingUpdate: {{unavailablePeriodSeconds: 0}}, applyStrategy: {apply}");
+        let placement = Placement::new(self.1).strategy(&strategy).yaml();
+        let all = format!("{}\n---\n{object}\n---{placement}", self.namespace());
         self.0.apply("hub", &all);
     }
 

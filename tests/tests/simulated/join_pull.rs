@@ -11,9 +11,7 @@ use k8s_openapi::ByteString;
 use serde_json::Value;
 use windlass_tests::deaths::ALONE;
 use windlass_tests::programs::documents;
-use windlass_tests::{Fleet, Group, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 const MEMBER: &str = "member-1";
 const ACCOUNT: &str = "serviceaccount member-1 -n fleet-agents";

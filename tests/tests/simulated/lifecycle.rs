@@ -13,10 +13,12 @@ use kube::api::{Api, Patch, PatchParams};
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Client, Config};
 use windlass_tests::agents::Agents;
-use windlass_tests::{Fleet, Group, condition, eventually, root, scenarios, within};
+use windlass_tests::manifests::placement;
+use windlass_tests::{
+    Fleet, Group, condition, eventually, fleets, is_available, root, scenarios, within,
+};
 
-use self::app::{content, is_available, placement, value};
-use crate::fleets;
+use self::app::{content, value};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 /// The duration of the flood. `WINDLASS_TEST_FLOOD` overrides it.

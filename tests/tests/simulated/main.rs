@@ -24,7 +24,6 @@ mod empty_selection;
 mod evictions;
 mod failover;
 mod fleet;
-mod fleets;
 mod gates_cli;
 mod health;
 mod health_rules;

@@ -2,9 +2,7 @@
 //! by accident. The suite `updates` has the cases that need a real API server.
 
 use windlass_tests::place::{App, config_map, crd, deployment, has_all, workload};
-use windlass_tests::{Fleet, Group, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 const ONE: &str = "--cluster-names member-1";

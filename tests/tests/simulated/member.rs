@@ -5,23 +5,14 @@ mod recreated;
 mod takeover;
 mod unwanted;
 
-use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::manifests::Placement;
+use windlass_tests::{Fleet, Group, condition, eventually, fleets, is_available, scenarios};
 
 const MEMBER: &str = "member-1";
 
 fn placement(name: &str, strategy: &str) -> String {
-    format!(
-        "
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: {name}}}
-spec:
-  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}]
-  strategy: {{type: RollingUpdate, applyStrategy: {{{strategy}}}}}
-"
-    )
+    let strategy = format!("type: RollingUpdate, applyStrategy: {{{strategy}}}");
+    Placement::new(name).strategy(&strategy).yaml()
 }
 
 fn namespace(name: &str) -> String {
@@ -37,10 +28,6 @@ fn config(namespace: &str, name: &str, data: &str) -> String {
 fn failure(fleet: &Fleet, placement: &str) -> String {
     let path = "{.status.placementStatuses[*].failedPlacements}";
     fleet.get("hub", &format!("crp {placement}"), path)
-}
-
-fn is_available(fleet: &Fleet, placement: &str) -> bool {
-    condition(fleet, placement, "Available", "status") == "True"
 }
 
 fn data(fleet: &Fleet, namespace: &str, name: &str) -> String {

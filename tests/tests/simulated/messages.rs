@@ -1,9 +1,7 @@
 //! Messages keep their cause and their advice on the way from a cluster to the user.
 
 use windlass_tests::pages::run;
-use windlass_tests::{Fleet, Group, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;

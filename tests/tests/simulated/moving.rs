@@ -1,6 +1,7 @@
 //! Apps that can move, for the suites `brake` and `rebalance`.
 
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::manifests::Placement;
+use windlass_tests::{Fleet, eventually, manifests};
 
 /// Runs a command on the hub.
 pub(crate) fn try_cli(fleet: &Fleet, command: &str) -> Result<String, String> {
@@ -21,13 +22,6 @@ pub(crate) fn assert_has(text: &str, parts: &[&str]) {
     for part in parts {
         assert!(words.contains(part), "no {part:?} in:\n{text}");
     }
-}
-
-pub(crate) fn class(name: &str, spec: &str) -> String {
-    format!(
-        "{{apiVersion: placement.windlass.dev/v1alpha1, kind: PlacementClass, metadata: {{name: {name}}}, \
-         spec: {{{spec}}}}}"
-    )
 }
 
 /// A PickN policy that prefers the clusters with the label `NAME=yes`.
@@ -68,36 +62,13 @@ spec:
 
 /// Places a namespace with these objects. The class may be empty.
 pub(crate) fn place(fleet: &Fleet, name: &str, class: &str, policy: &str, objects: &str) {
-    let all = format!(
-        "
-{{apiVersion: v1, kind: Namespace, metadata: {{name: {name}}}}}
----
-{objects}
----
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: {name}, annotations: {{windlass.dev/class: '{class}'}}}}
-spec:
-  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}]
-  policy: {policy}
-  strategy: {{rollingUpdate: {{unavailablePeriodSeconds: 1}}}}
-"
-    );
-    fleet.apply("hub", &all);
+    let placement = Placement::new(name)
+        .class(class)
+        .spec(&format!("policy: {policy}"))
+        .strategy("rollingUpdate: {unavailablePeriodSeconds: 1}");
+    let all = [&manifests::namespace(name), objects, &placement.yaml()];
+    fleet.apply("hub", &all.join("\n---\n"));
     cli(fleet, &format!("wait {name} --timeout 90s"));
-}
-
-/// A field of a condition of an object on the hub.
-pub(crate) fn field(fleet: &Fleet, object: &str, type_: &str, field: &str) -> String {
-    let path = format!("{{.status.conditions[?(@.type==\"{type_}\")].{field}}}");
-    fleet.get("hub", object, &path)
-}
-
-pub(crate) fn wait_for_reason(fleet: &Fleet, object: &str, type_: &str, reason: &str) {
-    eventually(
-        &format!("{type_} of {object} has the reason {reason:?}"),
-        || field(fleet, object, type_, "reason") == reason,
-    );
 }
 
 pub(crate) fn wait_for_series(fleet: &Fleet, series: &str) {

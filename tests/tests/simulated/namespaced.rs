@@ -1,8 +1,7 @@
 //! Namespaced placements, as seen by a team with rights in only one namespace.
 
-use windlass_tests::{Fleet, Group, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::manifests::Placement;
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 const APP: &str = r"
 apiVersion: v1
@@ -50,10 +49,10 @@ spec:
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 
 fn placement(namespace: &str, name: &str, selectors: &str) -> String {
-    format!(
-        "apiVersion: placement.kubernetes-fleet.io/v1beta1\nkind: ResourcePlacement\n\
-         metadata: {{name: {name}, namespace: {namespace}}}\nspec:\n  resourceSelectors: [{selectors}]\n"
-    )
+    Placement::new(name)
+        .in_namespace(namespace)
+        .select(selectors)
+        .yaml()
 }
 
 const CONFIG: &str = "{group: '', version: v1, kind: ConfigMap}";

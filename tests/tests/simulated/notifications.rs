@@ -6,17 +6,16 @@ mod services;
 use std::time::Duration;
 
 use ring::hmac;
-use windlass_tests::charts::{Reply, Web};
 use windlass_tests::checks::{FakePrometheus, Sample};
+use windlass_tests::manifests::Placement;
 use windlass_tests::pages::run;
-use windlass_tests::{Fleet, Group, eventually, scenarios};
+use windlass_tests::{Fleet, Group, eventually, fleets, manifests, scenarios};
 
 use self::receiver::{PATH, Receiver, Request};
 use self::services::{
     slacks_api_gets_a_token_and_a_channel_and_its_refusal_is_reported,
     the_test_command_sends_to_each_receiver_and_prints_the_results,
 };
-use crate::fleets;
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 /// Everything that takes part in a notification logs as much as it can.
@@ -84,34 +83,17 @@ fn receiver(fleet: &Fleet, name: &str, statuses: &[u16]) -> Receiver {
 
 /// Applies a class whose automatic runs use a strategy.
 fn class(fleet: &Fleet, name: &str, strategy: &str, spec: &str) {
-    let class = format!(
-        "
-apiVersion: placement.windlass.dev/v1alpha1
-kind: PlacementClass
-metadata: {{name: {name}}}
-spec: {{autoRun: {{strategyName: {strategy}, failureThreshold: {{maxFailures: 0, onExceeded: Rollback}}}}, {spec}}}
-"
-    );
-    fleet.apply("hub", &class);
+    let threshold = "failureThreshold: {maxFailures: 0, onExceeded: Rollback}";
+    let spec = format!("autoRun: {{strategyName: {strategy}, {threshold}}}, {spec}");
+    fleet.apply("hub", &manifests::class(name, &spec));
 }
 
 /// Applies a namespace with a ConfigMap, and a placement for it. They have the name of the class.
 fn place(fleet: &Fleet, name: &str, strategy: &str) {
-    let all = format!(
-        "
-{{apiVersion: v1, kind: Namespace, metadata: {{name: {name}}}}}
----
-{{apiVersion: v1, kind: ConfigMap, metadata: {{name: app, namespace: {name}}}, data: {{version: '1'}}}}
----
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: {name}, annotations: {{windlass.dev/class: {name}}}}}
-spec:
-  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}]
-  strategy: {{type: {strategy}}}
-"
-    );
-    fleet.apply("hub", &all);
+    fleet.apply("hub", &manifests::namespace(name));
+    fleet.apply("hub", &manifests::versioned(name, "1"));
+    let placement = Placement::new(name).strategy(&format!("type: {strategy}"));
+    fleet.apply("hub", &placement.class(name).yaml());
 }
 
 /// Applies the ResourcePlacement `app` in a namespace that exists on all clusters.

@@ -6,9 +6,7 @@ use std::sync::Mutex;
 use windlass_tests::charts::{Reply, Web};
 use windlass_tests::checks::{CheckedApp, FakePrometheus, Sample};
 use windlass_tests::provider::Provider;
-use windlass_tests::{Fleet, Group, eventually, root, scenarios};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, eventually, fleets, is_available_at, root, scenarios};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 
@@ -77,11 +75,6 @@ fn events(fleet: &Fleet) -> Vec<String> {
 
 fn has_event(fleet: &Fleet, event: &str) -> bool {
     events(fleet).iter().any(|known| known == event)
-}
-
-fn is_available(fleet: &Fleet, index: &str) -> bool {
-    let path = "{.status.observedResourceIndex}{.status.conditions[?(@.type==\"ClusterResourcePlacementAvailable\")].status}";
-    fleet.get("hub", "crp shop", path) == format!("{index}True")
 }
 
 fn status(fleet: &Fleet, args: &[&str]) -> Result<String, String> {
@@ -186,7 +179,9 @@ fn apply_failure_appears_in_metrics_until_it_is_fixed(metrics: &Metrics) {
     );
 
     fleet.kubectl("member-2", "delete ns shop --timeout=60s");
-    eventually("it is available everywhere", || is_available(fleet, "0"));
+    eventually("it is available everywhere", || {
+        is_available_at(fleet, "shop", "0")
+    });
     eventually("the series of the failure is gone", || {
         metrics.value("windlass_failing", &pair).is_none()
             && by("False").is_none()
@@ -273,7 +268,9 @@ fn status_watch_follows_a_rollout_to_completion(metrics: &Metrics) {
         });
         let follower = scope.spawn(|| status(fleet, &["--watch", "--timeout", "60"]));
         fleet.apply("hub", &settings("2"));
-        eventually("the change is everywhere", || is_available(fleet, "1"));
+        eventually("the change is everywhere", || {
+            is_available_at(fleet, "shop", "1")
+        });
         fleet.kubectl(
             "hub",
             "patch crp shop --type merge -p {\"spec\":{\"policy\":{\"numberOfClusters\":2}}}",

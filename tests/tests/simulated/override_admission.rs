@@ -1,8 +1,6 @@
 //! The schema and CEL rules of overrides.
 
-use windlass_tests::{Fleet, Group, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;

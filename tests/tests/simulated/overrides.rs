@@ -3,9 +3,10 @@
 mod envelopes;
 mod unstored;
 
-use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::manifests::Placement;
+use windlass_tests::{
+    Fleet, Group, condition, eventually, fleets, is_available, manifests, scenarios,
+};
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 /// The envelopes contain a ResourceQuota.
@@ -23,17 +24,11 @@ fn config(namespace: &str, data: &str) -> String {
 
 /// A placement of the namespace with the same name. It updates one cluster at a time.
 fn placement(name: &str, more: &str) -> String {
-    format!(
-        "
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: {name}}}
-spec:
-  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}{more}]
-  strategy: {{rollingUpdate: {{maxUnavailable: 1, unavailablePeriodSeconds: 1}}}}
----
-"
-    )
+    Placement::new(name)
+        .select(&(manifests::selector("Namespace", name) + more))
+        .strategy("rollingUpdate: {maxUnavailable: 1, unavailablePeriodSeconds: 1}")
+        .yaml()
+        + "---\n"
 }
 
 /// A ResourceOverride of ConfigMap `c`. Each rule is (value of the label `env`, patches).
@@ -80,10 +75,6 @@ fn on_cluster(fleet: &Fleet, placement: &str, member: &str, type_: &str, field: 
         "{{.status.placementStatuses[?(@.clusterName==\"{member}\")].conditions[?(@.type==\"{type_}\")].{field}}}"
     );
     fleet.get("hub", &format!("crp {placement}"), &path)
-}
-
-fn is_available(fleet: &Fleet, placement: &str) -> bool {
-    condition(fleet, placement, "Available", "status") == "True"
 }
 
 pub(crate) fn tests() -> Vec<Group> {

@@ -5,9 +5,7 @@ mod parity;
 mod pauses;
 mod safety;
 
-use windlass_tests::{Fleet, Group, scenarios};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, fleets, scenarios};
 
 const MEMBER: &str = "member-1";
 const WORKS: &str = "-n fleet-member-member-1";

@@ -3,9 +3,7 @@
 mod previews;
 
 use windlass_tests::place::{App, NAMESPACE, config_map, crd, deployment, has_all};
-use windlass_tests::{Fleet, Group, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 

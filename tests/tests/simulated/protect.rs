@@ -7,9 +7,7 @@ mod running;
 use std::ops::{Deref, DerefMut};
 
 use windlass_tests::agents::Agents;
-use windlass_tests::{Fleet, Group, condition, eventually, is_pull, scenarios};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, condition, eventually, fleets, is_pull, manifests, scenarios};
 
 const CLUSTERS: &str = "policy: {placementType: PickAll}
   strategy: {rollingUpdate: {maxUnavailable: '100%'}}";
@@ -68,16 +66,7 @@ fn app(name: &str, value: &str) -> String {
 }
 
 fn placement(name: &str) -> String {
-    format!(
-        "
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: {name}}}
-spec:
-  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}]
-  {CLUSTERS}
-"
-    )
+    manifests::placement(name, CLUSTERS)
 }
 
 fn place(fleet: &Fleet, name: &str) {

@@ -1,12 +1,11 @@
 //! `windlass rebalance`, and the moves and replicas in `windlass plan`.
 
 use serde_json::{Value, json};
-use windlass_tests::{Fleet, Group, eventually, scenarios};
+use windlass_tests::manifests::class;
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
-use crate::fleets;
 use crate::moving::{
-    assert_has, class, cli, deployment, pick, place, prefer, try_cli, wait_for_event,
-    wait_for_series,
+    assert_has, cli, deployment, pick, place, prefer, try_cli, wait_for_event, wait_for_series,
 };
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];

@@ -7,25 +7,15 @@ use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 
 use serde_json::Value;
-use windlass_tests::{Fleet, Group, condition, eventually, is_pull, scenarios};
-
-use crate::fleets;
+use windlass_tests::manifests::placement;
+use windlass_tests::{
+    Fleet, Group, condition, eventually, fleets, is_available, is_pull, scenarios,
+};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 const APPS: [&str; 4] = ["web", "shop", "lost", "left"];
 /// A Secret's value in the later version. No output may show it.
 const SECRET: &str = "only-for-the-app";
-
-fn placement(name: &str) -> String {
-    format!(
-        "
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: {name}}}
-spec: {{resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}]}}
-"
-    )
-}
 
 /// The objects that the placement with this name selects.
 fn content(name: &str, value: &str) -> String {
@@ -87,11 +77,8 @@ fn value(fleet: &Fleet, plane: &str, namespace: &str) -> String {
 /// The hub starts while a placement is being deleted.
 fn restarted_hub_does_not_reapply_a_terminating_placement(fleet: &mut Fleet) {
     fleet.apply("hub", &content("going", "1"));
-    let abandon = "strategy: {deleteStrategy: {propagationPolicy: Abandon}}, resourceSelectors";
-    fleet.apply(
-        "hub",
-        &placement("going").replace("resourceSelectors", abandon),
-    );
+    let abandon = "strategy: {deleteStrategy: {propagationPolicy: Abandon}}";
+    fleet.apply("hub", &placement("going", abandon));
     eventually("it is available", || {
         condition(fleet, "going", "Available", "status") == "True"
     });
@@ -209,10 +196,6 @@ fn has(fleet: &Fleet, name: &str, wanted: &str) -> bool {
         .all(|member| value(fleet, member, name) == wanted)
 }
 
-fn is_available(fleet: &Fleet, name: &str) -> bool {
-    condition(fleet, name, "Available", "status") == "True"
-}
-
 /// The status of the condition `VersionKept` on each binding of a placement.
 fn kept(fleet: &Fleet, name: &str) -> String {
     let of_it = format!("crb -l kubernetes-fleet.io/parent-CRP={name}");
@@ -223,7 +206,7 @@ fn kept(fleet: &Fleet, name: &str) -> String {
 fn place_two_versions(fleet: &Fleet) {
     for name in APPS {
         fleet.apply("hub", &content(name, "1"));
-        fleet.apply("hub", &placement(name));
+        fleet.apply("hub", &placement(name, ""));
     }
     eventually("all is placed", || {
         APPS.iter().all(|name| has(fleet, name, "1"))
@@ -256,7 +239,7 @@ fn members_keep_their_objects_after_a_hub_restore(fixture: &mut Fixture) {
     for name in ["web", "shop"] {
         fleet.apply("hub", &content(name, "1"));
         fleet.kubectl("hub", &format!("delete secret new -n {name}"));
-        fleet.apply("hub", &placement(name));
+        fleet.apply("hub", &placement(name, ""));
     }
     fleet.kubectl("hub", "delete ns lost left");
     fleet.start_hub();

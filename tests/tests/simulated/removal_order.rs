@@ -2,10 +2,9 @@
 //! (docs/reference/deletion.md#the-order-of-a-change). Each scenario has its own Namespace.
 
 use serde_json::{Value, json};
-use windlass_tests::{Fleet, Group, eventually, scenarios};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 use crate::deletions::app::{GROUP, delete, is_deleted, reports, uid};
-use crate::fleets;
 use crate::retention::app::{
     MEMBER, appears, broken, create_for, database, database_in, definition, deployment, finalizer,
     is_ready, object, place, placement, running, write,

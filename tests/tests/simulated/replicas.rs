@@ -4,9 +4,7 @@ use std::cell::RefCell;
 use std::process::ExitStatus;
 
 use jiff::Timestamp;
-use windlass_tests::{Fleet, Group, HubProcess, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, HubProcess, eventually, fleets, is_available_at, scenarios};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 
@@ -54,11 +52,6 @@ fn data_is(fleet: &Fleet, name: &str, data: &str) -> bool {
     MEMBERS
         .iter()
         .all(|member| fleet.get(member, &what, "{.data.v}") == data)
-}
-
-fn is_available(fleet: &Fleet, name: &str, index: &str) -> bool {
-    let path = "{.status.observedResourceIndex}{.status.conditions[?(@.type==\"ClusterResourcePlacementAvailable\")].status}";
-    fleet.get("hub", &format!("crp {name}"), path) == format!("{index}True")
 }
 
 fn lease(fleet: &Fleet, field: &str) -> String {
@@ -140,7 +133,9 @@ fn set_up() -> Fixture {
     let leader = leads_alone(&fleet, &[]);
     fleets::join(&fleet, &MEMBERS);
     fleet.apply("hub", &placed("web", "1"));
-    eventually("the app is everywhere", || is_available(&fleet, "web", "0"));
+    eventually("the app is everywhere", || {
+        is_available_at(&fleet, "web", "0")
+    });
     Fixture { leader, fleet }
 }
 
@@ -185,7 +180,7 @@ fn leader_hands_over_immediately_on_sigterm(Fixture { leader, fleet }: &mut Fixt
     eventually("another process leads", || other.leads());
     assert!(exit_status(leader).success());
     eventually("the change is everywhere", || data_is(fleet, "web", "3"));
-    eventually("the status says so", || is_available(fleet, "web", "2"));
+    eventually("the status says so", || is_available_at(fleet, "web", "2"));
     *leader = other;
 }
 
@@ -197,7 +192,7 @@ fn paused_former_leader_exits_without_writing(Fixture { leader, fleet }: &mut Fi
     let mut old = leads_alone(fleet, &SHORT);
     fleet.apply("hub", &placed("gone", "1"));
     eventually("there is something to delete", || {
-        is_available(fleet, "gone", "0")
+        is_available_at(fleet, "gone", "0")
     });
     let new = standby(fleet, &SHORT);
     // The old leader is stopped in the middle of a change.
@@ -237,7 +232,7 @@ fn paused_former_leader_exits_without_writing(Fixture { leader, fleet }: &mut Fi
     );
     // Wait for a change by the new leader, so that any request from the old one has arrived.
     fleet.apply("hub", &placed("mark", "1"));
-    eventually("the leader works", || is_available(fleet, "mark", "0"));
+    eventually("the leader works", || is_available_at(fleet, "mark", "0"));
     fleet.kubectl("hub", "delete crp mark --timeout=60s");
     fleet.kubectl("hub", "delete ns mark --timeout=60s");
     assert_eq!(state(fleet), before);

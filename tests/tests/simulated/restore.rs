@@ -3,9 +3,8 @@
 mod rebuilt;
 
 use serde_json::{Value, json};
-use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::manifests::Placement;
+use windlass_tests::{Fleet, Group, condition, eventually, fleets, manifests, scenarios};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 
@@ -37,19 +36,15 @@ fn is_namespaced(app: &str) -> bool {
 }
 
 fn placement(app: &str) -> String {
-    let whole = format!(
-        "{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ClusterResourcePlacement, metadata: {{name: {app}}},
-          spec: {{resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {app}}}]}}}}\n"
-    );
     if !is_namespaced(app) {
-        return whole;
+        return Placement::new(app).yaml();
     }
-    let alone = whole.replace("}]", ", selectionScope: NamespaceOnly}]");
-    format!(
-        "{alone}---\n{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ResourcePlacement,
-          metadata: {{name: app, namespace: {app}}}, spec: {{resourceSelectors: [
-            {{group: '', version: v1, kind: ConfigMap, name: c}}, {{group: apps, version: v1, kind: Deployment, name: d}}]}}}}\n"
-    )
+    let alone = Placement::new(app).select_scope(app, "NamespaceOnly");
+    let inside = Placement::new("app")
+        .in_namespace(app)
+        .select(&manifests::selector("ConfigMap", "c"))
+        .also_select("{group: apps, version: v1, kind: Deployment, name: d}");
+    format!("{}---{}", alone.yaml(), inside.yaml())
 }
 
 fn is_available(fleet: &Fleet, app: &str) -> bool {

@@ -6,7 +6,7 @@ mod kubefleet;
 use std::time::Duration;
 
 use serde_json::json;
-use windlass_tests::{Fleet, Group, eventually, scenarios, within};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios, within};
 
 use self::app::{
     MEMBER, appears, bind, broken, claim, create_for, database, database_in, definition, finalizer,
@@ -16,7 +16,6 @@ use self::app::{
 use crate::deletions::app::{
     GROUP, delete, is_deleted, messages, namespace, owner, reports, uid, whole,
 };
-use crate::fleets;
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;

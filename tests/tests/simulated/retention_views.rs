@@ -6,12 +6,10 @@ use std::path::Path;
 use jiff::Timestamp;
 use serde_json::Value;
 use windlass_tests::dashboard::Dashboard;
-use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
+use windlass_tests::manifests::class;
+use windlass_tests::{Fleet, Group, condition, eventually, fleets, scenarios};
 
-use crate::fleets;
-use crate::moving::{
-    assert_has, class, cli, field, pick, place, prefer, try_cli, wait_for_reason, wait_for_series,
-};
+use crate::moving::{assert_has, cli, pick, place, prefer, try_cli, wait_for_series};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 const BOTH: &str = "{placementType: PickFixed, clusterNames: [member-1, member-2]}";
@@ -164,7 +162,7 @@ fn run(fleet: &Fleet, app: &str, number: u8) {
     fleet.apply("hub", &run);
     let object = format!("clusterstagedupdateruns {app}-{number}");
     eventually("the run succeeds", || {
-        field(fleet, &object, "Succeeded", "status") == "True"
+        fleet.condition(&object, "Succeeded", "status") == "True"
     });
 }
 
@@ -309,9 +307,9 @@ fn an_operators_claim_stops_a_failover_and_a_return(fleet: &mut Fleet) {
     let original = uid(fleet, "member-1", "stays");
 
     fleet.control("stop", "member-1");
-    wait_for_reason(fleet, "crp stays", "Failover", "HasVolumes");
-    wait_for_reason(fleet, "crp late", "Failover", "FailedOver");
-    wait_for_reason(fleet, "crp plain", "Failover", "FailedOver");
+    fleet.wait_for_reason("crp stays", "Failover", "HasVolumes");
+    fleet.wait_for_reason("crp late", "Failover", "FailedOver");
+    fleet.wait_for_reason("crp plain", "Failover", "FailedOver");
     assert_eq!(uid(fleet, "member-2", "stays"), "");
     create_claim(fleet, "member-2", "late");
     let replacement = uid(fleet, "member-2", "late");
@@ -320,7 +318,7 @@ fn an_operators_claim_stops_a_failover_and_a_return(fleet: &mut Fleet) {
     eventually("the app without a claim returns", || {
         uid(fleet, "member-2", "plain").is_empty()
     });
-    wait_for_reason(fleet, "crp late", "Failover", "HasVolumes");
+    fleet.wait_for_reason("crp late", "Failover", "HasVolumes");
     assert_eq!(uid(fleet, "member-2", "late"), replacement);
     assert_ne!(uid(fleet, "member-1", "late"), "");
     assert_eq!(uid(fleet, "member-1", "stays"), original);

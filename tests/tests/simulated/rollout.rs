@@ -1,24 +1,9 @@
 //! Selection and rolling updates: large content, budgets, cluster labels and new kinds.
 
-use windlass_tests::{Fleet, Group, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::manifests::placement;
+use windlass_tests::{Fleet, Group, condition, eventually, fleets, scenarios};
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
-
-/// A placement that selects the namespace with the placement's name. `spec` is appended to its spec.
-fn placement(name: &str, spec: &str) -> String {
-    format!(
-        "
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: {name}}}
-spec:
-  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}]
-  {spec}
-"
-    )
-}
 
 fn namespace(name: &str) -> String {
     format!("{{apiVersion: v1, kind: Namespace, metadata: {{name: {name}}}}}")
@@ -26,12 +11,6 @@ fn namespace(name: &str) -> String {
 
 fn of_placement(fleet: &Fleet, name: &str, path: &str) -> String {
     fleet.get("hub", &format!("crp {name}"), path)
-}
-
-fn condition(fleet: &Fleet, placement: &str, type_: &str, field: &str) -> String {
-    let path =
-        format!("{{.status.conditions[?(@.type==\"ClusterResourcePlacement{type_}\")].{field}}}");
-    of_placement(fleet, placement, &path)
 }
 
 /// Whether a placement has this version, available, on exactly these clusters.

@@ -5,24 +5,14 @@ mod begin;
 mod labels;
 mod members;
 
-use windlass_tests::{Fleet, Group, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::manifests::Placement;
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 
 /// A placement of the namespace with the same name. It waits for update runs.
 fn placement(name: &str) -> String {
-    format!(
-        "
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: {name}}}
-spec:
-  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}]
-  strategy: {{type: External}}
-"
-    )
+    Placement::new(name).strategy("type: External").yaml()
 }
 
 /// A namespace with a ConfigMap of that version.
@@ -60,10 +50,7 @@ spec: {{placementName: {placement}, stagedRolloutStrategyName: {strategy}, {more
 
 /// `status/reason` of a condition of a run.
 fn told(fleet: &Fleet, run: &str, type_: &str) -> String {
-    let field = |field: &str| {
-        let path = format!("{{.status.conditions[?(@.type==\"{type_}\")].{field}}}");
-        fleet.get("hub", &format!("csur {run}"), &path)
-    };
+    let field = |field: &str| fleet.condition(&format!("csur {run}"), type_, field);
     format!("{}/{}", field("status"), field("reason"))
 }
 

@@ -1,9 +1,7 @@
 //! Failover and division go by what serves. Each scenario has its own app, and leaves all clusters healthy.
 
 use windlass_tests::shop::{PICK_ONE, Shop};
-use windlass_tests::{Fleet, Group, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 const TWO: &str = "{placementType: PickFixed, clusterNames: [member-1, member-2]}";

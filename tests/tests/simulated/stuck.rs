@@ -6,9 +6,8 @@ mod offline;
 use std::path::Path;
 
 use windlass_tests::dashboard::Dashboard;
-use windlass_tests::{Fleet, Group, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::manifests::Placement;
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 /// Disables leader election, so that a restarted hub doesn't wait for the Lease.
@@ -56,14 +55,7 @@ spec:
 }
 
 fn placement(name: &str, spec: &str) -> String {
-    format!(
-        "
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: {name}}}
-spec: {{resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}], {spec}}}
-"
-    )
+    Placement::new(name).fields(spec).yaml()
 }
 
 /// Runs a command on the hub.

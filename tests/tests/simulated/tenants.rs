@@ -1,8 +1,7 @@
 //! A user with rights in one namespace gets no more through an envelope than through an override or a selector.
 
-use windlass_tests::{Fleet, Group, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::manifests::Placement;
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 const ADMINISTRATOR: &str = r"
 {apiVersion: v1, kind: Namespace, metadata: {name: shop}}
@@ -46,11 +45,8 @@ fn quota(pods: u32) -> String {
 }
 
 fn place(fleet: &Fleet, name: &str, selector: &str) {
-    let placement = format!(
-        "{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ResourcePlacement, \
-         metadata: {{name: {name}, namespace: shop}}, spec: {{resourceSelectors: [{selector}]}}}}"
-    );
-    fleet.apply("hub", &placement);
+    let placement = Placement::new(name).in_namespace("shop").select(selector);
+    fleet.apply("hub", &placement.yaml());
 }
 
 fn place_in_envelope(fleet: &Fleet, name: &str, object: &str) {

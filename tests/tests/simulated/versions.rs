@@ -8,9 +8,7 @@ mod rollback;
 mod slow_agent;
 
 use windlass_tests::agents::Agents;
-use windlass_tests::{Fleet, Group, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 struct Fixture {
     agents: Agents,

@@ -5,9 +5,7 @@
 use serde_json::{Value, json};
 use windlass_tests::metrics::Requests;
 use windlass_tests::pages::shell;
-use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, condition, eventually, fleets, scenarios};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 const KINDS: [&str; 2] = [

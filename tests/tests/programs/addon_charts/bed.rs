@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 use serde_json::{Value, json};
 use windlass_tests::charts::{Helm, Web};
 use windlass_tests::pages::run;
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::{Fleet, eventually, fleets};
 
 pub const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 pub const DEPLOYMENT: &str = r#"
@@ -49,8 +49,7 @@ impl Bed {
     }
 
     fn start(suite: &str) -> Self {
-        let mut fleet = Fleet::up(suite, 2);
-        fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
+        let mut fleet = fleets::with_crds(suite, 2);
         let (helm, web) = (Helm::new(suite), Web::start());
         std::fs::create_dir_all(helm.path("charts")).unwrap();
         web.serve("/charts", &helm.path("charts"));

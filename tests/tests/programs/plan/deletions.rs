@@ -4,6 +4,7 @@ use std::path::Path;
 
 use serde_json::Value;
 use windlass_tests::dashboard::Dashboard;
+use windlass_tests::manifests::Placement;
 use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
 
 use super::{file, fleet_of, json, plan};
@@ -33,17 +34,11 @@ fn set_up() -> Fleet {
 
 /// A placement of the Namespace `app`.
 fn placement(name: &str, app: &str, scope: &str, clusters: &str) -> String {
-    format!(
-        "
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: {name}}}
-spec:
-  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {app}, selectionScope: {scope}}}]
-  policy: {{placementType: PickFixed, clusterNames: [{clusters}]}}
-  strategy: {{rollingUpdate: {{maxUnavailable: 2}}}}
-"
-    )
+    Placement::new(name)
+        .select_scope(app, scope)
+        .on(&[clusters])
+        .strategy("rollingUpdate: {maxUnavailable: 2}")
+        .yaml()
 }
 
 fn config(app: &str, name: &str, keep: bool, value: &str) -> String {

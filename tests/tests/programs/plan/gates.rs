@@ -4,7 +4,8 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 use windlass_tests::dashboard::Dashboard;
-use windlass_tests::{Fleet, Group, eventually, root, scenarios};
+use windlass_tests::manifests::Placement;
+use windlass_tests::{Fleet, Group, eventually, manifests, root, scenarios};
 
 use super::{file, fleet_of, json, plan, steps};
 
@@ -62,20 +63,12 @@ fn class(name: &str, spec: &str) -> String {
 
 /// Creates a Namespace, and returns the manifest of its placement.
 fn placement(fleet: &Fleet, name: &str, annotations: &str, more: &str) -> String {
-    fleet.apply(
-        "hub",
-        &format!("{{apiVersion: v1, kind: Namespace, metadata: {{name: {name}}}}}"),
-    );
-    format!(
-        "
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: {name}, annotations: {{{annotations}}}}}
-spec:
-  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}, selectionScope: NamespaceOnly}}]
-  {more}
-"
-    )
+    fleet.apply("hub", &manifests::namespace(name));
+    Placement::new(name)
+        .annotations(annotations)
+        .select_scope(name, "NamespaceOnly")
+        .spec(more)
+        .yaml()
 }
 
 fn manifests(fleet: &Fleet, documents: &[&str]) -> String {

@@ -1,7 +1,7 @@
 //! Clusters whose agents are dead, or refuse to leave.
 
 use windlass_tests::agents::{Agents, Behaviour};
-use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
+use windlass_tests::{Group, condition, eventually, fleets, scenarios};
 
 use super::{APP, Bed, PLACEMENT, cluster, entry, is_available_at};
 
@@ -31,9 +31,7 @@ pub(super) fn tests() -> Group {
 }
 
 fn set_up() -> Bed {
-    let mut fleet = Fleet::up("agents-leave", 0);
-    let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
+    let mut fleet = fleets::with_crds("agents-leave", 0);
     fleet.start_hub();
     let agents = Agents::start(&fleet);
     fleet.apply("hub", OTHER_ROLE);

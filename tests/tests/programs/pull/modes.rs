@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use windlass_tests::agents::{Agents, Behaviour};
-use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
+use windlass_tests::{Fleet, Group, condition, eventually, fleets, scenarios};
 
 use super::names::{self, Twins};
 use super::{PLACEMENT, cluster, is_available_at, refused};
@@ -64,9 +64,8 @@ pub(super) fn tests() -> Group {
 }
 
 fn set_up() -> Bed {
-    let mut fleet = Fleet::up("migrate", 1);
+    let mut fleet = fleets::with_crds("migrate", 1);
     let crds = fleet.windlass(&["crds"]).unwrap();
-    fleet.apply("hub", &crds);
     // An agent expects the AppliedWork CRD on its member.
     fleet.apply("member-1", &crds);
     fleet.start_hub();

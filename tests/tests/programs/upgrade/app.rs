@@ -1,6 +1,7 @@
 //! A Namespace with a ConfigMap, and the placement and the class of the same name.
 
-use windlass_tests::{Fleet, eventually};
+use windlass_tests::manifests::Placement;
+use windlass_tests::{Fleet, eventually, manifests};
 
 use super::MEMBERS;
 
@@ -40,10 +41,7 @@ impl<'a> App<'a> {
 
     /// Creates version 1, without a placement.
     pub fn new(fleet: &'a Fleet, name: &'a str) -> Self {
-        fleet.apply(
-            "hub",
-            &format!("{{apiVersion: v1, kind: Namespace, metadata: {{name: {name}}}}}"),
-        );
+        fleet.apply("hub", &manifests::namespace(name));
         Self { fleet, name }.push("1")
     }
 
@@ -127,21 +125,12 @@ impl<'a> App<'a> {
 
     /// Writes the placement, and its class unless `class` is empty.
     pub fn place(self, class: &str, spec: &str) -> Self {
-        let name = self.name;
-        let mut metadata = format!("name: {name}");
+        let mut placement = Placement::new(self.name).fields(spec);
         if !class.is_empty() {
             self.set_class(class);
-            metadata += &format!(", annotations: {{windlass.dev/class: {name}}}");
+            placement = placement.class(self.name);
         }
-        let selectors = format!(
-            "resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}]"
-        );
-        apply(
-            self.fleet,
-            "ClusterResourcePlacement",
-            &metadata,
-            &format!("{selectors}, {spec}"),
-        );
+        self.fleet.apply("hub", &placement.yaml());
         self
     }
 

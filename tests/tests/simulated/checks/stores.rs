@@ -5,9 +5,7 @@ use windlass_tests::charts::{Reply, Web};
 use windlass_tests::checks::{CheckedApp, FakePrometheus, Sample, series};
 use windlass_tests::discover::secret;
 use windlass_tests::provider::Provider;
-use windlass_tests::{Fleet, Group, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 const MEMBER: &str = "member-1";
 const STAGES: &str = "[{name: all, labelSelector: {}}]";

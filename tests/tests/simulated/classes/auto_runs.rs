@@ -2,7 +2,7 @@
 
 use windlass_tests::{Fleet, eventually};
 
-use super::{App, BAD, EXTERNAL, ROLLING, class, strategy, wait_for};
+use super::{App, BAD, EXTERNAL, ROLLING, class, strategy};
 
 pub fn hub_sends_no_request_for_classes_until_a_placement_names_one(fleet: &Fleet) {
     let asks = || {
@@ -178,7 +178,7 @@ pub fn resource_placement_uses_the_class_if_its_namespace_is_allowed(fleet: &Fle
     );
     fleet.apply("hub", &manifests);
     let placement = "-n team-a rp team-a";
-    wait_for(fleet, placement, "Stalled", "ClassNotAllowed");
+    fleet.wait_for_reason(placement, "Stalled", "ClassNotAllowed");
     assert_eq!(app.versions(), "- - -");
 
     class(
@@ -187,7 +187,7 @@ pub fn resource_placement_uses_the_class_if_its_namespace_is_allowed(fleet: &Fle
         "allowedNamespaces: ['team-*'], autoRun: {strategyName: plain}",
     );
     app.wait_for_versions("1 1 1");
-    wait_for(fleet, placement, "AutoRun", "UpToDate");
+    fleet.wait_for_reason(placement, "AutoRun", "UpToDate");
     let indexes = fleet.get(
         "hub",
         "-n team-a sur",
@@ -226,9 +226,9 @@ pub fn class_reports_a_mistake_and_keeps_its_last_valid_spec(fleet: &Fleet) {
         class(fleet, "zone", &format!("windows: [{window}]"));
     };
     with_zone("Europe/London");
-    wait_for(fleet, "placementclass zone", "Valid", "ClassValid");
+    fleet.wait_for_reason("placementclass zone", "Valid", "ClassValid");
     with_zone("Europe/Londn");
-    let message = wait_for(fleet, "placementclass zone", "Valid", "ClassInvalid");
+    let message = fleet.wait_for_reason("placementclass zone", "Valid", "ClassInvalid");
     assert!(message.contains("Europe/Londn"), "{message}");
     let kept = "{.status.lastValidSpec.windows[0].timeZone}";
     assert_eq!(

@@ -3,7 +3,7 @@
 use windlass_tests::{Fleet, eventually};
 
 use super::windows::{END, freeze};
-use super::{App, EXTERNAL, ROLLING, class, condition, strategy, wait_for};
+use super::{App, EXTERNAL, ROLLING, class, strategy};
 
 const API: &str = "apiVersion: placement.kubernetes-fleet.io/v1beta1";
 
@@ -104,10 +104,10 @@ pub fn aborting_a_prepared_run_leaves_the_active_one_alone(fleet: &Fleet) {
     );
     fleet.apply("hub", &run);
     eventually("the run is initialized", || {
-        condition(fleet, "csur spare", "Initialized", "status") == "True"
+        fleet.condition("csur spare", "Initialized", "status") == "True"
     });
     app.windlass(&["run", "abort", "spare"]);
-    wait_for(fleet, "csur spare", "RolledBack", "NothingToGoBackTo");
+    fleet.wait_for_reason("csur spare", "RolledBack", "NothingToGoBackTo");
     assert_eq!(app.versions(), "2 1 1");
     app.approve("1");
     app.settle("2 2 2");

@@ -2,7 +2,7 @@
 
 use windlass_tests::{Fleet, eventually};
 
-use super::{App, BAD, EXTERNAL, ROLLING, wait_for};
+use super::{App, BAD, EXTERNAL, ROLLING};
 
 pub fn app_reaches_each_cluster_after_its_dependency(fleet: &Fleet) {
     let base = App::new(fleet, "base");
@@ -42,8 +42,7 @@ pub fn run_passes_over_a_cluster_that_waits_for_a_dependency(fleet: &Fleet) {
     );
     app.wait_for_versions("1 - 1");
     assert_eq!(
-        wait_for(
-            fleet,
+        fleet.wait_for_reason(
             &format!("csur {}", app.run("0/Open")),
             "Progressing",
             "UpdateRunWaiting"

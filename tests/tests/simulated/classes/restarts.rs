@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use windlass_tests::deaths::{Deaths, Mortal};
 use windlass_tests::{Fleet, eventually};
 
-use super::{App, EXTERNAL, condition};
+use super::{App, EXTERNAL};
 
 /// An object as a backup tool restores it.
 fn saved(fleet: &Fleet, object: &str) -> String {
@@ -37,7 +37,8 @@ pub fn restored_placement_gets_its_version_without_a_run(fleet: &Fleet) {
     fleet.apply("hub", &placement);
     fleet.apply("hub", &run);
     eventually("the restored run is refused", || {
-        condition(fleet, &format!("csur {old}"), "Initialized", "message")
+        fleet
+            .condition(&format!("csur {old}"), "Initialized", "message")
             .contains("may come from a backup")
     });
     app.settle("2 2 2");

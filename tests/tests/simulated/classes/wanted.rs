@@ -3,7 +3,7 @@
 use windlass_tests::Fleet;
 
 use super::windows::{END, freeze};
-use super::{App, EXTERNAL, class, condition};
+use super::{App, EXTERNAL, class};
 
 /// An app whose version 1 has succeeded. Its class has the same name.
 fn started<'a>(fleet: &'a Fleet, name: &'a str, auto_run: &str) -> App<'a> {
@@ -22,7 +22,7 @@ pub fn revert_ends_the_run_and_takes_its_clusters_back(fleet: &Fleet) {
     app.settle("1 1 1");
     let run = format!("csur {}", app.run("1/False"));
     assert_eq!(
-        condition(fleet, &run, "Aborted", "reason"),
+        fleet.condition(&run, "Aborted", "reason"),
         "VersionWithdrawn"
     );
     assert_eq!(app.results(), "0/True 1/False");
@@ -43,7 +43,7 @@ pub fn newer_version_replaces_a_run_that_has_changed_no_cluster(fleet: &Fleet) {
     let replaced = format!("csur {}", app.run("1/False"));
     class(fleet, "unbegun", plain);
     app.settle("3 3 3");
-    assert_eq!(condition(fleet, &replaced, "Superseded", "status"), "True");
+    assert_eq!(fleet.condition(&replaced, "Superseded", "status"), "True");
     let changed = "{.status.stagesStatus[*].clusters[*].previous}";
     assert_eq!(fleet.get("hub", &replaced, changed), "");
 }

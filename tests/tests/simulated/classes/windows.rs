@@ -3,7 +3,7 @@
 use jiff::{SignedDuration, Timestamp};
 use windlass_tests::{Fleet, eventually};
 
-use super::{App, EXTERNAL, ROLLING, class, wait_for};
+use super::{App, EXTERNAL, ROLLING, class};
 
 pub const END: &str = "2999-01-01T00:00:00Z";
 
@@ -92,7 +92,7 @@ pub fn run_starts_when_the_window_opens_and_a_rollback_needs_none(fleet: &Fleet)
     app.push("2");
     let run = format!("csur {}", app.run("1/Open"));
     assert_eq!(
-        wait_for(fleet, &run, "Progressing", "UpdateRunWaiting"),
+        fleet.wait_for_reason(&run, "Progressing", "UpdateRunWaiting"),
         format!("Stage canary waits for the next window, which opens at {END}")
     );
     app.wait_for("Ready", "WindowClosed");
@@ -123,7 +123,7 @@ pub fn window_applies_to_its_stages_and_clusters(fleet: &Fleet) {
     deny("clusterSelector: {matchLabels: {region: europe}}");
     app.wait_for_versions("1 - 1");
     let run = format!("csur {}", app.run("0/Open"));
-    let message = wait_for(fleet, &run, "Progressing", "UpdateRunWaiting");
+    let message = fleet.wait_for_reason(&run, "Progressing", "UpdateRunWaiting");
     assert!(message.ends_with("on cluster member-2"), "{message}");
     fleet.kubectl("hub", "label cluster member-2 region-");
     app.settle("1 1 1");

@@ -4,11 +4,10 @@ use std::net::TcpListener;
 
 use serde_json::{Value, json};
 use windlass_tests::charts::{Reply, Web};
-use windlass_tests::{Fleet, Group, eventually, scenarios};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 use super::identity::join_as;
 use super::{condition, stored};
-use crate::fleets;
 
 const MEMBER: &str = "member-1";
 

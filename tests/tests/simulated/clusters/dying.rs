@@ -1,8 +1,6 @@
 //! The hub crashes at each write of a cluster's removal.
 
-use windlass_tests::{Fleet, Group, eventually, scenarios};
-
-use crate::fleets;
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 const ALONE: [&str; 1] = ["--leader-elect=false"];
 /// An upper bound on the number of writes. The test ends at the first failpoint that is not reached.

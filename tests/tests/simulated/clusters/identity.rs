@@ -1,9 +1,8 @@
 //! Tests that a name in the fleet always refers to the same cluster.
 
-use windlass_tests::{Fleet, Group, eventually, scenarios};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 use super::{APPS, change, condition, has, is_on, placement, secret_of, stored};
-use crate::fleets;
 
 const UID: &str = "{.metadata.annotations.windlass\\.dev/cluster-uid}";
 

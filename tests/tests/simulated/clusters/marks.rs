@@ -1,11 +1,10 @@
 //! Labels and taints of clusters that join, leave and come back.
 
 use windlass_tests::agents::Agents;
-use windlass_tests::{Fleet, Group, eventually, scenarios};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 use super::identity::{OVERRIDE, join_as};
 use super::{APPS, condition, has, is_on, placement};
-use crate::fleets;
 
 const RECORD: &str = "cm windlass-left-member-1 -n fleet-system";
 

@@ -3,12 +3,11 @@
 use std::process::Command;
 
 use windlass_tests::agents::Agents;
-use windlass_tests::{Fleet, Group, eventually, scenarios};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 use super::identity::{join_as, run_with, state, uid_of};
 use super::marks::with_agent;
 use super::{APPS, condition, has, placement};
-use crate::fleets;
 
 /// With this identity, the hub and `join` don't recognize the hub's cluster, like an earlier version.
 const UNAWARE: (&str, &str) = ("WINDLASS_HUB_UID", "unaware");

@@ -1,10 +1,9 @@
 //! Tests the deletion rules on a cluster with an agent. An agent deletes any object that is removed from a Work.
 
 use windlass_tests::agents::{Agents, Behaviour};
-use windlass_tests::{Fleet, Group, eventually, scenarios};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 use super::app::{GROUP, app, applied, config, delete, namespace, placement, reports};
-use crate::fleets;
 
 const CLUSTER: &str = "policy: {placementType: PickFixed, clusterNames: [agent-1]}";
 

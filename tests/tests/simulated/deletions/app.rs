@@ -1,5 +1,6 @@
 //! An app with data, and its placements.
 
+use windlass_tests::manifests::Placement;
 use windlass_tests::{Fleet, condition, eventually};
 
 pub const GROUP: &str = "placement.kubernetes-fleet.io/v1beta1";
@@ -44,11 +45,8 @@ pub fn app(name: &str) -> String {
 
 /// A placement of a Namespace with a selection scope. `rest` is appended to its spec.
 pub fn placement(name: &str, namespace: &str, scope: &str, rest: &str) -> String {
-    format!(
-        "---\n{{apiVersion: {GROUP}, kind: ClusterResourcePlacement, metadata: {{name: {name}}}, spec: {{
-          resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {namespace}, selectionScope: {scope}}}],
-          {rest}}}}}\n"
-    )
+    let placement = Placement::new(name).select_scope(namespace, scope);
+    format!("---{}", placement.fields(rest).yaml())
 }
 
 /// A placement of a whole Namespace on the one cluster.

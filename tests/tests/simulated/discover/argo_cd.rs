@@ -2,10 +2,9 @@
 
 use serde_json::json;
 use windlass_tests::discover::argo_secret;
-use windlass_tests::{Fleet, Group, scenarios};
+use windlass_tests::{Fleet, Group, fleets, scenarios};
 
 use super::{await_metric, empty_fleet, has_hub_account, label, members, start, writes_at_rest};
-use crate::fleets;
 
 const FLAGS: &str = "--from argo-cd -l fleet=true --copy-label fleet";
 /// An upper bound on the number of writes of a join.

@@ -5,10 +5,9 @@ use serde_json::{Value, json};
 use windlass_tests::discover::argo_secret;
 use windlass_tests::place::has_all;
 use windlass_tests::provider::Provider;
-use windlass_tests::{Fleet, Group, scenarios};
+use windlass_tests::{Fleet, Group, fleets, scenarios};
 
 use super::{empty_fleet, members, start};
-use crate::fleets;
 
 pub(super) fn tests() -> Vec<Group> {
     let list = scenarios! {

@@ -2,10 +2,9 @@
 
 use serde_json::{Value, json};
 use windlass_tests::discover::argo_secret;
-use windlass_tests::{Fleet, Group, scenarios};
+use windlass_tests::{Fleet, Group, fleets, scenarios};
 
 use super::{empty_fleet, has_hub_account, label, members, start};
-use crate::fleets;
 
 pub(super) fn tests() -> Vec<Group> {
     let all = scenarios! {

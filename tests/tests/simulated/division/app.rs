@@ -99,8 +99,7 @@ impl<'a> App<'a> {
     }
 
     pub fn condition(&self, what: &str, type_: &str, field: &str) -> String {
-        let path = format!("{{.status.conditions[?(@.type==\"{type_}\")].{field}}}");
-        self.0.get("hub", what, &path)
+        self.0.condition(what, type_, field)
     }
 
     pub fn try_windlass(&self, command: &str) -> Result<String, String> {

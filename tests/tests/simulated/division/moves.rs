@@ -2,11 +2,10 @@
 
 use serde_json::json;
 use windlass_tests::agents::{Agents, Behaviour};
-use windlass_tests::{Fleet, Group, eventually, scenarios};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 use super::MEMBERS;
 use super::app::{API, App};
-use crate::fleets;
 
 pub(super) fn tests() -> Group {
     scenarios! { set_up;

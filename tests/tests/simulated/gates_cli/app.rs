@@ -3,11 +3,11 @@
 use serde_json::Value;
 use windlass_api::scoped::Scope;
 use windlass_tests::checks::Sample;
-use windlass_tests::eventually;
+use windlass_tests::manifests::Placement;
+use windlass_tests::{eventually, manifests};
 
 use super::{Fixture, MEMBERS};
 
-const GROUP: &str = "apiVersion: placement.kubernetes-fleet.io/v1beta1";
 pub const AUTO_RUN: &str = "autoRun: {strategyName: staged}";
 
 pub struct App<'a> {
@@ -46,11 +46,7 @@ impl<'a> App<'a> {
     }
 
     pub fn class(&self, spec: &str) {
-        let head = "apiVersion: placement.windlass.dev/v1alpha1, kind: PlacementClass";
-        let class = format!(
-            "{{{head}, metadata: {{name: {}}}, spec: {{{spec}}}}}",
-            self.name
-        );
+        let class = manifests::class(&self.name, spec);
         self.fixture.fleet.apply("hub", &class);
     }
 
@@ -77,23 +73,16 @@ impl<'a> App<'a> {
 
     pub fn place(&self, annotations: &str) {
         let name = &self.name;
-        let (kind, within, selector) = match self.scope {
-            Scope::Cluster => (
-                "Cluster",
-                String::new(),
-                format!("kind: Namespace, name: {name}"),
-            ),
-            Scope::Namespaced => (
-                "",
-                format!("namespace: {name},"),
-                "kind: ConfigMap, name: c".to_owned(),
-            ),
+        let placement = Placement::new(name)
+            .annotations(&format!("windlass.dev/class: {name}, {annotations}"))
+            .strategy("type: External");
+        let placement = match self.scope {
+            Scope::Cluster => placement,
+            Scope::Namespaced => placement
+                .in_namespace(name)
+                .select(&manifests::selector("ConfigMap", "c")),
         };
-        self.fixture.fleet.apply("hub", &format!(
-            "{{{GROUP}, kind: {kind}ResourcePlacement,
-              metadata: {{name: {name}, {within} annotations: {{windlass.dev/class: {name}, {annotations}}}}},
-              spec: {{resourceSelectors: [{{group: '', version: v1, {selector}}}], strategy: {{type: External}}}}}}"
-        ));
+        self.fixture.fleet.apply("hub", &placement.yaml());
     }
 
     /// The namespace of the placement; empty for a ClusterResourcePlacement.

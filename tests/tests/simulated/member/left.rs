@@ -1,5 +1,6 @@
 //! Fields that the hub leaves to the cluster.
 
+use windlass_tests::manifests::Placement;
 use windlass_tests::{Fleet, condition, eventually};
 
 use super::{MEMBER, config, data, namespace};
@@ -39,16 +40,7 @@ spec:
 ";
 
 fn placement(strategy: &str) -> String {
-    format!(
-        "
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: scaled}}
-spec:
-  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: scaled}}]
-  strategy: {{{strategy}}}
-"
-    )
+    Placement::new("scaled").strategy(strategy).yaml()
 }
 
 fn deployment(fleet: &Fleet, name: &str, path: &str) -> String {

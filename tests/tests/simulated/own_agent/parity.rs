@@ -2,10 +2,9 @@
 //! apart from times and the clusters' names.
 
 use serde_json::Value;
-use windlass_tests::{Fleet, Group, eventually, scenarios};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 use crate::deletions::app::{GROUP, claim, config, deployment, namespace, placement};
-use crate::fleets;
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 

@@ -1,10 +1,9 @@
 //! Flags and deleted CRDs delete nothing on the clusters, with or without protection.
 
 use windlass_tests::agents::Agents;
-use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
+use windlass_tests::{Fleet, Group, condition, eventually, fleets, scenarios};
 
 use super::{AGENT, CLUSTERS, Fixture, app, events, owned, place, placement, value};
-use crate::fleets;
 
 const REASON: &str = "DeletionNotRequested";
 

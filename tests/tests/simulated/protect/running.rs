@@ -1,9 +1,8 @@
 //! Tests that protection keeps running apps with their overrides, and with the value `all` on deselected clusters.
 
-use windlass_tests::{Fleet, Group, condition, eventually, scenarios};
+use windlass_tests::{Fleet, Group, condition, eventually, fleets, scenarios};
 
 use super::{PROTECT, app, owned, place, placement, protect, value};
-use crate::fleets;
 
 pub(super) fn tests() -> Group {
     let list = scenarios! { set_up;

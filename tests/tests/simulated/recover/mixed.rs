@@ -2,10 +2,10 @@
 //! an agent, so commands use the user's, or say what they can't know.
 
 use serde_json::{Value, json};
-use windlass_tests::{Fleet, Group, eventually, scenarios};
+use windlass_tests::manifests::Placement;
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 use super::{command, content, identities, is_available, kept, lose_all, placement, value};
-use crate::fleets;
 
 const PUSHED: &str = "member-1";
 const PULLING: [&str; 2] = ["member-2", "member-3"];
@@ -31,10 +31,8 @@ pub(super) fn tests() -> Group {
 
 /// Places the first version of an app on the clusters with an agent.
 fn place(fleet: &Fleet, name: &str) {
-    let policy =
-        format!("spec: {{policy: {{placementType: PickFixed, clusterNames: {PULLING:?}}}, ");
     fleet.apply("hub", &content(name, "1"));
-    fleet.apply("hub", &placement(name).replace("spec: {", &policy));
+    fleet.apply("hub", &Placement::new(name).on(&PULLING).yaml());
     runs(fleet, name, "1");
 }
 
@@ -53,7 +51,7 @@ fn set_up() -> Fleet {
         fleet.join_pull(member, &[]);
     }
     fleet.apply("hub", &content("all", "1"));
-    fleet.apply("hub", &placement("all"));
+    fleet.apply("hub", &placement("all", ""));
     runs(&fleet, "all", "1");
     for name in ["web", "shop"] {
         place(&fleet, name);
@@ -219,9 +217,10 @@ fn diff_and_plan_use_credentials_or_say_what_they_lack(fleet: &Fleet) {
 
     fleet.apply("member-2", &content("found", "theirs"));
     fleet.apply("hub", &content("found", "ours"));
-    let spec = "spec: {policy: {placementType: PickFixed, clusterNames: [member-2]}, \
-                strategy: {applyStrategy: {type: ReportDiff}}, ";
-    fleet.apply("hub", &placement("found").replace("spec: {", spec));
+    let found = Placement::new("found")
+        .on(&["member-2"])
+        .strategy("applyStrategy: {type: ReportDiff}");
+    fleet.apply("hub", &found.yaml());
     fleet.kubectl(
         "hub",
         "wait crp/found --for=condition=ClusterResourcePlacementDiffReported --timeout=60s",

@@ -1,9 +1,8 @@
 //! A new hub gets the objects of the old one, with new UIDs, while the agents run.
 
-use windlass_tests::{Fleet, Group, eventually, scenarios};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 use super::{MEMBERS, backup, content, create, deployment, is_available, placement, running};
-use crate::fleets;
 
 pub(super) fn tests() -> Group {
     scenarios! { set_up;

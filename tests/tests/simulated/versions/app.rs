@@ -155,9 +155,8 @@ impl<'a> App<'a> {
     }
 
     pub fn of_run(&self, run: &str, type_: &str, field: &str) -> String {
-        let path = format!("{{.status.conditions[?(@.type==\"{type_}\")].{field}}}");
         self.fleet
-            .get("hub", &self.objects("stagedupdaterun", run), &path)
+            .condition(&self.objects("stagedupdaterun", run), type_, field)
     }
 
     pub fn until_run(&self, run: &str, type_: &str, status: &str) {
