@@ -1,18 +1,16 @@
 //! The suites that also run with our agent on every member.
+//!
+//! A suite is listed if its result depends on what the agent applies, deletes or reports. The planner sees only bindings,
+//! which are the same in both modes (`own_agent::parity`), so suites about its decisions have no twin.
 
 use windlass_tests::{Group, pulled};
 
 pub(crate) fn tests() -> Vec<Group> {
     let suites = [
-        pulled(crate::authored::tests(), &[]),
         pulled(crate::bad_input::tests(), &[]),
         pulled(crate::causes::tests(), &[]),
-        pulled(crate::checks::tests(), &[]),
-        pulled(crate::classes::tests(), &[]),
         // `agent` is about KubeFleet's agent.
         pulled(crate::deletions::tests(), &["agent"]),
-        pulled(crate::empty_selection::tests(), &[]),
-        pulled(crate::evictions::tests(), &[]),
         pulled(crate::failover::tests(), &[]),
         pulled(crate::fleet::tests(), &[]),
         pulled(crate::health::tests(), &[]),
@@ -42,7 +40,6 @@ pub(crate) fn tests() -> Vec<Group> {
         pulled(crate::retention::tests(), &["kubefleet"]),
         pulled(crate::retention_views::tests(), &[]),
         pulled(crate::rollout::tests(), &[]),
-        pulled(crate::runs::tests(), &[]),
         pulled(crate::serving::tests(), &[]),
         pulled(crate::stuck::tests(), &[]),
         pulled(crate::tenants::tests(), &[]),
