@@ -8,7 +8,8 @@ use k8s_openapi::ByteString;
 use windlass_api::names::{AGENT, HUB_NAMESPACE};
 
 use crate::deaths::ALONE;
-use crate::{Fleet, HubProcess, eventually, run, time};
+use crate::programs::{on_the_hubs_clock, run_command};
+use crate::{Fleet, HubProcess, eventually, time};
 
 impl Fleet {
     /// Runs `windlass join NAME --pull` with extra arguments, and starts the agent in place of its Pod.
@@ -34,9 +35,10 @@ impl Fleet {
     /// # Panics
     /// If the command does not end.
     pub fn installing_agent(&self, name: &str, args: &[&str]) -> Result<String, String> {
-        let command = self.windlass_command(args);
+        let mut command = on_the_hubs_clock(&self.binary);
+        command.args(args);
         time::at_real_speed(|| {
-            let command = std::thread::spawn(|| run(command, None));
+            let command = std::thread::spawn(|| run_command(command, None));
             eventually("the command that installs the agent ends", || {
                 let has_ended = command.is_finished();
                 let installed = self.installed_kubeconfig(name);

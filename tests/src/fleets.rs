@@ -5,17 +5,40 @@ use crate::{Fleet, eventually};
 /// A running hub that all these members have joined.
 #[must_use]
 pub fn joined(suite: &str, members: &[&str]) -> Fleet {
-    let mut fleet = with_crds(suite, members.len());
-    fleet.start_hub();
-    join(&fleet, members);
-    fleet
+    start(with_crds(suite, members.len()), members)
 }
 
 /// A fleet with the CRDs, but without a hub process.
 #[must_use]
 pub fn with_crds(suite: &str, members: usize) -> Fleet {
-    let fleet = Fleet::up(suite, members);
+    install_crds(Fleet::up(suite, members))
+}
+
+/// The same fleets in [virtual time](crate::time).
+pub mod in_virtual_time {
+    use super::{Fleet, install_crds, start};
+
+    /// See [`super::joined`].
+    #[must_use]
+    pub fn joined(suite: &str, members: &[&str]) -> Fleet {
+        start(with_crds(suite, members.len()), members)
+    }
+
+    /// See [`super::with_crds`].
+    #[must_use]
+    pub fn with_crds(suite: &str, members: usize) -> Fleet {
+        install_crds(Fleet::in_virtual_time(suite, members))
+    }
+}
+
+fn install_crds(fleet: Fleet) -> Fleet {
     fleet.apply("hub", &fleet.windlass(&["crds"]).expect("it prints them"));
+    fleet
+}
+
+fn start(mut fleet: Fleet, members: &[&str]) -> Fleet {
+    fleet.start_hub();
+    join(&fleet, members);
     fleet
 }
 

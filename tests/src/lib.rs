@@ -41,10 +41,11 @@ mod waiting;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use self::programs::run_command;
 use self::simulated::Simulated;
 pub use conditions::{condition, is_available, is_available_at};
 pub use endpoint::Endpoint;
@@ -220,7 +221,7 @@ impl Fleet {
                 text.trim_start().starts_with('{') && text.parse::<serde_json::Value>().is_err()
             };
             let marked = input.filter(is_flow).map(|text| format!("---\n{text}"));
-            return run(self.command(name, args), marked.as_deref().or(input));
+            return run_command(self.command(name, args), marked.as_deref().or(input));
         }
         self.as_kubectl(name, args, input)
     }
@@ -264,15 +265,9 @@ impl Fleet {
     /// # Errors
     /// Everything that it printed, if it fails.
     pub fn windlass(&self, args: &[&str]) -> Result<String, String> {
-        let command = self.windlass_command(args);
-        time::at_real_speed(|| time::blocking(|| run(command, None)))
-    }
-
-    fn windlass_command(&self, args: &[&str]) -> Command {
-        let mut command = Command::new(&self.binary);
-        let skew = time::skew().map(|it| ("WINDLASS_CLOCK_SKEW_SECONDS", it.to_string()));
-        command.args(args).envs(skew);
-        command
+        let mut command = programs::on_the_hubs_clock(&self.binary);
+        command.args(args);
+        run_command(command, None)
     }
 
     /// Starts a hub process with extra flags. Doesn't wait until it is ready.
@@ -508,7 +503,7 @@ impl Fleet {
             // A template may have spaces in it.
             let mut command = self.command(name, &asked);
             command.arg("-o").arg(output);
-            run(command, None)
+            run_command(command, None)
         };
         answer.unwrap_or_else(|error| {
             if !NOTHING_THERE.iter().any(|words| error.contains(words)) {
@@ -585,29 +580,4 @@ pub fn binary() -> PathBuf {
     path.pop();
     path.pop();
     path.join("windlass")
-}
-
-fn run(mut command: Command, input: Option<&str>) -> Result<String, String> {
-    use std::io::Write;
-    command
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped());
-    let mut child = command
-        .spawn()
-        .map_err(|error| format!("{command:?}: {error}"))?;
-    if let Some(mut stdin) = child.stdin.take() {
-        stdin
-            .write_all(input.unwrap_or_default().as_bytes())
-            .map_err(|error| error.to_string())?;
-    }
-    let out = child
-        .wait_with_output()
-        .map_err(|error| error.to_string())?;
-    let text = String::from_utf8_lossy(&out.stdout).into_owned();
-    if out.status.success() {
-        Ok(text)
-    } else {
-        Err(format!("{text}{}", String::from_utf8_lossy(&out.stderr)))
-    }
 }

@@ -2,6 +2,7 @@
 
 use std::process::Command;
 
+use crate::programs::{on_the_hubs_clock, output};
 use crate::{Fleet, root};
 
 /// The commands of a page, in order: the lines between fences.
@@ -107,11 +108,12 @@ pub fn run(fleet: &Fleet, command: &str) -> String {
 /// If the command fails.
 #[doc(hidden)]
 #[must_use]
-pub fn stdout(mut command: Command) -> String {
-    let out = command.output().expect("there is a shell");
+pub fn stdout(command: Command) -> String {
+    let line = format!("{command:?}");
+    let out = output(command);
     let text = String::from_utf8_lossy(&out.stdout).into_owned();
     let trouble = String::from_utf8_lossy(&out.stderr);
-    assert!(out.status.success(), "{command:?}: {text}{trouble}");
+    assert!(out.status.success(), "{line}: {text}{trouble}");
     text
 }
 
@@ -119,7 +121,7 @@ pub fn stdout(mut command: Command) -> String {
 #[must_use]
 pub fn shell(fleet: &Fleet, command: &str) -> Command {
     let hub = fleet.kubeconfig("hub");
-    let mut shell = Command::new("bash");
+    let mut shell = on_the_hubs_clock("bash");
     shell
         .args(["-c", command])
         .current_dir(hub.with_file_name(""));

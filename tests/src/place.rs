@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use crate::pages::shell;
-use crate::{Fleet, eventually};
+use crate::{Fleet, eventually, programs};
 
 /// Untracked objects become available after a second.
 const QUICK: &str = "--set spec.strategy.rollingUpdate.unavailablePeriodSeconds=1";
@@ -92,9 +92,7 @@ impl<'a> App<'a> {
     /// # Panics
     /// If there is no shell.
     pub fn run(self, command: &str) -> Result<String, String> {
-        let out = shell(self.fleet, &command.replace("$NS", self.name))
-            .output()
-            .expect("there is a shell");
+        let out = programs::output(shell(self.fleet, &command.replace("$NS", self.name)));
         let text = String::from_utf8_lossy(&[out.stdout, out.stderr].concat()).into_owned();
         if out.status.success() {
             Ok(text)

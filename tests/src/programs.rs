@@ -1,14 +1,15 @@
 //! Other programs that suites run: Helm, kubectl, Prometheus and the like.
 
 use std::ffi::OsStr;
+use std::io::Write;
 use std::net::{TcpListener, TcpStream};
 use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Command, Output, Stdio};
 
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::root;
+use crate::{root, time};
 
 /// Runs a program in the repository, and returns its output.
 ///
@@ -17,7 +18,46 @@ use crate::root;
 pub fn run(program: impl AsRef<OsStr>, args: &[&str], input: &str) -> Result<String, String> {
     let mut command = Command::new(program);
     command.args(args).current_dir(root());
-    crate::run(command, Some(input))
+    run_command(command, Some(input))
+}
+
+pub(crate) fn run_command(mut command: Command, input: Option<&str>) -> Result<String, String> {
+    command
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped());
+    let mut child = command
+        .spawn()
+        .map_err(|error| format!("{command:?}: {error}"))?;
+    if let Some(mut stdin) = child.stdin.take() {
+        stdin
+            .write_all(input.unwrap_or_default().as_bytes())
+            .map_err(|error| error.to_string())?;
+    }
+    let out = time::at_real_speed(|| time::blocking(|| child.wait_with_output()))
+        .map_err(|error| error.to_string())?;
+    let text = String::from_utf8_lossy(&out.stdout).into_owned();
+    if out.status.success() {
+        Ok(text)
+    } else {
+        Err(format!("{text}{}", String::from_utf8_lossy(&out.stderr)))
+    }
+}
+
+/// Like [`Command::output`], but a fleet in virtual time answers meanwhile.
+///
+/// # Panics
+/// If the command doesn't start.
+#[must_use]
+pub fn output(mut command: Command) -> Output {
+    time::at_real_speed(|| time::blocking(move || command.output())).expect("the command starts")
+}
+
+/// A command in which `windlass` has the same time of day as a hub in virtual time.
+pub(crate) fn on_the_hubs_clock(program: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new(program);
+    command.envs(time::skew().map(|it| ("WINDLASS_CLOCK_SKEW_SECONDS", it.to_string())));
+    command
 }
 
 pub(crate) fn located_by(script: &str, args: &[&str]) -> PathBuf {

@@ -72,7 +72,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fleet {
-    fleets::joined("authored", &["member-1"])
+    fleets::in_virtual_time::joined("authored", &["member-1"])
 }
 
 fn arrives(fleet: &Fleet, object: &str, path: &str, expected: &str) {
@@ -150,7 +150,7 @@ fn changes_to_authored_fields_reach_the_member(fleet: &Fleet) {
 
 /// In a large fleet, the status has no space for all selected resources.
 fn service_account_stays_selected_when_the_status_is_truncated() {
-    let mut fleet = fleets::joined("authored-omitted", &["member-1"]);
+    let mut fleet = fleets::in_virtual_time::joined("authored-omitted", &["member-1"]);
     fleet.apply("hub", APP);
     let has_account = |fleet: &Fleet| {
         let kinds = fleet.get("hub", "crp shop", "{.status.selectedResources[*].kind}");

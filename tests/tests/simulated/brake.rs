@@ -30,7 +30,10 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Bed {
-    let (mut fleet, receiver) = (fleets::with_crds("brake", 5), Receiver::start(&[]));
+    let (mut fleet, receiver) = (
+        fleets::in_virtual_time::with_crds("brake", 5),
+        Receiver::start(&[]),
+    );
     fleet.start_hub_with(&HUB_FLAGS);
     fleet.join_pull("member-3", &[]);
     fleet.kubectl(
@@ -99,7 +102,7 @@ fn permissions_are_limited_in_rate_and_outlast_a_restart(Bed { fleet, .. }: &mut
     let before = message(fleet);
     fleet.kill_hub();
     eventually("the permissions are from an earlier second", || {
-        windlass_cluster::clock::now() > last
+        windlass_tests::time::now().as_second() > last.as_second()
     });
     fleet.start_hub_with(&HUB_FLAGS);
     eventually("the hub waits for the agent", || {

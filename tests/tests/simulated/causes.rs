@@ -32,7 +32,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fleet {
-    let mut fleet = fleets::with_crds("causes", 1);
+    let mut fleet = fleets::in_virtual_time::with_crds("causes", 1);
     fleet.start_hub();
     let rights = root().join("docs/examples/member-rights.yaml");
     fleet.join_with("member-1", &["--rights", &rights.to_string_lossy()]);

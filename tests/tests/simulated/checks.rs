@@ -6,7 +6,7 @@ mod server;
 mod stores;
 
 use windlass_tests::checks::{CheckedApp, FakePrometheus, Sample};
-use windlass_tests::{Fleet, Group, Scenarios, concurrent, eventually, fleets};
+use windlass_tests::{Fleet, Group, concurrent, eventually, fleets, scenarios};
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 const STAGES: &str = "[{name: canary, labelSelector: {matchLabels: {stage: canary}}, maxConcurrency: 2}, \
@@ -78,8 +78,7 @@ impl Bed {
     }
 }
 
-fn set_up() -> Bed {
-    let fleet = fleets::joined("checks", &MEMBERS);
+fn set_up(fleet: Fleet) -> Bed {
     for (member, stage) in MEMBERS.iter().zip(["canary", "canary", "prod"]) {
         fleet.kubectl("hub", &format!("label cluster {member} stage={stage}"));
     }
@@ -90,39 +89,32 @@ fn set_up() -> Bed {
 }
 
 pub(crate) fn tests() -> Vec<Group> {
-    let list = Scenarios::new(module_path!(), set_up)
-        .together(concurrent![
+    let timers = scenarios! { || set_up(fleets::in_virtual_time::joined("checks", &MEMBERS));
+        gates::a_failed_check_stops_a_run_without_a_threshold,
+        gates::a_check_fails_while_the_next_stage_waits_for_its_approval,
+        gates::an_outage_or_no_data_neither_promotes_nor_rolls_back,
+        gates::on_no_data_decides_how_an_empty_result_counts,
+        gates::a_second_run_of_the_same_name_is_measured_again,
+        gates::a_skipped_check_releases_its_stage_and_sends_no_query,
+        gates::the_next_stage_is_measured_if_the_canaries_are_deselected,
+        gates::a_check_that_names_an_unknown_stage_blocks_the_run,
+        gates::a_changed_class_ends_the_initial_delay,
+        coverage::the_first_cluster_of_a_stage_is_measured_before_the_next_starts,
+        coverage::the_first_stage_that_changes_stands_in_for_an_empty_one,
+        coverage::a_dependent_waits_while_a_check_measures_and_after_it_has_failed,
+        coverage::a_dry_run_measures_without_effect,
+        coverage::a_query_uses_the_labels_of_the_placement,
+        server::a_failed_write_causes_no_second_query,
+        server::a_restart_forgets_no_failure,
+    };
+    // Only in real time does the hub use its HTTP client.
+    let connections =
+        scenarios! { || set_up(fleets::joined("checks", &MEMBERS)); }.together(concurrent![
             gates::a_bad_value_on_one_cluster_rolls_the_run_back,
-            gates::a_failed_check_stops_a_run_without_a_threshold,
-            gates::a_check_fails_while_the_next_stage_waits_for_its_approval,
-            gates::an_outage_or_no_data_neither_promotes_nor_rolls_back,
-            gates::on_no_data_decides_how_an_empty_result_counts,
-            gates::a_second_run_of_the_same_name_is_measured_again,
-            gates::a_skipped_check_releases_its_stage_and_sends_no_query,
-            gates::the_next_stage_is_measured_if_the_canaries_are_deselected,
-            gates::a_check_that_names_an_unknown_stage_blocks_the_run,
-            gates::a_changed_class_ends_the_initial_delay,
-        ])
-        .together(concurrent![
-            coverage::the_first_cluster_of_a_stage_is_measured_before_the_next_starts,
-            coverage::the_first_stage_that_changes_stands_in_for_an_empty_one,
-            coverage::a_dependent_waits_while_a_check_measures_and_after_it_has_failed,
-            coverage::a_dry_run_measures_without_effect,
-            coverage::a_query_uses_the_labels_of_the_placement,
-        ])
-        .together(concurrent![
-            server::errors_never_quote_the_answer_or_the_url,
-            server::credentials_come_from_the_current_secret,
             server::equal_queries_are_sent_once_and_deselected_clusters_are_left_out,
             server::objects_that_no_run_asks_for_cause_no_query,
-        ])
-        .then("a_failed_write_causes_no_second_query", &[], |bed| {
-            server::a_failed_write_causes_no_second_query(bed);
-        })
-        .then(
-            "a_restart_forgets_no_failure",
-            &[],
-            server::a_restart_forgets_no_failure,
-        );
-    vec![list.build(), stores::tests()]
+            server::errors_never_quote_the_answer_or_the_url,
+            server::credentials_come_from_the_current_secret,
+        ]);
+    vec![timers.build(), connections.build(), stores::tests()]
 }

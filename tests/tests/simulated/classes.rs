@@ -18,58 +18,55 @@ const ROLLING: &str = "strategy: {rollingUpdate: {maxUnavailable: 1, unavailable
 const BAD: &str = "bad";
 
 pub(crate) fn tests() -> Vec<Group> {
-    let list = scenarios! { set_up; auto_runs::hub_sends_no_request_for_classes_until_a_placement_names_one }
-.together(concurrent![
-            auto_runs::each_version_of_resources_or_overrides_gets_one_run,
-            auto_runs::active_run_finishes_and_then_only_the_newest_version_runs,
-            auto_runs::rolled_back_version_does_not_start_again,
-            auto_runs::adding_a_class_starts_nothing_that_already_runs,
-            auto_runs::unusable_class_or_strategy_starts_nothing_and_says_why,
-            auto_runs::resource_placement_uses_the_class_if_its_namespace_is_allowed,
-            new_clusters::new_cluster_gets_the_last_version_that_succeeded,
-            auto_runs::rollback_passes_over_the_version_of_a_stuck_run,
-            new_clusters::first_version_that_did_not_succeed_reaches_no_cluster_without_a_run,
-        ])
-.together(concurrent![
-            new_clusters::new_cluster_gets_its_overrides_after_a_rollback,
-            new_clusters::new_cluster_gets_the_apply_strategy_that_succeeded,
-            new_clusters::cluster_that_joins_during_a_run_catches_up,
-            windows::freeze_holds_a_rolling_update_but_not_a_revert_or_a_repair,
-            windows::freeze_holds_an_earlier_version_that_the_cluster_never_had,
-            windows::run_starts_when_the_window_opens_and_a_rollback_needs_none,
-            dependencies::app_reaches_each_cluster_after_its_dependency,
-            dependencies::run_passes_over_a_cluster_that_waits_for_a_dependency,
-            dependencies::missing_and_cyclic_dependencies_get_a_condition,
-        ])
-.together(concurrent![
-            wanted::revert_ends_the_run_and_takes_its_clusters_back,
-            wanted::newer_version_replaces_a_run_that_has_changed_no_cluster,
-            wanted::new_version_replaces_a_run_if_the_class_says_so,
-            wanted::settle_time_collects_changes,
-            wanted::only_the_return_to_a_version_that_nobody_has_rejected_passes_a_freeze,
-            windows::window_applies_to_its_stages_and_clusters,
-            windows::window_takes_its_time_zone_from_a_label,
-            dependencies::upgrade_waits_for_the_newer_version_of_a_dependency,
-        ])
-.together(concurrent![
-            decisions::rollback_of_a_rolling_update_restores_its_overrides,
-            decisions::rollback_of_a_rolling_update_never_passes_a_freeze_forward,
-            decisions::paused_rolling_update_gives_a_new_cluster_the_version_that_runs,
-            decisions::pause_lets_a_deselected_cluster_go,
-            decisions::rollback_of_the_canary_needs_no_approval_for_production,
-            decisions::aborting_a_prepared_run_leaves_the_active_one_alone,
-            auto_runs::class_reports_a_mistake_and_keeps_its_last_valid_spec,
-        ])
-.then("pause_survives_a_replace_and_a_restart", &[], decisions::pause_survives_a_replace_and_a_restart)
-.then("evicted_cluster_is_replaced_during_a_freeze", &[], |fleet| windows::evicted_cluster_is_replaced_during_a_freeze(fleet))
-.then("restored_placement_gets_its_version_without_a_run", &[], |fleet| restarts::restored_placement_gets_its_version_without_a_run(fleet))
-.then("each_version_gets_one_run_wherever_the_hub_dies", &[], restarts::each_version_gets_one_run_wherever_the_hub_dies)
-;
-    vec![list.build()]
+    let timers = scenarios! { || set_up(fleets::in_virtual_time::joined("classes", &MEMBERS));
+        auto_runs::hub_sends_no_request_for_classes_until_a_placement_names_one,
+        auto_runs::unusable_class_or_strategy_starts_nothing_and_says_why,
+        new_clusters::new_cluster_gets_the_last_version_that_succeeded,
+        auto_runs::rollback_passes_over_the_version_of_a_stuck_run,
+        new_clusters::first_version_that_did_not_succeed_reaches_no_cluster_without_a_run,
+        new_clusters::new_cluster_gets_its_overrides_after_a_rollback,
+        new_clusters::new_cluster_gets_the_apply_strategy_that_succeeded,
+        new_clusters::cluster_that_joins_during_a_run_catches_up,
+        windows::freeze_holds_a_rolling_update_but_not_a_revert_or_a_repair,
+        windows::freeze_holds_an_earlier_version_that_the_cluster_never_had,
+        windows::run_starts_when_the_window_opens_and_a_rollback_needs_none,
+        dependencies::app_reaches_each_cluster_after_its_dependency,
+        dependencies::run_passes_over_a_cluster_that_waits_for_a_dependency,
+        dependencies::missing_and_cyclic_dependencies_get_a_condition,
+        wanted::revert_ends_the_run_and_takes_its_clusters_back,
+        wanted::newer_version_replaces_a_run_that_has_changed_no_cluster,
+        wanted::new_version_replaces_a_run_if_the_class_says_so,
+        wanted::settle_time_collects_changes,
+        wanted::only_the_return_to_a_version_that_nobody_has_rejected_passes_a_freeze,
+        windows::window_applies_to_its_stages_and_clusters,
+        windows::window_takes_its_time_zone_from_a_label,
+        dependencies::upgrade_waits_for_the_newer_version_of_a_dependency,
+        decisions::rollback_of_a_rolling_update_restores_its_overrides,
+        decisions::rollback_of_a_rolling_update_never_passes_a_freeze_forward,
+        decisions::paused_rolling_update_gives_a_new_cluster_the_version_that_runs,
+        decisions::pause_lets_a_deselected_cluster_go,
+        decisions::rollback_of_the_canary_needs_no_approval_for_production,
+        decisions::aborting_a_prepared_run_leaves_the_active_one_alone,
+        auto_runs::class_reports_a_mistake_and_keeps_its_last_valid_spec,
+        decisions::pause_survives_a_replace_and_a_restart,
+        windows::evicted_cluster_is_replaced_during_a_freeze,
+        restarts::restored_placement_gets_its_version_without_a_run,
+    };
+    // A hub process can crash at a write, and has threads for several runs at once.
+    let processes = scenarios! { || set_up(fleets::joined("classes", &MEMBERS));
+        restarts::each_version_gets_one_run_wherever_the_hub_dies,
+    }
+    .together(concurrent![
+        auto_runs::each_version_of_resources_or_overrides_gets_one_run,
+        auto_runs::active_run_finishes_and_then_only_the_newest_version_runs,
+        auto_runs::rolled_back_version_does_not_start_again,
+        auto_runs::adding_a_class_starts_nothing_that_already_runs,
+        auto_runs::resource_placement_uses_the_class_if_its_namespace_is_allowed,
+    ]);
+    vec![timers.build(), processes.build()]
 }
 
-fn set_up() -> Fleet {
-    let fleet = fleets::joined("classes", &MEMBERS);
+fn set_up(fleet: Fleet) -> Fleet {
     for (member, stage) in MEMBERS.iter().zip(["canary", "prod", "prod"]) {
         fleet.kubectl("hub", &format!("label cluster {member} stage={stage}"));
     }

@@ -9,7 +9,7 @@ mod staying;
 use windlass_tests::{Fleet, Group, fleets, scenarios};
 
 pub(crate) fn tests() -> Vec<Group> {
-    let push = scenarios! { || -> Fleet { fleets::joined("deletions", &["member-1"]) };
+    let push = scenarios! { || -> Fleet { fleets::in_virtual_time::joined("deletions", &["member-1"]) };
         hand_over::a_renamed_placement_keeps_its_objects,
         hand_over::placement_renamed_while_the_hub_is_down_keeps_its_objects,
         hand_over::a_split_placement_keeps_its_objects,

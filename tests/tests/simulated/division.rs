@@ -15,8 +15,7 @@ use self::app::{API, App};
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 
 pub(crate) fn tests() -> Vec<Group> {
-    let list = scenarios! { set_up;
-        scaling_reaches_both_modes_without_a_version,
+    let timers = scenarios! { || set_up(fleets::in_virtual_time::with_crds("division", 2));
         scaling_needs_no_approval_and_survives_a_rollback,
         custom_resource_in_a_namespaced_placement_follows_its_scale_subresource,
         override_of_the_count_is_reported_and_has_no_effect,
@@ -25,11 +24,13 @@ pub(crate) fn tests() -> Vec<Group> {
         mirrored_status_follows_scaling,
         stopped_hub_divides_nothing_and_adoption_refuses_a_share,
     };
-    vec![list.build(), moves::tests()]
+    let dashboard = scenarios! { || set_up(fleets::with_crds("division", 2));
+        scaling_reaches_both_modes_without_a_version,
+    };
+    vec![timers.build(), dashboard.build(), moves::tests()]
 }
 
-fn set_up() -> Fleet {
-    let mut fleet = fleets::with_crds("division", 2);
+fn set_up(mut fleet: Fleet) -> Fleet {
     fleet.start_hub();
     fleet.join_pull(MEMBERS[1], &[]);
     fleets::join(&fleet, &MEMBERS[..1]);

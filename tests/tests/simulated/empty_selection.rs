@@ -1,6 +1,7 @@
 //! An edit that makes a placement select nothing is held while what it selected exists on the hub.
 
 use windlass_tests::pages::shell;
+use windlass_tests::programs::output;
 use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 const API: &str = "apiVersion: placement.kubernetes-fleet.io/v1beta1";
@@ -22,7 +23,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fleet {
-    fleets::joined("empty-selection", &MEMBERS)
+    fleets::in_virtual_time::joined("empty-selection", &MEMBERS)
 }
 
 fn by_name(kind: &str, name: &str) -> String {
@@ -159,7 +160,7 @@ impl<'a> App<'a> {
 
 /// The exit code and all output of a shell command.
 fn run(fleet: &Fleet, command: &str) -> (Option<i32>, String) {
-    let out = shell(fleet, command).output().unwrap();
+    let out = output(shell(fleet, command));
     let text = String::from_utf8([out.stdout, out.stderr].concat()).unwrap();
     (out.status.code(), text)
 }

@@ -52,7 +52,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fleet {
-    let fleet = fleets::joined("evictions", &MEMBERS);
+    let fleet = fleets::in_virtual_time::joined("evictions", &MEMBERS);
     place(&fleet);
     fleet
 }

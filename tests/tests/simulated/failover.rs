@@ -50,7 +50,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fleet {
-    let mut fleet = fleets::with_crds("failover", MEMBERS.len());
+    let mut fleet = fleets::in_virtual_time::with_crds("failover", MEMBERS.len());
     fleet.start_hub();
     fleets::join(&fleet, &MEMBERS);
     for member in MEMBERS {
@@ -252,7 +252,7 @@ fn print_delay(fleet: &Fleet) {
         "lastTransitionTime",
     );
     let due = SystemTime::from(allowed.parse::<Timestamp>().unwrap()) + AFTER;
-    let now = SystemTime::from(windlass_cluster::clock::precise_now());
+    let now = SystemTime::from(windlass_tests::time::now());
     let delay = now
         .duration_since(due)
         .expect("no failover comes before the end of `after`");

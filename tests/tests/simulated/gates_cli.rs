@@ -19,20 +19,21 @@ struct Fixture {
 }
 
 pub(crate) fn tests() -> Vec<Group> {
-    let list = scenarios! { set_up;
+    let timers = scenarios! { || set_up(fleets::in_virtual_time::joined("gates_cli", &MEMBERS));
+        decisions::aborted_run_is_retried_with_all_gates,
+        decisions::skip_lets_one_version_pass_a_freeze,
+    };
+    let processes = scenarios! { || set_up(fleets::joined("gates_cli", &MEMBERS));
         a_check_is_shown_and_skipped,
         viewers_see_checks_only_with_the_right after [a_check_is_shown_and_skipped],
         rollback_passes_over_a_version_that_failed_its_check,
         closed_gates_are_shown_with_the_hubs_times,
         decisions::rollback_holds_until_a_person_resumes,
-        decisions::aborted_run_is_retried_with_all_gates,
-        decisions::skip_lets_one_version_pass_a_freeze,
     };
-    vec![list.build()]
+    vec![timers.build(), processes.build()]
 }
 
-fn set_up() -> Fixture {
-    let fleet = fleets::joined("gates_cli", &MEMBERS);
+fn set_up(fleet: Fleet) -> Fixture {
     for (member, stage) in MEMBERS.iter().zip(["canary", "prod"]) {
         fleet.kubectl("hub", &format!("label cluster {member} stage={stage}"));
     }

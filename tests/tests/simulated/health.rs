@@ -24,7 +24,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fleet {
-    let fleet = fleets::joined("health", &MEMBERS);
+    let fleet = fleets::in_virtual_time::joined("health", &MEMBERS);
     for manifest in [
         "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}",
         &crd("sites", "Site", "demo.example.com"),

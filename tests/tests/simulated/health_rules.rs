@@ -24,7 +24,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fleet {
-    fleets::joined("health-rules", &MEMBERS)
+    fleets::in_virtual_time::joined("health-rules", &MEMBERS)
 }
 
 /// A class, a placement and a namespace with the same name.

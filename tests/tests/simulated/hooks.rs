@@ -15,7 +15,7 @@ use self::app::{App, MEMBER, core, deployment, job, slow, temporary, with};
 const BEFORE: &str = "pre-install,pre-upgrade";
 
 pub(crate) fn tests() -> Vec<Group> {
-    let list = scenarios! { || fleets::joined("hooks", &[MEMBER]);
+    let list = scenarios! { || fleets::in_virtual_time::joined("hooks", &[MEMBER]);
         each_event_runs_only_its_own_hooks,
         nothing_changes_until_the_pre_hooks_have_succeeded_in_order,
         failed_pre_hook_keeps_the_version_until_it_is_deleted,
@@ -43,7 +43,7 @@ pub(crate) fn tests() -> Vec<Group> {
     let crashes = scenarios! { || fleets::with_crds("hooks-crashes", 1);
         each_hook_runs_once_although_its_process_crashes,
     };
-    let kubefleet = scenarios! { || fleets::joined("hooks-kubefleet", &[]);
+    let kubefleet = scenarios! { || fleets::in_virtual_time::joined("hooks-kubefleet", &[]);
         meeting::kubefleets_agent_gets_no_hooks_and_keeps_generated_values,
     };
     vec![list.build(), crashes.build(), kubefleet.build()]

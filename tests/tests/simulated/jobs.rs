@@ -21,7 +21,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fleet {
-    fleets::joined("jobs", &[MEMBER])
+    fleets::in_virtual_time::joined("jobs", &[MEMBER])
 }
 
 /// A placement of one namespace with one Job. The placement and the namespace have the same name.

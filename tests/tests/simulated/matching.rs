@@ -8,7 +8,7 @@ const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 const ONE: &str = "--cluster-names member-1";
 
 pub(crate) fn tests() -> Vec<Group> {
-    let list = scenarios! { || fleets::joined("matching", &MEMBERS);
+    let list = scenarios! { || fleets::in_virtual_time::joined("matching", &MEMBERS);
         status_names_what_the_app_lacks_until_the_cluster_has_it,
         controllers_key_in_a_selector_stays_and_a_dropped_one_goes,
         dropped_replicas_reset_nothing,

@@ -80,7 +80,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fleet {
-    let mut fleet = fleets::with_crds("member", 1);
+    let mut fleet = fleets::in_virtual_time::with_crds("member", 1);
     fleet.apply("hub", CRD);
     fleet.kubectl("hub", "wait --for=condition=Established crd --all");
     fleet.start_hub();

@@ -12,7 +12,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fleet {
-    fleets::joined("messages", &["member-1"])
+    fleets::in_virtual_time::joined("messages", &["member-1"])
 }
 
 /// A placement of a Job whose Pod template is longer than any message. An annotation keeps the Job from being

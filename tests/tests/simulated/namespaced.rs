@@ -104,7 +104,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fleet {
-    let fleet = fleets::joined("namespaced", &MEMBERS);
+    let fleet = fleets::in_virtual_time::joined("namespaced", &MEMBERS);
     fleet.apply("hub", APP);
     eventually("the namespace is on the members", || {
         everywhere(&fleet, "ns web", "{.status.phase}", "Active")

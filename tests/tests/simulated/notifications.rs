@@ -39,25 +39,26 @@ spec:
 ";
 
 pub(crate) fn tests() -> Vec<Group> {
-    let list = scenarios! { set_up;
-        automatic_runs_send_signed_events_for_approvals_and_rollbacks,
+    let timers = scenarios! { || set_up(fleets::in_virtual_time::with_crds("notifications", MEMBERS.len()));
         a_failed_check_is_reported_before_its_run_fails,
         an_approval_names_the_changed_images_and_a_newer_version,
+        a_blocked_rolling_update_is_reported_once_across_a_restart,
+        a_namespace_that_the_class_does_not_allow_sends_nothing,
+    };
+    let connections = scenarios! { || set_up(fleets::with_crds("notifications", MEMBERS.len()));
+        automatic_runs_send_signed_events_for_approvals_and_rollbacks,
         an_invalid_class_reports_to_its_last_valid_receivers,
         slack_gets_the_subscribed_events_of_a_namespaced_run,
         a_retry_has_the_same_body_and_keeps_the_order,
         a_hanging_receiver_delays_neither_the_rollout_nor_another_receiver,
         a_final_failure_is_reported_without_the_url,
-        a_blocked_rolling_update_is_reported_once_across_a_restart,
-        a_namespace_that_the_class_does_not_allow_sends_nothing,
         slacks_api_gets_a_token_and_a_channel_and_its_refusal_is_reported,
         the_test_command_sends_to_each_receiver_and_prints_the_results,
     };
-    vec![list.build()]
+    vec![timers.build(), connections.build()]
 }
 
-fn set_up() -> Fleet {
-    let mut fleet = fleets::with_crds("notifications", MEMBERS.len());
+fn set_up(mut fleet: Fleet) -> Fleet {
     fleet.start_hub_with(&HUB_FLAGS);
     fleets::join(&fleet, &MEMBERS);
     for (member, stage) in MEMBERS.iter().zip(["canary", "prod"]) {

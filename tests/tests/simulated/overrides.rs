@@ -102,7 +102,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fleet {
-    let mut fleet = fleets::with_crds("overrides", MEMBERS.len());
+    let mut fleet = fleets::in_virtual_time::with_crds("overrides", MEMBERS.len());
     fleet.start_hub_with(&FLAGS);
     fleets::join(&fleet, &MEMBERS);
     for (member, env) in MEMBERS.iter().zip(["test", "prod", "prod"]) {

@@ -34,7 +34,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fleet {
-    let mut fleet = fleets::with_crds("own-agent", 1);
+    let mut fleet = fleets::in_virtual_time::with_crds("own-agent", 1);
     fleet.start_hub();
     fleet.join_pull(MEMBER, &[]);
     fleet

@@ -165,7 +165,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fixture {
-    let fleet = fleets::joined("protect", &["member-1"]);
+    let fleet = fleets::in_virtual_time::joined("protect", &["member-1"]);
     let agents = Agents::start(&fleet);
     fleet.apply("hub", AGENT);
     eventually("both clusters have joined", || {

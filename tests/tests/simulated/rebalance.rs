@@ -12,7 +12,7 @@ const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
 const ALL: &str = "{placementType: PickAll}";
 
 pub(crate) fn tests() -> Vec<Group> {
-    let list = scenarios! { || fleets::joined("rebalance", &MEMBERS);
+    let list = scenarios! { || fleets::in_virtual_time::joined("rebalance", &MEMBERS);
         a_rebalance_reports_the_moves_that_happened,
         a_rebalance_waits_for_the_disruption_budget,
         a_rebalance_of_volumes_needs_consent_and_keeps_the_old_copy,

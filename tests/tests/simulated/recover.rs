@@ -185,7 +185,7 @@ pub(crate) fn tests() -> Vec<Group> {
 
 fn set_up() -> Fixture {
     Fixture {
-        fleet: fleets::joined("recover", &MEMBERS),
+        fleet: fleets::in_virtual_time::joined("recover", &MEMBERS),
         before: Default::default(),
     }
 }

@@ -11,7 +11,7 @@ use crate::retention::app::{
 };
 
 pub(crate) fn tests() -> Vec<Group> {
-    let list = scenarios! { || -> Fleet { fleets::joined("removal-order", &[MEMBER]) };
+    let list = scenarios! { || -> Fleet { fleets::in_virtual_time::joined("removal-order", &[MEMBER]) };
         a_renamed_app_keeps_running_until_its_successor_works,
         configuration_stays_while_a_waiting_pod_refers_to_it,
         a_dependent_placement_leaves_before_the_operator,
@@ -31,7 +31,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn with_host_ports() -> Fleet {
-    let mut fleet = fleets::with_crds("removal-order-scheduler", 1);
+    let mut fleet = fleets::in_virtual_time::with_crds("removal-order-scheduler", 1);
     fleet.start_hub_with(&["--allowed-in-namespaced-placements=pod-security"]);
     fleets::join(&fleet, &[MEMBER]);
     fleet

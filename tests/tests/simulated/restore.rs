@@ -153,7 +153,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fixture {
-    let fleet = fleets::joined("restore", &MEMBERS);
+    let fleet = fleets::in_virtual_time::joined("restore", &MEMBERS);
     let apps: Vec<String> = ORDERS.iter().map(|order| format!("app-{order}")).collect();
     for app in &apps {
         fleet.apply(

@@ -34,14 +34,14 @@ pub(crate) fn tests() -> Vec<Group> {
         the_operator_stays_until_the_retention_ends_across_a_restart,
         a_retention_of_zero_deletes_at_once,
     };
-    let several = scenarios! { || -> Fleet { fleets::joined("retention-pick", &[MEMBER, "member-2"]) };
+    let several = scenarios! { || -> Fleet { fleets::in_virtual_time::joined("retention-pick", &[MEMBER, "member-2"]) };
         pick_n_returns_to_the_cluster_with_the_data,
     };
     vec![list.build(), several.build(), kubefleet::tests()]
 }
 
 fn set_up() -> Fleet {
-    let fleet = fleets::joined("retention", &[MEMBER]);
+    let fleet = fleets::in_virtual_time::joined("retention", &[MEMBER]);
     install_operator(&fleet);
     fleet
 }

@@ -20,23 +20,20 @@ const CRD: &str = "{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDef
     served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]}}";
 
 pub(crate) fn tests() -> Vec<Group> {
-    let list = scenarios! { set_up;
+    let timers = scenarios! { || set_up(fleets::in_virtual_time::joined("retention-views", &MEMBERS));
         plan_knows_that_a_database_holds_its_claim,
         plan_does_not_retain_what_a_person_has_deleted,
-        a_retained_object_is_shown_and_nothing_waits_for_it,
         a_run_ends_while_a_deselected_cluster_retains,
         a_rebalance_of_an_operators_claim_needs_consent,
-    }
-    .then(
-        "an_operators_claim_stops_a_failover_and_a_return",
-        &[],
         an_operators_claim_stops_a_failover_and_a_return,
-    );
-    vec![list.build()]
+    };
+    let dashboard = scenarios! { || set_up(fleets::joined("retention-views", &MEMBERS));
+        a_retained_object_is_shown_and_nothing_waits_for_it,
+    };
+    vec![timers.build(), dashboard.build()]
 }
 
-fn set_up() -> Fleet {
-    let fleet = fleets::joined("retention-views", &MEMBERS);
+fn set_up(fleet: Fleet) -> Fleet {
     for cluster in ["hub", "member-1", "member-2"] {
         fleet.apply(cluster, CRD);
         eventually("Databases are served", || {
@@ -133,7 +130,7 @@ fn plan_knows_that_a_database_holds_its_claim(fleet: &Fleet) {
     assert!(!text.contains("deletes no claim"), "{text}");
     let entry = planned(fleet, command);
     let until: Timestamp = entry["retainedUntil"].as_str().unwrap().parse().unwrap();
-    let left = until.duration_since(windlass_cluster::clock::now());
+    let left = until.duration_since(windlass_tests::time::now());
     assert!(left.as_mins().abs_diff(24 * 60) <= 5, "{left:#}");
     let parts = ["delete Database shop/main holds data", "can't restore"];
     assert_has(&cli(fleet, "plan shop --delete"), &parts);

@@ -43,7 +43,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fleet {
-    let mut fleet = fleets::with_crds("rollout", MEMBERS.len());
+    let mut fleet = fleets::in_virtual_time::with_crds("rollout", MEMBERS.len());
     fleet.start_hub();
     fleets::join(&fleet, &MEMBERS[..2]);
     fleet

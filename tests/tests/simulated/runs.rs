@@ -89,7 +89,7 @@ fn approve_kind(fleet: &Fleet, kind: &str, request: &str) {
 }
 
 fn set_up() -> Fleet {
-    let fleet = fleets::joined("runs", &MEMBERS);
+    let fleet = fleets::in_virtual_time::joined("runs", &MEMBERS);
     for (member, stage) in MEMBERS.iter().zip(["canary", "prod", "prod"]) {
         fleet.kubectl("hub", &format!("label cluster {member} stage={stage}"));
     }

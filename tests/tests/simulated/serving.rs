@@ -24,7 +24,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fleet {
-    fleets::joined("serving", &MEMBERS)
+    fleets::in_virtual_time::joined("serving", &MEMBERS)
 }
 
 fn windlass(fleet: &Fleet, words: &str) -> Result<String, String> {

@@ -15,22 +15,23 @@ const HUB_FLAGS: [&str; 1] = ["--leader-elect=false"];
 const METRIC: &str = "windlass_placement_blocked_clusters";
 
 pub fn tests() -> Vec<Group> {
-    let scenarios = scenarios! { set_up;
+    let timers = scenarios! { || set_up(fleets::in_virtual_time::with_crds("stuck", MEMBERS.len()));
+        clusters_with_the_same_problem_are_reported_together,
+        stuck_update_run_reports_the_blocking_cause,
+    };
+    let processes = scenarios! { || set_up(fleets::with_crds("stuck", MEMBERS.len()));
         status_events_metrics_and_dashboard_name_the_blocking_cluster,
         hub_restart_repeats_no_status_write_or_event after [status_events_metrics_and_dashboard_name_the_blocking_cluster],
         fixing_the_workload_clears_the_blocked_metric after [
             status_events_metrics_and_dashboard_name_the_blocking_cluster,
         ],
-        clusters_with_the_same_problem_are_reported_together,
-        stuck_update_run_reports_the_blocking_cause,
         offline::unreachable_cluster_is_not_ready_despite_its_last_report,
         demo::demo_shows_a_blocked_rollout_and_a_rollback_and_serves_the_dashboard,
     };
-    vec![scenarios.build()]
+    vec![timers.build(), processes.build()]
 }
 
-fn set_up() -> Fleet {
-    let mut fleet = fleets::with_crds("stuck", MEMBERS.len());
+fn set_up(mut fleet: Fleet) -> Fleet {
     fleet.start_hub_with(&HUB_FLAGS);
     fleets::join(&fleet, &MEMBERS);
     fleet

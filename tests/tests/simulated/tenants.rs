@@ -27,7 +27,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up(suite: &str, flags: &[&str]) -> Fleet {
-    let mut fleet = fleets::with_crds(suite, 1);
+    let mut fleet = fleets::in_virtual_time::with_crds(suite, 1);
     fleet.start_hub_with(flags);
     fleets::join(&fleet, &["member-1"]);
     fleet.apply("hub", ADMINISTRATOR);

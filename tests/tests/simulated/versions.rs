@@ -38,7 +38,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fixture {
-    let mut fleet = fleets::with_crds("versions", 2);
+    let mut fleet = fleets::in_virtual_time::with_crds("versions", 2);
     fleet.start_hub();
     fleets::join(&fleet, &["member-1"]);
     let applied_works = windlass_api::crd::applied_work().unwrap();

@@ -5,6 +5,7 @@
 use serde_json::{Value, json};
 use windlass_tests::metrics::Requests;
 use windlass_tests::pages::shell;
+use windlass_tests::programs::output;
 use windlass_tests::{Fleet, Group, condition, eventually, fleets, scenarios};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
@@ -36,7 +37,7 @@ pub(crate) fn tests() -> Vec<Group> {
 }
 
 fn set_up() -> Fleet {
-    let mut fleet = fleets::with_crds("webhooks", 2);
+    let mut fleet = fleets::in_virtual_time::with_crds("webhooks", 2);
     fleet.start_hub();
     let rights = fleet.kubeconfig("hub").with_file_name("rights.yaml");
     std::fs::write(&rights, RIGHTS).unwrap();
@@ -285,7 +286,7 @@ fn open_webhook_is_no_drift(fleet: &Fleet) {
             assert_eq!(condition(fleet, name, "Applied", "status"), "True");
             let command =
                 "windlass diff partial --cluster member-1 --member-kubeconfig member-1.kubeconfig";
-            let diff = shell(fleet, command).output().unwrap();
+            let diff = output(shell(fleet, command));
             assert!(diff.status.success(), "{diff:?}");
         }
         app.place(fleet, Pods::Running);

@@ -1,6 +1,6 @@
 //! Windows and freezes.
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::SignedDuration;
 use windlass_tests::{Fleet, eventually};
 
 use super::{App, EXTERNAL, ROLLING, class};
@@ -193,7 +193,6 @@ pub fn evicted_cluster_is_replaced_during_a_freeze(fleet: &Fleet) {
 }
 
 /// A time at which the hub must wake up by itself.
-#[allow(clippy::disallowed_methods, reason = "the hub runs on the real clock")]
 fn soon() -> String {
-    (Timestamp::now() + SignedDuration::from_secs(3)).to_string()
+    (windlass_tests::time::now() + SignedDuration::from_secs(3)).to_string()
 }

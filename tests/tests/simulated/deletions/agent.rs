@@ -26,7 +26,7 @@ pub fn tests() -> Group {
 
 /// A hub with the cluster `agent-1`.
 pub fn set_up_as(suite: &str) -> Fixture {
-    let fleet = fleets::joined(suite, &[]);
+    let fleet = fleets::in_virtual_time::joined(suite, &[]);
     let agents = Agents::start(&fleet);
     fleet.apply("hub", "{apiVersion: cluster.kubernetes-fleet.io/v1beta1, kind: MemberCluster, metadata: {name: agent-1},
         spec: {identity: {kind: User, name: agent-1, apiGroup: rbac.authorization.k8s.io}}}");

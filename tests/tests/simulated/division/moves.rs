@@ -15,7 +15,7 @@ pub(super) fn tests() -> Group {
 }
 
 fn set_up() -> Fleet {
-    fleets::joined("division-moves", &MEMBERS)
+    fleets::in_virtual_time::joined("division-moves", &MEMBERS)
 }
 
 fn deselected_and_evicted_clusters_keep_their_replicas_until_others_run_them(fleet: &Fleet) {

@@ -13,7 +13,7 @@ pub(super) fn tests() -> Group {
 }
 
 fn set_up() -> Fleet {
-    let mut fleet = fleets::with_crds("parity", 2);
+    let mut fleet = fleets::in_virtual_time::with_crds("parity", 2);
     fleet.start_hub();
     fleet.join_pull(MEMBERS[1], &[]);
     fleets::join(&fleet, &MEMBERS[..1]);

@@ -20,7 +20,7 @@ pub(super) fn tests() -> Group {
 }
 
 fn set_up() -> Fixture {
-    let fleet = fleets::joined("protect-held", &["member-1"]);
+    let fleet = fleets::in_virtual_time::joined("protect-held", &["member-1"]);
     let agents = Agents::start(&fleet);
     fleet.apply("hub", AGENT);
     eventually("both clusters have joined", || {

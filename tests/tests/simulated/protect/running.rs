@@ -17,7 +17,7 @@ pub(super) fn tests() -> Group {
 }
 
 fn set_up() -> Fleet {
-    fleets::joined("protect-running", &["member-1", "member-2"])
+    fleets::in_virtual_time::joined("protect-running", &["member-1", "member-2"])
 }
 
 fn prod(name: &str) -> String {

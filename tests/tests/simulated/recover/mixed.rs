@@ -44,7 +44,7 @@ fn runs(fleet: &Fleet, name: &str, wanted: &str) {
 
 /// The backup has the first version of each app, and lacks `lost` and `left`. Only `all` is also on the pushed cluster.
 fn set_up() -> Fleet {
-    let mut fleet = fleets::with_crds("recover-mixed", 3);
+    let mut fleet = fleets::in_virtual_time::with_crds("recover-mixed", 3);
     fleet.start_hub();
     fleets::join(&fleet, &[PUSHED]);
     for member in PULLING {

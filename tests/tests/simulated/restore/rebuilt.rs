@@ -13,7 +13,7 @@ pub(super) fn tests() -> Group {
 
 /// The backup of the hub's API server is from before any cluster joined.
 fn set_up() -> Fleet {
-    let mut fleet = fleets::with_crds("restore-rebuilt", MEMBERS.len());
+    let mut fleet = fleets::in_virtual_time::with_crds("restore-rebuilt", MEMBERS.len());
     drop(fleet.hub_kubeconfig());
     fleet.control("backup", "hub");
     fleet.start_hub();

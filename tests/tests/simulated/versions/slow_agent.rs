@@ -59,7 +59,7 @@ pub fn an_agent_that_never_answers_times_out(Fixture { agents, fleet }: &Fixture
     let patch = r#"{"spec":{"strategy":{"timeout":"1s"}}}"#;
     fleet.kubectl("hub", &format!("patch crp never --type merge -p {patch}"));
     app.until("the binding has the timeout after a heartbeat", || {
-        let now = windlass_cluster::clock::now().strftime("%FT%TZ");
+        let now = windlass_tests::time::now().strftime("%FT%TZ");
         let beat = format!(
             r#"[{{"op":"replace","path":"/status/agentStatus/0/lastReceivedHeartbeat","value":"{now}"}}]"#
         );
