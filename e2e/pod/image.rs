@@ -68,9 +68,11 @@ fn podman_runs_the_image() {
         );
     }
     let size = |file: &Path| file.metadata().unwrap().len();
-    assert!(
-        size(&archive) - size(&Path::new(mounted.trim()).join("usr/local/bin/helm")) < 60 << 20
-    );
+    let root = Path::new(mounted.trim());
+    // An image with the tests' binary has this machine's libraries. The nightly run checks the size of the real one.
+    if !root.join("lib").exists() {
+        assert!(size(&archive) - size(&root.join("usr/local/bin/helm")) < 60 << 20);
+    }
     std::fs::remove_dir_all(store).unwrap();
 }
 
