@@ -43,7 +43,7 @@ jobs:
           init-shell: none
       - run: hack/install-tools
       # The suites with containers then test an image that is built like a release.
-      - run: WINDLASS_PGO=$(hack/pgo) hack/test --all
+      - run: WINDLASS_PGO=$(hack/pgo) hack/test --nightly
 
   # The default version has a package. This one is what the simulated clusters follow.
   kubernetes:

@@ -73,7 +73,7 @@ fn agent_repairs_drift_while_the_hub_is_away_for_days() {
 }
 
 #[test]
-#[ignore = "it takes a quarter of a minute"]
+#[ignore = "it is slow: hack/test --nightly runs it"]
 fn agent_repairs_drift_while_the_hub_is_away_for_days_of_virtual_time() {
     away_for_days(24);
 }
@@ -121,7 +121,7 @@ fn fifty_agents_reconnect_without_writes_and_spread_their_requests() {
 }
 
 #[test]
-#[ignore = "it takes minutes"]
+#[ignore = "it is slow: hack/test --nightly runs it"]
 fn a_thousand_agents_reconnect_without_writes_and_spread_their_requests() {
     reconnect(1000);
 }
