@@ -1,5 +1,4 @@
 use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
 use serde_json::json;
 
 use super::*;
@@ -185,7 +184,6 @@ fn quotas() -> impl Strategy<Value = Vec<Quota>> {
 proptest! {
     #![proptest_config(ProptestConfig {
         cases: 3000,
-        rng_seed: RngSeed::Fixed(1),
         failure_persistence: None,
         ..ProptestConfig::default()
     })]

@@ -1,7 +1,6 @@
 //! What holds for one workload, whichever writes of a plan succeed.
 
 use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
 use windlass_scheduler::division::{Quota, divide};
 
 use super::super::counts::{Count, Role, Seat, Supply, step};
@@ -101,7 +100,6 @@ fn sums(seats: &[Seat<'_>]) -> [u32; 2] {
 proptest! {
     #![proptest_config(ProptestConfig {
         cases: 2000,
-        rng_seed: RngSeed::Fixed(1),
         failure_persistence: None,
         ..ProptestConfig::default()
     })]
