@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use kube::api::ListParams;
-use kube::core::DynamicObject;
-use kube::{Api, ResourceExt};
+use kube::core::{ApiResource, DynamicObject};
+use kube::{Api, Client, ResourceExt};
 use windlass_api::ObjectKey;
 use windlass_cluster::writer::escape_name;
 use windlass_cluster::{ApiError, Cache, version};
@@ -23,6 +23,8 @@ use super::watches::trim;
 
 /// Maximum number of objects in one answer.
 const PAGE: u32 = 500;
+/// Up to this many namespaces are listed one by one.
+const FEW_NAMESPACES: usize = 8;
 
 impl Resources {
     /// Whether a selection lacks an object of the `latest` snapshot.
@@ -100,8 +102,21 @@ async fn is_list_seen(
     Ok(listed.iter().all(is_seen) && listed.iter().filter(is_selected).count() == names.len())
 }
 
+/// The lists that cover some namespaces. For many, that is one list of all namespaces.
+pub(crate) fn covering(
+    client: &Client,
+    kind: &ApiResource,
+    namespaces: &BTreeSet<&str>,
+) -> Vec<Api<DynamicObject>> {
+    if namespaces.len() > FEW_NAMESPACES {
+        return vec![Api::all_with(client.clone(), kind)];
+    }
+    let inside = |namespace: &&str| Api::namespaced_with(client.clone(), namespace, kind);
+    namespaces.iter().map(inside).collect()
+}
+
 /// Lists metadata, page by page.
-pub(super) async fn list_all(
+pub(crate) async fn list_all(
     api: &Api<DynamicObject>,
     params: ListParams,
 ) -> Result<Vec<Meta>, ApiError> {

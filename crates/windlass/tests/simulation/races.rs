@@ -51,6 +51,11 @@ async fn rest() {
     clock::sleep(Duration::from_secs(30)).await;
 }
 
+async fn until_ready(fleet: &Fleet, name: &str) {
+    let placement = || view::placement(fleet.server(HUB), name).unwrap();
+    until(name, || view::is_ready(&placement())).await;
+}
+
 fn apply(fleet: &Fleet, object: &Value) {
     fleet.apply(&path(object), object);
 }
@@ -77,6 +82,14 @@ fn tenant(namespace: &str, name: &str) -> Value {
     placement["kind"] = "ResourcePlacement".into();
     placement["metadata"]["namespace"] = namespace.into();
     placement
+}
+
+/// Sets the version of the app `web` to `prod`.
+fn prod_override() -> Value {
+    let patch = json!({ "op": "replace", "path": "/data/version", "value": "prod" });
+    json!({ "apiVersion": API, "kind": "ResourceOverride", "metadata": { "name": "prod", "namespace": "web" },
+        "spec": { "resourceSelectors": [named("ConfigMap", "app")], "policy": { "overrideRules": [
+            { "clusterSelector": { "clusterSelectorTerms": [] }, "jsonPatchOverrides": [patch] }] } } })
 }
 
 /// The version of the app `web` on each member that has it.
@@ -127,11 +140,55 @@ fn first_version_has_everything_that_was_written_before_its_placement() {
 }
 
 #[test]
+fn first_version_has_the_override_that_was_written_before_its_placement() {
+    let mut of_cluster = prod_override();
+    of_cluster["kind"] = "ClusterResourceOverride".into();
+    of_cluster["metadata"] = json!({ "name": "prod" });
+    let rule =
+        json!({ "clusterSelector": { "clusterSelectorTerms": [] }, "overrideType": "Delete" });
+    of_cluster["spec"] = json!({ "clusterResourceSelectors": [named("Namespace", "web")], "policy": { "overrideRules": [rule] } });
+    for (object, expected) in [(prod_override(), vec!["prod"; 3]), (of_cluster, Vec::new())] {
+        play(async move |fleet, net| {
+            net.lag(HUB, "resourceoverrides", LAG);
+            write(fleet.server(HUB), "web", 1);
+            apply(fleet, &object);
+            apply(fleet, &placement("web", &[named("Namespace", "web")]));
+            until_ready(fleet, "web").await;
+            assert_eq!(versions(fleet), expected, "{object}");
+        });
+    }
+}
+
+#[test]
+fn new_run_does_not_overtake_protection() {
+    play(async |fleet, net| {
+        let mut web = placement("web", &[named("Namespace", "web")]);
+        write(fleet.server(HUB), "web", 1);
+        apply(fleet, &web);
+        until_ready(fleet, "web").await;
+        web["spec"]["strategy"] = json!({ "type": "External" });
+        apply(fleet, &web);
+        let strategy = json!({ "apiVersion": API, "kind": "ClusterStagedUpdateStrategy", "metadata": { "name": "all" },
+            "spec": { "stages": [{ "name": "all", "labelSelector": {} }] } });
+        apply(fleet, &strategy);
+        rest().await;
+        net.lag(HUB, "clusterresourceplacements", LAG);
+        web["metadata"]["annotations"] = json!({ "windlass.dev/deletion-protection": "true" });
+        apply(fleet, &web);
+        fleet.delete(CONFIG);
+        let run = json!({ "apiVersion": API, "kind": "ClusterStagedUpdateRun", "metadata": { "name": "run" },
+            "spec": { "placementName": "web", "stagedRolloutStrategyName": "all", "state": "Run" } });
+        apply(fleet, &run);
+        rest().await;
+        assert_eq!(versions(fleet), ["1"; 3]);
+        let runs = view::of_both_scopes(fleet.server(HUB), "stagedupdateruns");
+        assert_eq!(view::condition(&runs[0]["status"], "Succeeded"), "True");
+    });
+}
+
+#[test]
 fn deletion_never_overtakes_the_edit_that_guards_against_it() {
-    let patch = json!({ "op": "replace", "path": "/data/version", "value": "prod" });
-    let prod = json!({ "apiVersion": API, "kind": "ResourceOverride", "metadata": { "name": "prod", "namespace": "web" },
-        "spec": { "resourceSelectors": [named("ConfigMap", "app")], "policy": { "overrideRules": [
-            { "clusterSelector": { "clusterSelectorTerms": [] }, "jsonPatchOverrides": [patch] }] } } });
+    let prod = prod_override();
     let web = placement("web", &[named("Namespace", "web")]);
     let abandon =
         json!({ "spec": { "strategy": { "deleteStrategy": { "propagationPolicy": "Abandon" } } } });
@@ -162,18 +219,18 @@ fn deletion_never_overtakes_the_edit_that_guards_against_it() {
 }
 
 #[test]
-fn resource_placement_is_ready_only_on_all_clusters_that_have_got_its_namespace() {
-    play(async move |fleet, net| {
-        let until_ready = async |name| {
-            let placement = || view::placement(fleet.server(HUB), name).unwrap();
-            until(name, || view::is_ready(&placement())).await;
-        };
-        net.lag("member-2", "namespaces", 3 * LAG);
-        write(fleet.server(HUB), "web", 1);
-        apply(fleet, &placement("namespace", &[scoped("NamespaceOnly")]));
-        until_ready("namespace").await;
-        apply(fleet, &tenant("web", "app"));
-        until_ready("app").await;
-        assert_eq!(versions(fleet), ["1"; 3]);
-    });
+fn new_resource_placement_waits_a_while_for_the_report_of_a_delivered_namespace() {
+    for (lag, clusters, seconds) in [(2 * LAG, 3, 12), (20 * LAG, 2, 20)] {
+        play(async move |fleet, net| {
+            let begun = clock::monotonic();
+            net.lag("member-2", "namespaces", lag);
+            write(fleet.server(HUB), "web", 1);
+            apply(fleet, &placement("namespace", &[scoped("NamespaceOnly")]));
+            until_ready(fleet, "namespace").await;
+            apply(fleet, &tenant("web", "app"));
+            until_ready(fleet, "app").await;
+            assert_eq!(versions(fleet).len(), clusters);
+            assert!(begun.elapsed().as_secs() < seconds, "{:?}", begun.elapsed());
+        });
+    }
 }

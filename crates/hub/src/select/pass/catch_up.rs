@@ -1,4 +1,4 @@
-//! Makes the first selection of a placement contain everything that was written before the placement.
+//! Makes the first selection of a placement contain the objects that were written before the placement.
 //!
 //! Watches of different kinds report in any order, so a placement can arrive before its objects. Its first version
 //! would then be half an app. A watch that starts for the placement begins with a list, and is recent enough. For each
@@ -16,13 +16,13 @@ use windlass_cluster::{Cache, clock};
 use windlass_plan::selection::chosen::Meta;
 use windlass_plan::selection::matcher::Choice;
 
-use super::super::current::list_all;
+use super::super::current::{covering, list_all};
 use super::{DiscoveredSelector, Namespaces, Pass, kind_of};
 use crate::select::Reader;
 
 /// Maximum number of lists at the same time.
 const PARALLEL: usize = 32;
-/// The server of one kind may hang or fail. That must not stop every new placement, so its watch has to do then.
+/// The server of one kind may hang or fail. After this time, the selection uses its cache as it is.
 const PATIENCE: Duration = Duration::from_secs(5);
 
 /// A list that brings a cache up to date.
@@ -44,39 +44,48 @@ impl Pass<'_> {
                 }
                 _ => ListParams::default(),
             };
-            lists.extend(self.list(known, None, params));
+            let api = Api::all_with(self.inner.watches.client().clone(), &known.resource);
+            lists.extend(
+                self.unconfirmed(known)
+                    .map(|cache| List { api, params, cache }),
+            );
         }
         send(lists).await;
     }
 
-    /// Catches up with the objects of namespaced kinds. Each kind takes one list, however many namespaces there are.
+    /// Catches up with the objects of namespaced kinds.
     pub(super) async fn catch_up_in(&self, namespaces: &Namespaces, kinds: Vec<&KnownKind>) {
-        let only = match Vec::from_iter(namespaces.whole.keys().chain(&namespaces.bound))[..] {
-            [only] => Some(only.as_str()),
-            _ => None,
-        };
-        let list = |known| self.list(known, only, ListParams::default());
-        let lists = kinds.into_iter().filter_map(list).collect();
+        let names = namespaces
+            .whole
+            .keys()
+            .chain(&namespaces.bound)
+            .map(String::as_str)
+            .collect();
+        let mut lists = Vec::new();
+        for known in kinds {
+            let Some(cache) = self.unconfirmed(known) else {
+                continue;
+            };
+            let apis = covering(self.inner.watches.client(), &known.resource, &names);
+            lists.extend(apis.into_iter().map(|api| List {
+                api,
+                params: ListParams::default(),
+                cache: cache.clone(),
+            }));
+        }
         send(lists).await;
     }
 
-    /// The list for a kind, if the placement needs one. A command starts all its watches after the user's writes.
-    fn list(&self, known: &KnownKind, namespace: Option<&str>, params: ListParams) -> Option<List> {
-        let (watches, kind) = (&self.inner.watches, kind_of(known));
-        let is_needed = watches.take_late_user(self.placement, &kind)
+    /// The cache of a kind, if it needs a list. A command starts all its watches after the user's writes.
+    fn unconfirmed(&self, known: &KnownKind) -> Option<Cache<Meta>> {
+        let kind = kind_of(known);
+        let is_needed = self.inner.watches.take_late_user(self.placement, &kind)
             && self.remembered.is_empty()
             && matches!(self.inner.reader, Reader::Hub);
-        let cache = self
-            .used
+        self.used
             .get(&kind)
-            .filter(|it| is_needed && it.is_synced())?
-            .clone();
-        let client = watches.client().clone();
-        let api = match namespace {
-            Some(namespace) => Api::namespaced_with(client, namespace, &known.resource),
-            None => Api::all_with(client, &known.resource),
-        };
-        Some(List { api, params, cache })
+            .filter(|it| is_needed && it.is_synced())
+            .cloned()
     }
 }
 
@@ -88,7 +97,11 @@ async fn send(lists: Vec<List>) {
                 objects.retain(|it| it.metadata.deletion_timestamp.is_none());
                 objects.into_iter().for_each(|it| list.cache.observe(it));
             }
-            Err(error) => tracing::debug!(%error, "can't list a kind for a first selection"),
+            Err(error) => tracing::warn!(
+                error = error.message(),
+                path = list.api.resource_url(),
+                "can't list a kind for a first selection"
+            ),
         }
     });
     tokio::select! {
