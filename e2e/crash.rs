@@ -118,7 +118,11 @@ fn live(fleet: &Fleet, deaths: Deaths) -> usize {
 }
 
 pub(crate) fn tests() -> Vec<Group> {
-    let mut walks = scenarios! { set_up; placement_lifecycle_survives_a_crash_after_every_write };
+    let every = scenarios! { || set_up(Fleet::up("crash", MEMBERS.len()));
+        placement_lifecycle_survives_a_crash_after_every_write,
+    };
+    // These send the same writes. Only the hub's work in progress differs.
+    let mut walks = scenarios! { || set_up(Fleet::simulated("crash", MEMBERS.len())); };
     for deaths in strides() {
         walks = walks.then(&name_of(deaths), &[], move |fixture| {
             let died = live(&fixture.fleet, deaths);
@@ -126,6 +130,7 @@ pub(crate) fn tests() -> Vec<Group> {
         });
     }
     vec![
+        every.after_each(foreign_objects_are_untouched).build(),
         walks.after_each(foreign_objects_are_untouched).build(),
         scenarios! { rollout_survives_hub_kills_at_random_moments }.build(),
     ]
@@ -184,8 +189,8 @@ struct Fixture {
     foreign: Vec<String>,
 }
 
-fn set_up() -> Fixture {
-    let fleet = fleets::with_crds("crash", MEMBERS.len());
+fn set_up(fleet: Fleet) -> Fixture {
+    let fleet = fleets::install_crds(fleet);
     let mut foreign = Vec::new();
     for member in MEMBERS {
         fleet.join(member);

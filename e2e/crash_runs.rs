@@ -236,8 +236,11 @@ fn removes(fleet: &Fleet, hub: &mut Mortal<'_>) {
 }
 
 pub(crate) fn tests() -> Vec<Group> {
-    let mut walks = scenarios! { set_up;
+    let lost = scenarios! { || set_up(Fleet::up("crash-runs", 2));
         update_runs_survive_losing_every_other_response,
+    };
+    // These send the same writes, and each start of a hub costs a real server much time.
+    let mut walks = scenarios! { || set_up(Fleet::simulated("crash-runs", 2));
         update_runs_survive_a_crash_after_every_write,
     };
     for deaths in full_strides() {
@@ -246,11 +249,11 @@ pub(crate) fn tests() -> Vec<Group> {
             assert!(died > WRITES / STRIDE / 2, "died {died} times");
         });
     }
-    vec![walks.build()]
+    vec![lost.build(), walks.build()]
 }
 
-fn set_up() -> Fleet {
-    let fleet = fleets::with_crds("crash-runs", 2);
+fn set_up(fleet: Fleet) -> Fleet {
+    let fleet = fleets::install_crds(fleet);
     {
         let _hub = alone(&fleet, None);
         for (member, stage) in MEMBERS.iter().zip(["canary", "prod"]) {

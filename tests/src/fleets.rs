@@ -31,7 +31,9 @@ pub mod in_virtual_time {
     }
 }
 
-fn install_crds(fleet: Fleet) -> Fleet {
+/// Installs the CRDs on the hub.
+#[must_use]
+pub fn install_crds(fleet: Fleet) -> Fleet {
     fleet.apply("hub", &fleet.windlass(&["crds"]).expect("it prints them"));
     fleet
 }

@@ -100,9 +100,18 @@ impl Fleet {
     /// If the fleet doesn't start.
     #[must_use]
     pub fn up(suite: &str, members: usize) -> Self {
-        if std::env::var_os("WINDLASS_REAL").is_some() {
-            return Self::real(suite, members);
+        match std::env::var_os("WINDLASS_REAL") {
+            Some(_) => Self::real(suite, members),
+            None => Self::simulated(suite, members),
         }
+    }
+
+    /// Starts simulated API servers, for scenarios in which real ones can't differ.
+    ///
+    /// # Panics
+    /// If the fleet doesn't start.
+    #[must_use]
+    pub fn simulated(suite: &str, members: usize) -> Self {
         let dir = folder(suite);
         std::fs::create_dir_all(&dir).expect("a folder can be made");
         let simulated = Simulated::up(&dir, members);
