@@ -115,12 +115,12 @@ fn slow_link_causes_no_retries_and_no_delay_of_repairs(Fixture { fleet, link }: 
     assert_eq!(before.count("hub error|timeout"), 0, "{before:#?}");
 
     app::drift_is_repaired(fleet, "far", "1");
-    drop(fleet.settled(|_| true));
+    app::rest(fleet);
     let repair = requests(fleet).since(&before);
     assert_eq!(repair.count("hub works|works/status"), 0, "{repair:#?}");
     app::set(fleet, "hub", "far", "2");
     eventually("the change is reported", || app::runs(fleet, "far", "2"));
-    drop(fleet.settled(|_| true));
+    app::rest(fleet);
     let change = requests(fleet).since(&before);
     assert_eq!(change.count("hub works|works/status"), 1, "{change:#?}");
     app::delete(fleet, "far");

@@ -43,7 +43,12 @@ pub fn place(fleet: &Fleet, name: &str, when_to_apply: &str) {
     fleet.apply(MEMBER, &namespace(name));
     fleet.apply("hub", &small(name, when_to_apply));
     eventually(&format!("{name} runs"), || runs(fleet, name, "1"));
-    drop(fleet.settled(|_| true));
+    rest(fleet);
+}
+
+/// Waits until only heartbeats are written. They come too often here to leave a pause.
+pub fn rest(fleet: &Fleet) {
+    drop(fleet.settled(|line| !line.contains("memberclusters/status")));
 }
 
 pub fn delete(fleet: &Fleet, name: &str) {

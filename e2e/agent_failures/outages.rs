@@ -3,7 +3,7 @@
 use windlass_tests::metrics::{Requests, sum};
 use windlass_tests::{Fleet, eventually};
 
-use super::app::{copies, delete, drift_is_repaired, place, runs, set, value};
+use super::app::{copies, delete, drift_is_repaired, place, rest, runs, set, value};
 use super::link::Link;
 use super::{Fixture, IN_WORKS, MEMBER, WRITE, elect, healthy, requests};
 
@@ -69,7 +69,7 @@ pub(super) fn agent_repairs_drift_without_the_hub_and_then_sends_only_the_newest
                 .contains("last-edit")
             && healthy(fleet, "status") == "True"
     });
-    drop(fleet.settled(|_| true));
+    rest(fleet);
     let after = requests(fleet).since(&before);
     assert_eq!(
         after.count("hub works/status"),
