@@ -160,10 +160,10 @@ pub fn large_app_is_packed_only_if_hub_and_agent_are_of_this_release() {
 fn start_agent_that_reads_packs(fleet: &mut Fleet) {
     fleet.start_agent(PULLED);
     eventually("the hub knows the new agent", || {
-        let types = "{.status.agentStatus[*].conditions[*].type}";
-        fleet
-            .get("hub", &format!("cluster {PULLED}"), types)
-            .contains("ReadsPacks")
+        let path = "{.status.agentStatus[*].conditions[*].reason}";
+        let reasons = fleet.get("hub", &format!("cluster {PULLED}"), path);
+        // An earlier agent leaves ReadsPacks in place, and replaces the other reason.
+        reasons.contains("ReadsPacks") && reasons.contains("WindlassAgentHealthy")
     });
 }
 
