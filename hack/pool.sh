@@ -50,11 +50,14 @@ background() {
 # Runs each line of standard input as a command, in order. Some jobs compute and others mostly wait, so no fixed number
 # fits: too many make a suite miss its deadlines.
 pool() {
-  local cores words running
+  local cores words running calm
   cores=$(nproc)
   while read -ra words; do
-    while running=$(jobs -pr | wc -l); [ "$running" -ge $((cores + 1)) ]; do
-      if has_room && [ "$running" -lt $((5 * cores)) ]; then break; fi
+    # A busy machine has short lulls, too, so the room must last for two seconds.
+    for ((calm = 0; calm < 4; )); do
+      running=$(jobs -pr | wc -l)
+      ((running > cores)) || break
+      if has_room && ((running < 5 * cores)); then calm=$((calm + 1)); else calm=0; fi
     done
     background "${words[@]}"
   done
