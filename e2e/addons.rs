@@ -15,21 +15,15 @@ mod restored;
 mod trouble;
 mod versions;
 
-use windlass_tests::{Group, scenarios};
+use windlass_tests::{Fleet, Group, scenarios};
 
 use self::bed::Bed;
 
 pub(crate) fn tests() -> Vec<Group> {
-    let scenarios = scenarios! { Bed::up;
+    let objects = scenarios! { || Bed::up(Fleet::up);
         demo::chart_generated_by_helm_create_is_placed,
         demo::envelope_gains_no_trust_by_imitating_an_addon,
         demo::value_changes_roll_out_within_max_unavailable after [chart_generated_by_helm_create_is_placed],
-        versions::update_policy_controls_upgrades_to_newer_chart_versions,
-        versions::chart_with_random_values_causes_no_spurious_rollout,
-        trouble::an_endless_render_is_reported_as_reconciling,
-        trouble::invalid_values_leave_the_running_version_in_place,
-        trouble::an_endless_render_ends_at_the_time_limit after [an_endless_render_is_reported_as_reconciling],
-        late::addon_reports_a_timeout_and_still_becomes_ready,
         bounds::addon_can_use_a_placement_created_by_the_user,
         bounds::two_addons_share_a_namespace,
         bounds::addon_leaves_foreign_namespaces_and_objects_alone,
@@ -37,14 +31,23 @@ pub(crate) fn tests() -> Vec<Group> {
         bounds::losing_the_addon_status_deletes_nothing_on_members,
         restored::restoring_an_addon_changes_nothing_on_members,
         pull::addon_reaches_a_cluster_with_an_agent,
+        demo::repository_sync_and_hub_restart_cause_no_rollout after [chart_generated_by_helm_create_is_placed],
+        restored::deleting_the_addon_crd_leaves_objects_running,
+    };
+    // These depend on Helm, the repository and the hub, but not on the API servers.
+    let renders = scenarios! { || Bed::up(Fleet::simulated);
+        versions::update_policy_controls_upgrades_to_newer_chart_versions,
+        versions::chart_with_random_values_causes_no_spurious_rollout,
+        trouble::an_endless_render_is_reported_as_reconciling,
+        trouble::invalid_values_leave_the_running_version_in_place,
+        trouble::an_endless_render_ends_at_the_time_limit after [an_endless_render_is_reported_as_reconciling],
+        late::addon_reports_a_timeout_and_still_becomes_ready,
         outage::deleted_envelope_is_restored_during_a_repository_outage,
         outage::hanging_repository_blocks_only_its_own_addons,
         outage::repository_outage_does_not_affect_running_addons,
-        demo::repository_sync_and_hub_restart_cause_no_rollout after [chart_generated_by_helm_create_is_placed],
         outage::addon_can_be_deleted_after_its_repository after [repository_outage_does_not_affect_running_addons],
         trouble::missing_helm_error_names_the_flag,
         deaths::hub_crash_never_mixes_two_renders_in_a_snapshot,
-        restored::deleting_the_addon_crd_leaves_objects_running,
     };
-    vec![scenarios.build()]
+    vec![objects.build(), renders.build()]
 }

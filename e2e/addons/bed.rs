@@ -18,8 +18,8 @@ pub struct Bed {
 }
 
 impl Bed {
-    pub fn up() -> Self {
-        let mut fleet = fleets::with_crds("addons", MEMBERS.len());
+    pub fn up(servers: fn(&str, usize) -> Fleet) -> Self {
+        let mut fleet = fleets::install_crds(servers("addons", MEMBERS.len()));
         let (helm, web) = (Helm::new("addons"), Web::start());
         std::fs::create_dir_all(helm.path("charts")).unwrap();
         web.serve("/charts", &helm.path("charts"));

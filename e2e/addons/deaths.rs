@@ -10,11 +10,9 @@ use super::bounds::large;
 
 /// The snapshot indexes whose parts contain more than one version of the chart's objects.
 fn mixed(bed: &Bed) -> Vec<String> {
-    let all = bed.fleet.kubectl(
-        "hub",
-        "get crs -l kubernetes-fleet.io/parent-CRP=addon-mixed -o json",
-    );
-    let all: serde_json::Value = serde_json::from_str(&all).unwrap();
+    let all = bed
+        .fleet
+        .object("hub", "crs -l kubernetes-fleet.io/parent-CRP=addon-mixed");
     let mut versions = std::collections::BTreeMap::<String, BTreeSet<String>>::new();
     for part in all["items"].as_array().unwrap() {
         let index = &part["metadata"]["labels"]["kubernetes-fleet.io/resource-index"];

@@ -116,8 +116,7 @@ impl Bed {
     }
 
     pub fn object(&self, what: &str) -> Value {
-        let text = self.kubectl(&format!("get {what} -o json"));
-        serde_json::from_str(&text).unwrap()
+        self.fleet.object(PLANE, what)
     }
 
     pub fn secret(&self, name: &str, value: &str) {

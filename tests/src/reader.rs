@@ -156,6 +156,17 @@ impl Reader {
 }
 
 impl Fleet {
+    /// Returns the output of `kubectl get WHAT -o json`, without starting kubectl.
+    ///
+    /// # Panics
+    /// If the request fails.
+    #[must_use]
+    pub fn object(&self, name: &str, what: &str) -> Value {
+        let text = self.as_kubectl(name, &format!("get {what} -o json"), None);
+        let text = text.unwrap_or_else(|error| panic!("kubectl get {what} on {name}: {error}"));
+        text.parse().expect("it is JSON")
+    }
+
     /// Returns the output of `kubectl get WHAT -o jsonpath=PATH`. It is empty if the object, kind or entry doesn't
     /// exist. Inside a wait, a failed request causes a retry.
     ///
