@@ -7,6 +7,7 @@ use futures::future::{try_join, try_join_all};
 use k8s_openapi::api::core::v1::Namespace;
 use kube::api::{Api, ApiResource, DynamicObject, ListParams};
 use windlass_api::ObjectKey;
+use windlass_api::names::is_name;
 use windlass_api::overrides::{ClusterResourceOverride, ResourceOverride};
 use windlass_cluster::{ApiError, clock, version};
 use windlass_plan::overrides::resolved::Resolved;
@@ -56,7 +57,10 @@ impl Actor {
         };
         let placed = || windlass_render::placed(manifests.iter().map(|manifest| &manifest.object));
         if selection.is_some() && picture.groups.newest().is_none() {
-            let namespaces = placed().iter().filter_map(|id| id.namespace).collect();
+            let mut namespaces = BTreeSet::new();
+            namespaces.extend(placed().iter().filter_map(|id| id.namespace));
+            // An envelope can have any text there, which must not become a part of a URL.
+            namespaces.retain(|it| is_name(it));
             self.catch_up_with_overrides(&namespaces).await?;
         }
         let objects = if overrides.any_for(placement, &held, placed) {

@@ -160,6 +160,21 @@ fn first_version_has_the_override_that_was_written_before_its_placement() {
 }
 
 #[test]
+fn invalid_namespace_in_an_envelope_does_not_hold_up_the_first_version() {
+    play(async |fleet, _| {
+        let odd = json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": "odd", "namespace": "a b/?" } });
+        let envelope = json!({ "apiVersion": API, "kind": "ResourceEnvelope",
+            "metadata": { "name": "odd", "namespace": "web" }, "data": { "odd": odd } });
+        write(fleet.server(HUB), "web", 1);
+        apply(fleet, &envelope);
+        apply(fleet, &placement("web", &[named("Namespace", "web")]));
+        rest().await;
+        let snapshots = view::of_both_scopes(fleet.server(HUB), "resourcesnapshots");
+        assert!(snapshots.iter().any(|it| view::parent_of(it) == "web"));
+    });
+}
+
+#[test]
 fn new_run_does_not_overtake_protection() {
     play(async |fleet, net| {
         let mut web = placement("web", &[named("Namespace", "web")]);
