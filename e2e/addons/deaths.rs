@@ -34,7 +34,7 @@ fn mixed(bed: &Bed) -> Vec<String> {
 }
 
 fn runs(bed: &Bed, value: &str) -> bool {
-    let versions = "{.items[?(@.data.version)].data.version}";
+    let versions = "{.items[*].data.version}";
     bed.is_everywhere("cm -n mixed", versions, &format!("{value} {value} {value}"))
         && bed.is_everywhere(
             "clusterrole mixed-large",

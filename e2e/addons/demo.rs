@@ -257,8 +257,13 @@ pub fn repository_sync_and_hub_restart_cause_no_rollout(bed: &mut Bed) {
     let counts =
         |line: &str| !line.contains("memberclusters/status") && !line.contains("addonrepositories");
     let (trace, before) = (bed.trace("demo"), bed.fleet.settled(counts));
+    bed.sync();
+    assert_eq!(bed.fleet.settled(counts), before, "the same index");
+    // Helm gives each version a new time of creation, which only the AddonCharts show.
+    let but_charts = |line: &str| counts(line) && !line.contains("addoncharts");
+    let before = Vec::from_iter(before.into_iter().filter(|it| but_charts(it)));
     bed.refresh();
-    assert_eq!(bed.fleet.settled(counts), before, "a refresh");
+    assert_eq!(bed.fleet.settled(but_charts), before, "a new index");
     bed.restart();
     bed.sync();
     let sent = bed.fleet.settled(counts);
