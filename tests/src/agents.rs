@@ -120,7 +120,7 @@ impl Agents {
         }
     }
 
-    /// The deleted Works (`namespace/name`) whose objects the agents have removed.
+    /// The Works (`namespace/name`) whose deletion the agents have seen.
     #[must_use]
     pub fn removed(&self) -> BTreeSet<String> {
         let clusters = self.shared.clusters.lock().clone().into_values();

@@ -1,5 +1,5 @@
 //! What the clusters report about data, as moves, rollouts, the status, the metrics, the commands and the dashboard use
-//! it. The suite also runs on real control planes.
+//! it.
 
 use std::path::Path;
 
