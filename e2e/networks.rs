@@ -15,6 +15,7 @@ use std::sync::atomic::Ordering::SeqCst;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use windlass_tests::manifests::Placement;
 use windlass_tests::{Fleet, Group, HubProcess, eventually, scenarios, unchanged_for, within};
 
 /// The idle limit in kubeadm's example for HAProxy.
@@ -164,13 +165,8 @@ fn app(setting: &str) -> String {
 {{apiVersion: v1, kind: Namespace, metadata: {{name: web}}}}
 ---
 {{apiVersion: v1, kind: ConfigMap, metadata: {{name: c, namespace: web}}, data: {{v: '{setting}'}}}}
----
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: web}}
-spec:
-  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: web}}]
-"
+---{}",
+        Placement::new("web").yaml()
     )
 }
 

@@ -11,6 +11,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use windlass_tests::manifests::Placement;
 use windlass_tests::{Fleet, Group, HubProcess, eventually, scenarios, within};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
@@ -51,14 +52,8 @@ spec:
   template:
     metadata: {{labels: {{app: web}}}}
     spec: {{containers: [{{name: web, image: registry.example/web}}]}}
----
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: {name}}}
-spec:
-  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}]
-  strategy: {{type: RollingUpdate, rollingUpdate: {{maxUnavailable: 100%}}}}
-"
+---{}",
+        Placement::new(name).strategy("type: RollingUpdate, rollingUpdate: {maxUnavailable: 100%}").yaml()
     )
 }
 
@@ -334,18 +329,7 @@ fn unreadable_placement_of_a_newer_version_is_left_alone(fixture: &mut Fixture) 
         ("never", "policy: {placementType: PickBest}"),
         ("late", "strategy: {applyStrategy: {whenToTakeOver: Later}}"),
     ];
-    let of_later = of_later.map(|(name, field)| {
-        format!(
-            "
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: {name}}}
-spec:
-  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}]
-  {field}
-"
-        )
-    });
+    let of_later = of_later.map(|(name, field)| Placement::new(name).spec(field).yaml());
     let of_later = of_later.join("---");
     let before = running(fleet, "late");
     eventually("the later version's placements are taken", || {

@@ -12,6 +12,7 @@ use kube::{Api, Client, Config, Resource};
 use serde_json::json;
 use windlass_api::work::AppliedWork;
 use windlass_cluster::clock;
+use windlass_tests::manifests::Placement;
 use windlass_tests::{Fleet, Group, eventually, scenarios};
 
 const APPS: [&str; 6] = ["a1", "a2", "a3", "a4", "a5", "a6"];
@@ -38,15 +39,9 @@ spec:
   template:
     metadata: {{labels: {{app: web}}}}
     spec: {{containers: [{{name: web, image: 'registry.example/web:{version}'}}]}}
----
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: {name}}}
-spec:
-  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}]
-  strategy: {{rollingUpdate: {{maxUnavailable: 100%}}}}
----
-"
+---{}---
+",
+        Placement::new(name).strategy("rollingUpdate: {maxUnavailable: 100%}").yaml()
     )
 }
 

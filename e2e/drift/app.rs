@@ -3,6 +3,7 @@
 use std::process::Command;
 
 use serde_json::{Value, json};
+use windlass_tests::manifests::Placement;
 use windlass_tests::{Fleet, eventually, manifests};
 
 pub const MEMBER: &str = "member-1";
@@ -28,14 +29,9 @@ impl<'a> App<'a> {
     }
 
     pub fn place_on(self, cluster: &str, strategy: &str) {
-        let name = self.name;
-        let placement = format!(
-            "{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ClusterResourcePlacement, metadata: {{name: {name}}},
-              spec: {{resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}],
-                policy: {{placementType: PickFixed, clusterNames: [{cluster}]}},
-                strategy: {{rollingUpdate: {{unavailablePeriodSeconds: 0}}, {strategy}}}}}}}"
-        );
-        self.fleet.apply("hub", &placement);
+        let strategy = format!("rollingUpdate: {{unavailablePeriodSeconds: 0}}, {strategy}");
+        let placement = Placement::new(self.name).on(&[cluster]).strategy(&strategy);
+        self.fleet.apply("hub", &placement.yaml());
     }
 
     /// Applies an object. `kind` is `APIVERSION KIND`.

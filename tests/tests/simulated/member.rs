@@ -5,7 +5,7 @@ mod recreated;
 mod takeover;
 mod unwanted;
 
-use windlass_tests::manifests::Placement;
+use windlass_tests::manifests::{Placement, namespace};
 use windlass_tests::{Fleet, Group, condition, eventually, fleets, is_available, scenarios};
 
 const MEMBER: &str = "member-1";
@@ -13,10 +13,6 @@ const MEMBER: &str = "member-1";
 fn placement(name: &str, strategy: &str) -> String {
     let strategy = format!("type: RollingUpdate, applyStrategy: {{{strategy}}}");
     Placement::new(name).strategy(&strategy).yaml()
-}
-
-fn namespace(name: &str) -> String {
-    format!("{{apiVersion: v1, kind: Namespace, metadata: {{name: {name}}}}}")
 }
 
 fn config(namespace: &str, name: &str, data: &str) -> String {

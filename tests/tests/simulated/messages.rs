@@ -1,5 +1,6 @@
 //! Messages keep their cause and their advice on the way from a cluster to the user.
 
+use windlass_tests::manifests::Placement;
 use windlass_tests::pages::run;
 use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
@@ -36,14 +37,10 @@ data:
         spec:
           restartPolicy: Never
           containers: [{{name: c, image: 'example/app:{version}', args: ['{script}']}}]
----
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: {name}}}
-spec:
-  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}]
-  strategy: {{rollingUpdate: {{unavailablePeriodSeconds: 0}}}}
-"
+---{}",
+        Placement::new(name)
+            .strategy("rollingUpdate: {unavailablePeriodSeconds: 0}")
+            .yaml()
     )
 }
 

@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::process::ExitStatus;
 
 use jiff::Timestamp;
+use windlass_tests::manifests::Placement;
 use windlass_tests::{Fleet, Group, HubProcess, eventually, fleets, is_available_at, scenarios};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
@@ -37,13 +38,8 @@ fn placed(name: &str, data: &str) -> String {
 {{apiVersion: v1, kind: Namespace, metadata: {{name: {name}}}}}
 ---
 {{apiVersion: v1, kind: ConfigMap, metadata: {{name: c, namespace: {name}}}, data: {{v: '{data}'}}}}
----
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: {name}}}
-spec:
-  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}]
-"
+---{}",
+        Placement::new(name).yaml()
     )
 }
 

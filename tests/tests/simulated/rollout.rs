@@ -1,13 +1,9 @@
 //! Selection and rolling updates: large content, budgets, cluster labels and new kinds.
 
-use windlass_tests::manifests::placement;
+use windlass_tests::manifests::{namespace, placement};
 use windlass_tests::{Fleet, Group, condition, eventually, fleets, scenarios};
 
 const MEMBERS: [&str; 3] = ["member-1", "member-2", "member-3"];
-
-fn namespace(name: &str) -> String {
-    format!("{{apiVersion: v1, kind: Namespace, metadata: {{name: {name}}}}}")
-}
 
 fn of_placement(fleet: &Fleet, name: &str, path: &str) -> String {
     fleet.get("hub", &format!("crp {name}"), path)

@@ -1,5 +1,6 @@
 //! Apps that can be evicted, and their budgets.
 
+use windlass_tests::manifests::Placement;
 use windlass_tests::{Fleet, condition, eventually};
 
 /// A namespace and its placement.
@@ -7,14 +8,10 @@ pub(crate) fn app(name: &str, policy: &str) -> String {
     format!(
         "
 {{apiVersion: v1, kind: Namespace, metadata: {{name: {name}}}}}
----
-apiVersion: placement.kubernetes-fleet.io/v1beta1
-kind: ClusterResourcePlacement
-metadata: {{name: {name}}}
-spec:
-  resourceSelectors: [{{group: '', version: v1, kind: Namespace, name: {name}}}]
-  policy: {policy}
-"
+---{}",
+        Placement::new(name)
+            .spec(&format!("policy: {policy}"))
+            .yaml()
     )
 }
 
