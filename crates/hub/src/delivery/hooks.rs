@@ -4,16 +4,15 @@
 
 use std::time::Duration;
 
-use windlass_api::hooks::RUNS_HOOKS;
 use windlass_api::placement::{ApplyStrategy, WhenToTakeOver};
 use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::record::ROLLED_BACK;
 use windlass_plan::render::Refusal;
+use windlass_plan::works::agent::runs_hooks;
 use windlass_render::hooks::record::Direction;
 use windlass_render::{generated, hooks};
-use windlass_status::conditions::is_true;
 use windlass_status::defaults::EffectiveApply;
 
 use super::{Delivery, Sending};
@@ -40,11 +39,8 @@ impl Delivery {
                 let agent = self.world.pull.agent(cluster);
                 let entries = agent
                     .as_ref()
-                    .and_then(|it| it.status.as_ref()?.agent_status.as_ref());
-                entries.is_none_or(|all| {
-                    all.iter()
-                        .any(|it| is_true(it.conditions.as_deref().unwrap_or_default(), RUNS_HOOKS))
-                })
+                    .and_then(|it| it.status.as_ref()?.agent_status.as_deref());
+                runs_hooks(entries).unwrap_or(true)
             }
         }
     }

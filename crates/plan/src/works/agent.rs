@@ -22,6 +22,7 @@ pub mod report;
 
 use kube_core::ResourceExt;
 use windlass_api::Condition;
+use windlass_api::hooks::RUNS_HOOKS;
 use windlass_api::labels::CLUSTER_UID;
 use windlass_api::member::{AgentStatus, MemberCluster};
 use windlass_api::names::AGENTS_NAMESPACE;
@@ -43,14 +44,25 @@ pub const UNHEALTHY: &str = "WindlassAgentUnhealthy";
 #[doc(hidden)]
 pub const READS_PACKS: &str = "ReadsPacks";
 
-/// Whether the agent that wrote an `agentStatus` can read packs; none before its first report. An earlier release
-/// leaves the condition in place after a downgrade, but it overwrites the reason of `Healthy`.
+/// Whether the agent that wrote an `agentStatus` can read packs; none before its first report.
 #[doc(hidden)]
 #[must_use]
 pub fn reads_packs(agents: Option<&[AgentStatus]>) -> Option<bool> {
+    has_ability(agents, READS_PACKS)
+}
+
+/// Whether the agent that wrote an `agentStatus` runs hooks; none before its first report.
+#[doc(hidden)]
+#[must_use]
+pub fn runs_hooks(agents: Option<&[AgentStatus]>) -> Option<bool> {
+    has_ability(agents, RUNS_HOOKS)
+}
+
+/// An earlier release leaves the condition in place after a downgrade, but it overwrites the reason of `Healthy`.
+fn has_ability(agents: Option<&[AgentStatus]>, ability: &str) -> Option<bool> {
     let agent = agents?.iter().find(|agent| agent.type_ == MEMBER_AGENT)?;
     let conditions = agent.conditions.as_deref()?;
-    Some(has_our_reason(conditions) && is_true(conditions, READS_PACKS))
+    Some(has_our_reason(conditions) && is_true(conditions, ability))
 }
 
 fn has_our_reason(conditions: &[Condition]) -> bool {
@@ -118,4 +130,31 @@ fn unpack<T>(series: &[(usize, T)], total: usize) -> Option<impl Iterator<Item =
         .iter()
         .flat_map(|(length, value)| std::iter::repeat_n(value, *length));
     (lengths.try_fold(0, usize::checked_add)? == total).then_some(values)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn abilities_end_with_a_downgrade_of_the_agent() {
+        let condition = |kind: &str, reason: &str| {
+            json!({"type": kind, "status": "True", "reason": reason, "message": "",
+                "lastTransitionTime": "2026-01-01T00:00:00Z"})
+        };
+        for (reason, is_able) in [
+            (HEALTHY, true),
+            (UNHEALTHY, true),
+            ("InternalMemberClusterHealthy", false),
+        ] {
+            let conditions = ["Healthy", RUNS_HOOKS, READS_PACKS].map(|it| condition(it, reason));
+            let report = json!([{"type": MEMBER_AGENT, "conditions": conditions}]);
+            let agents: Vec<AgentStatus> = serde_json::from_value(report).unwrap();
+            assert_eq!(runs_hooks(Some(&agents)), Some(is_able), "{reason}");
+            assert_eq!(reads_packs(Some(&agents)), Some(is_able), "{reason}");
+        }
+        assert_eq!(runs_hooks(None), None);
+    }
 }
