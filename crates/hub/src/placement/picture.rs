@@ -281,26 +281,26 @@ impl Actor {
         // If an update run needs the latest content, its snapshot does not wait.
         let mut runs = picture.runs.iter();
         let is_due = runs.any(|open| !is_initialized(&open.run) && wants_latest(&open.run));
-        let outdated = latest.filter(|_| changed && stands.is_some() && !is_due);
-        let wait = self.snapshot_wait(&key, outdated, &selected).await?;
-        if let Some(latest) = latest.filter(|_| changed && stands.is_some() && wait.is_none())
-            && self.resources.drops(&key, latest, &selected).await?
-            && self.was_edited(&picture.placement).await?
-        {
+        let outdated = latest.filter(|_| changed && stands.is_some());
+        let pause = self.pause(&key).filter(|_| outdated.is_some() && !is_due);
+        let drops = match outdated.filter(|_| pause.is_none()) {
+            Some(latest) => self.resources.drops(&key, latest, &selected).await?,
+            None => false,
+        };
+        let unconfirmed = (drops && !is_due).then_some(&selected);
+        let wait = self.lag_wait(&key, unconfirmed).await?.or(pause);
+        if drops && wait.is_none() && self.was_edited(&picture.placement).await? {
             let why = SelectError::Pending("the last edit of the placement".to_owned());
             state.timers.push(LONGEST_LAG);
             self.keep_decision(state, why).await;
             return Ok(());
         }
-        if changed && wait.is_none() {
+        let is_new = changed && wait.is_none();
+        if is_new {
             state.related = self.resources.related(&key, &selection).await?;
         }
         picture.places = match latest {
-            Some(group)
-                if changed
-                    && wait.is_none()
-                    && needs_places(&selection.manifests, group.parts.len()) =>
-            {
+            Some(group) if is_new && needs_places(&selection.manifests, group.parts.len()) => {
                 self.contents.places(group).await?
             }
             _ => Places::new(),
@@ -404,24 +404,19 @@ impl Actor {
         (!left.is_zero()).then_some(left)
     }
 
-    /// How long the successor of an `outdated` snapshot must wait.
+    /// How long the snapshot of a selection that drops an object must wait for the watches.
     ///
     /// The watches of two kinds can report a deletion before an edit that came first. A snapshot of that state would
     /// take an object away from a workload that still needs it. So the API server must confirm a selection that drops
     /// an object. The wait is limited, because objects that change all the time are never confirmed.
-    async fn snapshot_wait(
+    async fn lag_wait(
         &self,
         placement: &ObjectKey,
-        outdated: Option<&Group>,
-        selected: &Protected,
+        dropping: Option<&Protected>,
     ) -> Result<Option<Duration>, ApiError> {
-        let pause = self.pause(placement).filter(|_| outdated.is_some());
-        let is_lagging = match outdated.filter(|_| pause.is_none()) {
-            Some(latest) if self.resources.drops(placement, latest, selected).await? => {
-                let found = &selected.found.manifests;
-                !self.resources.is_current(placement, found).await?
-            }
-            _ => false,
+        let is_lagging = match dropping.map(|it| &it.found.manifests) {
+            Some(found) => !self.resources.is_current(placement, found).await?,
+            None => false,
         };
         let now = clock::monotonic();
         let mut memory = self.memory.entry(placement.clone()).or_default();
@@ -429,7 +424,7 @@ impl Actor {
         let waited = now.saturating_duration_since(since);
         let left = LONGEST_LAG.saturating_sub(waited);
         if !is_lagging || left.is_zero() {
-            return Ok(pause);
+            return Ok(None);
         }
         memory.lagging_since = Some(since);
         // The watch wakes the placement, unless the change is in an object that it doesn't select.
