@@ -3,6 +3,7 @@
 pub mod addons;
 pub(crate) mod classes;
 pub mod evictions;
+pub(crate) mod metadata;
 pub mod overrides;
 pub mod runs;
 pub mod scoped;

@@ -1,15 +1,10 @@
 //! How overrides apply to a placement.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
-use futures::future::{try_join, try_join_all};
 use k8s_openapi::api::core::v1::Namespace;
-use kube::api::{Api, ApiResource, DynamicObject, ListParams};
 use windlass_api::ObjectKey;
-use windlass_api::names::is_name;
-use windlass_api::overrides::{ClusterResourceOverride, ResourceOverride};
-use windlass_cluster::{ApiError, clock, version};
+use windlass_cluster::{ApiError, clock};
 use windlass_plan::overrides::resolved::Resolved;
 use windlass_plan::planner::picture::Picture;
 use windlass_plan::planner::protection::is_protected;
@@ -18,8 +13,6 @@ use windlass_plan::selection::outcome::Selection;
 
 use super::actor::Actor;
 use super::deleted_overrides::Deletion;
-use crate::caches::overrides::cached::Cached;
-use crate::select::current::{covering, list_all};
 
 /// How long clusters wait after the deletion of an override for the deletions that may follow it.
 const GRACE: Duration = Duration::from_secs(5);
@@ -57,11 +50,8 @@ impl Actor {
         };
         let placed = || windlass_render::placed(manifests.iter().map(|manifest| &manifest.object));
         if selection.is_some() && picture.groups.newest().is_none() {
-            let mut namespaces = BTreeSet::new();
-            namespaces.extend(placed().iter().filter_map(|id| id.namespace));
-            // An envelope can have any text there, which must not become a part of a URL.
-            namespaces.retain(|it| is_name(it));
-            self.catch_up_with_overrides(&namespaces).await?;
+            let namespaces = placed().iter().filter_map(|id| id.namespace).collect();
+            overrides.catch_up(&self.writer, namespaces).await?;
         }
         let objects = if overrides.any_for(placement, &held, placed) {
             placed()
@@ -73,46 +63,6 @@ impl Actor {
         self.keep_deleted(picture, &mut resolved).await?;
         let selected = selection.map_or(&[][..], |it| &it.manifests);
         Ok(resolved.with_variants(placement, &picture.groups, selected, &picture.clusters))
-    }
-
-    /// Adds the overrides that the watches have yet to report. All clusters get a placement's first version at once, so
-    /// that must have the overrides that were written before the placement.
-    async fn catch_up_with_overrides(&self, namespaces: &BTreeSet<&str>) -> Result<(), ApiError> {
-        let client = self.writer.client();
-        let of_cluster = Api::all_with(
-            client.clone(),
-            &ApiResource::erase::<ClusterResourceOverride>(&()),
-        );
-        let of_namespaces = covering(
-            client,
-            &ApiResource::erase::<ResourceOverride>(&()),
-            namespaces,
-        );
-        let of_namespaces = of_namespaces
-            .into_iter()
-            .map(|api| self.catch_up::<ResourceOverride>(api));
-        try_join(
-            self.catch_up::<ClusterResourceOverride>(of_cluster),
-            try_join_all(of_namespaces),
-        )
-        .await
-        .map(drop)
-    }
-
-    async fn catch_up<K: Cached>(&self, api: Api<DynamicObject>) -> Result<(), ApiError> {
-        let (cache, _) = K::caches(&self.world.overrides);
-        for listed in list_all(&api, ListParams::default()).await? {
-            let (key, namespace) = (ObjectKey::of(&listed), listed.metadata.namespace.as_deref());
-            if !cache.is_unreadable(&key)
-                && cache
-                    .get(&key)
-                    .is_none_or(|it| version(&*it) < version(&listed))
-                && let Some(live) = self.writer.get::<K>(namespace, &key.name).await?
-            {
-                cache.observe(live);
-            }
-        }
-        Ok(())
     }
 
     /// Decides about deleted overrides that bindings still name. `windlass_plan::overrides::resolved` has the table.

@@ -8,23 +8,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use kube::api::ListParams;
-use kube::core::{ApiResource, DynamicObject};
-use kube::{Api, Client, ResourceExt};
+use kube::core::DynamicObject;
+use kube::{Api, ResourceExt};
 use windlass_api::ObjectKey;
 use windlass_cluster::writer::escape_name;
-use windlass_cluster::{ApiError, Cache, version};
+use windlass_cluster::{ApiError, Cache};
 use windlass_plan::planner::protection::{Protected, missing};
 use windlass_plan::selection::chosen::Meta;
 use windlass_plan::snapshots::Group;
 use windlass_render::manifest::Manifest;
 
 use super::Resources;
-use super::watches::trim;
-
-/// Maximum number of objects in one answer.
-const PAGE: u32 = 500;
-/// Up to this many namespaces are listed one by one.
-const FEW_NAMESPACES: usize = 8;
+use crate::caches::metadata::{is_seen, list_all};
 
 impl Resources {
     /// Whether a selection lacks an object of the `latest` snapshot.
@@ -70,7 +65,7 @@ impl Resources {
                     Some(namespace) => {
                         let api: Api<DynamicObject> =
                             Api::namespaced_with(client.clone(), namespace, &resource);
-                        is_list_seen(&api, &cache, namespace, &names).await?
+                        is_list_seen(&api, &cache, &names).await?
                     }
                     None => {
                         let api = Api::all_with(client.clone(), &resource);
@@ -89,48 +84,13 @@ impl Resources {
 async fn is_list_seen(
     api: &Api<DynamicObject>,
     cache: &Cache<Meta>,
-    namespace: &str,
     names: &BTreeSet<&str>,
 ) -> Result<bool, ApiError> {
     let listed = list_all(api, ListParams::default()).await?;
-    let is_seen = |object: &Meta| {
-        let key = ObjectKey::namespaced(namespace, object.name_any());
-        is_version_seen(cache, &key, object)
-    };
     // An object that is no longer listed was deleted.
     let is_selected = |object: &&Meta| names.contains(object.name_any().as_str());
-    Ok(listed.iter().all(is_seen) && listed.iter().filter(is_selected).count() == names.len())
-}
-
-/// The lists that cover some namespaces. For many, that is one list of all namespaces.
-pub(crate) fn covering(
-    client: &Client,
-    kind: &ApiResource,
-    namespaces: &BTreeSet<&str>,
-) -> Vec<Api<DynamicObject>> {
-    if namespaces.len() > FEW_NAMESPACES {
-        return vec![Api::all_with(client.clone(), kind)];
-    }
-    let inside = |namespace: &&str| Api::namespaced_with(client.clone(), namespace, kind);
-    namespaces.iter().map(inside).collect()
-}
-
-/// Lists metadata, page by page.
-pub(crate) async fn list_all(
-    api: &Api<DynamicObject>,
-    params: ListParams,
-) -> Result<Vec<Meta>, ApiError> {
-    let (mut all, mut page) = (Vec::new(), params.limit(PAGE));
-    loop {
-        let listed = api.list_metadata(&page).await;
-        let mut listed = listed.map_err(ApiError::from_kube)?;
-        listed.items.iter_mut().for_each(trim);
-        all.append(&mut listed.items);
-        match listed.metadata.continue_.filter(|token| !token.is_empty()) {
-            Some(token) => page = page.continue_token(&token),
-            None => return Ok(all),
-        }
-    }
+    Ok(listed.iter().all(|it| is_seen(cache, it))
+        && listed.iter().filter(is_selected).count() == names.len())
 }
 
 async fn are_seen(
@@ -145,7 +105,7 @@ async fn are_seen(
             .map_err(ApiError::from_kube)?;
         let key = ObjectKey::cluster(*name);
         let is_seen = match live {
-            Some(object) => is_version_seen(cache, &key, &object),
+            Some(object) => is_seen(cache, &object),
             None => cache.get(&key).is_none(),
         };
         if !is_seen {
@@ -153,11 +113,4 @@ async fn are_seen(
         }
     }
     Ok(true)
-}
-
-/// Whether the watch has reported that version or a later one.
-fn is_version_seen(cache: &Cache<Meta>, key: &ObjectKey, live: &Meta) -> bool {
-    cache.get(key).is_some_and(|known| {
-        known.resource_version() == live.resource_version() || version(&*known) > version(live)
-    })
 }

@@ -27,7 +27,7 @@
 //! The hub does not poll: a change of an object, of a namespace or of the available kinds wakes the placements that
 //! it can affect, and these select again.
 
-pub(crate) mod current;
+mod current;
 pub(crate) mod divided;
 mod emptied;
 mod excluded;

@@ -1,6 +1,6 @@
 //! The watches for selection: one per kind, only of metadata, for as long as a placement uses it.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -15,9 +15,9 @@ use windlass_api::{ObjectKey, backoff};
 use windlass_cluster::clock::Instant;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change, clock};
 use windlass_plan::selection::chosen::Meta;
-use windlass_plan::selection::local::CERTIFICATE;
 
 use super::{api_service_kind, crd_kind};
+use crate::caches::metadata::trim;
 
 /// When a new watch is checked for the first time. Each further check waits twice as long.
 const MIN_CHECK_INTERVAL: Duration = Duration::from_millis(250);
@@ -285,13 +285,6 @@ impl Watch {
         self.monitor.abort();
         self.users
     }
-}
-
-/// Drops annotations, because they can be larger than all other metadata.
-pub(super) fn trim(meta: &mut Meta) {
-    let annotations = meta.metadata.annotations.take();
-    let of_certificate = annotations.and_then(|mut all| all.remove_entry(CERTIFICATE));
-    meta.metadata.annotations = of_certificate.map(|entry| BTreeMap::from([entry]));
 }
 
 /// Reports once if the first list fails, and when it is complete. A cache does not report its failures, so this

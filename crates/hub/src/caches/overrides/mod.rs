@@ -10,6 +10,7 @@
 //! controller must wait for the snapshot.
 
 pub(crate) mod cached;
+mod catch_up;
 pub(crate) mod interest;
 #[cfg(test)]
 mod interest_test;

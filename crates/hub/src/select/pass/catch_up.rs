@@ -16,8 +16,8 @@ use windlass_cluster::{Cache, clock};
 use windlass_plan::selection::chosen::Meta;
 use windlass_plan::selection::matcher::Choice;
 
-use super::super::current::{covering, list_all};
 use super::{DiscoveredSelector, Namespaces, Pass, kind_of};
+use crate::caches::metadata::{covering, list_all};
 use crate::select::Reader;
 
 /// Maximum number of lists at the same time.
