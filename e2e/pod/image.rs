@@ -72,6 +72,10 @@ fn podman_runs_the_image() {
     // An image with the tests' binary has this machine's libraries. The nightly run checks the size of the real one.
     if !root.join("lib").exists() {
         assert!(size(&archive) - size(&root.join("usr/local/bin/helm")) < 60 << 20);
+        // The real one also ignores the settings for tests.
+        podman(&format!(
+            "{start} --env WINDLASS_FAILPOINT=before:1 {name} demo --once"
+        ));
     }
     std::fs::remove_dir_all(store).unwrap();
 }
