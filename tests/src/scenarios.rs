@@ -97,7 +97,8 @@ impl<F: Send + Sync + 'static> Scenarios<F> {
         self.add(name, after, Body::Exclusive(Box::new(body)))
     }
 
-    /// Adds scenarios that run at the same time, each on its own thread. Use it for scenarios that mostly wait.
+    /// Adds scenarios that run at the same time, each on its own thread. Use it for scenarios that mostly wait. In
+    /// virtual time, they run one after another.
     pub fn together(self, all: impl IntoIterator<Item = (&'static str, Concurrent<F>)>) -> Self {
         let first = self.list.len();
         all.into_iter().fold(self, |list, (name, body)| {
@@ -155,9 +156,11 @@ pub struct Group {
 }
 
 impl Group {
-    fn is_in(&self, suite: &str) -> bool {
-        let first = self.names.first();
-        first.is_some_and(|name| name.split("::").next() == Some(suite))
+    /// Whether a filter names this group's suite, alone or with the start of a scenario's name.
+    fn is_in(&self, filter: &str) -> bool {
+        let (suite, rest) = filter.split_once("::").unwrap_or((filter, ""));
+        let start = format!("{suite}::{rest}");
+        self.names.iter().any(|name| name.starts_with(&start))
     }
 
     fn trials(self, arguments: &Arguments, sharing: Sharing) -> Vec<Trial> {
@@ -214,8 +217,8 @@ pub fn pulled(groups: Vec<Group>, except: &[&str]) -> Vec<Group> {
     groups.into_iter().map(pull).collect()
 }
 
-/// The `main` of a test program. It takes the arguments of `cargo test`, and runs one group at a time. A filter that is
-/// the name of a suite selects only that suite.
+/// The `main` of a test program. It takes the arguments of `cargo test`, and runs one group at a time. A filter that
+/// starts with the name of a suite selects only that suite.
 pub fn run(suites: impl IntoIterator<Item = Vec<Group>>) -> ExitCode {
     let mut arguments = Arguments::from_args();
     arguments.test_threads = Some(1);
