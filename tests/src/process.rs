@@ -1,13 +1,13 @@
 //! Observes and controls a hub process from outside.
 
 use std::fs::File;
-use std::io::{Read, Write};
+use std::io::{ErrorKind, Read, Write};
 use std::process::{Command, ExitStatus};
 use std::time::Duration;
 
 use crate::programs::{Background, free_port};
 use crate::task::Task;
-use crate::time;
+use crate::{time, waiting};
 
 /// A hub process; killed when dropped.
 pub struct HubProcess {
@@ -81,7 +81,13 @@ impl HubProcess {
     /// events, which follow other writes with a delay.
     #[must_use]
     pub fn writes(&self) -> Vec<String> {
-        let text = self.http("/metrics").unwrap_or_default();
+        let text = self.http("/metrics").unwrap_or_else(|error| {
+            // A process that is only slow may have written.
+            if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) {
+                waiting::unanswered("the process did not send its metrics in time");
+            }
+            String::new()
+        });
         text.lines()
             .filter(|line| line.starts_with("windlass_api_requests_total"))
             .filter(|line| {
