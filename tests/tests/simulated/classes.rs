@@ -28,9 +28,7 @@ pub(crate) fn tests() -> Vec<Group> {
         new_clusters::new_cluster_gets_the_apply_strategy_that_succeeded,
         new_clusters::cluster_that_joins_during_a_run_catches_up,
         windows::freeze_holds_a_rolling_update_but_not_a_revert_or_a_repair,
-        windows::freeze_holds_an_earlier_version_that_the_cluster_never_had,
         windows::run_starts_when_the_window_opens_and_a_rollback_needs_none,
-        dependencies::app_reaches_each_cluster_after_its_dependency,
         dependencies::run_passes_over_a_cluster_that_waits_for_a_dependency,
         dependencies::missing_and_cyclic_dependencies_get_a_condition,
         wanted::revert_ends_the_run_and_takes_its_clusters_back,
@@ -41,7 +39,6 @@ pub(crate) fn tests() -> Vec<Group> {
         windows::window_applies_to_its_stages_and_clusters,
         windows::window_takes_its_time_zone_from_a_label,
         dependencies::upgrade_waits_for_the_newer_version_of_a_dependency,
-        decisions::rollback_of_a_rolling_update_restores_its_overrides,
         decisions::rollback_of_a_rolling_update_never_passes_a_freeze_forward,
         decisions::paused_rolling_update_gives_a_new_cluster_the_version_that_runs,
         decisions::pause_lets_a_deselected_cluster_go,
@@ -62,6 +59,9 @@ pub(crate) fn tests() -> Vec<Group> {
         auto_runs::rolled_back_version_does_not_start_again,
         auto_runs::adding_a_class_starts_nothing_that_already_runs,
         auto_runs::resource_placement_uses_the_class_if_its_namespace_is_allowed,
+        windows::freeze_holds_an_earlier_version_that_the_cluster_never_had,
+        dependencies::app_reaches_each_cluster_after_its_dependency,
+        decisions::rollback_of_a_rolling_update_restores_its_overrides,
     ]);
     vec![timers.build(), processes.build()]
 }
