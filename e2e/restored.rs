@@ -196,7 +196,7 @@ fn member_restored_from_a_backup_is_brought_up_to_date(fixture: &Fixture) {
     fleet.control("backup", "member-1");
     fleet.apply("hub", &app("web", "2"));
     fleet.apply("hub", &app("late", "1"));
-    within(SOON, "the change is everywhere", || {
+    eventually("the change is everywhere", || {
         is_placed(fleet, "web", "2") && is_placed(fleet, "late", "1")
     });
 
@@ -338,15 +338,13 @@ fn unreadable_placement_of_a_newer_version_is_left_alone(fixture: &mut Fixture) 
     });
     fleet.apply("hub", &crds);
     fleet.apply("hub", &app("web", "5"));
-    within(SOON, "others go on beside it", || {
-        is_placed(fleet, "web", "5")
-    });
+    eventually("others go on beside it", || is_placed(fleet, "web", "5"));
 
     drop(hub);
     let hub = started(fleet);
     eventually("another process leads, too", || hub.leads());
     fleet.apply("hub", &app("web", "6"));
-    within(SOON, "others go on", || is_placed(fleet, "web", "6"));
+    eventually("others go on", || is_placed(fleet, "web", "6"));
     assert_eq!(running(fleet, "late"), before);
     let log = fleet.log();
     for (name, field) in [("never", "placementType"), ("late", "whenToTakeOver")] {

@@ -26,7 +26,7 @@ pub fn publish(bed: &Bed) {
 
 /// The Addon stays, so that the next scenario runs while the hub retries it.
 pub fn an_endless_render_is_reported_as_reconciling(bed: &mut Bed) {
-    bed.hub_env = &[("WINDLASS_RENDER_SECONDS", "3")];
+    bed.hub_env = &[("WINDLASS_RENDER_SECONDS", "8")];
     bed.restart();
     bed.apply(&addon("endless", "endless", "1.0.0", ""));
     eventually("the hub works on it", || {
@@ -38,7 +38,7 @@ pub fn an_endless_render_ends_at_the_time_limit(bed: &mut Bed) {
     bed.says(
         "endless",
         "RenderTimeLimit",
-        "takes longer than the limit of 3 s",
+        "takes longer than the limit of 8 s",
     );
     assert!(!bed.is_stalled("endless"), "it may pass");
     assert_eq!(

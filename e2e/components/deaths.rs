@@ -86,13 +86,13 @@ async fn operator_crashes_orphan_no_objects(bed: &Bed) {
     let spec = |copies: usize| thing(namespace).with(json!({"spec": {"copies": copies}}));
     let (mut alive, mut cut) = (Mortal::of(bed, namespace), 0);
     for (copies, limit) in [(MANY, MANY), (MANY / 3, MANY), (0, MANY / 3)] {
+        let from = there(bed, namespace).await.0;
         if copies == 0 {
             bed.delete(&thing(namespace)).await;
         } else {
             bed.put(spec(copies)).await;
         }
         // Kill the operator when it has done part of the work.
-        let from = there(bed, namespace).await.0;
         let deadline = Instant::now() + Duration::from_secs(30);
         loop {
             let now = there(bed, namespace).await.0;
