@@ -9,6 +9,7 @@
 //! | its CustomResourceDefinition is being deleted: the API server then deletes all placements, but nobody asked to remove the apps | they stay, with the bindings ([`super::missing`]); the placement is released |
 //! | it belongs to an Addon that does not exist, and the hub has no record that somebody deleted the Addon (`addons::end`) | they stay in the same way |
 
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,6 +18,7 @@ use kube::{Api, ResourceExt};
 use windlass_aggregator::readiness::is_summary;
 use windlass_api::addon::Addon;
 use windlass_api::conditions::{Stage, placement_deleting};
+use windlass_api::placement::PlacementStatus;
 use windlass_api::scoped::{Binding, Placement, PolicySnapshot, Scope};
 use windlass_api::{ObjectKey, finalizers, labels, names, text};
 use windlass_cluster::{ApiError, clock};
@@ -225,16 +227,14 @@ impl Actor {
         bindings: &[Arc<Binding>],
     ) -> Result<Option<Duration>, ApiError> {
         let mut changed = placement.clone();
-        let list = changed
-            .status
-            .get_or_insert_default()
-            .conditions
-            .get_or_insert_default();
+        let status = changed.status.get_or_insert_default();
+        let drops_clusters = drop_leaving_clusters(placement, bindings, status);
+        let list = status.conditions.get_or_insert_default();
         // Availability and readiness are not updated during deletion, so the old conditions would mislead.
         let available = Stage::Available.placement_type(Scope::of(placement));
         let was = list.len();
         list.retain(|condition| condition.type_ != available && !is_summary(condition));
-        let drops = list.len() < was;
+        let drops = drops_clusters || list.len() < was;
         let retained = retention::message(bindings);
         let differs = retention::report(placement, retained, list, clock::now());
         if set(list, waiting(placement, bindings), clock::now()) || drops || differs {
@@ -256,6 +256,25 @@ impl Actor {
         }
         Ok(None)
     }
+}
+
+/// Nothing updates the entries of clusters during a deletion. So only those stay whose objects protection holds; the
+/// others would name a version that is gone. Returns whether any were dropped.
+fn drop_leaving_clusters(
+    placement: &Placement,
+    bindings: &[Arc<Binding>],
+    status: &mut PlacementStatus,
+) -> bool {
+    let held = bindings
+        .iter()
+        .filter(|it| is_protected(placement) && it.metadata.deletion_timestamp.is_none());
+    let held: HashSet<&str> = held.map(|it| &*it.spec.target_cluster).collect();
+    let Some(entries) = &mut status.placement_statuses else {
+        return false;
+    };
+    let was = entries.len();
+    entries.retain(|it| it.cluster_name.as_deref().is_some_and(|name| held.contains(name)));
+    entries.len() < was
 }
 
 /// The Addon whose deletion must be confirmed before the deletion of its placement counts.
