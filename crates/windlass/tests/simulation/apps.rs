@@ -11,7 +11,10 @@ pub use windlass_fakes::paths::{collection, path};
 use windlass_sim::Server;
 
 use crate::fleet::{MEMBER_CLUSTERS, MISSING, address, apply, merge};
-use crate::oracle::rules::{Check, ERRORS, Rules, SOAK, STAGES};
+use crate::oracle::rules::{
+    Check, ERRORS, FAILOVER_AFTER, FAILOVER_TIMEOUT, RETURN_AFTER, Rules, SOAK, STAGES,
+    UNAVAILABLE_AFTER,
+};
 use crate::script::{ClassState, Feature, Quality, Tuning};
 use crate::wish::Wish;
 
@@ -93,8 +96,7 @@ fn with_labels(key: &str, operator: &str, values: &[&str]) -> Value {
 }
 
 impl Wish {
-    /// An object in the app's namespace. Without a default for the label, a cluster that leaves and joins again would
-    /// keep the number of its last override.
+    /// An object in the app's namespace. The label `tuning` tells the oracle which override it has.
     fn object(&self, version: &str, kind: &str, name: &str, mut rest: Value) -> Value {
         (rest["apiVersion"], rest["kind"]) = (json!(version), json!(kind));
         rest["metadata"] =
@@ -200,8 +202,12 @@ impl Wish {
     }
 
     fn overrides(&self) -> [Manifest; 3] {
-        let policy = |terms: Value, patch: Value| json!({ "overrideRules": [{ "clusterSelector": { "clusterSelectorTerms": terms }, "jsonPatchOverrides": [patch] }] });
-        let set = |path: &str, number: u64| json!({ "op": "add", "path": format!("{path}/metadata/labels/tuning"), "value": number.to_string() });
+        let policy = |terms: Value, patches: Value| json!({ "overrideRules": [{ "clusterSelector": { "clusterSelectorTerms": terms }, "jsonPatchOverrides": patches }] });
+        // The label `tuned` has no default, so the hub must remove it where an override no longer applies.
+        let set = |path: &str, number: u64| {
+            let add = |label| json!({ "op": "add", "path": format!("{path}/metadata/labels/{label}"), "value": number.to_string() });
+            json!([add("tuning"), add("tuned")])
+        };
         let own = |name: &str, policy: Value| {
             let selector =
                 json!({ "group": "apps", "version": "v1", "kind": "Deployment", "name": "app" });
@@ -221,7 +227,7 @@ impl Wish {
                 "policy": policy(json!([]), set("", self.cluster_tuning)) } });
         let fails = policy(
             json!([]),
-            json!({ "op": "remove", "path": "/spec/missing" }),
+            json!([{ "op": "remove", "path": "/spec/missing" }]),
         );
         [
             when(
@@ -357,7 +363,7 @@ impl Wish {
         let approval = |feature| self.has(feature).then(|| json!({ "type": "Approval" }));
         let stages = STAGES[..=last].iter().map(|name| {
             let is_first = *name == STAGES[0];
-            let soak = self.has(Feature::Soak).then(|| json!({ "type": "TimedWait", "waitTime": format!("{}s", SOAK.as_secs()) }));
+            let soak = self.has(Feature::Soak).then(|| json!({ "type": "TimedWait", "waitTime": seconds(SOAK) }));
             let after = approval(Feature::ApproveAfter).into_iter().chain(soak).filter(|_| is_first);
             json!({ "name": name, "labelSelector": { "matchLabels": { "stage": name } }, "maxConcurrency": 1,
                 "beforeStageTasks": Vec::from_iter(approval(Feature::ApproveBefore)), "afterStageTasks": Vec::from_iter(after) })
@@ -374,11 +380,12 @@ impl Wish {
             }
             if let Some(on_exceeded) = self.app.on_exceeded {
                 spec["autoRun"]["failureThreshold"] = json!({ "maxFailures": 0, "count": ["Unavailable"],
-                    "unavailableAfter": "2m", "onExceeded": on_exceeded });
+                    "unavailableAfter": seconds(UNAVAILABLE_AFTER), "onExceeded": on_exceeded });
             }
         }
         if let Some(on_return) = self.app.on_return {
-            spec["failover"] = json!({ "after": "30s", "timeout": "90s", "returnAfter": "60s", "onReturn": on_return });
+            spec["failover"] = json!({ "after": seconds(FAILOVER_AFTER), "timeout": seconds(FAILOVER_TIMEOUT), "returnAfter": seconds(RETURN_AFTER),
+                "onReturn": on_return, "allowVolumes": self.has(Feature::AllowVolumes) });
         }
         if self.is_divided() {
             let ruled = self.members.iter().filter(|(_, it)| it.max != Some(0));
@@ -431,13 +438,16 @@ impl Wish {
     }
 }
 
+fn seconds(length: Duration) -> String {
+    format!("{}s", length.as_secs())
+}
+
 fn check(check: &Check) -> Value {
     let (limit, value, cluster) = match check.name {
         ERRORS => ("max", "0.01", r#",cluster="${MEMBER-CLUSTER-NAME}""#),
         _ => ("min", "0.99", ""),
     };
     let labels = r#"app="${PLACEMENT-NAME}",stage="${STAGE-NAME}""#;
-    let seconds = |length: Duration| format!("{}s", length.as_secs());
     let mut manifest = json!({ "name": check.name, "prometheus": { "url": address(PROMETHEUS) },
         "query": format!("{}{{{labels}{cluster}}}", check.name), limit: value,
         "initialDelay": seconds(check.initial_delay), "interval": seconds(check.interval),

@@ -16,8 +16,73 @@ impl Expected {
     }
 }
 
-pub fn is_expected(violation: &Violation) -> bool {
-    EXPECTED.iter().any(|it| it.covers(violation))
+pub fn entry_of(violation: &Violation) -> Option<&'static Expected> {
+    EXPECTED.iter().find(|it| it.covers(violation))
 }
 
-pub const EXPECTED: &[Expected] = &[];
+pub fn is_expected(violation: &Violation) -> bool {
+    entry_of(violation).is_some()
+}
+
+pub const EXPECTED: &[Expected] = &[
+    Expected {
+        name: "widen-skips-approval",
+        rule: Rule::StageSkipped,
+        situation: Situation::JoinedNewStage,
+    },
+    Expected {
+        name: "policy-edit-empties-cordoned-cluster",
+        rule: Rule::UnaskedRemoval,
+        situation: Situation::LeavesCordonedCluster,
+    },
+    Expected {
+        name: "rejoin-keeps-removed-fields",
+        rule: Rule::Leftover,
+        situation: Situation::LeftoverOfReleasedCopy,
+    },
+    Expected {
+        name: "rollback-leaves-added-objects",
+        rule: Rule::Leftover,
+        situation: Situation::LeftoverOfRollback,
+    },
+    Expected {
+        name: "deleted-bindings-update-all-at-once",
+        rule: Rule::TooManyUnavailable,
+        situation: Situation::RunningCopyRebound,
+    },
+    Expected {
+        name: "rebuild-abandons-claim",
+        rule: Rule::DataAbandoned,
+        situation: Situation::SurplusWithData,
+    },
+    Expected {
+        name: "flag-hands-claim-to-stranger",
+        rule: Rule::SharedObjectLost,
+        situation: Situation::ExcludedClaimInherited,
+    },
+    Expected {
+        name: "reselected-cluster-names-removed-version",
+        rule: Rule::StatusStale,
+        situation: Situation::ReselectedAfterRemoval,
+    },
+    Expected {
+        name: "replacement-inherits-passes",
+        rule: Rule::CheckNotPassed,
+        situation: Situation::PassesFromBeforeFailover,
+    },
+    Expected {
+        name: "rejoined-cluster-shrinks-first",
+        rule: Rule::ReplicasDrop,
+        situation: Situation::RunningCopyRebound,
+    },
+    Expected {
+        name: "restored-hub-downgrades-new-cluster",
+        rule: Rule::Downgraded,
+        situation: Situation::RunningCopyRebound,
+    },
+    Expected {
+        name: "pickn-raised-in-failover",
+        rule: Rule::NoWayOut,
+        situation: Situation::MoveHoldsLastCluster,
+    },
+];

@@ -13,7 +13,7 @@ use windlass_sim::Server;
 use crate::apps::{annotate, label, path_of, placement, rolling, write_class};
 use crate::fleet::HUB;
 use crate::fleet::options;
-use crate::oracle::view::bindings;
+use crate::oracle::view::{is_deleted, of_both_scopes, parent_of};
 use crate::scale::{joined, write};
 use crate::{alone, number};
 
@@ -54,7 +54,12 @@ impl Counted {
     }
 
     fn look(&mut self, hub: &Server) {
-        let now = Vec::from_iter(bindings(hub, &self.name).into_iter().map(|it| it.cluster));
+        let mut bindings = of_both_scopes(hub, "resourcebindings");
+        bindings.retain(|it| parent_of(it) == self.name && !is_deleted(it));
+        let clusters = bindings
+            .iter()
+            .map(|it| windlass_sim::text(it, "/spec/targetCluster").to_owned());
+        let now = Vec::from_iter(clusters);
         self.moves[0] += now.iter().filter(|it| !self.clusters.contains(it)).count();
         self.moves[1] += self.clusters.iter().filter(|it| !now.contains(it)).count();
         self.clusters = now;

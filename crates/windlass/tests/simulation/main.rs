@@ -17,6 +17,7 @@ mod net;
 mod oracle;
 mod races;
 mod reconciles;
+mod sabotage;
 mod scale;
 mod scenes;
 mod script;

@@ -1,7 +1,7 @@
 //! The network between the API servers and the hubs and agents. It delays, drops and duplicates requests, and kills
 //! their senders.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::pin::Pin;
 use std::sync::Arc;
@@ -56,6 +56,12 @@ pub trait Observer: Send + Sync + 'static {
     /// Called when a fault of this duration hits the connection from a member's agent to the hub. The hub's own view is
     /// not affected.
     fn out_of_touch(&self, _member: &'static str, _lasts: Duration) {}
+
+    /// Called when the hub dies at the write that a step has named.
+    fn died_in_delivery(&self) {}
+
+    /// Called when a server rejects the credentials of a member's agent, or those that the hub has for that member.
+    fn rejected(&self, _member: &'static str) {}
 }
 
 /// The simulated outcome of a request.
@@ -86,8 +92,14 @@ struct State {
     faults: Option<u64>,
     /// The number of writes until a hub or a command crashes.
     dies_in: Option<u64>,
+    /// A hub crashes after its next write to a member whose path contains this.
+    dies_after: Option<&'static str>,
     /// The processes of agents, with their members.
     agents: Vec<(&'static str, Process)>,
+    /// The members whose agent has started since the oracle last asked.
+    started: BTreeSet<&'static str>,
+    /// The members whose agent a step has cut off from the hub. Random faults don't end that.
+    severed: BTreeSet<&'static str>,
     /// The number of writes, without heartbeats, until a member's agent crashes.
     agent_dies_in: BTreeMap<&'static str, u64>,
     /// The server that no process of a member's agent can reach.
@@ -166,7 +178,10 @@ impl Net {
                 random,
                 faults,
                 dies_in: None,
+                dies_after: None,
                 agents: Vec::new(),
+                started: BTreeSet::new(),
+                severed: BTreeSet::new(),
                 agent_dies_in: BTreeMap::new(),
                 cuts: BTreeMap::new(),
                 parts_from: None,
@@ -193,6 +208,18 @@ impl Net {
 
     pub fn add_agent(&self, member: &'static str, process: &Process) {
         self.state().agents.push((member, process.clone()));
+        self.state().started.insert(member);
+    }
+
+    pub fn take_started_agents(&self) -> BTreeSet<&'static str> {
+        std::mem::take(&mut self.state().started)
+    }
+
+    pub fn sever(&self, member: &'static str, is_severed: bool) {
+        match is_severed {
+            true => self.state().severed.insert(member),
+            false => self.state().severed.remove(member),
+        };
     }
 
     /// The member whose agent runs the current task.
@@ -225,7 +252,7 @@ impl Net {
     /// Stops the faults of single requests, and the crashes.
     pub fn heal(&self) {
         let mut state = self.state();
-        (state.faults, state.dies_in) = (None, None);
+        (state.faults, state.dies_in, state.dies_after) = (None, None, None);
         state.agent_dies_in.clear();
     }
 
@@ -257,7 +284,11 @@ impl Net {
         };
         let agent = self.agent();
         let mut state = self.state();
-        if agent.is_some_and(|member| state.cuts.get(member) == Some(&server)) {
+        let is_cut = |member| {
+            state.cuts.get(member) == Some(&server)
+                || server == HUB && state.severed.contains(member)
+        };
+        if agent.is_some_and(is_cut) {
             return true;
         }
         // Agents have their own partitions from the hub.
@@ -274,6 +305,19 @@ impl Net {
     /// Kills the process that sends a write, after `writes` more writes have passed.
     pub fn kill_in(&self, writes: u64) {
         self.state().dies_in = Some(writes);
+    }
+
+    pub fn kill_after(&self, path: &'static str) {
+        self.state().dies_after = Some(path);
+    }
+
+    /// Whether the hub dies of the write that it has just made, before it gets the answer.
+    fn is_fatal(&self, path: &str) -> bool {
+        let is_hub = self.agent().is_none();
+        self.state()
+            .dies_after
+            .take_if(|it| is_hub && path.contains(*it))
+            .is_some()
     }
 
     pub fn writes(&self) -> u64 {
@@ -422,6 +466,11 @@ impl Net {
         if is_write {
             self.count_answer(name, &parts.uri, response.status());
         }
+        if [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&response.status())
+            && let Some(member) = agent.or(fleet.member(name))
+        {
+            observer.rejected(member);
+        }
         if name == HUB {
             self.hub_has_answered(fleet, &parts, &body, response.status());
         }
@@ -436,6 +485,10 @@ impl Net {
                     sent,
                 },
             );
+        }
+        if is_change && name != HUB && self.is_fatal(parts.uri.path()) {
+            observer.died_in_delivery();
+            return self.die(what()).await;
         }
         if fate == (Fate::Dies { arrives: true }) {
             return self.die(what()).await;

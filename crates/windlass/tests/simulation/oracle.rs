@@ -1,36 +1,52 @@
 //! Judges a simulation by what is on the API servers, as a user would. It shares no code with the hub.
 //!
+//! It takes the truth from the script, from what users have written, and from what runs. The hub's marks and conditions
+//! are what it judges; a mark excuses something only after the oracle has found its cause.
+//!
 //! | module | its rule |
 //! |---|---|
-//! | `status` | a status names exactly the version that the cluster runs |
+//! | `status`, `ready` | a status names exactly the version that the cluster runs, and `Ready` is true |
 //! | `gates` | no cluster gets a version past a gate that has failed or was not measured |
 //! | `availability` | no step of the hub lowers the available copies or replicas below what the user asked for |
+//! | `moves`, `brake` | a failover has a cause, and keeps its timers |
 //! | `returns` | a cluster gets its replicas back only with a current version |
 //! | `silence` | an edit of the policy moves nothing because a cluster is silent |
-//! | `rest` | at rest, either `Ready` is True or the status tells the truth about why not |
-//! | `objects`, `deletions` | nothing is deleted unless a user asked for it; `deletions` is for shared objects |
-//! | `charts` | no workload changes before its pre hook has succeeded, and each cluster gets its own variant |
+//! | `rest`, `goal` | at rest, either `Ready` is True or the status tells the truth about why not |
+//! | `departures`, `objects`, `deletions` | nothing is removed unless a user asked for it; `deletions` is for shared objects |
+//! | `charts`, `listed` | each change runs its hooks, each cluster gets its own variant, and versions are whole |
 //! | `conduct` | our agent deletes only what the hub allows |
 //!
-//! `view` reads the servers, and `recorder` turns what it sees into the `history` that `gates` judges.
+//! `view`, `authored` and `versions` read the servers. `health` knows what has failed. `watched` calls the rules for one
+//! app, and `recorder` turns what it sees into the `history` that `gates` judges.
 
+mod authored;
 mod availability;
+mod brake;
 mod charts;
 pub mod conduct;
 pub mod deletions;
+mod departures;
 mod gates;
+mod goal;
+pub mod health;
 pub mod history;
 mod listed;
+mod moves;
 mod objects;
-mod outages;
+pub mod outages;
+mod ready;
 mod recorder;
 mod rest;
 mod returns;
 pub mod rules;
 mod silence;
+mod situations;
 mod status;
+mod terms;
 pub mod verdicts;
+mod versions;
 pub mod view;
+mod watched;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -39,38 +55,23 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use windlass_cluster::clock::{self, Instant};
 
-use self::availability::Availability;
+use self::authored::Authored;
+use self::brake::Brake;
 use self::deletions::Deletions;
 use self::gates::Case;
-use self::history::{Assigner, Cluster, Entry, Event, Past, RACE};
-use self::objects::Objects;
+pub use self::gates::tests::BROKEN_HISTORIES;
+use self::health::{Health, Trouble};
+use self::history::{Cluster, Entry, Event, Past, RACE};
 pub use self::objects::STRANGER;
 use self::outages::Outages;
-use self::recorder::Recorder;
 use self::rules::Rules;
-use self::status::Statuses;
 use self::verdicts::{Situation, Verdicts, Violation};
 use self::view::{Bound, Copies};
+use self::watched::Watched;
 use crate::fleet::{Fleet, HUB};
 use crate::net::{Net, Observer, Write};
 use crate::script::{Failure, Feature, Name};
 use crate::wish::Wish;
-
-/// Something that a user has done, and that allows what would otherwise break a rule.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Licence {
-    /// The app is deleted, or has lost a cluster without notice.
-    Remove(Option<Cluster>),
-    /// The policy has changed. Divided replicas must move first.
-    Reschedule,
-    /// The app is evicted. Divided replicas must move first, and a budget applies.
-    Evict(Cluster),
-    Rebalance,
-    /// Clusters may go back to an earlier image.
-    GoBack,
-    /// Another rollout may begin while clusters are unavailable.
-    Interrupt,
-}
 
 /// How the hub's API server was replaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -81,23 +82,51 @@ pub enum Replaced {
     Rebuilt,
 }
 
-#[derive(Clone, Copy, Debug)]
-struct Failing {
-    how: Failure,
-    since: Instant,
+/// Why the oracle looks at the fleet.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Sight {
+    /// Only members may have changed.
+    Members,
+    /// The hub or a command may have written to the hub's API server.
+    Hub,
+    /// A user has applied or deleted a manifest.
+    User,
+    /// A user has restored objects on the hub, so the hub isn't to blame for them.
+    Backup,
+    /// A user has restored or edited this member.
+    Edit(Cluster),
+}
+
+/// One look at the fleet.
+struct Look<'a> {
+    fleet: &'a Fleet,
+    health: &'a Health,
+    brake: &'a Brake,
+    sight: Sight,
+    sent: Instant,
+    clear: Instant,
+    restored: Option<Instant>,
+    rebuilt: Option<Instant>,
 }
 
 /// What the rules see of an app at one moment.
 struct Scene<'a> {
     fleet: &'a Fleet,
-    wish: &'a Wish,
-    bindings: &'a [Bound],
-    copies: &'a Copies,
-    failures: &'a BTreeMap<Cluster, Failing>,
+    health: &'a Health,
+    brake: &'a Brake,
+    sight: Sight,
     /// When the hub or the agent sent the write that led here.
     sent: Instant,
     /// The last moment up to then when the hub certainly had a current view of its own objects.
     clear: Instant,
+    /// When the hub was last restored from etcd, and from objects.
+    restored: Option<Instant>,
+    rebuilt: Option<Instant>,
+    wish: &'a Wish,
+    authored: &'a Authored,
+    bindings: &'a [Bound],
+    copies: &'a Copies,
+    ready: &'a BTreeMap<Cluster, Instant>,
 }
 
 impl Scene<'_> {
@@ -105,38 +134,55 @@ impl Scene<'_> {
         self.bindings.iter().find(|it| it.cluster == cluster)
     }
 
-    fn failure(&self, cluster: &str) -> Option<Failure> {
-        self.failures.get(cluster).map(|it| it.how)
+    /// Whether a binding from an earlier look still exists.
+    fn has_binding(&self, old: &Bound) -> bool {
+        self.bindings.iter().any(|it| it.uid() == old.uid())
     }
 
-    /// Whether a cluster doesn't answer the hub. After a restore, it may also reject the hub's credentials.
-    fn is_silent(&self, cluster: &str) -> bool {
-        self.failure(cluster).is_some_and(Failure::is_silent)
-            || view::health(self.fleet, cluster) != "True"
+    fn failure(&self, cluster: &str) -> Option<Failure> {
+        self.health.failing(cluster).map(|it| it.how)
+    }
+
+    /// Whether the hub's view of a server may be outdated.
+    fn is_silent(&self, server: &str) -> bool {
+        !self.health.is_heard(server, clock::monotonic())
+    }
+
+    /// Since when a copy has been ready without interruption.
+    fn ready_since(&self, cluster: &str) -> Option<Instant> {
+        self.ready.get(cluster).copied()
     }
 }
 
-/// An app, and what the rules remember of it.
-struct Watched {
-    wish: Wish,
-    rules: Rules,
-    history: Vec<Entry>,
-    recorder: Recorder,
-    /// The recorder and the length of the history at the last backup.
-    saved: Option<(Recorder, usize)>,
-    copies: Copies,
-    objects: Objects,
-    availability: Availability,
-    statuses: Statuses,
+/// What concerns all apps.
+#[derive(Default)]
+struct Surroundings {
+    health: Health,
+    brake: Brake,
+    outages: Outages,
+    restored: Option<Instant>,
+    rebuilt: Option<Instant>,
+}
+
+impl Surroundings {
+    fn look<'a>(&'a self, fleet: &'a Fleet, sight: Sight, sent: Instant) -> Look<'a> {
+        Look {
+            fleet,
+            health: &self.health,
+            brake: &self.brake,
+            sight,
+            sent,
+            clear: self.outages.last_clear(HUB, sent),
+            restored: self.restored,
+            rebuilt: self.rebuilt,
+        }
+    }
 }
 
 #[derive(Default)]
 struct State {
     apps: BTreeMap<&'static str, Watched>,
-    failures: BTreeMap<Cluster, Failing>,
-    outages: Outages,
-    /// When a fault has last broken a connection.
-    disturbed: Option<Instant>,
+    around: Surroundings,
     verdicts: Verdicts,
 }
 
@@ -145,16 +191,6 @@ pub struct Oracle {
     net: Arc<Net>,
     begun: Instant,
     state: Mutex<State>,
-}
-
-/// Why the oracle looks at the fleet.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Sight {
-    /// Only members may have changed.
-    Members,
-    All,
-    /// A user has restored objects on the hub, so the hub isn't to blame for them.
-    Backup,
 }
 
 impl Oracle {
@@ -168,17 +204,7 @@ impl Oracle {
     }
 
     pub fn watch(&self, wish: &Wish, rules: Rules) {
-        let watched = Watched {
-            wish: wish.clone(),
-            rules,
-            history: Vec::new(),
-            recorder: Recorder::default(),
-            saved: None,
-            copies: Copies::new(),
-            objects: Objects::default(),
-            availability: Availability::new(wish),
-            statuses: Statuses::default(),
-        };
+        let watched = Watched::new(wish, rules);
         self.state.lock().apps.insert(wish.name, watched);
     }
 
@@ -188,57 +214,47 @@ impl Oracle {
     }
 
     pub fn wishes(&self) -> Vec<Wish> {
-        self.state
-            .lock()
-            .apps
-            .values()
-            .map(|it| it.wish.clone())
-            .collect()
+        let state = self.state.lock();
+        state.apps.values().map(|it| it.wish.clone()).collect()
     }
 
     /// Notes what a user is about to apply.
     pub fn expect(&self, wish: &Wish) {
-        self.with(wish.name, |watched| {
-            watched.availability.expect(&watched.wish, wish);
-            if wish.is_placed && !watched.wish.is_placed {
-                // A new placement knows nothing of the runs of an earlier one.
-                watched
-                    .history
-                    .retain(|it| !matches!(it.event, Event::Run(_)));
-                watched.saved = None;
-            }
-            watched.wish = wish.clone();
-        });
+        self.with(wish.name, |watched| watched.expect(wish));
     }
 
     fn with<T>(&self, app: &str, change: impl FnOnce(&mut Watched) -> T) -> T {
         change(self.state.lock().apps.get_mut(app).unwrap())
     }
 
-    pub fn allow(&self, app: &str, licence: Licence) {
-        self.with(app, |watched| {
-            watched.objects.allow(licence);
-            watched.availability.allow(licence);
-        });
-        if matches!(
-            licence,
-            Licence::Remove(_) | Licence::Reschedule | Licence::Evict(_)
-        ) {
-            self.add(app, Event::Dismissed);
-        }
+    /// Notes that a user is about to delete a binding.
+    pub fn unbind(&self, app: &str, binding: &Bound) {
+        self.with(app, |it| it.memory.departures.unbind(binding));
     }
 
-    /// Notes a situation that may mislead the hub about a cluster after the restore that follows.
-    pub fn note_hazard(&self, app: &str, member: Cluster, situation: Situation) {
-        self.count(situation);
-        self.with(app, |watched| {
-            watched.objects.note_hazard(member, situation);
-        });
+    /// Notes the cluster on which a user is deleting an app's orphans, if there is one.
+    pub fn purge(&self, fleet: &Fleet, app: &str, member: Option<Cluster>) {
+        self.with(app, |it| it.memory.departures.purged = member);
+        self.look(fleet, Sight::User);
+    }
+
+    /// Notes that a user lets the hub's version replace what a cluster has.
+    pub fn accept(&self, app: &str, member: Cluster) {
+        self.with(app, |it| it.memory.objects.accept(member));
+        self.add(app, Event::Accepted(member));
+    }
+
+    /// Notes that a user lets KubeFleet's agent apply the Works from a backup. Nothing can hold that agent back.
+    pub fn let_loose(&self, member: Cluster) {
+        for wish in self.wishes() {
+            self.accept(wish.name, member);
+            self.with(wish.name, |it| it.memory.availability.excuse(member));
+        }
     }
 
     /// Starts or stops to guard somebody else's object in an app's namespace.
     pub fn guard_stranger(&self, app: &str, member: Cluster, uid: Option<&str>) {
-        self.with(app, |watched| watched.objects.guard(member, uid));
+        self.with(app, |it| it.memory.objects.guard(member, uid));
     }
 
     pub fn add(&self, app: &str, event: Event) {
@@ -246,7 +262,10 @@ impl Oracle {
     }
 
     pub fn add_to_all(&self, event: &Event) {
-        let state = &mut *self.state.lock();
+        self.record_for_all(&mut self.state.lock(), event);
+    }
+
+    fn record_for_all(&self, state: &mut State, event: &Event) {
         for app in Vec::from_iter(state.apps.keys().copied()) {
             self.record(state, app, clock::monotonic(), event.clone());
         }
@@ -256,18 +275,19 @@ impl Oracle {
         if !matches!(event, Event::Trouble(_)) {
             self.net.note(|| format!("SEEN {app} {event:?}"));
         }
+        let (around, watched) = (&state.around, &state.apps[app]);
         let entry = Entry {
             at: at - self.begun,
-            since: (state.outages.last_clear(HUB, at) - self.begun).saturating_sub(RACE),
+            since: (around.outages.last_clear(HUB, at) - self.begun).saturating_sub(RACE),
             event,
         };
-        let watched = &state.apps[app];
         let case = Case {
             rules: &watched.rules,
             wish: &watched.wish,
             past: Past(&watched.history),
             base: state.apps.get(Name::Db.text()).map(|it| Past(&it.history)),
             entry: &entry,
+            heard: &|cluster| around.health.last_heard(cluster, at) - self.begun,
             verdicts: Verdicts::default(),
         };
         let verdicts = case.judge();
@@ -276,7 +296,7 @@ impl Oracle {
     }
 
     fn include(&self, all: &mut Verdicts, new: Verdicts, app: &str) {
-        for violation in &new.violations {
+        for violation in new.violations.iter().filter(|it| !all.has(it)) {
             self.net.note(|| format!("BROKEN {app} {violation}"));
         }
         all.include(new, || {
@@ -288,53 +308,103 @@ impl Oracle {
     pub fn fails(&self, server: &'static str, how: Failure, lasts: Duration) {
         if how.is_silent() {
             self.deletions.disturbed(server, lasts);
-            self.state.lock().outages.add(server, lasts);
+            self.state.lock().around.outages.add(server, lasts);
         }
-        if server == HUB {
-            return self.add_to_all(&Event::Trouble(HUB));
-        }
-        let since = clock::monotonic();
-        self.state
-            .lock()
-            .failures
-            .insert(server, Failing { how, since });
-        self.add_to_all(&Event::Failure(server, Some(how)));
+        self.set(server, Trouble::Failure(how), true);
+        self.add_to_all(&match server {
+            HUB => Event::Trouble(HUB),
+            _ => Event::Failure(server, Some(how)),
+        });
     }
 
-    pub fn recovers(&self, server: &'static str) {
-        self.state.lock().disturbed = Some(clock::monotonic());
-        if self.state.lock().failures.remove(server).is_some() {
+    pub fn recovers(&self, server: &'static str, how: Failure) {
+        self.set(server, Trouble::Failure(how), false);
+        if server != HUB {
             self.add_to_all(&Event::Failure(server, None));
         }
     }
 
-    /// When a fault has last broken a connection.
-    pub fn last_disturbed(&self) -> Option<Instant> {
-        self.state.lock().disturbed
+    /// Starts or ends a trouble of a server.
+    pub fn set(&self, server: &'static str, trouble: Trouble, is_there: bool) {
+        self.state
+            .lock()
+            .around
+            .health
+            .set(server, trouble, is_there);
+    }
+
+    fn suffer(&self, server: &'static str, trouble: Trouble, lasts: Duration) {
+        self.state.lock().around.health.add(server, trouble, lasts);
+    }
+
+    pub fn hub_died(&self) {
+        self.suffer(HUB, Trouble::Fault, Duration::ZERO);
+        self.add_to_all(&Event::HubDied);
+    }
+
+    /// Whether the hub may have had an outdated view of any server at some moment since a time.
+    pub fn was_disturbed(&self, fleet: &Fleet, since: Instant) -> bool {
+        let health = &self.state.lock().around.health;
+        fleet
+            .members()
+            .iter()
+            .any(|it| !health.is_heard_since(it, since))
+    }
+
+    /// Whether the hub has had the time to notice all failures, and to fail over.
+    pub fn are_timers_over(&self, fleet: &Fleet) -> bool {
+        let (health, now) = (&self.state.lock().around.health, clock::monotonic());
+        let is_due = |it: &Cluster| {
+            let known = health.known(fleet, it);
+            known.is_none_or(|at| at + rest::failover_takes(fleet, health) <= now)
+        };
+        health.is_calm(HUB, now) && fleet.members().iter().all(is_due)
+    }
+
+    /// Whether a fault of a member is so recent that the hub may still feel it.
+    pub fn is_recovering(&self, fleet: &Fleet) -> bool {
+        let (health, now) = (&self.state.lock().around.health, clock::monotonic());
+        fleet
+            .members()
+            .iter()
+            .any(|it| health.is_recovering(it, now))
     }
 
     pub fn backed_up(&self) {
-        for watched in self.state.lock().apps.values_mut() {
-            watched.saved = Some((watched.recorder.clone(), watched.history.len()));
-        }
+        self.state
+            .lock()
+            .apps
+            .values_mut()
+            .for_each(Watched::back_up);
     }
 
     /// Notes that the hub's API server has just been replaced.
     pub fn hub_is(&self, fleet: &Fleet, replaced: Replaced) {
-        for watched in self.state.lock().apps.values_mut() {
-            watched.statuses.forget();
-            let bindings = view::bindings(fleet.server(HUB), watched.wish.name);
-            watched
-                .availability
-                .hub_is(replaced, bindings, &watched.copies);
-            if replaced != Replaced::Rebuilt {
-                watched.rewind();
-            }
+        let (mut state, now) = (self.state.lock(), Some(clock::monotonic()));
+        for watched in state.apps.values_mut() {
+            watched.hub_is(fleet, replaced);
         }
+        state
+            .verdicts
+            .count(Situation::RestoreUnnoticed, replaced == Replaced::Unnoticed);
         if replaced == Replaced::Rebuilt {
-            self.add_to_all(&Event::Rebuilt);
+            state.around.rebuilt = now;
+            self.record_for_all(&mut state, &Event::Rebuilt);
+        } else {
+            state.around.restored = now;
         }
+        drop(state);
         self.look(fleet, Sight::Backup);
+    }
+
+    /// Notes that a member's API server has just been restored.
+    pub fn member_is_restored(&self, fleet: &Fleet, member: Cluster) {
+        for watched in self.state.lock().apps.values_mut() {
+            watched.memory.departures.restore_member(member);
+            watched.memory.availability.excuse(member);
+        }
+        self.count(Situation::MemberRestored);
+        self.look(fleet, Sight::Edit(member));
     }
 
     pub fn look(&self, fleet: &Fleet, sight: Sight) {
@@ -343,25 +413,22 @@ impl Oracle {
 
     fn look_since(&self, fleet: &Fleet, sight: Sight, sent: Instant) {
         let state = &mut *self.state.lock();
+        if state.apps.is_empty() {
+            return;
+        }
+        self.look_around(state, fleet, sight);
         // The dependency comes first, so its history is complete when the dependent app is judged.
         for app in Vec::from_iter(state.apps.keys().copied()) {
             let dependent = state.apps.get(Name::Web.text());
             let dependent =
                 dependent.filter(|it| app != it.wish.name && it.wish.has(Feature::Dependent));
-            let needed = dependent
-                .map(|it| it.availability.staying(&it.objects))
-                .unwrap_or_default();
-            let watched = state.apps.get_mut(app).unwrap();
-            let mut verdicts = Verdicts::default();
-            let look = Look {
-                fleet,
-                sight,
-                sent,
-                clear: state.outages.last_clear(HUB, sent),
-                failures: &state.failures,
-                needed: &needed,
-            };
-            let events = watched.look(&look, &mut verdicts);
+            let needed = dependent.map(Watched::staying).unwrap_or_default();
+            let (look, mut verdicts) = (state.around.look(fleet, sight, sent), Verdicts::default());
+            let events = state
+                .apps
+                .get_mut(app)
+                .unwrap()
+                .look(&look, &needed, &mut verdicts);
             self.include(&mut state.verdicts, verdicts, app);
             for event in events {
                 self.record(state, app, sent, event);
@@ -369,62 +436,56 @@ impl Oracle {
         }
     }
 
-    fn at_rest<T>(
-        &self,
-        fleet: &Fleet,
-        app: &str,
-        judge: impl FnOnce(&Watched, &Scene<'_>) -> T,
-    ) -> T {
-        let state = self.state.lock();
-        let watched = &state.apps[app];
-        let scene = Scene {
-            fleet,
-            wish: &watched.wish,
-            bindings: &view::bindings(fleet.server(HUB), app),
-            copies: &view::copies(fleet, &watched.wish),
-            failures: &state.failures,
-            sent: clock::monotonic(),
-            clear: clock::monotonic(),
-        };
-        judge(watched, &scene)
+    fn look_around(&self, state: &mut State, fleet: &Fleet, sight: Sight) {
+        if state.around.health.read_clocks() {
+            self.record_for_all(state, &Event::Jumped);
+        }
+        let (Surroundings { health, brake, .. }, mut verdicts) =
+            (&mut state.around, Verdicts::default());
+        for member in self.net.take_started_agents() {
+            health.add(member, Trouble::Fault, Duration::ZERO);
+        }
+        if sight != Sight::Members {
+            health.look(fleet);
+            brake.judge_turns(fleet, health, &mut verdicts);
+        }
+        brake.look(fleet, health, &mut verdicts);
+        self.include(&mut state.verdicts, verdicts, "the fleet");
     }
 
-    /// Judges a fleet in which nothing changes any more. The caller decides whether to [`Self::report`] the result.
-    pub fn judge_rest(&self, fleet: &Fleet) -> Verdicts {
-        let mut all = Verdicts::default();
-        for wish in self.wishes().iter().filter(|it| it.is_placed) {
+    /// Judges a fleet in which nothing changes any more.
+    pub fn judge_rest(&self, fleet: &Fleet) {
+        self.look(fleet, Sight::Hub);
+        let state = &mut *self.state.lock();
+        let look = state.around.look(fleet, Sight::Hub, clock::monotonic());
+        for (app, watched) in state.apps.iter().filter(|(_, it)| it.wish.is_placed) {
             let mut verdicts = Verdicts::default();
-            self.at_rest(fleet, wish.name, |watched, scene| {
-                watched
-                    .statuses
-                    .are_exact(scene, &watched.objects, &mut verdicts);
-                rest::judge(
-                    scene,
-                    Past(&watched.history),
-                    &watched.availability,
-                    &mut verdicts,
-                );
-            });
-            all.include(verdicts, || wish.name.to_owned());
+            watched.judge_rest(&look, &mut verdicts);
+            self.include(&mut state.verdicts, verdicts, app);
         }
-        all
     }
 
     /// Describes how an app differs from its desired state, if it does.
     pub fn lack(&self, fleet: &Fleet, app: &str) -> Option<String> {
-        self.at_rest(fleet, app, |watched, scene| {
-            rest::lack(scene, &watched.availability).or_else(|| charts::lack(scene))
-        })
+        self.look(fleet, Sight::Hub);
+        let state = self.state.lock();
+        state.apps[app].lack(&state.around.look(fleet, Sight::Hub, clock::monotonic()))
     }
 
-    pub fn report(&self, verdicts: Verdicts) {
-        self.include(&mut self.state.lock().verdicts, verdicts, "the fleet");
+    /// What keeps an app from its desired state, if the oracle can tell.
+    pub fn dead_end(&self, fleet: &Fleet) -> Option<Situation> {
+        let state = self.state.lock();
+        let look = state.around.look(fleet, Sight::Hub, clock::monotonic());
+        state.apps.values().find_map(|it| it.dead_end(&look))
     }
 
     pub fn violate(&self, violation: Violation) {
         let mut verdicts = Verdicts::default();
+        verdicts
+            .counts
+            .extend(violation.situation.map(|it| (it, 1)));
         verdicts.add(violation);
-        self.report(verdicts);
+        self.include(&mut self.state.lock().verdicts, verdicts, "the fleet");
     }
 
     pub fn count(&self, situation: Situation) {
@@ -441,98 +502,6 @@ impl Oracle {
     }
 }
 
-/// One look at the fleet.
-struct Look<'a> {
-    fleet: &'a Fleet,
-    sight: Sight,
-    sent: Instant,
-    clear: Instant,
-    failures: &'a BTreeMap<Cluster, Failing>,
-    /// The clusters on which another app needs this one.
-    needed: &'a [Cluster],
-}
-
-impl Watched {
-    /// Applies the rules that need no history, and returns the new events.
-    fn look(&mut self, look: &Look<'_>, verdicts: &mut Verdicts) -> Vec<Event> {
-        let copies = view::copies(look.fleet, &self.wish);
-        let scene = Scene {
-            fleet: look.fleet,
-            wish: &self.wish,
-            bindings: &view::bindings(look.fleet.server(HUB), self.wish.name),
-            copies: &copies,
-            failures: look.failures,
-            sent: look.sent,
-            clear: look.clear,
-        };
-        let changed = copies.iter().filter(|(cluster, now)| {
-            let before = self.copies.get(*cluster);
-            before.is_none_or(|it| (it.version, it.is_ready) != (now.version, now.is_ready))
-        });
-        let deployed = changed.map(|(cluster, it)| Event::Deployed {
-            cluster,
-            version: it.version,
-            is_ready: it.is_ready,
-        });
-        let mut events = Vec::from_iter(deployed);
-        self.objects.judge(&scene, verdicts);
-        if look.sight != Sight::Backup {
-            charts::judge(&scene, &self.copies, verdicts);
-            listed::judge(&scene, verdicts);
-        }
-        self.statuses.note_versions(&self.objects);
-        self.availability
-            .judge_copies(&scene, &self.copies, &self.objects, verdicts);
-        self.availability.judge_dependents(
-            &scene,
-            &self.copies,
-            &self.objects,
-            look.needed,
-            verdicts,
-        );
-        if look.sight != Sight::Members {
-            events.extend(self.recorder.look(&scene));
-            self.availability
-                .judge_bindings(&scene, look.sight, &self.objects, verdicts);
-            self.statuses.judge(&scene, verdicts);
-        }
-        for event in &mut events {
-            match event {
-                Event::Assigned(it) if look.sight == Sight::Backup => it.by = Assigner::Backup,
-                Event::Run(run)
-                    if run.phase.is_over() || run.phase == history::Phase::RollingBack =>
-                {
-                    self.availability.allow(Licence::Interrupt);
-                }
-                _ => {}
-            }
-        }
-        self.copies = copies;
-        events
-    }
-
-    /// Forgets what the hub has forgotten: all that was written to it since the backup.
-    fn rewind(&mut self) {
-        let (recorder, length) = self.saved.clone().unwrap_or_default();
-        self.recorder = recorder;
-        for mut entry in self.history.split_off(length) {
-            entry.event = match entry.event {
-                Event::Assigned(it) => Event::Forgotten(it.cluster, it.version),
-                it @ (Event::Deployed { .. }
-                | Event::Failure(..)
-                | Event::Forgotten(..)
-                | Event::Edited
-                | Event::Rotated
-                | Event::Dismissed) => it,
-                // A hub that goes on still knows these passes.
-                Event::Sample(it) if it.verdict == history::Verdict::Good => Event::Sample(it),
-                _ => continue,
-            };
-            self.history.push(entry);
-        }
-    }
-}
-
 impl Observer for Oracle {
     fn written(&self, fleet: &Fleet, write: &Write<'_>) {
         self.deletions.written(fleet, write);
@@ -544,10 +513,9 @@ impl Observer for Oracle {
             "/works",
         ];
         if !is_idle.iter().any(|part| write.path.contains(part)) {
-            let sight = if write.server == HUB {
-                Sight::All
-            } else {
-                Sight::Members
+            let sight = match write.server {
+                HUB => Sight::Hub,
+                _ => Sight::Members,
             };
             self.look_since(fleet, sight, write.sent);
         }
@@ -555,15 +523,23 @@ impl Observer for Oracle {
 
     fn disturbed(&self, server: &'static str, lasts: Duration) {
         self.deletions.disturbed(server, lasts);
-        self.state.lock().outages.add(server, lasts);
-        self.state.lock().disturbed = Some(clock::monotonic() + lasts);
+        self.state.lock().around.outages.add(server, lasts);
+        self.suffer(server, Trouble::Fault, lasts);
         self.add_to_all(&Event::Trouble(server));
     }
 
     fn out_of_touch(&self, member: &'static str, lasts: Duration) {
         self.deletions.out_of_touch(member, lasts);
-        self.state.lock().disturbed = Some(clock::monotonic() + lasts);
+        self.suffer(member, Trouble::Fault, lasts);
         self.add_to_all(&Event::Trouble(member));
+    }
+
+    fn died_in_delivery(&self) {
+        self.count(Situation::DiedInDelivery);
+    }
+
+    fn rejected(&self, member: &'static str) {
+        self.suffer(member, Trouble::Rejection, Duration::ZERO);
     }
 }
 

@@ -7,7 +7,7 @@
 //! | `shrink` | makes a failing script shorter |
 //!
 //! A step that is not possible, such as one for a cluster that doesn't exist, does nothing. So every part of a script
-//! is a script, too.
+//! is a script, too. In the scripts of the folder `scripts`, every step must be possible.
 
 pub mod draw;
 pub mod shrink;
@@ -18,9 +18,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::fleet::Delivery;
+use crate::oracle::verdicts::Situation;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Script {
+    /// What must occur while it is played. Otherwise it no longer tests what it was written for.
+    pub reaches: BTreeSet<Situation>,
     pub fleet: Setting,
     pub members: Vec<Member>,
     pub apps: BTreeMap<Name, App>,
@@ -51,6 +54,8 @@ pub enum Trait {
     LooseClock,
     /// There are apps with several placements, which users rearrange.
     Sharing,
+    /// Users apply their manifests in a random order, with pauses in between.
+    AnyOrder,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -92,6 +97,8 @@ pub struct App {
     pub with: BTreeSet<Feature>,
     /// The N of PickN, which prefers low numbers. Without it, the type is PickAll.
     pub pick: Option<usize>,
+    /// At first, the policy selects no cluster of a later stage than this one.
+    pub last_stage: Option<usize>,
     /// Turns failover on.
     pub on_return: Option<OnReturn>,
     /// Gives automatic runs a failure threshold.
@@ -154,6 +161,8 @@ pub enum Feature {
     /// It depends on `db`.
     Dependent,
     Claim,
+    /// It fails over although it has a claim.
+    AllowVolumes,
     Envelope,
     Budget,
     /// `whenToApply: IfNotDrifted`. Nobody edits the members, so no fault may make the hub see drift.
@@ -225,7 +234,23 @@ pub enum Act {
     Exclude {
         member: usize,
     },
+    /// Lets the policy select the clusters of these stages.
+    Select {
+        first: usize,
+        last: usize,
+    },
+    /// Changes the N of PickN, or the number of names of PickFixed.
+    Pick {
+        count: usize,
+    },
     DropConfig,
+    /// Deletes an object on the hub and then creates it again, as a tool does that prunes first.
+    Recreate {
+        what: Pruned,
+        seconds: u64,
+    },
+    /// Deletes what `windlass orphans` lists.
+    DeleteOrphans,
     /// Creates somebody else's object in the app's namespace.
     Stranger {
         member: usize,
@@ -264,6 +289,14 @@ pub enum Act {
     Await {
         member: usize,
     },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Pruned {
+    Config,
+    Claim,
+    Placement,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -325,6 +358,8 @@ pub enum Incident {
     Recover,
     /// Somebody sets `windlass.dev/lost`.
     DeclareLost,
+    Cordon,
+    Uncordon,
     Leave,
     Join,
     Migrate {
@@ -388,6 +423,10 @@ pub enum Happening {
     Crash {
         writes: u64,
     },
+    /// A hub dies in a delivery, right after this write. Unlike a number of writes, that keeps its meaning.
+    CrashAfter {
+        write: Delivered,
+    },
     /// The hubs restart at once.
     Restart,
     /// The hub's API server fails.
@@ -397,6 +436,10 @@ pub enum Happening {
     },
     Jump {
         seconds: i64,
+    },
+    /// Hours pass at once. All hubs and agents restart, because their timers don't follow the wall clock.
+    Pass {
+        hours: i64,
     },
     /// Takes etcd backups of all servers.
     BackUp,
@@ -410,6 +453,14 @@ pub enum Happening {
     Rebuild {
         from: Saved,
     },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Delivered {
+    /// An AppliedWork's record of what the hub is about to apply.
+    Record,
+    Workload,
 }
 
 /// What a backup of objects contains.

@@ -1,6 +1,7 @@
 //! The tests that play seeds and scripts. `hack/simulate` sets their variables.
 
-use std::collections::BTreeMap;
+mod survey;
+
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -8,17 +9,16 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use windlass_cluster::clock;
 
+use self::survey::{Found, Survey};
 use crate::expected::{EXPECTED, is_expected};
 use crate::fleet::Template;
-use crate::oracle::verdicts::{Counts, Rule, Situation, Violation};
+use crate::oracle::verdicts::{Rule, Situation, Violation};
 use crate::script::draw::{self, Focus};
 use crate::script::shrink::shrink;
 use crate::script::{Script, text};
 use crate::world::{self, Played};
 use crate::{alone, note_panics, number};
 
-/// So many seeds must reach every [`Situation`]. Fewer reach the rare ones only by chance.
-const SEEDS_FOR_ALL: u64 = 500;
 /// The last even seed of the ordinary tests, so that a new script adds only its own variation to them.
 const LAST_DRAWN: u64 = 64;
 /// After this time, a script counts as short enough. `WINDLASS_SHRINK=1` continues with it.
@@ -33,7 +33,12 @@ fn quietly(template: &Arc<Template>, script: &Script) -> Played {
 
 fn played(template: &Arc<Template>, script: &Script, is_loud: bool) -> Played {
     let (template, script) = (Arc::clone(template), script.clone());
-    let played = alone(async move || Ok(world::play(&template, &script, is_loud).await));
+    outcome(async move || world::play(&template, &script, is_loud).await)
+}
+
+/// Plays something in a thread of its own. A panic is a violation.
+pub fn outcome(play: impl AsyncFnOnce() -> Played + Send + 'static) -> Played {
+    let played = alone(async move || Ok(play().await));
     played.unwrap_or_else(|why| {
         let mut played = Played::default();
         played.verdicts.add(Violation::new(Rule::Panic, why));
@@ -42,7 +47,7 @@ fn played(template: &Arc<Template>, script: &Script, is_loud: bool) -> Played {
 }
 
 /// Triggers the process's one-time initialization first. Otherwise it would change the order of one seed's hash maps.
-fn template() -> Arc<Template> {
+pub fn template() -> Arc<Template> {
     static WARM: OnceLock<()> = OnceLock::new();
     let template = Arc::new(Template::new());
     WARM.get_or_init(|| {
@@ -61,7 +66,7 @@ fn unexpected(played: &Played) -> Option<&Violation> {
 }
 
 /// Calls `work` for each item on all cores, until it returns false.
-fn on_all_cores<T>(items: impl Iterator<Item = T> + Send, work: impl Fn(T) -> bool + Sync) {
+pub fn on_all_cores<T>(items: impl Iterator<Item = T> + Send, work: impl Fn(T) -> bool + Sync) {
     let (items, goes_on) = (Mutex::new(items), AtomicBool::new(true));
     let next = || {
         items
@@ -80,20 +85,21 @@ fn on_all_cores<T>(items: impl Iterator<Item = T> + Send, work: impl Fn(T) -> bo
     });
 }
 
-/// A short script that breaks a rule in the same way, with its violation.
-fn shrunk(template: &Arc<Template>, script: Script, violation: &Violation) -> String {
-    let (mut last, begun) = (violation.clone(), clock::monotonic());
-    let script = shrink(script, |script| {
+/// A short script that breaks a rule in the same way.
+fn shrunk(template: &Arc<Template>, found: &Found) -> Found {
+    let (mut last, begun) = (found.clone(), clock::monotonic());
+    shrink(found.script.clone(), |script| {
         if begun.elapsed() > SHRINKING {
             return false;
         }
-        let violations = quietly(template, script).verdicts.violations;
-        let found = violations.into_iter().find(|it| it.is_like(violation));
-        found.map(|it| last = it).is_some()
+        let played = quietly(template, script);
+        let mut violations = played.verdicts.violations.iter();
+        let violation = violations.find(|it| it.is_like(&found.violation));
+        violation
+            .map(|it| last = Found::new(&found.name, script, &played, it))
+            .is_some()
     });
-    format!(
-        "{last}\nSave this script in crates/windlass/tests/simulation/scripts to make it a test:\n\n{script}"
-    )
+    last
 }
 
 /// Plays one script, and prints every write.
@@ -101,72 +107,37 @@ fn replay(script: &Script) {
     println!("{script}");
     let template = template();
     let played = played(&template, script, true);
-    played
-        .verdicts
-        .violations
-        .iter()
-        .for_each(|it| println!("{it}"));
-    if let Some(violation) = unexpected(&played) {
-        assert!(
-            number("WINDLASS_SHRINK") != Some(1),
-            "{}",
-            shrunk(&template, script.clone(), violation)
-        );
-        panic!("{violation}");
+    println!("It reaches {:?}", played.verdicts.counts.keys());
+    let violations = &played.verdicts.violations;
+    violations.iter().for_each(|it| println!("{it}"));
+    let first = unexpected(&played).or(violations.first());
+    if let Some(violation) = first.filter(|_| number("WINDLASS_SHRINK") == Some(1)) {
+        let found = Found::new("replay", script, &played, violation);
+        println!("\n{}", shrunk(&template, &found));
     }
+    assert_eq!(unexpected(&played), None);
 }
 
-/// What a number of seeds have found.
-#[derive(Default)]
-struct Survey {
-    seeds: u64,
-    counts: Counts,
-    /// The seeds that have broken each rule, in each situation.
-    broken: BTreeMap<(Rule, Option<Situation>), Vec<u64>>,
-    failures: BTreeMap<u64, Violation>,
+/// The seeds to play, as the variables choose them.
+struct Choice {
+    first: Option<u64>,
+    minutes: Option<u64>,
+    count: Option<u64>,
 }
 
-impl Survey {
-    fn add(&mut self, seed: u64, played: &Played) {
-        self.seeds += 1;
-        for situation in played.verdicts.counts.keys() {
-            *self.counts.entry(*situation).or_default() += 1;
-        }
-        for it in &played.verdicts.violations {
-            self.broken
-                .entry((it.rule, it.situation))
-                .or_default()
-                .push(seed);
-        }
-        if let Some(violation) = unexpected(played) {
-            println!("WINDLASS_SEED={seed}: {violation}");
-            self.failures.insert(seed, violation.clone());
-        }
+impl Choice {
+    const fn is_default(&self) -> bool {
+        self.first.is_none() && self.minutes.is_none() && self.count.is_none()
     }
 
-    fn print(&self) {
-        println!("\n  seeds  reach the situation");
-        for situation in Situation::ALL {
-            println!(
-                "{:>7}  {situation:?}",
-                self.counts.get(situation).unwrap_or(&0)
-            );
-        }
-        println!("\n  seeds  break the rule");
-        for ((rule, situation), seeds) in &self.broken {
-            let known = EXPECTED
-                .iter()
-                .find(|it| (it.rule, Some(it.situation)) == (*rule, *situation));
-            let name = known.map_or_else(
-                || "UNEXPECTED".to_owned(),
-                |it| format!("expected: {}", it.name),
-            );
-            println!(
-                "{:>7}  {rule:?} ({name}), first {:?}",
-                seeds.len(),
-                &seeds[..seeds.len().min(5)]
-            );
-        }
+    /// By default, each script is varied once.
+    fn seeds(&self) -> impl Iterator<Item = u64> + Send {
+        let count = match self.minutes {
+            Some(_) => u64::MAX,
+            None => self.count.unwrap_or(2 * text::names().len() as u64),
+        };
+        let seeds = (self.first.unwrap_or(1)..).take(usize::try_from(count).unwrap());
+        seeds.filter(|it| !self.is_default() || it % 2 == 1 || *it <= LAST_DRAWN)
     }
 }
 
@@ -174,75 +145,93 @@ impl Survey {
 /// |---|---|
 /// | `WINDLASS_SEED`, `WINDLASS_SCRIPT` | replays one seed or script. With `WINDLASS_SHRINK=1`, it then shrinks it |
 /// | `WINDLASS_SEEDS`, `WINDLASS_MINUTES`, `WINDLASS_FIRST_SEED` | choose the seeds |
-/// | `WINDLASS_GO_ON=1` | lists all seeds that fail, and shrinks none |
+/// | `WINDLASS_GO_ON=1` | goes on after a failure |
+/// | `WINDLASS_FAILURES` | the folder for the scripts of seeds that fail |
+/// | `WINDLASS_SHRINK=0` | leaves those scripts as they were drawn |
 #[test]
 fn no_seed_breaks_a_rule() {
-    let focus = Focus::chosen();
-    let one = std::env::var("WINDLASS_SCRIPT")
+    let drawn = |seed| draw::script(seed, Focus::of(seed));
+    let named = std::env::var("WINDLASS_SCRIPT")
         .ok()
         .map(|it| text::read(&it));
-    if let Some(script) = one.or_else(|| Some(draw::script(number("WINDLASS_SEED")?, focus))) {
+    if let Some(script) = named.or_else(|| number("WINDLASS_SEED").map(drawn)) {
         return replay(&script);
     }
-    let (first, minutes, chosen) = (
-        number("WINDLASS_FIRST_SEED"),
-        number("WINDLASS_MINUTES"),
-        number("WINDLASS_SEEDS"),
+    let choice = Choice {
+        first: number("WINDLASS_FIRST_SEED"),
+        minutes: number("WINDLASS_MINUTES"),
+        count: number("WINDLASS_SEEDS"),
+    };
+    let (template, begun) = (template(), clock::monotonic());
+    let (survey, goes_on) = (
+        Mutex::new(Survey::new(survey::folder())),
+        number("WINDLASS_GO_ON") == Some(1),
     );
-    // By default, each script is varied once.
-    let count = minutes.map_or_else(
-        || chosen.unwrap_or(2 * text::names().len() as u64),
-        |_| u64::MAX,
-    );
-    let (template, survey, begun) = (
-        template(),
-        Mutex::new(Survey::default()),
-        clock::monotonic(),
-    );
-    let goes_on = number("WINDLASS_GO_ON") == Some(1);
-    let is_default = (first, minutes, chosen) == (None, None, None);
-    let seeds = (first.unwrap_or(1)..).take(usize::try_from(count).unwrap());
-    on_all_cores(
-        seeds.filter(|it| !is_default || it % 2 == 1 || *it <= LAST_DRAWN),
-        |seed| {
-            let played = quietly(&template, &draw::script(seed, focus));
-            survey.lock().add(seed, &played);
-            let has_time = minutes.is_none_or(|it| begun.elapsed() < Duration::from_mins(it));
-            has_time && (goes_on || unexpected(&played).is_none())
-        },
-    );
+    on_all_cores(choice.seeds(), |seed| {
+        let (script, name) = (drawn(seed), format!("{}-{seed}", Focus::of(seed).name()));
+        let played = quietly(&template, &script);
+        survey.lock().add(&name, &script, &played);
+        let has_time = choice
+            .minutes
+            .is_none_or(|it| begun.elapsed() < Duration::from_mins(it));
+        has_time && (goes_on || unexpected(&played).is_none())
+    });
     let survey = survey.into_inner();
-    survey.print();
     println!(
-        "{} seeds in {:.0} s",
+        "{survey}{} seeds in {:.0} s",
         survey.seeds,
         begun.elapsed().as_secs_f64()
     );
-    if let Some((seed, violation)) = survey.failures.first_key_value() {
-        assert!(!goes_on, "these seeds fail: {:?}", survey.failures.keys());
-        panic!(
-            "WINDLASS_SEED={seed}: {}",
-            shrunk(&template, draw::script(*seed, focus), violation)
-        );
+    let new = survey.new_kinds();
+    if number("WINDLASS_SHRINK") != Some(0) {
+        on_all_cores(new.iter(), |found| {
+            let short = shrunk(&template, found);
+            println!(
+                "\n{short}\nIt is saved as {}",
+                survey.save(&short).display()
+            );
+            true
+        });
     }
-    let mut needed = match (first, minutes, chosen) {
-        _ if focus != Focus::None || number("WINDLASS_AGENTS").is_some() => Vec::new(),
-        _ if survey.seeds >= SEEDS_FOR_ALL => Situation::ALL.to_vec(),
-        (None, None, None) => EXPECTED
+    let names = Vec::from_iter(new.iter().map(|it| &it.name));
+    assert!(names.is_empty(), "these seeds fail in new ways: {names:?}");
+    let is_plain =
+        choice.is_default() && Focus::of(0) == Focus::None && number("WINDLASS_AGENTS").is_none();
+    let needed = Situation::COMMON.iter().filter(|_| is_plain);
+    let missed = Vec::from_iter(needed.filter(|it| !survey.has_reached(**it)));
+    assert!(missed.is_empty(), "no seed reaches {missed:?}");
+}
+
+/// What is wrong with the result of a script of the folder.
+fn problems(name: &str, script: &Script, played: &Played) -> Vec<String> {
+    let verdicts = &played.verdicts;
+    let mut all = Vec::from_iter(unexpected(played).map(Violation::to_string));
+    let own = EXPECTED.iter().find(|it| it.name == name);
+    if own.is_some_and(|own| !verdicts.violations.iter().any(|it| own.covers(it))) {
+        all.push("it no longer fails; remove its entry from expected.rs, and keep it".to_owned());
+    }
+    let missed = Vec::from_iter(
+        script
+            .reaches
             .iter()
-            .map(|it| it.situation)
-            .chain(Situation::COMMON.iter().copied())
-            .collect(),
-        _ => Vec::new(),
-    };
-    needed.retain(|it| !survey.counts.contains_key(it));
-    assert!(needed.is_empty(), "no seed reaches {needed:?}");
+            .filter(|it| !verdicts.counts.contains_key(it)),
+    );
+    if script.reaches.is_empty() || !missed.is_empty() {
+        let reached = verdicts.counts.keys();
+        all.push(format!("it must name a situation with `reaches`, and reach it. It misses {missed:?}, and reaches {reached:?}"));
+    }
+    all.extend(
+        played
+            .idle
+            .iter()
+            .map(|it| format!("the step `{it}` does nothing")),
+    );
+    all.iter().map(|it| format!("{name}: {it}")).collect()
 }
 
 #[test]
-fn scripts_break_no_rule_except_as_expected() {
-    let (template, problems) = (template(), Mutex::new(Vec::new()));
-    let names = text::names();
+fn scripts_reach_their_situations_and_break_no_rule_except_as_expected() {
+    let (template, names, found) = (template(), text::names(), Mutex::new(Vec::new()));
     let lost = EXPECTED
         .iter()
         .find(|it| !names.iter().any(|name| name == it.name));
@@ -252,30 +241,54 @@ fn scripts_break_no_rule_except_as_expected() {
         "this expected failure has no script"
     );
     on_all_cores(names.iter(), |name| {
-        let played = quietly(&template, &text::read(name));
-        problems
-            .lock()
-            .extend(unexpected(&played).map(|it| format!("{name}: {it}")));
-        let own = EXPECTED.iter().find(|it| it.name == name);
-        if own.is_some_and(|it| {
-            !played
-                .verdicts
-                .violations
-                .iter()
-                .any(|violation| it.covers(violation))
-        }) {
-            problems.lock().push(format!(
-                "{name} no longer fails; remove its entry from expected.rs, and keep its script"
-            ));
-        }
+        let script = text::read(name);
+        let played = quietly(&template, &script);
+        found.lock().extend(problems(name, &script, &played));
         true
     });
-    let problems = problems.into_inner();
-    assert!(problems.is_empty(), "{}", problems.join("\n"));
+    let found = found.into_inner();
+    assert!(found.is_empty(), "{}", found.join("\n"));
 }
 
 #[test]
-fn same_script_replays_identically() {
+fn each_situation_has_a_script_that_reaches_it() {
+    let scripts = text::names().into_iter().map(|name| text::read(&name));
+    let reached = Vec::from_iter(scripts.flat_map(|it| it.reaches));
+    let mut missed = Situation::ALL.to_vec();
+    missed.retain(|it| !reached.contains(it) && !Situation::COMMON.contains(it));
+    assert!(missed.is_empty(), "no script reaches {missed:?}");
+}
+
+#[test]
+fn script_fails_if_it_tests_nothing() {
+    let template = template();
+    let rows = [
+        ("reaches TurnedReady", ""),
+        ("", "it must name a situation"),
+        ("reaches TurnedReady RolledBack", "It misses [RolledBack]"),
+        (
+            "reaches TurnedReady\nmember-2 leave",
+            "`member-2 leave` does nothing",
+        ),
+        ("reaches TurnedReady\nweb retry", "`web retry` does nothing"),
+    ];
+    for (lines, expected) in rows {
+        let script = format!("given member\ngiven web\n{lines}").parse().unwrap();
+        let found = problems("it", &script, &quietly(&template, &script)).concat();
+        assert!(
+            found.contains(expected) && found.is_empty() == expected.is_empty(),
+            "{lines}: {found}"
+        );
+    }
+}
+
+/// Simulations share the process, and with it the decoded answers of discovery.
+#[test]
+fn script_replays_identically_alone_and_beside_others() {
     let (template, script) = (template(), WARM_UP.parse().unwrap());
-    assert_eq!(quietly(&template, &script), quietly(&template, &script));
+    let first = quietly(&template, &script);
+    on_all_cores(0..4, |_| {
+        assert_eq!(quietly(&template, &script), first);
+        true
+    });
 }

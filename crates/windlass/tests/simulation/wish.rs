@@ -1,6 +1,7 @@
 //! What users have asked for an app. The world writes it to the hub, and the oracle compares the clusters with it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 use crate::fleet::{Delivery, MEMBERS};
 use crate::script::{App, ClassState, Feature, Member, Name, Quality, Script, Tuning};
@@ -39,6 +40,8 @@ pub struct Wish {
     pub total: u64,
     pub weights: BTreeMap<&'static str, u64>,
     pub excluded: Option<&'static str>,
+    /// The stages whose clusters the policy selects.
+    pub stages: RangeInclusive<usize>,
     pub class: ClassState,
 }
 
@@ -69,6 +72,7 @@ impl Wish {
             total: app.divide.unwrap_or(2),
             weights: BTreeMap::new(),
             excluded: None,
+            stages: usize::from(app.has(Feature::NoCanary))..=app.last_stage.unwrap_or(usize::MAX),
             class: ClassState::Sound,
             app,
         }
@@ -113,7 +117,7 @@ impl Wish {
     /// The clusters that the policy allows, best first.
     pub fn eligible(&self) -> Vec<&'static str> {
         let all = self.members.iter().filter(|(name, member)| {
-            Some(**name) != self.excluded && (member.stage > 0 || !self.has(Feature::NoCanary))
+            Some(**name) != self.excluded && self.stages.contains(&member.stage)
         });
         let most = self.app.pick.filter(|_| self.has(Feature::Fixed));
         let names = all.map(|(name, _)| *name);

@@ -41,7 +41,7 @@ use crate::fleet::{Delivery, Fleet, HUB, MEMBERS, Template, address, epoch};
 use crate::net::Net;
 use crate::oracle::verdicts::{Rule, Situation, Verdicts, Violation};
 use crate::oracle::{Oracle, Replaced, Sight};
-use crate::script::{Happening, Script, Step, Trait};
+use crate::script::{Delivered, Happening, Script, Step, Trait};
 use crate::sharing::Sharing;
 
 /// What all parts of a simulation share.
@@ -58,13 +58,15 @@ pub struct Played {
     /// A hash of all requests.
     pub course: u64,
     pub verdicts: Verdicts,
+    /// The steps that were not possible, or whose command has failed.
+    pub idle: Vec<String>,
 }
 
 pub struct World {
     pub stage: Stage,
     script: Script,
     crew: Crew,
-    hubs: Hubs,
+    pub hubs: Hubs,
     troubles: Troubles,
     clerk: Arc<Clerk>,
     prometheus: Arc<Prometheus>,
@@ -77,8 +79,7 @@ pub struct World {
     saved: BTreeMap<&'static str, Backup>,
     /// The hub's API server before the first placement. It is useless after a cluster has changed its delivery.
     empty: Option<Backup>,
-    /// Whether objects may be on clusters that the hub doesn't know about.
-    has_orphans: bool,
+    idle: Vec<String>,
     /// The members that were restored from a backup.
     restored: BTreeSet<&'static str>,
     /// The members whose migration has not ended.
@@ -134,7 +135,7 @@ impl World {
             kubeconfig: template.kubeconfig(),
             saved: BTreeMap::new(),
             empty: None,
-            has_orphans: false,
+            idle: Vec::new(),
             restored: BTreeSet::new(),
             migrating: BTreeSet::new(),
             stage,
@@ -185,58 +186,68 @@ impl World {
 
     pub async fn take(&mut self, step: Step) {
         self.note(|| format!("STEP {step}"));
-        match step {
-            Step::App(name, act) => drop(self.act(name, act).await),
-            Step::Member(number, incident) => {
-                if let Some(member) = self.member(number) {
-                    self.suffer(member, incident).await;
-                }
-            }
-            Step::Fleet(happening) => self.happen(happening).await,
-            Step::Shared(what, dice) => {
-                if let Some(sharing) = &mut self.sharing
-                    && sharing.step(what, dice).await.is_some()
-                {
-                    self.stage.oracle.count(Situation::SharedStep);
-                }
-            }
+        if self.try_to_take(step).await.is_none() {
+            self.note(|| format!("IDLE {step}"));
+            self.idle.push(step.to_string());
         }
-        self.stage.oracle.look(&self.stage.fleet, Sight::All);
+        self.stage.oracle.look(&self.stage.fleet, Sight::User);
     }
 
-    async fn happen(&mut self, happening: Happening) {
+    async fn try_to_take(&mut self, step: Step) -> Option<()> {
+        match step {
+            Step::App(name, act) => self.act(name, act).await,
+            Step::Member(number, incident) => self.suffer(self.member(number)?, incident).await,
+            Step::Fleet(happening) => self.happen(happening).await,
+            Step::Shared(what, dice) => {
+                self.sharing.as_mut()?.step(what, dice).await?;
+                self.stage.oracle.count(Situation::SharedStep);
+                Some(())
+            }
+        }
+    }
+
+    async fn happen(&mut self, happening: Happening) -> Option<()> {
+        let duration = Duration::from_secs;
         match happening {
-            Happening::Wait { seconds } => clock::sleep(Duration::from_secs(seconds)).await,
+            Happening::Wait { seconds } => clock::sleep(duration(seconds)).await,
             Happening::Rest => self.rest().await,
             Happening::Crash { writes } => self.stage.net.kill_in(writes),
+            Happening::CrashAfter { write } => self.stage.net.kill_after(match write {
+                Delivered::Record => "-work/status",
+                Delivered::Workload => "/deployments/",
+            }),
             Happening::Outage { how, seconds } => {
-                self.troubles
-                    .fail(HUB, how, Duration::from_secs(seconds))
-                    .await;
+                self.troubles.fail(HUB, how, duration(seconds)).await?
             }
             Happening::Jump { seconds } => simulated::jump(SignedDuration::from_secs(seconds)),
-            Happening::BackUp => self.back_up(),
+            Happening::Pass { hours } => {
+                self.hubs.kill();
+                self.stage
+                    .fleet
+                    .members()
+                    .iter()
+                    .for_each(|it| self.stage.net.kill_agent(it));
+                simulated::jump(SignedDuration::from_hours(hours));
+            }
+            Happening::BackUp => self.back_up()?,
             Happening::Restart => self.hubs.kill(),
             Happening::Restore { seconds } => {
-                self.restore(Replaced::Restored, Duration::from_secs(seconds))
-                    .await;
+                self.restore(Replaced::Restored, duration(seconds)).await?
             }
-            Happening::RestoreUnnoticed => {
-                self.restore(Replaced::Unnoticed, Duration::from_secs(10))
-                    .await;
-            }
-            Happening::Rebuild { from } => self.rebuild(from).await,
+            Happening::RestoreUnnoticed => self.restore(Replaced::Unnoticed, duration(10)).await?,
+            Happening::Rebuild { from } => self.rebuild(from).await?,
         }
+        Some(())
     }
 
     /// Whether a rule is broken in a way that is not expected.
-    fn has_failed(&self) -> bool {
+    pub fn has_failed(&self) -> bool {
         let oracle = &self.stage.oracle;
         if let Err(why) = self.crew.conduct() {
             oracle.violate(Violation::new(Rule::AgentMisbehaves, why));
         }
         if let Some(finding) = self.sharing.as_ref().and_then(Sharing::finding) {
-            oracle.violate(Violation::new(Rule::SharedObjectLost, finding.to_string()));
+            oracle.violate(finding.violation());
         }
         !oracle.verdicts().violations.iter().all(is_expected)
     }
@@ -247,11 +258,17 @@ impl World {
         {
             self.stage.oracle.violate(violation);
         }
+        self.abandon()
+    }
+
+    /// Stops without the ending.
+    pub fn abandon(self) -> Played {
         self.has_failed();
         simulated::end();
         Played {
             course: self.stage.net.course(),
             verdicts: self.stage.oracle.verdicts(),
+            idle: self.idle,
         }
     }
 

@@ -12,7 +12,7 @@ use crate::script::Feature;
 use crate::wish::Wish;
 
 impl Wish {
-    /// The Job `migrate` stays after it has run, so the oracle can see it. Hooks use the app's image, so a missing one
+    /// The Jobs `migrate` and `install` stay after they have run. Hooks use the app's image, so a missing one
     /// makes them hang.
     pub(super) fn hooks(&self) -> Option<Manifest> {
         let job = |name, phase: &str, policy| {
@@ -23,7 +23,9 @@ impl Wish {
             job["metadata"]["annotations"] = json!({ "windlass.dev/hook": events.join(","), "windlass.dev/hook-delete-policy": policy });
             job
         };
-        let data = json!({ "data": { "a": job("migrate", "pre", ""), "b": job("announce", "post", "hook-succeeded") } });
+        let mut install = job("install", "pre", "");
+        install["metadata"]["annotations"]["windlass.dev/hook"] = json!("pre-install");
+        let data = json!({ "data": { "a": job("migrate", "pre", ""), "b": job("announce", "post", "hook-succeeded"), "c": install } });
         let envelope = self.object(API, "ResourceEnvelope", "hooks", data);
         self.has(Feature::Hooks).then(|| when(true, envelope))
     }

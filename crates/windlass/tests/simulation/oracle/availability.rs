@@ -3,11 +3,13 @@
 //! | write | what must hold |
 //! |---|---|
 //! | updates a running copy | at most one copy is being updated, or enough others run |
-//! | deletes the binding of an available, undivided copy | another cluster has a binding and an available copy, and has not been down for long |
-//! | deletes an available, undivided copy | enough others are available. After an eviction, the budget holds |
+//! | gives a cluster its first version in a rolling update | at most `maxSurge` clusters beyond the target have the app, without those of failovers |
+//! | deletes the binding of a running, undivided copy | after an edit of the policy, at most one copy is missing. In a move, another one is available, and has not been down for long |
+//! | deletes an available, undivided copy | in a move, enough others are available. After an eviction, the budget holds |
 //! | lowers the sum of the bindings' counts, or of the available replicas | it is still the promised number |
 //! | deletes a dependency | the app that needs it is gone from that cluster, or is about to go |
 //! | selects a cluster for PickN | it is healthy, if enough clusters are |
+//! | selects a cluster, except for PickFixed | it is not cordoned |
 //!
 //! The promised number is the last total that was available as a whole, or any lower one that a user has set since.
 
@@ -16,13 +18,16 @@ use std::time::Duration;
 
 use windlass_cluster::clock::{self, Instant};
 
-use super::history::Cluster;
-use super::objects::{Objects, Part};
+use super::authored::Policy;
+use super::departures::{Departures, Reason};
+use super::health::Trouble;
+use super::history::{Cluster, RACE};
 use super::returns::Returns;
 use super::silence::Silence;
+use super::terms::Terms;
 use super::verdicts::{Rule, Situation, Verdicts};
-use super::view::{self, Bound, Copies};
-use super::{Licence, Replaced, Scene, Sight};
+use super::view::{Bound, Copies};
+use super::{Replaced, Scene, Sight};
 use crate::fleet::Delivery;
 use crate::script::{Failure, Feature, OnReturn};
 use crate::wish::Wish;
@@ -33,9 +38,10 @@ const STALE: Duration = Duration::from_secs(120);
 /// the delay of the write that precedes the deletion.
 const UNNOTICED: Duration = Duration::from_secs(55);
 
+#[derive(Default)]
 pub struct Availability {
     promised: u64,
-    /// When a user has last changed the total, or taken replicas away without notice.
+    /// When a user has last changed the total.
     scaled: Option<Instant>,
     /// When a user has last lowered the total.
     lowered: Option<Instant>,
@@ -51,15 +57,21 @@ pub struct Availability {
     updating: BTreeSet<Cluster>,
     /// The clusters whose next update is no step of the current rollout: the hub has ordered it for an earlier one, or
     /// while the copy did not run.
-    excused: BTreeSet<String>,
+    excused: BTreeSet<Cluster>,
     /// Since when each copy has run without interruption.
     running_since: BTreeMap<Cluster, Instant>,
     /// The clusters that had no version in the backup that was restored, and have not been updated since.
     forgotten: BTreeSet<Cluster>,
-    /// Since when the hub has reported each cluster as unhealthy.
-    unhealthy: BTreeMap<Cluster, Instant>,
+    /// The clusters that have got their binding while they had the app, and have not reported a version as available since.
+    rebound: BTreeSet<Cluster>,
+    /// The clusters that have had a part in a move since their copy was created.
+    moved: BTreeSet<Cluster>,
+    /// The cluster for which a move has added each binding, while both exist. They count as one.
+    twins: BTreeMap<Cluster, Cluster>,
     /// The first clusters, to which the app must return. Empty once a user has moved it.
-    homes: Option<Vec<String>>,
+    homes: Option<Vec<Cluster>>,
+    /// The targets that the policy has had.
+    targets: Terms<usize>,
     silence: Silence,
     returns: Returns,
 }
@@ -78,7 +90,7 @@ fn serving(copies: &Copies) -> usize {
 
 /// Whether Pods have died so recently that the hub may have decided without knowing.
 fn is_surprised(scene: &Scene<'_>) -> bool {
-    let mut all = scene.failures.values();
+    let mut all = scene.health.failures();
     all.any(|it| {
         matches!(it.how, Failure::Pods | Failure::Nodes) && it.since + UNNOTICED > scene.sent
     })
@@ -89,21 +101,8 @@ impl Availability {
         let runs = wish.has(Feature::Running) && wish.is_divided();
         Self {
             promised: if runs { wish.total } else { 0 },
-            scaled: None,
-            lowered: None,
             mismatch: runs.then_some(Situation::TakeoverOfRunningApp),
-            was_recounted: false,
-            has_lost_pods: false,
-            replaced: None,
-            bindings: Vec::new(),
-            updating: BTreeSet::new(),
-            excused: BTreeSet::new(),
-            running_since: BTreeMap::new(),
-            forgotten: BTreeSet::new(),
-            unhealthy: BTreeMap::new(),
-            homes: None,
-            silence: Silence::default(),
-            returns: Returns::default(),
+            ..Self::default()
         }
     }
 
@@ -116,25 +115,25 @@ impl Availability {
             self.lowered = self.scaled;
         }
         self.promised = self.promised.min(new.total);
-        if !new.has_class() {
+        if old.is_placed && !new.is_placed {
+            (self.promised, self.scaled) = (0, Some(clock::monotonic()));
+        }
+        if !new.has_class() || (old.eligible(), old.picks()) != (new.eligible(), new.picks()) {
             // The hub may cancel a move, or leave all copies where they are.
             self.homes = Some(Vec::new());
         }
     }
 
-    pub fn allow(&mut self, licence: Licence) {
-        match licence {
-            Licence::GoBack => return,
-            Licence::Interrupt => {
-                let under_way = self.bindings.iter().filter(|it| !it.is_available());
-                self.excused.extend(under_way.map(|it| it.cluster.clone()));
-                return self.updating.clear();
-            }
-            Licence::Remove(_) => (self.promised, self.scaled) = (0, Some(clock::monotonic())),
-            _ => {}
-        }
+    /// A run has ended, so another one may begin while the clusters that it has updated are unavailable.
+    pub fn interrupt(&mut self) {
+        let under_way = self.bindings.iter().filter(|it| !it.is_available());
+        self.excused.extend(under_way.map(|it| it.cluster));
         self.updating.clear();
-        self.homes = Some(Vec::new());
+    }
+
+    /// The next change on a cluster is no step of a rollout.
+    pub fn excuse(&mut self, cluster: Cluster) {
+        self.excused.insert(cluster);
     }
 
     pub fn hub_is(&mut self, replaced: Replaced, bindings: Vec<Bound>, copies: &Copies) {
@@ -148,8 +147,7 @@ impl Availability {
             .copied()
             .filter(|it| replaced != Replaced::Rebuilt && !has_version(it));
         self.forgotten = forgotten.collect();
-        let counts =
-            |all: &[Bound]| Vec::from_iter(all.iter().map(|it| (it.cluster.clone(), it.count())));
+        let counts = |all: &[Bound]| Vec::from_iter(all.iter().map(|it| (it.cluster, it.count())));
         if replaced != Replaced::Rebuilt && counts(&bindings) != counts(&self.bindings) {
             self.mismatch = Some(Situation::RestoredAfterScaling);
             self.scaled = Some(clock::monotonic());
@@ -159,66 +157,49 @@ impl Availability {
             (self.promised, self.mismatch) = (0, None);
         }
         (self.replaced, self.bindings, self.homes) = (Some(replaced), bindings, Some(Vec::new()));
-        self.unhealthy.clear();
         self.silence.forget();
     }
 
-    pub fn homes(&self) -> &[String] {
+    pub fn homes(&self) -> &[Cluster] {
         self.homes.as_deref().unwrap_or_default()
     }
 
-    pub fn is_rebuilt(&self) -> bool {
-        self.replaced == Some(Replaced::Rebuilt)
-    }
-
     pub fn is_rebuilt_after_scaling(&self) -> bool {
-        self.was_recounted && self.is_rebuilt()
-    }
-
-    /// The clusters on which the app runs, and is meant to stay.
-    pub fn staying(&self, objects: &Objects) -> Vec<Cluster> {
-        let clusters = objects
-            .seen
-            .keys()
-            .filter(|(_, part)| *part == Part::Workload);
-        let stays = |cluster: &Cluster| {
-            self.bindings
-                .iter()
-                .any(|it| it.cluster == *cluster && !it.is_leaving())
-        };
-        clusters
-            .map(|(cluster, _)| *cluster)
-            .filter(stays)
-            .collect()
+        self.was_recounted && self.replaced == Some(Replaced::Rebuilt)
     }
 
     pub(super) fn judge_dependents(
         &self,
         scene: &Scene<'_>,
         before: &Copies,
-        objects: &Objects,
+        asked: &Departures,
         needed: &[Cluster],
         verdicts: &mut Verdicts,
     ) {
-        let situation = match objects.is_rebalanced() {
-            true => Some(Situation::RebalanceOfDependency),
-            false => scene
-                .wish
-                .app
-                .on_return
-                .map(|_| Situation::ReturnOfDependency),
+        let situation = match scene.wish.app.on_return {
+            Some(_) => Situation::ReturnOfDependency,
+            None => Situation::RebalanceOfDependency,
+        };
+        let is_kept = |it: &&Cluster| {
+            let since = scene.health.last_heard(it, scene.sent) - RACE;
+            scene.sight != Sight::Edit(it) && asked.reason(it, since) <= Some(Reason::Moved)
         };
         for cluster in needed
             .iter()
-            .filter(|it| before.contains_key(*it) && !objects.is_dismissed(it))
+            .filter(|it| before.contains_key(*it))
+            .filter(is_kept)
         {
             let moves = self
                 .bindings
                 .iter()
                 .any(|it| it.cluster == *cluster && it.is_leaving());
+            verdicts.count(
+                situation,
+                scene.binding(cluster).is_some() && self.moved.contains(cluster),
+            );
             let stays = scene.copies.contains_key(cluster);
             if moves || !stays {
-                verdicts.require_in(situation, Rule::DependencyRemoved, stays, || {
+                verdicts.require_in(Some(situation), Rule::DependencyRemoved, stays, || {
                     format!("it is removed from {cluster}, where an app needs it")
                 });
             }
@@ -229,10 +210,10 @@ impl Availability {
         &mut self,
         scene: &Scene<'_>,
         before: &Copies,
-        objects: &Objects,
+        asked: &Departures,
         verdicts: &mut Verdicts,
     ) {
-        self.judge_updates(scene, before, objects, verdicts);
+        self.judge_updates(scene, before, verdicts);
         // KubeFleet's agent applies a Work without telling the hub what the cluster ran before.
         let is_blind = |it: &Cluster| scene.fleet.delivery(it) == Delivery::KubeFleet;
         if self.mismatch == Some(Situation::TakeoverOfRunningApp)
@@ -240,7 +221,7 @@ impl Availability {
         {
             (self.promised, self.mismatch) = (0, None);
         }
-        let mut failures = scene.failures.values();
+        let mut failures = scene.health.failures();
         self.has_lost_pods |= failures.any(|it| matches!(it.how, Failure::Pods | Failure::Nodes));
         let now = scene.copies;
         self.running_since
@@ -250,90 +231,130 @@ impl Availability {
                 .entry(cluster)
                 .or_insert_with(clock::monotonic);
         }
-        let change = || format!("{before:?} became {now:?}");
-        let shrinks = |cluster: &&Cluster| {
-            now.get(*cluster).map(|it| it.replicas) < Some(before[*cluster].replicas)
-        };
-        for cluster in before
-            .keys()
-            .filter(shrinks)
-            .filter(|_| !is_surprised(scene))
-        {
-            if scene.wish.is_divided() {
-                let holds = available(now) >= available(before).min(self.promised);
-                let is_lowered = self.lowered.is_some_and(|at| at.elapsed() < STALE);
-                let has_dead = now.values().any(|it| it.available < it.replicas);
-                let situation = (has_dead && (is_lowered || self.has_lost_pods))
-                    .then_some(Situation::ScaledDownWithDeadReplicas);
-                verdicts.require_in(
-                    self.mismatch.or(situation),
-                    Rule::ReplicasDrop,
-                    holds,
-                    || {
-                        format!(
-                            "fewer than {} replicas are available: {}",
-                            self.promised,
-                            change()
-                        )
-                    },
+        for (cluster, old) in before {
+            let shrinks = now.get(cluster).map(|it| it.replicas) < Some(old.replicas);
+            if shrinks && !is_surprised(scene) && scene.sight != Sight::Edit(cluster) {
+                self.shrunk(
+                    scene,
+                    before,
+                    cluster,
+                    asked.removal(scene, cluster),
+                    verdicts,
                 );
-            } else {
-                let least = least_copies(scene, objects, cluster);
-                let holds = serving(now) >= serving(before).min(least);
-                verdicts.require(Rule::CopiesDrop, holds, || {
-                    format!("fewer than {least} copies are available: {}", change())
-                });
             }
         }
+        self.moved
+            .retain(|it| now.contains_key(it) || scene.binding(it).is_some());
         self.renew_promise(scene);
     }
 
-    /// `maxUnavailable` is 1, and a run updates one cluster at a time.
-    fn judge_updates(
-        &mut self,
+    fn shrunk(
+        &self,
         scene: &Scene<'_>,
         before: &Copies,
-        objects: &Objects,
+        cluster: Cluster,
+        reason: Option<Reason>,
         verdicts: &mut Verdicts,
     ) {
-        // The hub doesn't wait for a cluster that keeps an unknown version, whose work others do, or that it has
-        // taken for empty.
-        let counts = |cluster: &str| {
-            !objects.is_dismissed(cluster)
-                && scene.binding(cluster).is_some_and(|it| {
-                    !it.keeps_version() && !it.is_failed_over() && !it.is_leaving()
-                })
-        };
-        self.updating
-            .retain(|it| counts(it) && scene.copies.get(it).is_some_and(|it| !it.runs));
-        for (cluster, now) in scene
-            .copies
-            .iter()
-            .filter(|(it, now)| counts(it) && !now.runs)
-        {
-            // `objects` reports a downgrade after a restore, which is no step of a rollout.
-            let is_update = |it: &view::Deployed| {
-                let is_undone =
-                    now.version.image < it.version.image && objects.hazard(cluster).is_some();
-                it.runs && it.version != now.version && !is_undone
-            };
-            let is_changed = before
-                .get(cluster)
-                .is_some_and(|it| it.version != now.version);
-            let is_excused = is_changed && self.excused.remove(*cluster);
-            if before.get(cluster).is_some_and(is_update) && !is_excused {
-                self.updating.insert(cluster);
-                let running = scene.copies.values().filter(|it| it.runs).count();
-                let holds = self.updating.len() < 2 || running + 1 >= scene.wish.copies();
-                let situation = self
-                    .forgotten
-                    .remove(cluster)
-                    .then_some(Situation::RestoredBeforeFirstVersion);
-                verdicts.require_in(situation, Rule::TooManyUnavailable, holds, || {
-                    format!("it is updated on {:?} at once", self.updating)
-                });
-            }
+        let now = scene.copies;
+        let change = || format!("on {cluster}, {before:?} became {now:?}");
+        let is_rebound = self.rebound.contains(cluster);
+        // KubeFleet's agent applies a Work without telling the hub what the cluster ran before.
+        let is_blind = is_rebound && scene.fleet.delivery(cluster) == Delivery::KubeFleet;
+        if reason >= Some(Reason::Purged) || is_blind && scene.wish.is_divided() {
+            return;
         }
+        if scene.wish.is_divided() {
+            let holds = available(now) >= available(before).min(self.promised);
+            let is_lowered = self.lowered.is_some_and(|at| at.elapsed() < STALE);
+            let has_dead = now.values().any(|it| it.available < it.replicas);
+            let situation = (has_dead && (is_lowered || self.has_lost_pods))
+                .then_some(Situation::ScaledDownWithDeadReplicas);
+            let situation = is_rebound
+                .then_some(Situation::RunningCopyRebound)
+                .or(situation);
+            verdicts.require_in(
+                self.mismatch.or(situation),
+                Rule::ReplicasDrop,
+                holds,
+                || {
+                    format!(
+                        "fewer than {} replicas are available: {}",
+                        self.promised,
+                        change()
+                    )
+                },
+            );
+        } else {
+            let least = self.least_copies(scene, reason);
+            let holds = serving(now) >= serving(before).min(least);
+            verdicts.require(Rule::CopiesDrop, holds, || {
+                format!("fewer than {least} copies are available: {}", change())
+            });
+        }
+    }
+
+    /// How many copies must be available after one is deleted for this reason.
+    fn least_copies(&self, scene: &Scene<'_>, reason: Option<Reason>) -> usize {
+        let has_budget = scene.wish.has(Feature::Budget)
+            && scene.wish.picks().is_some()
+            && scene.health.failures().next().is_none();
+        // A move owes nothing for a copy that has no part in it, and is missing or doesn't serve for its own reasons.
+        let selected = scene.bindings.iter().filter(|it| it.is_selected());
+        let owed = selected.filter(|it| self.moved.contains(it.cluster) || serves(scene, it));
+        match reason {
+            Some(Reason::Evicted) if has_budget => scene.wish.copies().saturating_sub(1),
+            Some(Reason::Moved) | None => owed.count().min(scene.wish.copies()).max(1),
+            // The deletion of its binding was the decision.
+            Some(_) => 0,
+        }
+    }
+
+    /// `maxUnavailable` is 1, and a run updates one cluster at a time.
+    fn judge_updates(&mut self, scene: &Scene<'_>, before: &Copies, verdicts: &mut Verdicts) {
+        // The hub doesn't wait for a cluster that keeps an unknown version, or whose work others do.
+        let counts = |cluster: &Cluster| {
+            let binding = scene.binding(cluster);
+            binding
+                .is_some_and(|it| !it.keeps_version() && !it.is_failed_over() && !it.is_leaving())
+        };
+        let is_waiting = |it: &Cluster| counts(it) || scene.binding(it).is_none();
+        self.updating
+            .retain(|it| is_waiting(it) && scene.copies.get(it).is_some_and(|it| !it.runs));
+        for (cluster, now) in scene.copies {
+            let Some(old) = before.get(cluster).filter(|it| it.version != now.version) else {
+                continue;
+            };
+            let is_excused = scene.sight == Sight::Edit(cluster) || self.excused.remove(cluster);
+            if is_excused || !old.runs || now.runs || !counts(cluster) {
+                continue;
+            }
+            self.updating.insert(cluster);
+            let updating = Vec::from_iter(self.updating.iter().copied().filter(counts));
+            let running = scene.copies.values().filter(|it| it.runs).count();
+            let holds = updating.len() < 2 || running + 1 >= self.least_target(scene);
+            let is_forgotten = self.forgotten.remove(cluster);
+            let situation = match updating.iter().any(|it| self.rebound.contains(it)) {
+                true => Some(Situation::RunningCopyRebound),
+                false => is_forgotten.then_some(Situation::RestoredBeforeFirstVersion),
+            };
+            verdicts.require_in(situation, Rule::TooManyUnavailable, holds, || {
+                format!("it is updated on {updating:?} at once")
+            });
+        }
+    }
+
+    fn least_target(&self, scene: &Scene<'_>) -> usize {
+        let picks_all = scene
+            .authored
+            .policy
+            .as_ref()
+            .is_some_and(Policy::picks_all);
+        let earlier = self
+            .targets
+            .since(scene.clear - RACE)
+            .filter(|_| !picks_all);
+        earlier.fold(target(scene), usize::min)
     }
 
     fn renew_promise(&mut self, scene: &Scene<'_>) {
@@ -344,7 +365,7 @@ impl Availability {
             return;
         }
         let is_delivered = |it: &Bound| {
-            let copy = scene.copies.get(&*it.cluster);
+            let copy = scene.copies.get(it.cluster);
             copy.is_some_and(|copy| (copy.replicas, copy.available) == (it.count(), it.count()))
         };
         if sum(scene.bindings) == total && scene.bindings.iter().all(is_delivered) {
@@ -355,34 +376,85 @@ impl Availability {
     pub(super) fn judge_bindings(
         &mut self,
         scene: &Scene<'_>,
-        sight: Sight,
-        objects: &Objects,
+        asked: &Departures,
         verdicts: &mut Verdicts,
     ) {
-        let before = std::mem::replace(&mut self.bindings, scene.bindings.to_vec());
-        for cluster in scene.wish.members.keys() {
-            match view::health(scene.fleet, cluster) == "False" {
-                true => drop(
-                    self.unhealthy
-                        .entry(cluster)
-                        .or_insert_with(clock::monotonic),
-                ),
-                false => drop(self.unhealthy.remove(cluster)),
-            }
-        }
-        if sight == Sight::Backup {
+        let mut before = std::mem::replace(&mut self.bindings, scene.bindings.to_vec());
+        self.targets.update([target(scene)]);
+        if scene.sight == Sight::Backup {
+            verdicts.count(
+                Situation::RestoredBeforeFirstVersion,
+                !self.forgotten.is_empty(),
+            );
+            verdicts.count(
+                Situation::RestoredAfterScaling,
+                self.mismatch == Some(Situation::RestoredAfterScaling),
+            );
             return;
         }
         self.silence.judge(scene, &before, verdicts);
-        let (old, new) = (sum(&before), sum(scene.bindings));
+        let all = before.len();
+        before.retain(|it| scene.has_binding(it) || !asked.is_given_up(scene, it));
+        self.judge_counts(scene, &before, verdicts);
+        let twins = scene
+            .bindings
+            .iter()
+            .filter_map(|it| Some((it.cluster, it.role.replaces?)));
+        self.twins.extend(twins);
+        self.twins
+            .retain(|copy, home| [copy, &*home].iter().all(|it| scene.binding(it).is_some()));
+        for now in scene.bindings {
+            let old = before.iter().find(|it| it.uid() == now.uid());
+            match old {
+                Some(old) => self.changed(scene, old, now, verdicts),
+                None => self.added(scene, asked, now, verdicts),
+            }
+            if old.is_none_or(|it| it.snapshot().is_empty()) && !now.snapshot().is_empty() {
+                self.surges(scene, now, verdicts);
+            }
+            self.moved.extend(
+                now.role
+                    .replaces
+                    .into_iter()
+                    .flat_map(|it| [it, now.cluster]),
+            );
+        }
+        self.rebound
+            .retain(|it| scene.binding(it).is_some_and(|it| !it.is_available()));
+        for old in before.iter().filter(|it| !scene.has_binding(it)) {
+            verdicts.count(Situation::CopyRemoved, !old.snapshot().is_empty());
+            if !scene.wish.is_divided() && !is_surprised(scene) {
+                self.removed(
+                    scene,
+                    old,
+                    asked.reason(old.cluster, scene.clear - RACE),
+                    verdicts,
+                );
+            }
+        }
+        let is_asked = |it: &Bound| asked.reason(it.cluster, scene.sent) > Some(Reason::Moved);
+        if before.len() < all || scene.authored.rebalance.is_some() || before.iter().any(is_asked) {
+            self.homes = Some(Vec::new());
+        }
+        let is_first = scene.bindings.len() == scene.wish.copies()
+            && !scene.bindings.iter().any(Bound::stands_in);
+        if is_first && scene.wish.app.on_return == Some(OnReturn::Return) {
+            self.homes
+                .get_or_insert_with(|| scene.bindings.iter().map(|it| it.cluster).collect());
+        }
+    }
+
+    /// `before` lacks the bindings that users have taken away. Their replicas stay on the clusters.
+    fn judge_counts(&mut self, scene: &Scene<'_>, before: &[Bound], verdicts: &mut Verdicts) {
+        let (old, new) = (sum(before), sum(scene.bindings));
         if new < old && scene.wish.has(Feature::Running) && !scene.bindings.is_empty() {
             // The class may allow fewer replicas than have run before.
-            let most = |it: &Bound| scene.wish.members[&*it.cluster].max.filter(|it| *it > 0);
+            let most = |it: &Bound| scene.wish.members[it.cluster].max.filter(|it| *it > 0);
             let room: Option<u64> = scene.bindings.iter().map(most).sum();
             self.promised = self.promised.min(room.unwrap_or(u64::MAX));
         }
         verdicts.count(Situation::CountLowered, new < old);
-        if new < old && scene.wish.has_class() {
+        if new < old && scene.wish.has_class() && scene.authored.policy.is_some() {
             verdicts.require_in(
                 self.mismatch,
                 Rule::ReplicasDrop,
@@ -390,58 +462,120 @@ impl Availability {
                 || format!("the counts drop from {old} to {new} of {}", self.promised),
             );
         }
-        for now in scene.bindings {
-            match before.iter().find(|it| it.cluster == now.cluster) {
-                Some(old) => self.changed(scene, old, now, verdicts),
-                // A binding that a user has deleted comes back on its cluster.
-                None if objects.is_dismissed(&now.cluster) => {}
-                None => self.added(scene, now, verdicts),
+    }
+
+    fn added(
+        &mut self,
+        scene: &Scene<'_>,
+        asked: &Departures,
+        binding: &Bound,
+        verdicts: &mut Verdicts,
+    ) {
+        let (cluster, health) = (binding.cluster, scene.health);
+        verdicts.count(Situation::ReplacementAdded, binding.stands_in());
+        if scene.copies.contains_key(cluster) {
+            self.rebound.insert(cluster);
+            // A binding that a user has deleted comes back on its cluster.
+            if asked.is_forgotten(cluster) {
+                return;
             }
         }
-        for old in before
-            .iter()
-            .filter(|it| scene.binding(&it.cluster).is_none())
+        let is_cordoned = health.has_lasted(cluster, Trouble::Cordon, scene.clear - RACE);
+        verdicts.require(
+            Rule::PlacedOnCordonedCluster,
+            !is_cordoned || scene.wish.has(Feature::Fixed),
+            || format!("it is placed on {cluster}, which is cordoned"),
+        );
+        let is_dead = |cluster| {
+            health
+                .known_unreachable(scene.fleet, cluster)
+                .is_some_and(|at| at <= scene.sent)
+        };
+        let healthy = scene
+            .wish
+            .eligible()
+            .into_iter()
+            .filter(|it| health.is_calm(it, scene.sent));
+        if scene.wish.picks().is_some_and(|it| healthy.count() >= it)
+            && scene.wish.eligible().into_iter().any(is_dead)
         {
-            verdicts.count(Situation::CopyRemoved, !old.snapshot().is_empty());
-            if !scene.wish.is_divided()
-                && !objects.is_dismissed(&old.cluster)
-                && !is_surprised(scene)
-            {
-                removed(scene, old, verdicts);
-            }
-        }
-        let is_first = scene.bindings.len() == scene.wish.copies()
-            && !scene.bindings.iter().any(Bound::stands_in);
-        if is_first && scene.wish.app.on_return == Some(OnReturn::Return) {
-            self.homes.get_or_insert_with(|| {
-                scene.bindings.iter().map(|it| it.cluster.clone()).collect()
-            });
+            let situation = (!binding.stands_in()).then_some(Situation::PlacedDuringFailure);
+            verdicts.require_in(
+                situation,
+                Rule::PlacedOnDeadCluster,
+                !is_dead(cluster),
+                || format!("it is placed on {cluster}, which has been down for long"),
+            );
         }
     }
 
-    fn added(&self, scene: &Scene<'_>, binding: &Bound, verdicts: &mut Verdicts) {
-        verdicts.count(Situation::ReplacementAdded, binding.stands_in());
-        let is_healthy = |cluster: &&str| view::health(scene.fleet, cluster) == "True";
-        let healthy = scene.wish.eligible().into_iter().filter(is_healthy).count();
-        if scene.wish.picks().is_some_and(|it| healthy >= it) && !self.unhealthy.is_empty() {
-            let since = self.unhealthy.get(&*binding.cluster);
-            let holds = since.is_none_or(|it| *it + super::RACE > scene.clear);
-            let situation = (!binding.stands_in()).then_some(Situation::PlacedDuringFailure);
-            verdicts.require_in(situation, Rule::PlacedOnDeadCluster, holds, || {
-                format!(
-                    "it is placed on {}, which the hub knows to be unhealthy",
-                    binding.cluster
-                )
-            });
+    fn removed(
+        &self,
+        scene: &Scene<'_>,
+        binding: &Bound,
+        reason: Option<Reason>,
+        verdicts: &mut Verdicts,
+    ) {
+        let is_long_down = |it: &Bound| {
+            scene.health.failing(it.cluster).is_some_and(|it| {
+                matches!(it.how, Failure::Down | Failure::Hangs)
+                    && it.since + UNNOTICED < scene.sent
+            })
+        };
+        let others = scene.bindings.iter().filter(|it| serves(scene, it));
+        let holds = match reason {
+            Some(Reason::Moved) | None => {
+                !serves(scene, binding) || others.clone().any(|it| !is_long_down(it))
+            }
+            Some(Reason::Deselected | Reason::Surplus) => {
+                let since = self.running_since.get(binding.cluster);
+                let is_known =
+                    binding.is_available() && since.is_some_and(|it| *it + RACE < scene.sent);
+                verdicts.count(Situation::DeselectedCopyRemoved, is_known);
+                !is_known
+                    || scene.is_silent(binding.cluster)
+                    || others.count() + 1 >= self.least_target(scene)
+            }
+            Some(_) => true,
+        };
+        verdicts.require(Rule::CopiesDrop, holds, || {
+            format!(
+                "the copy on {} is given up too early: {:?}",
+                binding.cluster, scene.copies
+            )
+        });
+    }
+
+    /// Judges the first version of a binding. `maxSurge` is a quarter of the target, rounded up.
+    fn surges(&self, scene: &Scene<'_>, binding: &Bound, verdicts: &mut Verdicts) {
+        if scene.wish.app.is_staged()
+            || binding.stands_in()
+            || scene.copies.contains_key(binding.cluster)
+        {
+            return;
         }
+        let has_app = |it: &&Bound| {
+            !it.snapshot().is_empty()
+                && !self.twins.contains_key(it.cluster)
+                && (!it.is_failed_over() || self.twins.values().any(|home| *home == it.cluster))
+        };
+        let copies = scene.bindings.iter().filter(has_app).count();
+        let target = self.targets.since(scene.clear - RACE).max().unwrap_or(0);
+        let situation = (copies > target).then_some(Situation::Surged);
+        verdicts.require_in(
+            situation,
+            Rule::TooManyCopies,
+            copies <= target + target.div_ceil(4),
+            || format!("{copies} clusters have it, and the target is {target}"),
+        );
     }
 
     fn changed(&mut self, scene: &Scene<'_>, old: &Bound, now: &Bound, verdicts: &mut Verdicts) {
         let (wish, fails) = (scene.wish, now.is_failed_over() && !old.is_failed_over());
         let is_new_version = old.snapshot() != now.snapshot() && !old.snapshot().is_empty();
-        let since = self.running_since.get(&*now.cluster);
-        if is_new_version && since.is_none_or(|it| *it + super::RACE > scene.sent) {
-            self.excused.insert(now.cluster.clone());
+        let since = self.running_since.get(now.cluster);
+        if is_new_version && since.is_none_or(|it| *it + RACE > scene.sent) {
+            self.excused.insert(now.cluster);
         }
         self.was_recounted |= old.count() != now.count();
         verdicts.count(Situation::ReplicasTakenOver, fails && wish.is_divided());
@@ -454,71 +588,32 @@ impl Availability {
             fails && is_updating && !wish.app.is_staged(),
         );
         self.returns.judge(scene, old, now, verdicts);
-        verdicts.require(
-            Rule::LockedOutFailsOver,
-            !fails || !is_only_locked_out(scene, &now.cluster),
-            || {
-                format!(
-                    "{} fails over, although only its credential provider has failed",
-                    now.cluster
-                )
-            },
-        );
     }
 }
 
-/// Whether the hub has had the time to see that, and nobody has declared the cluster lost.
-fn is_only_locked_out(scene: &Scene<'_>, cluster: &str) -> bool {
-    let member = super::view::member_cluster(scene.fleet.server(crate::fleet::HUB), cluster);
-    let is_lost =
-        member.is_none_or(|it| it["metadata"]["annotations"]["windlass.dev/lost"] == "true");
-    let failure = scene.failures.get(cluster).filter(|_| !is_lost);
-    failure.is_some_and(|it| it.how == Failure::LockedOut && it.since + UNNOTICED < scene.sent)
+fn serves(scene: &Scene<'_>, binding: &Bound) -> bool {
+    scene
+        .copies
+        .get(binding.cluster)
+        .is_some_and(|it| it.available > 0)
 }
 
-/// How many copies must be available after the one on this cluster is deleted.
-fn least_copies(scene: &Scene<'_>, objects: &Objects, cluster: &str) -> usize {
-    let has_budget = scene.wish.has(Feature::Budget)
-        && scene.wish.picks().is_some()
-        && scene.failures.is_empty();
-    let least = objects.licences(cluster).map(|licence| match licence {
-        Licence::Evict(_) if has_budget => scene.wish.copies().saturating_sub(1),
-        _ => 0,
-    });
-    // A move owes nothing for a copy that has no part in it, and doesn't serve for its own reasons.
-    let serves = |it: &Bound| {
-        scene
-            .copies
-            .get(&*it.cluster)
-            .is_some_and(|it| it.available > 0)
-    };
-    let idle = scene
-        .bindings
-        .iter()
-        .filter(|it| !objects.has_moved(&it.cluster) && !serves(it));
-    least
-        .min()
-        .unwrap_or_else(|| scene.wish.copies().saturating_sub(idle.count()).max(1))
-}
-
-fn removed(scene: &Scene<'_>, binding: &Bound, verdicts: &mut Verdicts) {
-    let serves = |it: &Bound| {
-        scene
-            .copies
-            .get(&*it.cluster)
-            .is_some_and(|it| it.available > 0)
-    };
-    let is_long_down = |it: &Bound| {
-        let failure = scene.failures.get(&*it.cluster);
-        failure.is_some_and(|it| {
-            matches!(it.how, Failure::Down | Failure::Hangs) && it.since + UNNOTICED < scene.sent
-        })
-    };
-    let survives = scene
-        .bindings
-        .iter()
-        .any(|it| serves(it) && !is_long_down(it));
-    verdicts.require(Rule::CopiesDrop, survives || !serves(binding), || {
-        format!("the last available copy is given up: {:?}", scene.copies)
-    });
+/// The number of clusters to which `maxUnavailable` and `maxSurge` refer.
+fn target(scene: &Scene<'_>) -> usize {
+    let policy = scene.authored.policy.as_ref();
+    match policy.filter(|it| !it.picks_all()) {
+        Some(policy) => policy.best().len(),
+        None => {
+            // A cluster whose binding a user has just deleted still belongs to the target.
+            let counts = |cluster: &&Cluster| match scene.binding(cluster) {
+                Some(it) => it.is_selected() && !it.is_failed_over(),
+                None => {
+                    scene.copies.contains_key(*cluster)
+                        && !scene.health.has(cluster, Trouble::Cordon)
+                        && !scene.is_silent(cluster)
+                }
+            };
+            policy.map_or(0, |it| it.eligible.iter().filter(counts).count())
+        }
+    }
 }

@@ -1,5 +1,5 @@
-//! Checks the requests of agents. An agent may delete an object only after the hub has answered its question about
-//! that object, and an AppliedWork only after the hub has ordered its removal. A missing Work is neither.
+//! Checks the requests of agents. An agent may delete an object only after the hub has answered that no placement
+//! wants that object, and an AppliedWork only after the hub has ordered its removal. A missing Work is neither.
 //! An order also allows it to delete its hooks, and to recreate the objects that have `allow-recreate`.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,7 +28,7 @@ type Spot = (String, String, String, String);
 
 #[derive(Default)]
 pub struct Conduct {
-    /// When the hub last answered a question about each object.
+    /// When the hub last answered that no placement wants each object.
     answered: BTreeMap<Spot, Instant>,
     /// Objects that the hub has allowed to recreate, and hooks that it has ordered.
     replaced: BTreeSet<Spot>,
@@ -143,9 +143,15 @@ impl Conduct {
         let question = report
             .get("question")
             .filter(|it| it["id"] == answer["question"])?;
-        for group in items(&question["objects"]) {
-            for name in items(&group[1]).filter_map(Value::as_str) {
-                let spot = spot(member, &group[0], name);
+        let objects = items(&question["objects"]).flat_map(|group| {
+            let names = items(&group[1]).filter_map(Value::as_str);
+            names.map(|name| spot(member, &group[0], name))
+        });
+        // The facts are series of equal entries.
+        let facts =
+            items(&answer["facts"]).flat_map(|it| (0..it[0].as_u64().unwrap()).map(|_| &it[1]));
+        for (spot, facts) in objects.zip(facts) {
+            if items(&facts["wants"]).next().is_none() {
                 self.answered.insert(spot, clock::monotonic());
             }
         }
@@ -220,5 +226,24 @@ fn only_an_order_or_a_recent_answer_is_a_cause_for_a_deletion() {
                 "{member} {path} {seconds}"
             );
         }
+    });
+}
+
+#[test]
+fn answer_that_a_placement_wants_an_object_is_no_cause() {
+    use serde_json::json;
+    let id = json!({ "kind": "ConfigMap", "namespace": "app" });
+    let report = json!({ "question": { "id": "q", "objects": [[id, ["a", "b", "c"]]] } });
+    let facts =
+        json!([[2, { "wants": [{ "Wanted": { "name": "other" } }] }], [1, { "wants": [] }]]);
+    let answer = json!({ "question": "q", "facts": facts });
+    let work = json!({ "metadata": { "annotations": { ANSWER: answer.to_string() } }, "status": { "report": report.to_string() } });
+    crate::fleet::runtime().block_on(async {
+        let mut conduct = Conduct::default();
+        conduct.note_answer("member-1", &work);
+        assert_eq!(
+            Vec::from_iter(conduct.answered.keys().map(|it| &it.3)),
+            ["c"]
+        );
     });
 }

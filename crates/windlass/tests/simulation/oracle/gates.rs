@@ -3,13 +3,19 @@
 //! A cluster may only run what its binding has had. A fault can delay that for any time, so the other rules judge the
 //! moment when the hub changed the binding.
 
+mod back;
 mod checks;
+mod failures;
 mod intent;
 mod runs;
-mod tests;
+mod stages;
+pub mod tests;
 
-use super::history::{Assigned, Assigner, Cluster, Entry, Event, Origin, Past, Phase, RACE, Run};
+use super::history::{
+    Assigned, Assigner, Cluster, Entry, Event, Origin, Past, Phase, RACE, Run, Time,
+};
 use super::rules::Rules;
+use super::situations;
 use super::verdicts::{Rule, Situation, Verdicts};
 use crate::script::{ClassState, Feature, Gate, OnExceeded};
 use crate::wish::{Version, Wish};
@@ -22,6 +28,8 @@ pub struct Case<'a> {
     /// The history of the app's dependency.
     pub base: Option<Past<'a>>,
     pub entry: &'a Entry,
+    /// The last time up to the entry when the hub certainly had a current view of a cluster.
+    pub heard: &'a dyn Fn(Cluster) -> Time,
     pub verdicts: Verdicts,
 }
 
@@ -46,6 +54,7 @@ impl Case<'_> {
     }
 
     pub fn judge(mut self) -> Verdicts {
+        situations::count_event(self.wish, self.past, &self.entry.event, &mut self.verdicts);
         match &self.entry.event {
             Event::Assigned(assigned) if assigned.by != Assigner::Backup => self.assigned(assigned),
             Event::Run(run) => self.run(run),
@@ -60,6 +69,7 @@ impl Case<'_> {
                     "a cluster has a version that its binding never had",
                 );
             }
+            Event::WentBack { cluster, from, to } => self.went_back(cluster, *from, *to),
             Event::Sample(sample) => self.measures_what_is_there(sample),
             Event::FailedOver(cluster, true) => self.failed_over(cluster),
             Event::Published(_) | Event::Edited => self.edited(),
@@ -107,6 +117,7 @@ impl Case<'_> {
         );
         if goes_back {
             self.goes_to_last_success(assigned);
+            self.rollback_has_done_tasks(assigned);
             return self.rollback_is_prompt(assigned);
         }
         self.respects_pause(assigned);
@@ -136,20 +147,19 @@ impl Case<'_> {
             Assigner::Run(uid) => self.assigned_by_run(assigned, uid),
             _ if is_replacement && !self.is_last_success(assigned) => self.has_not_failed(assigned),
             Assigner::Move => {}
-            _ => {
-                self.count(Situation::FirstVersionWithoutRun, true);
-                self.require(
-                    Rule::WrongVersion,
-                    assigned.before.is_none(),
-                    "a binding changes without a run",
-                );
-                let is_right = self.is_last_success(assigned);
-                self.require(
-                    Rule::WrongVersion,
-                    is_right,
-                    "a new cluster gets another version than the last success",
-                );
-            }
+            _ => self.assigned_without_run(assigned, is_replacement),
+        }
+    }
+
+    fn assigned_without_run(&mut self, assigned: &Assigned, is_replacement: bool) {
+        self.count(Situation::FirstVersionWithoutRun, true);
+        let why = "a binding changes without a run";
+        self.require(Rule::WrongVersion, assigned.before.is_none(), why);
+        let is_right = self.is_last_success(assigned);
+        let why = "a new cluster gets another version than the last success";
+        self.require(Rule::WrongVersion, is_right, why);
+        if is_right && !is_replacement {
+            self.has_passed_its_stage(assigned);
         }
     }
 
@@ -198,19 +208,71 @@ impl Case<'_> {
 
     /// Whether a binding gets the version of one that was lost, on its own cluster or on another one.
     fn is_replacement(&self, assigned: &Assigned) -> bool {
-        let changes = || self.past.assignments().map(|(_, it)| it);
-        let own = changes().rfind(|it| it.cluster == assigned.cluster);
-        let has_vacancy = self.wish.picks().is_some()
-            && self
-                .past
-                .all()
-                .any(|it| matches!(it.event, Event::Dismissed | Event::Unbound(_)));
-        let is_known = changes().any(|it| it.version.image == assigned.version.image);
-        match assigned.by {
-            Assigner::Move => is_known,
-            _ if assigned.before.is_some() => false,
-            _ => own.is_some_and(|it| it.version == assigned.version) || has_vacancy && is_known,
+        let of = |cluster| {
+            let all = self.past.assignments().map(|(_, it)| it);
+            all.filter(move |it| it.cluster == cluster)
+        };
+        let has_image = |it: &Assigned| it.version.image == assigned.version.image;
+        let is_success = self.wish.app.is_staged() && self.is_last_success(assigned);
+        match (&assigned.by, assigned.before) {
+            // Each copy of a move may follow another one.
+            (Assigner::Move, Some(_)) => self
+                .current_images(assigned.cluster)
+                .contains(&assigned.version.image),
+            (_, Some(_)) => false,
+            (Assigner::Move, None) => {
+                let mut earlier = self.past.assignments().map(|(_, it)| it);
+                let is_copy = |it: &Assigned| {
+                    Some(it.cluster) == assigned.replaces || it.replaces == assigned.replaces
+                };
+                is_success || earlier.any(|it| is_copy(it) && has_image(it))
+            }
+            _ if of(assigned.cluster)
+                .next_back()
+                .is_some_and(|it| it.version == assigned.version) =>
+            {
+                true
+            }
+            _ => {
+                let mut vacancies = self.vacancies().into_iter();
+                vacancies.any(|it| is_success || of(it).next_back().is_some_and(has_image))
+            }
         }
+    }
+
+    /// The clusters that users have taken from a PickN placement, and that no new binding has replaced yet.
+    fn vacancies(&self) -> Vec<Cluster> {
+        let (mut bound, mut vacant) = (Vec::new(), Vec::new());
+        let mut open = 0_usize;
+        for entry in self.past.all().filter(|_| self.wish.picks().is_some()) {
+            match &entry.event {
+                Event::Dismissed(cluster) if bound.contains(cluster) => {
+                    vacant.push(*cluster);
+                    open += 1;
+                }
+                Event::Assigned(it) if it.before.is_none() => {
+                    bound.push(it.cluster);
+                    open = open.saturating_sub(1);
+                    vacant.retain(|_| open > 0);
+                }
+                _ => {}
+            }
+        }
+        vacant
+    }
+
+    /// The images that the bindings of the other clusters may have had when the hub decided.
+    fn current_images(&self, except: Cluster) -> Vec<u64> {
+        let others = self.wish.members.keys().filter(|it| **it != except);
+        let images = others.flat_map(|cluster| {
+            self.past
+                .values_since(self.entry.since, |event| match event {
+                    Event::Assigned(it) if it.cluster == *cluster => Some(Some(it.version.image)),
+                    Event::Unbound(of) if of == cluster => Some(None),
+                    _ => None,
+                })
+        });
+        images.flatten().collect()
     }
 
     fn class_is_usable(&mut self, by: &Assigner) {
@@ -253,7 +315,8 @@ impl Case<'_> {
         let is_ready = versions
             .iter()
             .flatten()
-            .any(|it| base.was_ready(cluster, *it));
+            // A version from before users applied the workload has nothing that could be unready.
+            .any(|it| it.image == 0 || base.was_ready(cluster, *it));
         self.require(
             Rule::DependencyNotReady,
             is_ready,
@@ -275,13 +338,17 @@ impl Case<'_> {
             })
     }
 
+    fn is_last_success(&self, assigned: &Assigned) -> bool {
+        self.is_last_version(assigned.version)
+    }
+
     /// An override may spare a cluster, or apply to no cluster of the run. An administrator's override applies to a
     /// tenant's placement in its current version.
-    fn is_last_success(&self, assigned: &Assigned) -> bool {
+    fn is_last_version(&self, version: Version) -> bool {
         let is_uneven = self.wish.tuning.is_some()
             || self.wish.cluster_tuning > 0 && self.wish.has(Feature::Namespaced);
         self.last_successes()
             .iter()
-            .any(|it| *it == assigned.version || is_uneven && it.image == assigned.version.image)
+            .any(|it| *it == version || is_uneven && it.image == version.image)
     }
 }

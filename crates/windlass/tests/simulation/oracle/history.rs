@@ -26,10 +26,17 @@ pub struct Entry {
 pub enum Event {
     /// A user has applied this image. A revert applies an image again.
     Published(u64),
+    /// A user has applied this image again. `newest` is the highest tag so far.
+    Reverted {
+        image: u64,
+        newest: u64,
+    },
     /// A user has changed another part of the version.
     Edited,
     /// That part was the Secret, which a [`Version`] doesn't show.
     Rotated,
+    /// A user has created an object again, so the content is what it was before its deletion.
+    Recreated,
     Class(ClassState),
     /// A user has approved a stage of the run with this name.
     Approved {
@@ -40,10 +47,12 @@ pub enum Event {
     Skipped(String),
     /// A user has paused the placement, or may have resumed it.
     Paused(bool),
-    RollbackAsked,
+    /// A user has asked for a rollback, or that command has failed without a trace.
+    RollbackAsked(bool),
     /// A rollback may skip its waiting times and approvals.
     Hurried,
-    AbortAsked,
+    /// A user lets the hub's version replace what this cluster has.
+    Accepted(Cluster),
     /// A user lets the version with this image pass a gate. None if the hub may choose a later one.
     Passes {
         gate: Gate,
@@ -51,10 +60,14 @@ pub enum Event {
     },
     /// A user has replaced the placement, which drops the hub's annotations.
     Replaced,
-    /// A user has asked for the app's removal from a cluster.
-    Dismissed,
-    /// A request to this server has hit a fault, or the cluster gets nothing because it keeps an unknown version.
+    /// A user has evicted the app from this cluster, has deleted its binding, or lets it leave the fleet.
+    Dismissed(Cluster),
+    /// A request to this server has hit a fault.
     Trouble(&'static str),
+    /// The cluster gets nothing, because it keeps an unknown version.
+    Kept(Cluster),
+    /// The wall clock has jumped.
+    Jumped,
     /// A cluster has failed, or has recovered.
     Failure(Cluster, Option<Failure>),
     HubDied,
@@ -72,6 +85,7 @@ pub enum Event {
     FailedOver(Cluster, bool),
     /// The policy no longer selects this cluster.
     Deselected(Cluster),
+    Reselected(Cluster),
     /// The binding of this cluster is deleted.
     Unbound(Cluster),
     /// The app has changed on a cluster.
@@ -79,6 +93,12 @@ pub enum Event {
         cluster: Cluster,
         version: Version,
         is_ready: bool,
+    },
+    /// The workload on a cluster has got an earlier image.
+    WentBack {
+        cluster: Cluster,
+        from: u64,
+        to: u64,
     },
     Run(Run),
     Sample(Sample),
@@ -93,6 +113,10 @@ pub struct Assigned {
     pub before: Option<Version>,
     /// Whether the binding reported that version as available.
     pub was_available: bool,
+    /// Whether the hub has the snapshot of that version. A rebuilt one may not.
+    pub is_reversible: bool,
+    /// The cluster for which a move has added the binding.
+    pub replaces: Option<Cluster>,
     pub by: Assigner,
 }
 
@@ -115,6 +139,8 @@ pub struct Run {
     pub origin: Origin,
     /// The clusters that the run has not skipped. Empty until it is initialized.
     pub clusters: BTreeMap<Cluster, Turn>,
+    /// The clusters that it has put into another stage than theirs, or has skipped or omitted without a cause.
+    pub misplaced: Vec<Cluster>,
     /// The version with the latest overrides that any cluster gets.
     pub version: Option<Version>,
     pub phase: Phase,
@@ -122,6 +148,11 @@ pub struct Run {
     pub is_stuck: bool,
     /// Whether a user has stopped it.
     pub is_stopped: bool,
+    /// Whether its own snapshots have an override, an envelope or a hook that can't work.
+    pub is_flawed: bool,
+    /// Whether a user has asked it to skip its waiting times and approvals.
+    pub is_hurried: bool,
+    pub is_told_to_abort: bool,
     /// Whether it says that a user or a revert has ended it.
     pub is_aborted: bool,
     /// Whether the run's conditions say that a check has failed.

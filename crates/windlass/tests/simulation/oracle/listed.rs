@@ -4,7 +4,7 @@ use serde_json::Value;
 use windlass_sim::text;
 
 use super::Scene;
-use super::verdicts::{Rule, Verdicts};
+use super::verdicts::{Rule, Situation, Verdicts};
 use super::view::{self, items, name_of};
 use crate::fleet::HUB;
 use crate::script::Feature;
@@ -22,11 +22,16 @@ pub(super) fn judge(scene: &Scene<'_>, verdicts: &mut Verdicts) {
             envelope.map(|it| text(it, "/data/a/data/version"))
         });
         let is_whole = versions[0].is_some() && versions[0] == versions[1];
-        verdicts.require(Rule::MixedVersion, is_whole, || {
-            format!(
-                "{} has the envelopes of the images {versions:?}",
-                name_of(snapshot)
-            )
-        });
+        verdicts.require_in(
+            Some(Situation::EnvelopesListed),
+            Rule::MixedVersion,
+            is_whole,
+            || {
+                format!(
+                    "{} has the envelopes of the images {versions:?}",
+                    name_of(snapshot)
+                )
+            },
+        );
     }
 }

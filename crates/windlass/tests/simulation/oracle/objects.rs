@@ -1,22 +1,35 @@
 //! Nothing on a cluster is deleted, recreated or downgraded unless a user asked for it.
+//!
+//! | an object may go | if |
+//! |---|---|
+//! | with its app | the app has [a reason](super::departures) to leave that cluster, and its binding is being deleted |
+//! | alone | users have deleted it on the hub, and the cluster's binding has a version without it |
+//!
+//! A bound claim goes with its app only after an eviction, a purge or the deletion of the placement, or else a day after
+//! the policy has given its cluster up.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use jiff::Timestamp;
+use serde_json::Value;
 use windlass_cluster::clock::{self, Instant};
 use windlass_sim::text;
 
-use super::history::Cluster;
+use super::deletions::RETENTION;
+use super::departures::{Departures, Reason};
+use super::history::{Cluster, Event, RACE};
 use super::verdicts::{Rule, Situation, Verdicts};
-use super::view::{self, image_of, is_deleted};
-use super::{Licence, Scene};
-use crate::fleet::HUB;
-use crate::script::{Feature, OnExceeded};
+use super::versions::{Content, Offers};
+use super::view::{self, Bound, image_of, is_deleted, items, name_of};
+use super::{Scene, Sight};
+use crate::fleet::{Delivery, HUB};
+use crate::script::Feature;
 
 /// The name of somebody else's objects.
 pub const STRANGER: &str = "stranger";
-/// The hub has acted on a user's step after this time, if the placement is ready.
-const ACTED: Duration = Duration::from_secs(150);
+/// The wall clock may go back by this much before a retention begins.
+const JUMP: Duration = Duration::from_mins(15);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Part {
@@ -25,183 +38,308 @@ pub enum Part {
     /// An object in an envelope.
     Packed,
     Claim,
+    Namespace,
 }
 
 impl Part {
-    const ALL: [Self; 4] = [Self::Workload, Self::Config, Self::Packed, Self::Claim];
+    const ALL: [Self; 5] = [
+        Self::Workload,
+        Self::Config,
+        Self::Packed,
+        Self::Claim,
+        Self::Namespace,
+    ];
 
-    /// The resource and the name.
-    const fn address(self) -> (&'static str, &'static str) {
-        match self {
+    fn find(self, scene: &Scene<'_>, cluster: &str) -> Option<std::sync::Arc<Value>> {
+        let (server, app) = (scene.fleet.server(cluster), scene.wish.name);
+        let (resource, name) = match self {
             Self::Workload => ("deployments.apps", "app"),
             Self::Config => ("configmaps", "app"),
             Self::Packed => ("configmaps", "packed"),
             Self::Claim => ("persistentvolumeclaims", "app"),
+            Self::Namespace => {
+                let mut all = server.objects("namespaces").into_iter();
+                return all.find(|it| name_of(it) == app);
+            }
+        };
+        view::object(server, resource, app, name)
+    }
+
+    /// The tag of its image in a version, or 0 if it has none. None if the version lacks it.
+    pub fn within(self, content: &Content) -> Option<u64> {
+        match self {
+            Self::Workload => content.workload,
+            Self::Config => content.config,
+            Self::Packed => content.packed,
+            Self::Claim => content.has_claim.then_some(0),
+            Self::Namespace => Some(0),
         }
     }
 }
 
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug)]
 pub struct Seen {
     uid: String,
     pub image: u64,
+    is_owned: bool,
+    /// Whether the hub has forgotten it at some time, or it was there before its placement.
+    pub is_released: bool,
+    /// Whether a user has accepted the hub's version of its cluster since it was created.
+    is_accepted: bool,
+    /// Since when it is a bound claim.
+    bound: Option<Instant>,
+}
+
+/// Somebody else's object.
+struct Stranger {
+    uid: String,
+    created: Instant,
 }
 
 #[derive(Default)]
 pub struct Objects {
     pub seen: BTreeMap<(Cluster, Part), Seen>,
-    /// The steps of users that may remove the app from a cluster, until it is ready again.
-    removals: Vec<(Licence, Instant)>,
-    is_rebalanced: bool,
-    may_go_back: bool,
-    may_lose_config: bool,
-    /// The clusters whose work others have done, or that have done the work of others.
-    moved: BTreeSet<String>,
-    /// What may mislead the hub about a cluster since a restore, until the app is ready again.
-    hazards: BTreeMap<Cluster, (Situation, Instant)>,
-    /// The UIDs of somebody else's objects.
-    strangers: BTreeMap<Cluster, String>,
+    /// What users have deleted on the hub, or had not created yet when they placed the app.
+    lacking: BTreeSet<Part>,
+    authored: Content,
+    /// By the wall clock, when the policy has given up each cluster with a claim.
+    unwanted: BTreeMap<Cluster, Timestamp>,
+    strangers: BTreeMap<Cluster, Stranger>,
 }
 
 impl Objects {
-    pub fn allow(&mut self, licence: Licence) {
-        match licence {
-            Licence::Rebalance => self.is_rebalanced = true,
-            Licence::GoBack => self.may_go_back = true,
-            Licence::Interrupt => {}
-            _ => self.removals.push((licence, clock::monotonic())),
-        }
-    }
-
-    pub fn note_hazard(&mut self, member: Cluster, situation: Situation) {
-        self.hazards.insert(member, (situation, clock::monotonic()));
-    }
-
-    pub fn hazard(&self, cluster: &str) -> Option<Situation> {
-        self.hazards.get(cluster).map(|(it, _)| *it)
-    }
-
     pub fn guard(&mut self, member: Cluster, uid: Option<&str>) {
-        match uid {
-            Some(uid) => self.strangers.insert(member, uid.to_owned()),
+        let stranger = |uid: &str| Stranger {
+            uid: uid.to_owned(),
+            created: clock::monotonic(),
+        };
+        match uid.map(stranger) {
+            Some(it) => self.strangers.insert(member, it),
             None => self.strangers.remove(member),
         };
     }
 
-    pub const fn is_rebalanced(&self) -> bool {
-        self.is_rebalanced
+    /// Whether an object may stay on a cluster that the app has no binding for. A forgotten cluster has orphans.
+    pub fn may_stay(&self, asked: &Departures, cluster: Cluster, part: Part) -> bool {
+        let seen = self.seen.get(&(cluster, part));
+        asked.is_forgotten(cluster) || seen.is_none_or(|it| it.is_released && !it.is_owned)
     }
 
-    /// The steps of users that may remove the app from this cluster.
-    pub fn licences(&self, cluster: &str) -> impl Iterator<Item = Licence> {
-        let all = self.removals.iter().map(|(licence, _)| *licence);
-        all.filter(move |licence| match licence {
-            Licence::Remove(Some(of)) | Licence::Evict(of) => *of == cluster,
-            _ => true,
-        })
+    pub fn accept(&mut self, member: Cluster) {
+        let own = self.seen.iter_mut().filter(|((of, _), _)| *of == member);
+        own.for_each(|(_, it)| it.is_accepted = true);
     }
 
-    /// Whether a cluster has failed over, or has replaced another one.
-    pub fn has_moved(&self, cluster: &str) -> bool {
-        self.moved.contains(cluster)
+    pub fn is_accepted(&self, cluster: Cluster) -> bool {
+        let config = self.seen.get(&(cluster, Part::Config));
+        config.is_some_and(|it| it.is_accepted && !it.is_owned)
     }
 
-    pub fn is_dismissed(&self, cluster: &str) -> bool {
-        self.licences(cluster).next().is_some()
+    pub fn is_released(&self, cluster: Cluster, part: Part) -> bool {
+        let seen = self.seen.get(&(cluster, part));
+        seen.is_some_and(|it| it.is_released)
     }
 
-    pub(super) fn judge(&mut self, scene: &Scene<'_>, verdicts: &mut Verdicts) {
-        let moved = scene
-            .bindings
-            .iter()
-            .filter(|it| it.is_failed_over() || it.stands_in());
-        self.moved.extend(moved.map(|it| it.cluster.clone()));
-        self.may_lose_config |= !scene.wish.has_config;
-        let found = on_clusters(scene);
-        for (place @ (cluster, part), old) in &self.seen {
-            let what = match found.get(place) {
-                Some(new) if new.uid == old.uid && new.image >= old.image => continue,
-                Some(new) if new.uid == old.uid && self.may_go_back(scene, cluster) => continue,
-                Some(new) if new.uid == old.uid => {
-                    format!("goes back from {} to {}", old.image, new.image)
-                }
-                _ if self.may_go(scene, cluster, *part) => continue,
-                Some(_) => "is made anew".to_owned(),
-                None => "is deleted".to_owned(),
-            };
-            let situation = self.hazard(cluster);
-            verdicts.require_in(situation, Rule::ObjectLost, false, || {
-                format!("its {part:?} on {cluster} {what}")
-            });
+    /// Since when a cluster has a bound claim, if the hub must know that.
+    fn data_since(&self, scene: &Scene<'_>, cluster: Cluster) -> Option<Instant> {
+        let bound = self.seen.get(&(cluster, Part::Claim))?.bound?;
+        (bound + RACE < scene.health.last_heard(cluster, scene.sent)).then_some(bound)
+    }
+
+    /// No move and no surplus takes an app away from its data.
+    pub(super) fn judge_leaving(
+        &self,
+        scene: &Scene<'_>,
+        asked: &Departures,
+        binding: &Bound,
+        verdicts: &mut Verdicts,
+    ) {
+        let cluster = binding.cluster;
+        let Some(since) = self.data_since(scene, cluster) else {
+            return;
+        };
+        let situation = match asked.reason(cluster, scene.clear - RACE) {
+            Some(Reason::Moved) if !scene.has_binding(binding) => None,
+            Some(Reason::Surplus) if scene.rebuilt.is_some_and(|at| since < at) => {
+                Some(Situation::SurplusWithData)
+            }
+            _ => return,
+        };
+        verdicts.require_in(situation, Rule::DataAbandoned, false, || {
+            format!("it leaves {cluster}, which has its bound claim")
+        });
+    }
+
+    fn note_wishes(&mut self, scene: &Scene<'_>, asked: &Departures) {
+        let content = scene.authored.content;
+        let before = std::mem::replace(&mut self.authored, content);
+        for part in Part::ALL.into_iter().filter(|_| scene.sight == Sight::User) {
+            let was_there = part.within(&before).is_some();
+            let counts = was_there || part != Part::Claim && scene.authored.policy.is_some();
+            self.lacking
+                .extend((counts && part.within(&content).is_none()).then_some(part));
         }
-        self.seen = found;
-        for (cluster, uid) in &self.strangers {
-            let found = view::object(
-                scene.fleet.server(cluster),
-                "configmaps",
-                scene.wish.name,
-                STRANGER,
-            );
-            let is_intact = found.is_some_and(|it| {
-                it["metadata"]["uid"] == *uid && it["metadata"]["ownerReferences"].is_null()
-            });
-            verdicts.require(Rule::StrangerTouched, is_intact, || {
-                format!("somebody else's object on {cluster} is changed or gone")
-            });
-        }
-        let may_expire = !self.removals.is_empty() || !self.hazards.is_empty();
-        if may_expire && self.is_only_where_bound(scene) && is_whole(scene) {
-            self.removals.retain(|(_, at)| at.elapsed() < ACTED);
-            self.hazards.retain(|_, (_, at)| at.elapsed() < ACTED);
-        }
-    }
-
-    fn is_only_where_bound(&self, scene: &Scene<'_>) -> bool {
-        let mut clusters = self.seen.keys().map(|(cluster, _)| scene.binding(cluster));
-        clusters.all(|it| it.is_some_and(|it| !it.is_leaving()))
-    }
-
-    fn may_go_back(&self, scene: &Scene<'_>, cluster: &str) -> bool {
-        self.may_go_back
-            || self.is_dismissed(cluster)
-            || self.moved.contains(cluster)
-            || scene.wish.app.on_exceeded == Some(OnExceeded::Rollback)
-    }
-
-    /// A move never removes a copy with a claim. `availability` judges the other moves.
-    fn may_go(&self, scene: &Scene<'_>, cluster: &str, part: Part) -> bool {
-        let moves = self.is_rebalanced || self.moved.contains(cluster);
-        self.is_dismissed(cluster)
-            || part == Part::Config && self.may_lose_config
-            || moves && !scene.wish.has(Feature::Claim)
-    }
-}
-
-fn on_clusters(scene: &Scene<'_>) -> BTreeMap<(Cluster, Part), Seen> {
-    let mut found = BTreeMap::new();
-    for cluster in scene.wish.members.keys() {
-        for part in Part::ALL {
-            let (resource, name) = part.address();
-            let object = view::object(scene.fleet.server(cluster), resource, scene.wish.name, name);
-            if let Some(object) = object.filter(|it| !is_deleted(it)) {
-                let (uid, image) = (text(&object, "/metadata/uid").to_owned(), image_of(&object));
-                found.insert((*cluster, part), Seen { uid, image });
+        for cluster in scene.wish.members.keys() {
+            let binding = scene.binding(cluster).filter(|it| it.is_selected());
+            if binding.is_some_and(Bound::is_available) && !scene.is_silent(cluster) {
+                self.unwanted.remove(cluster);
+            } else if binding.is_none() && asked.reason(cluster, scene.sent).is_some() {
+                self.unwanted.entry(cluster).or_insert_with(clock::now);
             }
         }
     }
-    found
-}
 
-/// Whether the app is ready, and no eviction waits.
-fn is_whole(scene: &Scene<'_>) -> bool {
-    let (hub, app) = (scene.fleet.server(HUB), scene.wish.name);
-    let evictions = hub.objects("clusterresourceplacementevictions.placement.kubernetes-fleet.io");
-    let waits = |it: &serde_json::Value| {
-        it["spec"]["placementName"] == app
-            && view::condition(&it["status"], "Valid") != "False"
-            && view::condition(&it["status"], "Executed") != "True"
-    };
-    scene.wish.is_placed
-        && view::placement(hub, app).is_some_and(|it| view::is_ready(&it))
-        && !evictions.iter().any(|it| waits(it))
+    /// Returns the workloads that have gone back to an earlier image. The history tells whether they may.
+    pub(super) fn judge(
+        &mut self,
+        scene: &Scene<'_>,
+        asked: &Departures,
+        offers: &Offers,
+        verdicts: &mut Verdicts,
+    ) -> Vec<Event> {
+        self.note_wishes(scene, asked);
+        let (found, mut events) = (self.on_clusters(scene, asked), Vec::new());
+        for (place @ (cluster, part), old) in &self.seen {
+            let offers = offers.of(cluster).iter().map(|it| part.within(it));
+            let is_offered = |image| offers.clone().any(|it| it == image);
+            let what = match found.get(place) {
+                _ if scene.sight == Sight::Edit(cluster) => continue,
+                Some(new) if new.uid == old.uid && new.image >= old.image => continue,
+                Some(new) if new.uid == old.uid && *part == Part::Workload => {
+                    let (from, to) = (old.image, new.image);
+                    events.push(Event::WentBack { cluster, from, to });
+                    continue;
+                }
+                Some(new) if new.uid == old.uid && is_offered(Some(new.image)) => continue,
+                Some(new) if new.uid == old.uid => {
+                    format!("goes back from {} to {}", old.image, new.image)
+                }
+                _ if self.lacking.contains(part) && is_offered(None) => {
+                    verdicts.count(Situation::ObjectPruned, true);
+                    continue;
+                }
+                _ if self.may_go(scene, asked, place, verdicts) => continue,
+                Some(_) => "is made anew".to_owned(),
+                None => "is deleted".to_owned(),
+            };
+            let rule = match old.bound {
+                Some(_) => Rule::DataLost,
+                None => Rule::ObjectLost,
+            };
+            verdicts.require(rule, false, || format!("its {part:?} on {cluster} {what}"));
+        }
+        self.seen = found;
+        self.judge_strangers(scene, verdicts);
+        events
+    }
+
+    fn may_go(
+        &self,
+        scene: &Scene<'_>,
+        asked: &Departures,
+        place: &(Cluster, Part),
+        verdicts: &mut Verdicts,
+    ) -> bool {
+        let (cluster, part) = *place;
+        let holds_data = matches!(part, Part::Claim | Part::Namespace)
+            && self.data_since(scene, cluster).is_some();
+        match asked.removal(scene, cluster) {
+            Some(Reason::Moved) | None if holds_data => false,
+            Some(Reason::Deselected | Reason::Surplus) if holds_data => {
+                verdicts.count(Situation::RetentionEnded, true);
+                let since = self.unwanted.get(cluster);
+                since.is_some_and(|it| *it + RETENTION - JUMP <= clock::now())
+            }
+            reason => reason.is_some(),
+        }
+    }
+
+    /// The hub may have found a Namespace empty just before somebody wrote to it. KubeFleet's agent doesn't look.
+    fn judge_strangers(&mut self, scene: &Scene<'_>, verdicts: &mut Verdicts) {
+        self.strangers.retain(|cluster, stranger| {
+            let server = scene.fleet.server(cluster);
+            let found = view::object(server, "configmaps", scene.wish.name, STRANGER);
+            let found = found.filter(|it| it["metadata"]["uid"] == *stranger.uid);
+            let is_unseen = stranger.created + RACE > scene.health.last_heard(cluster, scene.sent)
+                || scene.fleet.delivery(cluster) == Delivery::KubeFleet;
+            let has_namespace = self.seen.contains_key(&(*cluster, Part::Namespace));
+            if is_unseen && !has_namespace || scene.sight == Sight::Edit(cluster) {
+                return false;
+            }
+            let is_intact = found.is_some_and(|it| it["metadata"]["ownerReferences"].is_null());
+            verdicts.require(Rule::StrangerTouched, is_intact, || {
+                format!("somebody else's object on {cluster} is changed or gone")
+            });
+            true
+        });
+    }
+
+    fn on_clusters(
+        &self,
+        scene: &Scene<'_>,
+        asked: &Departures,
+    ) -> BTreeMap<(Cluster, Part), Seen> {
+        let mut found = BTreeMap::new();
+        let is_drawn = |part: &Part| match part {
+            Part::Packed => scene.wish.has(Feature::Envelope),
+            Part::Claim => scene.wish.has(Feature::Claim),
+            _ => true,
+        };
+        for cluster in scene.wish.members.keys() {
+            for part in Part::ALL.into_iter().filter(is_drawn) {
+                let Some(object) = part.find(scene, cluster).filter(|it| !is_deleted(it)) else {
+                    continue;
+                };
+                let uid = text(&object, "/metadata/uid").to_owned();
+                let old = self.seen.get(&(*cluster, part)).filter(|it| it.uid == uid);
+                let is_owned = object["metadata"]["ownerReferences"].is_array();
+                let bound = old.and_then(|it| it.bound).unwrap_or_else(clock::monotonic);
+                let seen = Seen {
+                    image: image_of(&object),
+                    is_owned,
+                    is_accepted: old.is_some_and(|it| it.is_accepted),
+                    is_released: asked.is_forgotten(cluster)
+                        || old.map_or(!is_owned, |it| it.is_released),
+                    bound: (object["status"]["phase"] == "Bound").then_some(bound),
+                    uid,
+                };
+                found.insert((*cluster, part), seen);
+            }
+        }
+        found
+    }
+
+    /// At rest, the status names a claim that only its retention keeps, and that ends.
+    pub(super) fn judge_retention(
+        &self,
+        scene: &Scene<'_>,
+        placement: &Value,
+        verdicts: &mut Verdicts,
+    ) {
+        let is_named = items(&placement["status"]["conditions"])
+            .any(|it| text(it, "/type").ends_with("DataRetained") && it["status"] == "True");
+        for cluster in view::being_unbound(scene.fleet, scene.wish.name) {
+            let claim = Part::Claim.find(scene, cluster).unwrap_or_default();
+            let since = claim["metadata"]["annotations"]["windlass.dev/retained-since"].as_str();
+            let Some(since) = since.and_then(|it| it.parse::<Timestamp>().ok()) else {
+                continue;
+            };
+            if scene.is_silent(cluster) || scene.is_silent(HUB) || scene.binding(cluster).is_some()
+            {
+                continue;
+            }
+            let is_over = since + RETENTION + Duration::from_secs(30) < clock::now();
+            let situation = Some(Situation::DataRetained);
+            verdicts.require_in(
+                situation,
+                Rule::WrongRetention,
+                is_named && !is_over,
+                || {
+                    format!(
+                        "{cluster} retains a claim since {since}; the status names it: {is_named}"
+                    )
+                },
+            );
+        }
+    }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use windlass_cluster::clock::{self, Instant};
 
 /// How long a hub may need after a fault to retry its requests and restart its watches.
-const RECOVERY: Duration = Duration::from_secs(45);
+pub const RECOVERY: Duration = Duration::from_secs(45);
 
 #[derive(Default)]
 pub struct Outages(Vec<(&'static str, Instant, Instant)>);

@@ -1,14 +1,18 @@
 //! Finds the events of an app's history. It compares the objects on the hub with those that it saw last.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 use windlass_sim::text;
 
-use super::Scene;
-use super::history::{Assigned, Assigner, Cluster, Event, Origin, Phase, Run, Turn};
+use super::departures::{Departures, Reason};
+use super::health::Trouble;
+use super::history::{Assigned, Assigner, Cluster, Event, Origin, Phase, RACE, Run, Turn};
+use super::moves::Moves;
 use super::rules::STAGES;
-use super::view::{self, condition, image_of, items, name_of, of_both_scopes, parent_of};
+use super::versions::{Content, Tuned};
+use super::view::{self, condition, items, name_of, of_both_scopes, parent_of};
+use super::{Scene, Sight};
 use crate::fleet::HUB;
 use crate::wish::Version;
 
@@ -17,6 +21,7 @@ use crate::wish::Version;
 struct Bound {
     cluster: Cluster,
     version: Version,
+    snapshot: String,
     is_available: bool,
     is_failed_over: bool,
     is_kept: bool,
@@ -24,53 +29,54 @@ struct Bound {
     run: Option<String>,
 }
 
-/// A snapshot of an override.
-#[derive(Clone, Copy)]
-struct Tuned {
-    number: u64,
-    spares_canaries: bool,
-}
-
 #[derive(Clone, Default)]
 pub struct Recorder {
-    /// The image of each resource snapshot, by name. Snapshots can expire while they are named.
-    images: BTreeMap<String, u64>,
+    /// The content of each resource snapshot, by name. Snapshots can expire while they are named.
+    contents: BTreeMap<String, Content>,
+    /// The names of those that exist.
+    existing: BTreeSet<String>,
     tunings: BTreeMap<String, Tuned>,
     bindings: BTreeMap<String, Bound>,
     runs: BTreeMap<String, Run>,
+    /// By the UID of each open run, the clusters that it has had a cause to pass over.
+    absent: BTreeMap<String, BTreeSet<Cluster>>,
 }
 
 impl Recorder {
     /// The events since the last call.
-    pub fn look(&mut self, scene: &Scene<'_>) -> Vec<Event> {
+    pub(super) fn look(
+        &mut self,
+        scene: &Scene<'_>,
+        asked: &Departures,
+        moves: &Moves,
+    ) -> Vec<Event> {
         self.snapshots(scene);
-        let mut events = self.runs(scene);
+        let mut events = self.runs(scene, asked, moves);
         events.extend(self.bindings(scene));
         events
     }
 
     fn snapshots(&mut self, scene: &Scene<'_>) {
         let (hub, app) = (scene.fleet.server(HUB), scene.wish.name);
+        self.existing.clear();
         for snapshot in of_both_scopes(hub, "resourcesnapshots") {
             if parent_of(&snapshot) == app {
-                let mut objects = items(&snapshot["spec"]["selectedResources"]);
-                let image = objects.find(|it| it["kind"] == "Deployment").map(image_of);
-                self.images
-                    .insert(name_of(&snapshot).to_owned(), image.unwrap_or(0));
+                let name = name_of(&snapshot).to_owned();
+                self.existing.insert(name.clone());
+                self.contents.insert(name, Content::of_snapshot(&snapshot));
             }
         }
         for snapshot in of_both_scopes(hub, "resourceoverridesnapshots") {
-            let rule = &snapshot["spec"]["overrideSpec"]["policy"]["overrideRules"][0];
             if name_of(&snapshot).starts_with(app) {
-                let tuned = Tuned {
-                    number: text(&rule["jsonPatchOverrides"][0], "/value")
-                        .parse()
-                        .unwrap_or(0),
-                    spares_canaries: rule["clusterSelector"]["clusterSelectorTerms"][0].is_object(),
-                };
+                let tuned = Tuned::of(&snapshot["spec"]["overrideSpec"]);
                 self.tunings.insert(name_of(&snapshot).to_owned(), tuned);
             }
         }
+    }
+
+    fn image(&self, snapshot: &str) -> u64 {
+        let content = self.contents.get(snapshot);
+        content.and_then(|it| it.workload).unwrap_or(0)
     }
 
     /// The version that a snapshot's name and the overrides of a binding or of a run's cluster stand for.
@@ -78,23 +84,23 @@ impl Recorder {
         let own = items(&holder["resourceOverrideSnapshots"]).map(|it| text(it, "/name"));
         let wide = items(&holder["clusterResourceOverrideSnapshots"]).filter_map(Value::as_str);
         let tunings = own.chain(wide).filter_map(|name| self.tunings.get(name));
-        let tunings = tunings.filter(|it| !(it.spares_canaries && is_canary));
         Version {
-            image: self.images.get(snapshot).copied().unwrap_or(0),
-            tuning: tunings.map(|it| it.number).max().unwrap_or(0),
+            image: self.image(snapshot),
+            tuning: Tuned::highest(tunings.copied(), is_canary),
         }
     }
 
     fn bound(&self, scene: &Scene<'_>, binding: &view::Bound) -> Option<Bound> {
-        let (object, cluster) = (&binding.object, scene.fleet.member(&binding.cluster)?);
+        let (object, cluster) = (&binding.object, binding.cluster);
         let is_canary = scene.wish.members[cluster].stage == 0;
         (!binding.snapshot().is_empty()).then(|| Bound {
             cluster,
             version: self.version(binding.snapshot(), &object["spec"], is_canary),
+            snapshot: binding.snapshot().to_owned(),
             is_available: binding.is_available(),
             is_failed_over: binding.is_failed_over(),
             is_kept: binding.keeps_version(),
-            is_selected: object["spec"]["state"] != "Unscheduled",
+            is_selected: binding.is_selected(),
             run: binding.run().map(str::to_owned),
         })
     }
@@ -105,18 +111,10 @@ impl Recorder {
             let Some(now) = self.bound(scene, binding) else {
                 continue;
             };
-            let (uid, cluster) = (text(&binding.object, "/metadata/uid"), now.cluster);
+            let (uid, cluster) = (binding.uid(), now.cluster);
             let old = before.remove(uid);
             let old = old.as_ref();
-            if old.is_some_and(|old| old.is_failed_over) != now.is_failed_over {
-                events.push(Event::FailedOver(cluster, now.is_failed_over));
-            }
-            if !now.is_selected && old.is_none_or(|old| old.is_selected) {
-                events.push(Event::Deselected(cluster));
-            }
-            if now.is_kept && old.is_none_or(|old| !old.is_kept || old.version != now.version) {
-                events.push(Event::Trouble(cluster));
-            }
+            events.extend(changes_of_role(old, &now));
             let is_other_run = old.is_none_or(|old| old.run != now.run);
             let is_open = |uid: &String| self.runs.get(uid).is_some_and(|it| !it.phase.is_over());
             let by = match now.run.clone() {
@@ -132,6 +130,11 @@ impl Recorder {
                     version: now.version,
                     before: old.map(|old| old.version),
                     was_available: old.is_some_and(|old| old.is_available),
+                    is_reversible: old.is_some_and(|old| {
+                        self.existing.contains(&old.snapshot)
+                            && self.image(&old.snapshot) == old.version.image
+                    }),
+                    replaces: binding.role.replaces,
                     by,
                 }));
             } else if is_other_run && let Assigner::Run(run) = by {
@@ -143,7 +146,7 @@ impl Recorder {
         gone.chain(events).collect()
     }
 
-    fn runs(&mut self, scene: &Scene<'_>) -> Vec<Event> {
+    fn runs(&mut self, scene: &Scene<'_>, asked: &Departures, moves: &Moves) -> Vec<Event> {
         let (mut before, mut events) = (std::mem::take(&mut self.runs), Vec::new());
         for object in view::runs_of(scene.fleet.server(HUB), scene.wish.name) {
             let run = match before.remove(text(&object, "/metadata/uid")) {
@@ -152,7 +155,9 @@ impl Recorder {
                     old
                 }
                 old => {
-                    let run = self.run(scene, &object);
+                    self.note_absent(scene, asked, text(&object, "/metadata/uid"));
+                    let mut run = self.run(scene, &object);
+                    self.check_stages(scene, moves, &object, old.as_ref(), &mut run);
                     events.extend((old.as_ref() != Some(&run)).then(|| Event::Run(run.clone())));
                     run
                 }
@@ -166,12 +171,67 @@ impl Recorder {
         gone.chain(events).collect()
     }
 
+    /// A run's status is written before the bindings of the same plan.
+    fn note_absent(&mut self, scene: &Scene<'_>, asked: &Departures, uid: &str) {
+        let is_absent = |cluster: &Cluster| {
+            let binding = scene.binding(cluster);
+            binding.is_none_or(|it| it.is_failed_over() || it.is_leaving())
+                || scene.health.has(cluster, Trouble::Absence)
+// `departures` judges this.
+|| asked.is_edited() && scene.health.has(cluster, Trouble::Cordon)
+                || asked.reason(cluster, scene.clear - RACE) > Some(Reason::Moved)
+                || scene.wish.app.on_return.is_some()
+                    && scene.health.may_fail_over(scene.fleet, cluster, scene.sent)
+        };
+        let absent = scene.wish.members.keys().copied().filter(is_absent);
+        self.absent
+            .entry(uid.to_owned())
+            .or_default()
+            .extend(absent);
+    }
+
+    /// Puts each cluster into the stage of its labels, unless it has replaced one of the stage that the run names.
+    fn check_stages(
+        &self,
+        scene: &Scene<'_>,
+        moves: &Moves,
+        object: &Value,
+        old: Option<&Run>,
+        run: &mut Run,
+    ) {
+        for (cluster, turn) in &mut run.clusters {
+            let earlier = old.and_then(|it| it.clusters.get(cluster));
+            if earlier.is_none_or(|it| it.stage != turn.stage)
+                && !moves.stages(scene, cluster).contains(&turn.stage)
+            {
+                turn.stage = scene.wish.members[cluster].stage;
+                run.misplaced.push(cluster);
+            }
+        }
+        let stages = || items(&object["status"]["stagesStatus"]);
+        let is_listed = |cluster: &Cluster| {
+            stages().any(|it| items(&it["clusters"]).any(|it| it["clusterName"] == *cluster))
+        };
+        // A catch-up run lists only the clusters that lag.
+        let is_whole = stages().next().is_some() && run.origin != Origin::CatchUp;
+        let missing = scene.wish.members.keys().copied().filter(|it| {
+            !run.clusters.contains_key(it)
+                && !self.absent[&run.uid].contains(it)
+                && (is_whole || is_listed(it))
+        });
+        let missing = Vec::from_iter(missing.filter(|_| scene.sight != Sight::Backup));
+        run.misplaced.extend(missing);
+    }
+
     fn run(&self, scene: &Scene<'_>, object: &Value) -> Run {
         let (status, app) = (&object["status"], scene.wish.name);
         let snapshot = format!(
             "{app}-{}-snapshot",
             text(status, "/resourceSnapshotIndexUsed")
         );
+        let content = self.contents.get(&snapshot).copied().unwrap_or_default();
+        let mut is_flawed = content.has_invalid_envelope
+            || content.hooks.is_some_and(|it| scene.wish.is_missing(it));
         let (mut clusters, mut latest) = (BTreeMap::new(), None);
         for listed in items(&status["stagesStatus"]) {
             let stage = STAGES
@@ -183,30 +243,23 @@ impl Recorder {
                 let version =
                     self.version(&snapshot, entry, scene.wish.members[cluster].stage == 0);
                 latest = latest.max(Some(version));
+                is_flawed |= items(&entry["resourceOverrideSnapshots"])
+                    .any(|it| text(it, "/name").contains("-fault-"));
                 if condition(entry, "Skipped") != "True" {
                     clusters.insert(cluster, Turn { stage, version });
                 }
             }
         }
-        let origin = match object["metadata"]["labels"]["windlass.dev/auto-run"].as_str() {
-            Some(_)
-                if object["metadata"]["annotations"]
-                    .to_string()
-                    .contains("isReturn") =>
-            {
-                Origin::Return
-            }
-            Some("version") => Origin::NewVersion,
-            Some(_) => Origin::CatchUp,
-            None if name_of(object).starts_with(&format!("{app}-run-")) => Origin::User,
-            None if name_of(object).starts_with(&format!("{app}-retry-")) => Origin::Retry,
-            None => Origin::Rollback,
-        };
+        let annotations = &object["metadata"]["annotations"];
         Run {
             uid: text(object, "/metadata/uid").to_owned(),
             name: name_of(object).to_owned(),
-            origin,
+            origin: origin(object, app),
             clusters,
+            misplaced: Vec::new(),
+            is_flawed,
+            is_hurried: annotations["windlass.dev/now"].is_string(),
+            is_told_to_abort: annotations["windlass.dev/abort-by"].is_string(),
             version: latest,
             phase: view::phase(status),
             is_stuck: view::find(status, "Progressing")["reason"] == "UpdateRunStuck",
@@ -218,4 +271,36 @@ impl Recorder {
             }),
         }
     }
+}
+
+fn origin(run: &Value, app: &str) -> Origin {
+    match run["metadata"]["labels"]["windlass.dev/auto-run"].as_str() {
+        Some(_)
+            if run["metadata"]["annotations"]
+                .to_string()
+                .contains("isReturn") =>
+        {
+            Origin::Return
+        }
+        Some("version") => Origin::NewVersion,
+        Some(_) => Origin::CatchUp,
+        None if name_of(run).starts_with(&format!("{app}-run-")) => Origin::User,
+        None if name_of(run).starts_with(&format!("{app}-retry-")) => Origin::Retry,
+        None => Origin::Rollback,
+    }
+}
+
+fn changes_of_role(old: Option<&Bound>, now: &Bound) -> impl Iterator<Item = Event> {
+    let cluster = now.cluster;
+    let was_selected = old.is_none_or(|old| old.is_selected);
+    let is_newly_kept =
+        now.is_kept && old.is_none_or(|old| !old.is_kept || old.version != now.version);
+    let events = [
+        (old.is_some_and(|old| old.is_failed_over) != now.is_failed_over)
+            .then_some(Event::FailedOver(cluster, now.is_failed_over)),
+        (was_selected && !now.is_selected).then_some(Event::Deselected(cluster)),
+        (!was_selected && now.is_selected).then_some(Event::Reselected(cluster)),
+        is_newly_kept.then_some(Event::Kept(cluster)),
+    ];
+    events.into_iter().flatten()
 }

@@ -6,15 +6,22 @@ use serde_json::Value;
 use windlass_sim::text;
 
 use super::Scene;
-use super::availability::Availability;
-use super::history::{Event, Origin, Past, Phase};
+use super::brake;
+use super::health::Trouble;
+use super::history::{Event, Origin, Past, Phase, RACE};
+use super::rules::{FAILOVER_AFTER, FAILOVER_INTERVAL};
 use super::verdicts::{Rule, Situation, Verdicts};
-use super::view::{self, Bound, condition, find, items, parent_of};
-use crate::fleet::{Delivery, HUB};
-use crate::script::{ClassState, Failure, Feature, Name, OnReturn, Quality};
+use super::view::{self, Bound, condition, find};
+use super::watched::Memory;
+use crate::fleet::{Delivery, Fleet, HUB};
+use crate::script::{ClassState, Failure, Feature, Name, Quality};
 
-/// A cluster becomes unhealthy after 60 s, and `after` is 30 s.
-const FAILED_OVER: Duration = Duration::from_secs(100);
+/// From when the hub knows of a failure until it has failed over, if all failed clusters wait for their turn.
+pub fn failover_takes(fleet: &Fleet, health: &super::health::Health) -> Duration {
+    let mut failed = fleet.members();
+    failed.retain(|it| health.may_be_unhealthy(it, windlass_cluster::clock::monotonic()));
+    FAILOVER_AFTER + FAILOVER_INTERVAL * u32::try_from(failed.len()).unwrap() + RACE
+}
 
 struct Rest<'a> {
     scene: &'a Scene<'a>,
@@ -24,31 +31,29 @@ struct Rest<'a> {
 
 pub(super) fn judge(
     scene: &Scene<'_>,
+    placement: &Value,
     past: Past<'_>,
-    availability: &Availability,
+    memory: &Memory,
     verdicts: &mut Verdicts,
 ) {
-    let Some(placement) = view::placement(scene.fleet.server(HUB), scene.wish.name) else {
-        return;
-    };
     let mut rest = Rest {
         scene,
-        placement: &placement,
+        placement,
         verdicts,
     };
     rest.checks_apply();
     rest.failover_works();
     rest.replicas_overflow();
-    if scene.failures.is_empty() {
+    if scene.health.failures().next().is_none() {
         rest.sum_is_right();
         rest.content_decides(past);
         rest.revert_ends_the_run(past);
-        rest.keeps_only_unknown_versions(availability);
+        rest.keeps_only_unknown_versions(&memory.availability);
     }
 }
 
-/// Whether a cluster has all that users have applied, and is ready.
-fn has_latest(scene: &Scene<'_>, cluster: &str) -> bool {
+/// Whether a cluster has all that users have applied, and is ready. `status` judges what it has beyond that.
+pub(super) fn has_latest(scene: &Scene<'_>, cluster: &str) -> bool {
     let (wish, server) = (scene.wish, scene.fleet.server(cluster));
     let secret = view::object(server, "secrets", wish.name, "app");
     let config = view::object(server, "configmaps", wish.name, "app").map(|it| view::image_of(&it));
@@ -57,7 +62,7 @@ fn has_latest(scene: &Scene<'_>, cluster: &str) -> bool {
         .get(cluster)
         .is_some_and(|it| it.version == wish.version(cluster) && it.is_ready)
         && secret.is_some_and(|it| text(&it, "/metadata/labels/serial") == wish.secret.to_string())
-        && config == wish.has_config.then_some(wish.image().tag)
+        && (config == Some(wish.image().tag) || !wish.has_config)
         && !matches!(
             wish.image().quality,
             Quality::BadOverride | Quality::BadEnvelope
@@ -93,7 +98,7 @@ impl Rest<'_> {
                 .iter()
                 // A cluster that is declared lost keeps its replicas, although it may answer.
                 .filter(|it| !it.is_failed_over())
-                .filter_map(|it| scene.copies.get(&*it.cluster));
+                .filter_map(|it| scene.copies.get(it.cluster));
             let sum: u64 = copies.map(|it| it.replicas).sum();
             let situation =
                 (wish.class == ClassState::Detached).then_some(Situation::ClassDetached);
@@ -111,7 +116,7 @@ impl Rest<'_> {
             && scene
                 .bindings
                 .iter()
-                .all(|it| has_latest(scene, &it.cluster) && !it.is_leaving());
+                .all(|it| has_latest(scene, it.cluster) && !it.is_leaving());
         if !(wish.has(Feature::AutoRuns) && wish.has_class() && wish.is_reverted() && is_everywhere)
         {
             return;
@@ -162,7 +167,7 @@ impl Rest<'_> {
         }
     }
 
-    fn keeps_only_unknown_versions(&mut self, availability: &Availability) {
+    fn keeps_only_unknown_versions(&mut self, availability: &super::availability::Availability) {
         let (scene, wish) = (self.scene, self.scene.wish);
         // A new hub numbers the snapshots of overrides anew, and a run decides what a binding asks for.
         let is_plain = wish.tuning.is_none()
@@ -178,10 +183,10 @@ impl Rest<'_> {
         for binding in scene
             .bindings
             .iter()
-            .filter(|it| is_plain && wants_latest(it) && has_latest(scene, &it.cluster))
+            .filter(|it| is_plain && wants_latest(it) && has_latest(scene, it.cluster))
         {
             let has_count =
-                !wish.is_divided() || scene.copies[&*binding.cluster].replicas == binding.count();
+                !wish.is_divided() || scene.copies[binding.cluster].replicas == binding.count();
             self.verdicts.require_in(
                 situation,
                 Rule::KeptWithoutCause,
@@ -198,14 +203,18 @@ impl Rest<'_> {
 
     /// Whether a cluster with a version has failed long enough ago for a failover.
     fn is_struck(&self, binding: &Bound) -> bool {
-        let failure = self.scene.failures.get(&*binding.cluster);
-        let is_unhealthy = view::health(self.scene.fleet, &binding.cluster) == "False";
-        self.scene.copies.contains_key(&*binding.cluster)
-            && failure.is_some_and(|it| {
-                let is_down =
-                    is_unhealthy && (it.how != Failure::LockedOut || binding.is_failed_over());
-                it.since.elapsed() > FAILED_OVER && (it.how == Failure::Nodes || is_down)
-            })
+        let (scene, cluster) = (self.scene, binding.cluster);
+        let copy = scene
+            .copies
+            .get(cluster)
+            .filter(|_| !binding.snapshot().is_empty() && binding.is_selected());
+        let lacks_nodes = scene.failure(cluster) == Some(Failure::Nodes)
+            && copy.is_some_and(|it| it.replicas > 0);
+        let is_down = lacks_nodes || scene.health.is_unreachable(scene.fleet, cluster);
+        let known = scene.health.known(scene.fleet, cluster).filter(|_| is_down);
+        let is_due =
+            known.is_some_and(|at| at + failover_takes(scene.fleet, scene.health) <= scene.sent);
+        copy.is_some() && (is_due || binding.is_failed_over() && scene.failure(cluster).is_some())
     }
 
     fn failover_works(&mut self) {
@@ -217,9 +226,7 @@ impl Rest<'_> {
             return;
         }
         self.is_replaced(&struck, &working);
-        let copies = working
-            .iter()
-            .filter_map(|it| scene.copies.get(&*it.cluster));
+        let copies = working.iter().filter_map(|it| scene.copies.get(it.cluster));
         let serving: u64 = copies.map(|it| it.available).sum();
         let needed = if wish.is_divided() && failover["reason"] == "FailedOver" {
             wish.total
@@ -229,7 +236,7 @@ impl Rest<'_> {
         // The hub can't see what serves on a cluster that keeps a version, or has just fallen silent.
         let is_hidden = working
             .iter()
-            .any(|it| it.keeps_version() || scene.is_silent(&it.cluster));
+            .any(|it| it.keeps_version() || scene.is_silent(it.cluster));
         self.verdicts.require_in(
             self.obstacle(&struck, &working),
             Rule::FailoverServesNothing,
@@ -243,7 +250,7 @@ impl Rest<'_> {
     fn has_working_version(&mut self, working: &[&Bound]) {
         let (scene, wish) = (self.scene, self.scene.wish);
         let is_dead = |it: &&Bound| {
-            let copy = scene.copies.get(&*it.cluster);
+            let copy = scene.copies.get(it.cluster);
             let is_first = it.object["metadata"]["generation"] == 1;
             it.is_new_replacement()
                 && is_first
@@ -258,7 +265,7 @@ impl Rest<'_> {
             .require(Rule::BrokenVersionCopied, dead.is_none(), || {
                 format!(
                     "{:?} has got a version that has never been available",
-                    dead.map(|it| &it.cluster)
+                    dead.map(|it| it.cluster)
                 )
             });
     }
@@ -268,32 +275,30 @@ impl Rest<'_> {
         let (scene, wish) = (self.scene, self.scene.wish);
         let is_plain = |it: &Bound| {
             let is_full = matches!(
-                scene.failure(&it.cluster),
+                scene.failure(it.cluster),
                 None | Some(Failure::Full | Failure::Pods)
             );
             let has_latest = scene
                 .copies
-                .get(&*it.cluster)
-                .is_some_and(|copy| copy.version == wish.version(&it.cluster));
+                .get(it.cluster)
+                .is_some_and(|copy| copy.version == wish.version(it.cluster));
             is_full
                 && has_latest
-                && !scene.is_silent(&it.cluster)
+                && !scene.is_silent(it.cluster)
                 && !it.keeps_version()
                 && !it.is_failed_over()
-                && scene.fleet.delivery(&it.cluster) != Delivery::KubeFleet
+                && scene.fleet.delivery(it.cluster) != Delivery::KubeFleet
         };
         let has_room = |it: &Bound| {
-            let member = view::member_cluster(scene.fleet.server(HUB), &it.cluster);
-            let is_lost = member.is_none_or(|it| condition(&it["status"], "Serving") == "False");
-            scene.failure(&it.cluster).is_none()
-                && !is_lost
+            scene.failure(it.cluster).is_none()
+                && !scene.health.has(it.cluster, Trouble::Lost)
                 && !it.is_leaving()
-                && wish.members[&*it.cluster].max.is_none()
+                && wish.members[it.cluster].max.is_none()
         };
         let is_sound =
             wish.is_divided() && wish.has_class() && wish.image().quality == Quality::Good;
         if is_sound
-            && !scene.failures.is_empty()
+            && scene.health.failures().next().is_some()
             && scene.bindings.iter().all(is_plain)
             && scene.bindings.iter().any(has_room)
         {
@@ -313,48 +318,45 @@ impl Rest<'_> {
         }
     }
 
-    /// If the hub allows a cluster's failover and a healthy cluster is free, a replacement must exist.
+    /// If a cluster has been down for long enough and a healthy one is free, a replacement must exist.
     fn is_replaced(&mut self, struck: &[&Bound], working: &[&Bound]) {
         let (scene, wish) = (self.scene, self.scene.wish);
-        let is_allowed = |it: &&Bound| {
-            let member = view::member_cluster(scene.fleet.server(HUB), &it.cluster);
-            !it.is_leaving()
-                && member.is_some_and(|it| condition(&it["status"], "FailoverAllowed") == "True")
-        };
         let is_free = |cluster: &&str| {
             let has_base = !wish.has(Feature::Dependent)
-                || view::bindings(scene.fleet.server(HUB), Name::Db.text())
+                || view::bindings(scene.fleet, Name::Db.text())
                     .iter()
-                    .any(|it| {
-                        it.cluster == *cluster
-                            && condition(&it.object["status"], "Available") == "True"
-                    });
-            let member = view::member_cluster(scene.fleet.server(HUB), cluster);
-            let is_lost = member.is_none_or(|it| condition(&it["status"], "Serving") == "False");
+                    .any(|it| it.cluster == *cluster && it.is_available() && !it.says_it_leaves());
             let has_room = !wish.is_divided() || wish.members[cluster].max != Some(0);
-            scene.binding(cluster).is_none()
+            let has_pods = matches!(
+                scene.failure(cluster),
+                None | Some(Failure::Full | Failure::Pods)
+            );
+            view::all_bindings(scene.fleet, wish.name).all(|it| it.cluster != *cluster)
                 && !scene.is_silent(cluster)
+                && ![Trouble::Lost, Trouble::Cordon]
+                    .iter()
+                    .any(|it| scene.health.has(cluster, *it))
                 && has_base
                 && has_room
-                && !is_lost
+                && has_pods
         };
-        // A new hub starts its timers again, and a mistake in the selection blocks every move.
-        let may_wait = find(&self.placement["status"], "Failover")["reason"] == "Waiting"
-            || matches!(
-                wish.image().quality,
-                Quality::BadOverride | Quality::BadEnvelope
-            );
-        let may_move = wish.picks().is_some() && !wish.has(Feature::Claim);
-        if may_wait || !may_move || !struck.iter().all(is_allowed) {
+        // A mistake in the selection blocks every move.
+        let is_blocked = matches!(
+            wish.image().quality,
+            Quality::BadOverride | Quality::BadEnvelope
+        ) || brake::may_be_engaged(scene.fleet, scene.health, FAILOVER_AFTER);
+        let may_move = wish.picks().is_some()
+            && (!wish.has(Feature::Claim) || wish.has(Feature::AllowVolumes));
+        if is_blocked || !may_move || struck.iter().any(|it| it.is_leaving()) {
             return;
         }
         if let Some(free) = wish.eligible().into_iter().find(is_free) {
             let is_pull = struck
                 .iter()
-                .any(|it| scene.fleet.delivery(&it.cluster) != Delivery::Push);
+                .any(|it| scene.fleet.delivery(it.cluster) != Delivery::Push);
             let trying = working
                 .iter()
-                .filter(|it| !Self::is_full_replacement(it))
+                .filter(|it| !Self::is_full_replacement(it) || wish.has(Feature::Claim))
                 .count();
             self.verdicts.require_in(
                 is_pull.then_some(Situation::AgentSilent),
@@ -379,7 +381,7 @@ impl Rest<'_> {
     /// What may keep other clusters from doing the work of those that have failed.
     fn obstacle(&self, struck: &[&Bound], working: &[&Bound]) -> Option<Situation> {
         let (scene, wish) = (self.scene, self.scene.wish);
-        let max = |it: &&Bound| wish.members[&*it.cluster].max.filter(|_| wish.is_divided());
+        let max = |it: &&Bound| wish.members[it.cluster].max.filter(|_| wish.is_divided());
         let room: Option<u64> = working.iter().map(max).sum();
         let lacks_room = wish.is_divided() && room.is_some_and(|it| it < wish.total);
         let obstacles = [
@@ -387,7 +389,7 @@ impl Rest<'_> {
                 Situation::NodesLost,
                 struck
                     .iter()
-                    .any(|it| scene.failure(&it.cluster) == Some(Failure::Nodes)),
+                    .any(|it| scene.failure(it.cluster) == Some(Failure::Nodes)),
             ),
             (
                 Situation::FailoverOfBrokenVersion,
@@ -398,16 +400,7 @@ impl Rest<'_> {
             ),
             (
                 Situation::ReplacementFull,
-                working
-                    .iter()
-                    .any(|it| scene.failure(&it.cluster).is_some()),
-            ),
-            (
-                Situation::ReplacementWithoutRule,
-                lacks_room
-                    && working
-                        .iter()
-                        .any(|it| it.stands_in() && max(it) == Some(0)),
+                working.iter().any(|it| scene.failure(it.cluster).is_some()),
             ),
             (Situation::NoRoomForReplicas, lacks_room),
         ];
@@ -415,120 +408,4 @@ impl Rest<'_> {
             .into_iter()
             .find_map(|(it, is_there)| is_there.then_some(it))
     }
-}
-
-/// Describes how an app differs from its desired state, if it does.
-pub(super) fn lack(scene: &Scene<'_>, availability: &Availability) -> Option<String> {
-    let (hub, wish) = (scene.fleet.server(HUB), scene.wish);
-    let placement = view::placement(hub, wish.name);
-    if !wish.is_placed {
-        let has_namespace = |it: &&&str| {
-            scene
-                .fleet
-                .server(it)
-                .objects("namespaces")
-                .iter()
-                .any(|it| view::name_of(it) == wish.name)
-        };
-        let namespace = wish
-            .members
-            .keys()
-            .filter(|_| !wish.has(Feature::Namespaced))
-            .find(has_namespace);
-        let left = scene
-            .copies
-            .keys()
-            .next()
-            .or(namespace)
-            .map(|it| format!("it is still on {it}"));
-        let bindings = view::of_both_scopes(hub, "resourcebindings");
-        let is_bound = bindings.iter().any(|it| parent_of(it) == wish.name);
-        let status = placement.map(|it| {
-            format!(
-                "its placement is still there: {}",
-                it["status"]["conditions"]
-            )
-        });
-        return status
-            .or(left)
-            .or(is_bound.then(|| "a binding is still there".to_owned()));
-    }
-    let Some(placement) = placement else {
-        return Some("it has no placement".to_owned());
-    };
-    let why = unfinished(scene, &placement).or_else(|| misplaced(scene, availability))?;
-    let ours = items(&placement["status"]["conditions"])
-        .filter(|it| !text(it, "/type").contains("ResourcePlacement"));
-    let messages = Vec::from_iter(
-        ours.map(|it| text(it, "/message"))
-            .filter(|it| !it.is_empty()),
-    );
-    Some(format!("{why}; {messages:?}"))
-}
-
-/// Whether a failover may leave both copies.
-fn keeps_both(scene: &Scene<'_>) -> bool {
-    scene.wish.app.on_return == Some(OnReturn::Both) || scene.wish.has(Feature::Claim)
-}
-
-fn unfinished(scene: &Scene<'_>, placement: &Value) -> Option<String> {
-    let (hub, app) = (scene.fleet.server(HUB), scene.wish.name);
-    let latest = view::latest_snapshots(hub, app).len();
-    let moves = |it: &Bound| it.is_leaving() || it.is_failed_over();
-    Some(if let Some(run) = view::open_run(hub, app) {
-        format!(
-            "run {} does not end: {}",
-            view::name_of(&run),
-            find(&run["status"], "Progressing")
-        )
-    } else if !view::is_ready(placement) {
-        "it is not ready".to_owned()
-    } else if !keeps_both(scene) && scene.bindings.iter().any(moves) {
-        "a move does not end".to_owned()
-    } else if !condition(&placement["status"], "Rebalance").is_empty() && !keeps_both(scene) {
-        "a rebalance does not end".to_owned()
-    } else if latest != 1 {
-        format!("{latest} snapshots are the latest")
-    } else {
-        return None;
-    })
-}
-
-fn misplaced(scene: &Scene<'_>, availability: &Availability) -> Option<String> {
-    let (wish, bindings, homes) = (scene.wish, scene.bindings, availability.homes());
-    let differs = |cluster: &&&str| match scene.binding(cluster) {
-        Some(binding) => {
-            let replicas = if wish.is_divided() {
-                binding.count()
-            } else {
-                wish.total
-            };
-            !has_latest(scene, cluster) || scene.copies[**cluster].replicas != replicas
-        }
-        None => scene.copies.contains_key(**cluster),
-    };
-    // A placement that is restored without its policy snapshots keeps its clusters, whatever its policy says.
-    let is_eligible =
-        |it: &Bound| availability.is_rebuilt() || wish.eligible().contains(&&*it.cluster);
-    let clusters = Vec::from_iter(bindings.iter().map(|it| &it.cluster));
-    Some(
-        if bindings.len() < wish.copies()
-            || bindings.len() > wish.copies() && !keeps_both(scene)
-            || !bindings.iter().all(is_eligible)
-        {
-            format!(
-                "it is on {clusters:?}, not on {} of {:?}",
-                wish.copies(),
-                wish.eligible()
-            )
-        } else if !homes.iter().all(|it| clusters.contains(&it)) {
-            format!("it has not returned to {homes:?}")
-        } else if wish.is_divided() && bindings.iter().map(Bound::count).sum::<u64>() != wish.total
-        {
-            format!("its sum is not {}", wish.total)
-        } else {
-            let cluster = wish.members.keys().find(differs)?;
-            format!("{cluster} has {:?}", scene.copies.get(cluster))
-        },
-    )
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::Scene;
-use super::history::Phase;
+use super::history::{Cluster, Phase};
 use super::verdicts::{Rule, Situation, Verdicts};
 use super::view::{self, Bound};
 use crate::fleet::HUB;
@@ -15,36 +15,47 @@ use crate::script::Tuning;
 #[derive(Default)]
 pub struct Returns {
     /// What each binding asked for when it failed over.
-    left_with: BTreeMap<String, [Value; 3]>,
+    left_with: BTreeMap<Cluster, [Value; 3]>,
 }
 
-/// Whether the last run has failed, and has left its version on the clusters.
-fn has_last_run_failed(scene: &Scene<'_>) -> bool {
+/// Whether the last run has failed, and has left its version in one of these bindings.
+fn have_failed_version<'a>(
+    scene: &Scene<'_>,
+    mut bindings: impl Iterator<Item = &'a Bound>,
+) -> bool {
     let runs = view::runs_of(scene.fleet.server(HUB), scene.wish.name);
     let last = runs
         .iter()
         .max_by_key(|it| it["metadata"]["creationTimestamp"].as_str());
-    last.is_some_and(|it| {
-        view::phase(&it["status"]) == Phase::Failed && !it["status"]["rollbackStatus"].is_array()
+    last.is_some_and(|run| {
+        view::phase(&run["status"]) == Phase::Failed
+            && !run["status"]["rollbackStatus"].is_array()
+            && bindings.any(|it| it.run() == run["metadata"]["uid"].as_str())
     })
 }
 
 impl Returns {
-    pub fn judge(&mut self, scene: &Scene<'_>, old: &Bound, now: &Bound, verdicts: &mut Verdicts) {
+    pub(super) fn judge(
+        &mut self,
+        scene: &Scene<'_>,
+        old: &Bound,
+        now: &Bound,
+        verdicts: &mut Verdicts,
+    ) {
         let (wish, asks_for) = (scene.wish, now.version().map(Value::clone));
         if !old.is_failed_over() {
-            self.left_with.insert(now.cluster.clone(), asks_for);
+            self.left_with.insert(now.cluster, asks_for);
             return;
         }
-        let Some(own) = scene.copies.get(&*now.cluster) else {
+        let Some(own) = scene.copies.get(now.cluster) else {
             return;
         };
         let working = scene
             .bindings
             .iter()
             .filter(|it| it.cluster != now.cluster && !it.is_failed_over());
-        let heard = working.clone().filter(|it| !scene.is_silent(&it.cluster));
-        let others = Vec::from_iter(heard.filter_map(|it| scene.copies.get(&*it.cluster)));
+        let heard = working.filter(|it| !scene.is_silent(it.cluster));
+        let others = Vec::from_iter(heard.clone().filter_map(|it| scene.copies.get(it.cluster)));
         let is_even = wish.tuning.is_none_or(|(_, kind)| kind == Tuning::All);
         let is_behind =
             !others.is_empty() && others.iter().all(|it| it.version > own.version && it.runs);
@@ -55,7 +66,9 @@ impl Returns {
             .iter()
             .all(|it| it.version.image == own.version.image);
         // The replicas may come together with the version.
-        let follows = working.clone().any(|it| it.version() == now.version());
+        let follows = heard
+            .clone()
+            .any(|it| it.version() == now.version() && scene.copies.contains_key(it.cluster));
         let latest = view::latest_snapshots(scene.fleet.server(HUB), wish.name);
         let leads = self
             .left_with
@@ -69,7 +82,7 @@ impl Returns {
                 || now.is_leaving()
                 || follows
                 || leads
-                || has_last_run_failed(scene),
+                || have_failed_version(scene, heard),
             || {
                 format!(
                     "{} gets its replicas back with {:?}, which is outdated",

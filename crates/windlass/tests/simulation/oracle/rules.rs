@@ -1,4 +1,4 @@
-//! The checks and windows of an app's class.
+//! The checks, windows and timers of an app's class.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -15,6 +15,14 @@ pub const ERRORS: &str = "errors";
 pub const UPTIME: &str = "uptime";
 /// The waiting time after the first stage.
 pub const SOAK: Duration = Duration::from_secs(150);
+/// `unavailableAfter` of a failure threshold.
+pub const UNAVAILABLE_AFTER: Duration = Duration::from_mins(2);
+/// `after`, `timeout` and `returnAfter` of a failover.
+pub const FAILOVER_AFTER: Duration = Duration::from_secs(30);
+pub const FAILOVER_TIMEOUT: Duration = Duration::from_secs(90);
+pub const RETURN_AFTER: Duration = Duration::from_secs(60);
+/// Clusters fail over one after the other.
+pub const FAILOVER_INTERVAL: Duration = Duration::from_secs(10);
 /// From this second, the windows allow updates for hours.
 pub const OPEN_FROM: u64 = 500;
 

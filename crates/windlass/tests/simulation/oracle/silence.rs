@@ -6,8 +6,10 @@ use std::time::Duration;
 use windlass_cluster::clock::{self, Instant};
 
 use super::Scene;
+use super::health::Trouble;
+use super::history::Cluster;
 use super::verdicts::{Rule, Situation, Verdicts};
-use super::view::{self, Bound};
+use super::view::Bound;
 use crate::wish::Wish;
 
 /// How long the hub may act on an earlier policy, and how far apart the writes of one plan may be.
@@ -15,21 +17,19 @@ const STALE: Duration = Duration::from_secs(120);
 
 #[derive(Default)]
 pub struct Silence {
-    /// When users have last lowered N, or changed their mind about an excluded cluster.
+    /// When users have last lowered N, or allowed another cluster.
     narrowed: Option<Instant>,
     /// When the hub has deselected each unhealthy cluster that the policy allows.
-    dropped: BTreeMap<String, Instant>,
+    dropped: BTreeMap<Cluster, Instant>,
     /// When it has selected each cluster, other than for a move.
-    picked: BTreeMap<String, Instant>,
-}
-
-fn is_selected(binding: &Bound) -> bool {
-    binding.object["spec"]["state"] != "Unscheduled"
+    picked: BTreeMap<Cluster, Instant>,
 }
 
 impl Silence {
     pub fn expect(&mut self, old: &Wish, new: &Wish) {
-        if new.copies() < old.copies() || old.excluded.is_some() && old.excluded != new.excluded {
+        if new.copies() < old.copies()
+            || new.eligible().iter().any(|it| !old.eligible().contains(it))
+        {
             self.forget();
         }
     }
@@ -46,16 +46,17 @@ impl Silence {
         }
         for binding in scene.bindings {
             let (cluster, old) = (
-                &binding.cluster,
+                binding.cluster,
                 before.iter().find(|it| it.cluster == binding.cluster),
             );
             let is_unhealthy = || {
-                view::health(scene.fleet, cluster) == "False"
-                    && wish.eligible().contains(&&**cluster)
+                scene.health.is_unreachable(scene.fleet, cluster)
+                    && wish.eligible().contains(&cluster)
+                    && !scene.health.has_had(cluster, Trouble::Cordon, now - STALE)
             };
             let policy = |it: &Bound| it.object["spec"]["schedulingPolicySnapshotName"].clone();
             match old {
-                None if !binding.stands_in() => drop(self.picked.insert(cluster.clone(), now)),
+                None if !binding.stands_in() => drop(self.picked.insert(cluster, now)),
                 Some(old)
                     if !old.is_leaving()
                         && !old.is_failed_over()
@@ -66,8 +67,8 @@ impl Silence {
                         Situation::PolicyEditedDuringFailure,
                         policy(old) != policy(binding),
                     );
-                    if !is_selected(binding) && binding.annotation("evicted").is_none() {
-                        self.dropped.insert(cluster.clone(), now);
+                    if !binding.is_selected() && binding.annotation("evicted").is_none() {
+                        self.dropped.insert(cluster, now);
                     }
                 }
                 _ => {}

@@ -3,19 +3,23 @@
 //! | when | what must hold |
 //! |---|---|
 //! | after each write | a cluster has had the version that its entry names. Conditions are sound |
-//! | at rest | its entry names a version, and it has exactly the objects of that one. If the placement is `Ready`, that is the latest one, and it is ready |
+//! | while the hub hears a cluster | its entry follows a change of the workload within seconds |
+//! | at rest | its entry names a version, and it has exactly the objects of that one |
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde_json::{Value, json};
+use windlass_cluster::clock::{self, Instant};
 use windlass_sim::text;
 
-use super::Scene;
 use super::history::Cluster;
 use super::objects::{Objects, Part};
+use super::ready::{NOTICED, report_lag};
 use super::verdicts::{Rule, Situation, Verdicts};
+use super::versions::Content;
 use super::view::{self, condition, image_of, items, name_of};
+use super::{Scene, Sight};
 use crate::fleet::{Delivery, HUB};
 
 /// An object of the app in one version.
@@ -27,6 +31,8 @@ pub struct Statuses {
     ever: BTreeSet<(Cluster, Piece)>,
     /// Pairs of a cluster and a snapshot that it could apply only in part.
     partial: BTreeSet<(String, String)>,
+    /// Since when the entry of each cluster has named another workload than it has.
+    stale: BTreeMap<Cluster, Instant>,
     /// The status and the transition time of each condition, by the placement's UID and the condition's type.
     conditions: BTreeMap<String, (String, String)>,
 }
@@ -46,12 +52,6 @@ impl Statuses {
         self.conditions.clear();
     }
 
-    pub fn note_versions(&mut self, objects: &Objects) {
-        let seen = objects.seen.iter();
-        self.ever
-            .extend(seen.map(|((cluster, part), it)| (*cluster, (*part, it.image))));
-    }
-
     fn claims<'a>(&self, scene: &Scene<'_>, placement: &'a Value) -> Vec<Claim<'a>> {
         let snapshots = view::of_both_scopes(scene.fleet.server(HUB), "resourcesnapshots");
         let claim = |entry: &'a Value| {
@@ -61,14 +61,9 @@ impl Statuses {
             );
             let name = format!("{}-{index}-snapshot", scene.wish.name);
             let snapshot = snapshots.iter().find(|it| name_of(it) == name)?;
-            let pieces =
-                items(&snapshot["spec"]["selectedResources"]).filter_map(|object| {
-                    match (text(object, "/kind"), name_of(object)) {
-                        ("Deployment", "app") => Some((Part::Workload, image_of(object))),
-                        ("ConfigMap", "app") => Some((Part::Config, image_of(object))),
-                        _ => None,
-                    }
-                });
+            let content = Content::of_snapshot(snapshot);
+            let pieces = [Part::Workload, Part::Config].into_iter();
+            let pieces = pieces.filter_map(|part| Some((part, part.within(&content)?)));
             // The entry of a cluster that has refused an object names the version, and says that it is not applied.
             let is_partial = self.partial.contains(&(cluster.to_owned(), name));
             let cluster = scene.fleet.member(cluster)?;
@@ -84,23 +79,36 @@ impl Statuses {
             .collect()
     }
 
-    pub(super) fn judge(&mut self, scene: &Scene<'_>, verdicts: &mut Verdicts) {
+    pub(super) fn judge(&mut self, scene: &Scene<'_>, objects: &Objects, verdicts: &mut Verdicts) {
+        let seen = objects.seen.iter();
+        self.ever
+            .extend(seen.map(|((cluster, part), it)| (*cluster, (*part, it.image))));
+        if scene.sight == Sight::Members {
+            return;
+        }
         for binding in scene.bindings {
             let status = &binding.object["status"];
             if condition(status, "Applied") == "False" {
                 let snapshot = text(status, "/observedResourceSnapshotName").to_owned();
-                self.partial.insert((binding.cluster.clone(), snapshot));
+                self.partial.insert((binding.cluster.to_owned(), snapshot));
             }
         }
         let Some(placement) = view::placement(scene.fleet.server(HUB), scene.wish.name) else {
             return;
         };
+        let is_waiting = view::is_deleted(&placement) && scene.copies.len() < scene.wish.copies();
+        verdicts.count(
+            Situation::PartlyRemoved,
+            is_waiting && !scene.copies.is_empty(),
+        );
+        let claims = self.claims(scene, &placement);
+        self.are_fresh(scene, &claims, verdicts);
         for Claim {
             cluster,
             index,
             pieces,
             ..
-        } in self.claims(scene, &placement)
+        } in claims
         {
             let has_had = pieces.iter().all(|it| self.ever.contains(&(cluster, *it)));
             let is_kept = scene
@@ -119,6 +127,40 @@ impl Statuses {
             scene.bindings.iter().any(view::Bound::keeps_version),
         );
         self.conditions_are_sound(&placement, verdicts);
+    }
+
+    fn are_fresh(&mut self, scene: &Scene<'_>, claims: &[Claim<'_>], verdicts: &mut Verdicts) {
+        let before = std::mem::take(&mut self.stale);
+        for Claim {
+            cluster,
+            index,
+            pieces,
+            ..
+        } in claims
+        {
+            let there = scene
+                .copies
+                .get(cluster)
+                .map(|it| (Part::Workload, it.version.image));
+            let named = pieces.iter().find(|(part, _)| *part == Part::Workload);
+            if named.is_none() || named == there.as_ref() || scene.is_silent(cluster) {
+                continue;
+            }
+            let since = before
+                .get(cluster)
+                .copied()
+                .unwrap_or_else(clock::monotonic);
+            self.stale.insert(cluster, since);
+            let is_due = since + NOTICED + report_lag(scene, cluster) < scene.sent;
+            let is_new = scene
+                .binding(cluster)
+                .is_some_and(|it| it.snapshot().is_empty());
+            let situation =
+                (is_new && there.is_none()).then_some(Situation::ReselectedAfterRemoval);
+            verdicts.require_in(situation, Rule::StatusStale, !is_due, || {
+                format!("the status says that {cluster} has index {index} with {named:?}, and it has had {there:?} for {:?}", since.elapsed())
+            });
+        }
     }
 
     /// No condition observes a future generation, and a transition time changes only with the status.
@@ -144,27 +186,28 @@ impl Statuses {
         }
     }
 
-    pub(super) fn are_exact(&self, scene: &Scene<'_>, objects: &Objects, verdicts: &mut Verdicts) {
-        let Some(placement) = view::placement(scene.fleet.server(HUB), scene.wish.name) else {
-            return;
-        };
+    pub(super) fn are_exact(
+        &self,
+        scene: &Scene<'_>,
+        placement: &Value,
+        objects: &Objects,
+        verdicts: &mut Verdicts,
+    ) {
         // The hub can't know what runs on a cluster that doesn't answer.
-        let claims = self.claims(scene, &placement);
-        for claim in claims.iter().filter(|it| !scene.is_silent(it.cluster)) {
-            claim.is_exact(scene, objects.hazard(claim.cluster), verdicts);
+        let claims = self.claims(scene, placement);
+        // `are_fresh` reports an entry whose whole workload is gone.
+        let is_there = |it: &Claim<'_>| {
+            !self.stale.contains_key(it.cluster) || scene.copies.contains_key(it.cluster)
+        };
+        for claim in claims
+            .iter()
+            .filter(|it| !scene.is_silent(it.cluster) && is_there(it))
+        {
+            claim.is_exact(scene, verdicts);
+            claim.has_no_leftover(scene, objects, verdicts);
         }
-        names_all_copies(scene, &placement, verdicts);
-        names_existing_versions(scene, &placement, verdicts);
-        let entries =
-            items(&placement["status"]["placementStatuses"]).filter(|_| view::is_ready(&placement));
-        for cluster in entries.filter_map(|it| scene.fleet.member(text(it, "/clusterName"))) {
-            let (there, latest) = (scene.copies.get(cluster), scene.wish.version(cluster));
-            let is_right =
-                scene.is_silent(cluster) || there.is_some_and(|it| it.version == latest && it.runs);
-            verdicts.require(Rule::FalseReady, is_right, || {
-                format!("it is Ready, and {cluster} has {there:?} instead of {latest:?}")
-            });
-        }
+        names_all_copies(scene, placement, verdicts);
+        names_existing_versions(scene, placement, verdicts);
     }
 }
 
@@ -175,7 +218,37 @@ fn mark(object: &Value) -> Value {
 }
 
 impl Claim<'_> {
-    fn is_exact(&self, scene: &Scene<'_>, situation: Option<Situation>, verdicts: &mut Verdicts) {
+    /// Once a version is available, the objects and the fields that it has dropped are gone.
+    fn has_no_leftover(&self, scene: &Scene<'_>, objects: &Objects, verdicts: &mut Verdicts) {
+        let Self { cluster, index, .. } = self;
+        let Some(binding) = scene.binding(cluster).filter(|it| it.is_available()) else {
+            return;
+        };
+        let server = scene.fleet.server(cluster);
+        let workload =
+            view::object(server, "deployments.apps", scene.wish.name, "app").unwrap_or_default();
+        let labels = &workload["spec"]["template"]["metadata"]["labels"];
+        let has_field = labels["tuned"].is_string() && labels["tuning"] == "0";
+        let has_config = self.pieces.iter().all(|(part, _)| *part != Part::Config)
+            && objects.seen.contains_key(&(*cluster, Part::Config));
+        for (part, is_left) in [(Part::Workload, has_field), (Part::Config, has_config)] {
+            // `windlass recover` says that it releases such objects.
+            if !is_left || part == Part::Config && objects.is_accepted(cluster) {
+                continue;
+            }
+            let situation = match objects.is_released(cluster, part) {
+                true => Some(Situation::LeftoverOfReleasedCopy),
+                false => binding
+                    .annotation("rolled-back")
+                    .map(|_| Situation::LeftoverOfRollback),
+            };
+            verdicts.require_in(situation, Rule::Leftover, false, || {
+                format!("{cluster} has index {index}, and what that has dropped of the {part:?} is still there")
+            });
+        }
+    }
+
+    fn is_exact(&self, scene: &Scene<'_>, verdicts: &mut Verdicts) {
         let Self { cluster, index, .. } = self;
         for object in items(&self.snapshot["spec"]["selectedResources"]) {
             let (resource, object) = match (text(object, "/kind"), name_of(object)) {
@@ -192,7 +265,7 @@ impl Claim<'_> {
             let (name, claimed) = (name_of(object), mark(object));
             let there = view::object(scene.fleet.server(cluster), resource, scene.wish.name, name)
                 .map(|it| mark(&it));
-            verdicts.require_in(situation, Rule::StatusInexact, there.as_ref() == Some(&claimed), || {
+            verdicts.require(Rule::StatusInexact, there.as_ref() == Some(&claimed), || {
                 format!("the status says that {cluster} has index {index} with {resource}/{name} {claimed}, and it has {there:?}")
             });
         }
@@ -233,11 +306,9 @@ fn records_known_version(scene: &Scene<'_>, placement: &Value, cluster: &str) ->
             {
                 let name = format!("{}-{index}-snapshot", scene.wish.name);
                 let has_hash = |it: &Value| {
-                    text(
-                        it,
-                        "/metadata/annotations/kubernetes-fleet.io~1resource-hash",
-                    )
-                    .starts_with(hash)
+                    let own =
+                        it["metadata"]["annotations"]["kubernetes-fleet.io/resource-hash"].as_str();
+                    own.is_some_and(|it| it.starts_with(hash))
                 };
                 snapshots
                     .iter()
@@ -250,12 +321,9 @@ fn records_known_version(scene: &Scene<'_>, placement: &Value, cluster: &str) ->
 
 /// Each selected cluster that answers and has a placed copy has an index, unless it keeps an unknown version.
 fn names_all_copies(scene: &Scene<'_>, placement: &Value, verdicts: &mut Verdicts) {
-    let selected = scene
-        .bindings
-        .iter()
-        .filter(|it| it.object["spec"]["state"] != "Unscheduled");
-    for binding in selected.filter(|it| !it.keeps_version() && !scene.is_silent(&it.cluster)) {
-        let cluster = &*binding.cluster;
+    let selected = scene.bindings.iter().filter(|it| it.is_selected());
+    for binding in selected.filter(|it| !it.keeps_version() && !scene.is_silent(it.cluster)) {
+        let cluster = binding.cluster;
         let copy = view::object(
             scene.fleet.server(cluster),
             "deployments.apps",
@@ -276,9 +344,7 @@ fn names_all_copies(scene: &Scene<'_>, placement: &Value, verdicts: &mut Verdict
         // The hub can't render the binding's version, so it has not looked at the cluster.
         let has_version =
             has_version && view::condition(&binding.object["status"], "Overridden") != "False";
-        let situation = is_forgotten.then_some(Situation::CopyWithoutVersion);
-        verdicts.require_in(
-            situation,
+        verdicts.require(
             Rule::StatusSilent,
             has_index || !is_placed || is_forgotten && !has_version && !can_be_named,
             || {

@@ -3,64 +3,36 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// A way to break a rule. `docs/development/simulated-clusters.md` has the rules.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Rule {
+macro_rules! rules {
+    ($($rule:ident)*) => {
+        /// A way to break a rule. `docs/development/simulated-clusters.md` has the rules.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        pub enum Rule { $($rule,)* }
+
+        impl Rule {
+            pub const ALL: &[Self] = &[$(Self::$rule),*];
+        }
+    };
+}
+
+rules! {
     // A status names exactly the version that the cluster runs.
-    StatusAhead,
-    StatusInexact,
-    StatusSilent,
-    FalseReady,
-    UnsoundCondition,
+    StatusAhead StatusStale StatusInexact StatusSilent FalseReady UnsoundCondition Leftover
     // No cluster gets a version past a gate that has failed or was not measured.
-    NeverAssigned,
-    WindowClosed,
-    ClassUnusable,
-    DependencyNotReady,
-    DependencyOutdated,
-    CheckNotPassed,
-    Unmeasured,
-    MeasuredTooLate,
-    ChecksIgnored,
-    Unapproved,
-    EarlierStageNotReady,
-    FailedVersionSpreads,
-    WithdrawnVersionSpreads,
-    RollbackUndone,
-    PauseIgnored,
-    NotRolledBack,
-    RollbackWaits,
-    WrongVersion,
-    WrongVariant,
-    HookSkipped,
-    MixedVersion,
-    UnsoundRun,
-    FailsWithoutCause,
+    NeverAssigned WindowClosed ClassUnusable DependencyNotReady DependencyOutdated CheckNotPassed Unmeasured
+    MeasuredTooLate ChecksIgnored Unapproved WaitSkipped WrongStage StageSkipped EarlierStageNotReady
+    FailedVersionSpreads WithdrawnVersionSpreads RollbackUndone PauseIgnored NotRolledBack RollbackWaits WrongVersion
+    WrongVariant HookSkipped WrongHook MixedVersion UnsoundRun FailsWithoutCause
+    // Nothing is removed unless a user has asked for it.
+    UnaskedRemoval ObjectLost DataLost DataAbandoned WrongRetention Downgraded StrangerTouched SharedObjectLost
+    AgentMisbehaves DependencyRemoved
     // No step of the hub lowers what is available below what the user asked for.
-    ObjectLost,
-    StrangerTouched,
-    SharedObjectLost,
-    AgentMisbehaves,
-    TooManyUnavailable,
-    CopiesDrop,
-    ReplicasDrop,
-    DependencyRemoved,
-    ReturnsOutdated,
-    PlacedOnDeadCluster,
-    SilenceMoves,
-    LockedOutFailsOver,
+    TooManyUnavailable TooManyCopies CopiesDrop ReplicasDrop PlacedOnDeadCluster PlacedOnCordonedCluster SilenceMoves
+    // A failover has a cause, keeps its timers, and works.
+    FailoverWithoutCause LockedOutFailsOver BrakeIgnored ReturnsTooEarly WrongCopyStays ReturnsOutdated
+    MeasuresLostCluster FailoverServesNothing BrokenVersionCopied CandidateOverlooked NoOverflow
     // Everything comes to rest, and either `Ready` is True or the status names a step that works.
-    Restless,
-    NoWayOut,
-    NotReadyWithoutCause,
-    KeptWithoutCause,
-    MeasuresLostCluster,
-    FailoverServesNothing,
-    BrokenVersionCopied,
-    CandidateOverlooked,
-    NoOverflow,
-    TooManyReplicas,
-    Panic,
+    Restless NoWayOut NotReadyWithoutCause KeptWithoutCause TooManyReplicas Panic
 }
 
 macro_rules! situations {
@@ -70,7 +42,7 @@ macro_rules! situations {
         pub enum Situation { $($common,)* $($rare,)* }
 
         impl Situation {
-            /// Those that the default seeds must reach, besides those of the expected failures.
+            /// Those that the default seeds must reach. Each of the others has a script that reaches it.
             pub const COMMON: &[Self] = &[$(Self::$common),*];
             pub const ALL: &[Self] = &[$(Self::$common,)* $(Self::$rare),*];
         }
@@ -80,17 +52,32 @@ macro_rules! situations {
 situations! {
     common: PassedGate FailedByCheck RolledBack HubDiedDuringRun WaitedForWindow OverrideRolledOut ReplacementAdded
         CopyRemoved ReplicasTakenOver CountLowered FailoverDuringRun VersionKept SharedStep Migrated
-        DeliveredByKubeFleet;
-    rare: PassedGateAfterFailure PassedGateAfterNoData PassedGateAfterOutage Superseded RunDeleted
-        FirstVersionWithoutRun WaitedForClass WaitedForDependency ExceptionOutsideWindow FailoverDuringRollingUpdate
-        CanaryFailedOver CanaryNotSelected CanaryUnchanged CanaryLostBeforeApproval CanaryCrashed
-        MoveAfterFailedRun FailoverOfMeasuredCluster OverrideDuringFailover RebuiltAfterScaling ReturnOfDependency
-        NoRoomForReplicas VersionWithdrawn EditAfterRollback ChecksOfRollingUpdate BadVersionInLongStage
-        DependencyChanged RevertAfterRollback RevertAfterFailure RetryFailed OperatorLags OperatorDoubts
-        AgentSilent NodesLost PlacedDuringFailure FailoverOfBrokenVersion ReplacementFull ReplacementWithoutRule
-        TakeoverOfRunningApp RestoredAfterScaling ClassDetached RebalanceOfDependency RestoredBeforeFirstVersion
-        RestoreUnnoticed RestoredBeforeRecord ScaledDownWithDeadReplicas RollbackWithWaitingTime CopyWithoutVersion
-        ChangedWhilePaused GateSkipped Aborted Replaced Returned ClusterFull PolicyEditedDuringFailure;
+        DeliveredByKubeFleet TurnedReady WentBack StageApproved WaitedAfterStage FailoverEnded;
+    rare:
+        // Gates and runs.
+        PassedGateAfterFailure PassedGateAfterNoData PassedGateAfterOutage ChecksOfRollingUpdate WaitedForClass
+        WaitedForDependency DependencyChanged ExceptionOutsideWindow GateSkipped FirstVersionWithoutRun
+        JoinedPassedStage JoinedNewStage StageTakenOver CanaryFailedOver CanaryNotSelected CanaryUnchanged
+        CanaryLostBeforeApproval CanaryCrashed UpdatedClusterDismissed OperatorLags OperatorDoubts FailedByCluster
+        Superseded Replaced RunDeleted Aborted RetryFailed VersionWithdrawn Returned
+        // Decisions and edits.
+        EditAfterRollback RevertAfterRollback RevertAfterFailure RollbackWithWaitingTime ChangedWhilePaused
+        PublishedWhilePaused PublishedWhileStopped SyncedWhilePaused AppliedSlowly ClassDetached
+        // Delivery.
+        HookRan HookHangs VariantDelivered EnvelopesListed DiedInDelivery TakeoverOfRunningApp RunningCopyRebound
+        LeftoverOfReleasedCopy LeftoverOfRollback
+        // Failures and moves.
+        AgentSilent NodesLost ClusterFull LockedOutForLong LostClusterFailsOver BrakeEngaged FailoversInLine
+        FailoverDuringRollingUpdate FailoverOfMeasuredCluster FailoverOfBrokenVersion MoveAfterFailedRun
+        OverrideDuringFailover ReplacementFull NoRoomForReplicas ScaledDownWithDeadReplicas PlacedDuringFailure
+        PolicyEditedDuringFailure Rebalanced ReturnOfDependency RebalanceOfDependency Surged
+        PassesFromBeforeFailover MoveHoldsLastCluster
+        // Removals.
+        DeselectedCopyRemoved LeavesCordonedCluster ClusterLeft PartlyRemoved ObjectPruned DataRetained RetentionEnded
+        SurplusWithData ExcludedClaimInherited OrphansDeleted ReselectedAfterRemoval
+        // Restores.
+        RestoreUnnoticed RestoredBeforeFirstVersion RestoredAfterScaling RebuiltAfterScaling ReadyAfterRestore
+        MemberRestored;
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -145,8 +132,12 @@ impl Verdicts {
         }
     }
 
+    pub fn has(&self, violation: &Violation) -> bool {
+        self.violations.iter().any(|it| it.is_like(violation))
+    }
+
     pub fn add(&mut self, violation: Violation) {
-        if !self.violations.iter().any(|it| it.is_like(&violation)) {
+        if !self.has(&violation) {
             self.violations.push(violation);
         }
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde_json::Value;
 use windlass_sim::{Server, text};
 
-use super::history::Phase;
+use super::history::{Cluster, Phase};
 use crate::fleet::{Delivery, Fleet, HUB};
 use crate::script::ClassState;
 use crate::wish::{Version, Wish};
@@ -65,12 +65,8 @@ pub fn member_cluster(hub: &Server, member: &str) -> Option<Arc<Value>> {
     all.into_iter().find(|it| name_of(it) == member)
 }
 
-/// The status of a member's condition `Healthy`.
-pub fn health(fleet: &Fleet, member: &str) -> String {
-    let cluster = member_cluster(fleet.server(HUB), member).filter(|it| !is_deleted(it));
-    cluster.map_or_else(String::new, |it| {
-        condition(&it["status"], "Healthy").to_owned()
-    })
+pub fn is_cordoned(cluster: &Value) -> bool {
+    items(&cluster["spec"]["taints"]).next().is_some()
 }
 
 pub fn runs_of(hub: &Server, app: &str) -> Vec<Arc<Value>> {
@@ -114,13 +110,40 @@ pub fn phase(status: &Value) -> Phase {
 /// A binding that is not being deleted.
 #[derive(Clone, Debug)]
 pub struct Bound {
-    pub cluster: String,
+    pub cluster: Cluster,
     pub object: Arc<Value>,
+    pub role: Role,
+}
+
+/// Those of the hub's marks on a binding for which the oracle has found a cause. Only these excuse anything.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Role {
+    pub is_failed_over: bool,
+    /// The cluster for which a failover or a rebalance has added it.
+    pub replaces: Option<Cluster>,
+    /// A move, an eviction or a rollout is about to remove it.
+    pub is_leaving: bool,
+    /// Its cluster keeps a version that the hub doesn't know.
+    pub keeps_version: bool,
 }
 
 impl Bound {
+    pub fn name(&self) -> &str {
+        name_of(&self.object)
+    }
+
+    pub fn uid(&self) -> &str {
+        text(&self.object, "/metadata/uid")
+    }
+
+    pub fn is_selected(&self) -> bool {
+        self.object["spec"]["state"] != "Unscheduled"
+    }
+
     pub fn annotation(&self, name: &str) -> Option<&str> {
-        self.object["metadata"]["annotations"][format!("windlass.dev/{name}")].as_str()
+        let all = self.object["metadata"]["annotations"].as_object()?;
+        let is_it = |key: &str| key.strip_prefix("windlass.dev/") == Some(name);
+        all.iter().find(|(key, _)| is_it(key))?.1.as_str()
     }
 
     pub fn snapshot(&self) -> &str {
@@ -154,48 +177,71 @@ impl Bound {
         count.unwrap_or_default()
     }
 
-    /// Whether a failover or a rebalance has added it.
-    pub fn stands_in(&self) -> bool {
-        self.annotation("replaces").is_some()
+    pub const fn stands_in(&self) -> bool {
+        self.role.replaces.is_some()
     }
 
     /// Whether a failover has added it, and it has never been available.
     pub fn is_new_replacement(&self) -> bool {
-        self.annotation("replacement")
-            .is_some_and(|it| it.contains("Failover") && !it.contains("wasAvailable"))
+        let record = self.annotation("replacement").filter(|_| self.stands_in());
+        record.is_some_and(|it| it.contains("Failover") && !it.contains("wasAvailable"))
     }
 
-    pub fn is_failed_over(&self) -> bool {
+    pub const fn is_failed_over(&self) -> bool {
+        self.role.is_failed_over
+    }
+
+    pub const fn is_leaving(&self) -> bool {
+        self.role.is_leaving
+    }
+
+    pub const fn keeps_version(&self) -> bool {
+        self.role.keeps_version
+    }
+
+    pub fn says_it_replaces(&self) -> Option<&str> {
+        self.annotation("replaces")
+    }
+
+    pub fn says_it_failed_over(&self) -> bool {
         self.annotation("failed-over").is_some()
     }
 
-    /// Whether a move, an eviction or a rollout is about to remove it.
-    pub fn is_leaving(&self) -> bool {
-        self.annotation("moves-to")
-            .or(self.annotation("evicting"))
-            .is_some()
-            || self.object["spec"]["state"] == "Unscheduled"
+    pub fn says_it_leaves(&self) -> bool {
+        let mark = self.annotation("moves-to").or(self.annotation("evicting"));
+        mark.is_some() || !self.is_selected()
+    }
+
+    pub fn says_it_keeps_version(&self) -> bool {
+        condition(&self.object["status"], "VersionKept") == "True"
     }
 
     /// The UID of the run that has changed it last.
     pub fn run(&self) -> Option<&str> {
         self.annotation("update-run")
     }
-
-    /// Whether its cluster keeps a version that the hub doesn't know.
-    pub fn keeps_version(&self) -> bool {
-        condition(&self.object["status"], "VersionKept") == "True"
-    }
 }
 
-pub fn bindings(hub: &Server, app: &str) -> Vec<Bound> {
-    let all = of_both_scopes(hub, "resourcebindings").into_iter();
-    let own = all.filter(|it| parent_of(it) == app && !is_deleted(it));
-    let bound = |object: Arc<Value>| Bound {
-        cluster: text(&object, "/spec/targetCluster").to_owned(),
-        object,
-    };
-    own.map(bound).collect()
+/// An app's bindings, also those that are being deleted.
+pub fn all_bindings(fleet: &Fleet, app: &str) -> impl Iterator<Item = Bound> {
+    let all = of_both_scopes(fleet.server(HUB), "resourcebindings").into_iter();
+    all.filter(move |it| parent_of(it) == app)
+        .map(|object| Bound {
+            cluster: fleet.member(text(&object, "/spec/targetCluster")).unwrap(),
+            object,
+            role: Role::default(),
+        })
+}
+
+pub fn bindings(fleet: &Fleet, app: &str) -> Vec<Bound> {
+    let all = all_bindings(fleet, app);
+    all.filter(|it| !is_deleted(&it.object)).collect()
+}
+
+/// The clusters with a binding that is being deleted.
+pub fn being_unbound(fleet: &Fleet, app: &str) -> Vec<Cluster> {
+    let deleted = all_bindings(fleet, app).filter(|it| is_deleted(&it.object));
+    deleted.map(|it| it.cluster).collect()
 }
 
 /// The object of an app with this name.

@@ -7,8 +7,8 @@ use windlass_cluster::simulated::Random;
 
 use super::{
     Act, App, ClassState, Failure, Feature, Gate, Happening, Incident, Member, MetricFault, Name,
-    OnExceeded, OnReturn, Quality, Rearrangement, Saved, Script, Setting, Step, Trait, Tuning,
-    text,
+    OnExceeded, OnReturn, Pruned, Quality, Rearrangement, Saved, Script, Setting, Step, Trait,
+    Tuning, text,
 };
 use crate::fleet::Delivery;
 use crate::net::{once_in, one_of};
@@ -21,17 +21,36 @@ pub enum Focus {
     Sharing,
     Gates,
     Failover,
+    /// A claim, and a placement that moves.
+    Data,
 }
 
 impl Focus {
-    pub fn chosen() -> Self {
-        match std::env::var("WINDLASS_FOCUS").as_deref() {
-            Err(_) => Self::None,
-            Ok("sharing") => Self::Sharing,
-            Ok("gates") => Self::Gates,
-            Ok("failover") => Self::Failover,
-            Ok(other) => panic!("WINDLASS_FOCUS={other} is not sharing, gates or failover"),
-        }
+    const ALL: [Self; 5] = [
+        Self::None,
+        Self::Sharing,
+        Self::Gates,
+        Self::Failover,
+        Self::Data,
+    ];
+
+    /// The focus of a seed, according to `WINDLASS_FOCUS`. With `each`, the seed draws it.
+    pub fn of(seed: u64) -> Self {
+        let name = std::env::var("WINDLASS_FOCUS").unwrap_or_else(|_| "none".to_owned());
+        let drawn = one_of(&mut Random(seed), &Self::ALL);
+        let named = Self::ALL.into_iter().find(|it| it.name() == name);
+        named
+            .or((name == "each").then_some(drawn))
+            .unwrap_or_else(|| {
+                panic!(
+                    "WINDLASS_FOCUS={name} is not each, or one of {:?}",
+                    Self::ALL.map(Self::name)
+                )
+            })
+    }
+
+    pub fn name(self) -> String {
+        format!("{self:?}").to_lowercase()
     }
 }
 
@@ -98,12 +117,13 @@ const GATES: [(Feature, u64); 8] = [
     (Feature::CheckCanary, 2),
     (Feature::DoubtingOperator, 12),
 ];
-const OTHERS: [(Feature, u64); 8] = [
+const OTHERS: [(Feature, u64); 9] = [
     (Feature::Fixed, 6),
     (Feature::NoCanary, 12),
     (Feature::AllowWindows, 6),
     (Feature::DenyWindows, 6),
-    (Feature::Claim, 5),
+    (Feature::Claim, 4),
+    (Feature::AllowVolumes, 2),
     (Feature::SlowOperator, 12),
     (Feature::Running, 10),
     (Feature::ClusterCheck, 16),
@@ -132,6 +152,7 @@ impl Draw {
         let hash = |sum: u64, byte| sum.wrapping_mul(31).wrapping_add(u64::from(byte));
         self.random = Random(name.bytes().fold(round, hash));
         self.script = text::read(name);
+        self.script.reaches.clear();
         self.script.fleet.dice = self.random.below(1_000_000);
         if round > 0 {
             self.enrich();
@@ -157,7 +178,9 @@ impl Draw {
         let is_staged = web.is_staged();
         let fits =
             |it: &Feature| !(is_staged && matches!(it, Feature::ManualRuns | Feature::AutoRuns));
-        web.with.extend(more.with.into_iter().filter(fits));
+        let has_clusters = |it: &Feature| *it != Feature::NoCanary || web.last_stage.is_none();
+        let more_features = Vec::from_iter(more.with.into_iter().filter(fits).filter(has_clusters));
+        web.with.extend(more_features);
         web.on_return = web.on_return.or(more.on_return);
         web.divide = web.divide.or(more.divide);
         web.pick = web.pick.or(more.pick);
@@ -175,6 +198,7 @@ impl Draw {
             (Trait::Sharing, shares),
             (Trait::Elections, self.once_in(6)),
             (Trait::AgentFaults, self.once_in(3)),
+            (Trait::AnyOrder, self.once_in(4)),
         ];
         let traits = traits.into_iter().filter(|(_, is_drawn)| *is_drawn);
         self.script.fleet.with.extend(traits.map(|(it, _)| it));
@@ -193,6 +217,7 @@ impl Draw {
                 db.with.retain(|it| !is_policy(it));
                 db.with.extend(web.with.iter().copied().filter(is_policy));
                 db.pick = web.pick.filter(|_| self.once_in(2));
+                db.last_stage = web.last_stage;
                 self.script.apps.insert(Name::Db, db);
             }
             self.script.apps.insert(Name::Web, web);
@@ -253,9 +278,15 @@ impl Draw {
         let fails_over = focus == Focus::Failover || self.once_in(2);
         app.on_return = fails_over.then(|| self.one_of(&[Return, Return, Stay, Both]));
         app.divide = self.once_in(3).then(|| 6 + self.random.below(12));
-        let picks = fails_over && app.divide.is_none() || self.once_in(2);
+        let picks = focus == Focus::Data || fails_over && app.divide.is_none() || self.once_in(2);
         let most = self.script.members.len() - 1;
         app.pick = picks.then(|| self.one_of(&[1, 2, 2, 3]).min(most));
+        app.last_stage = (self.once_in(6) && !app.has(Feature::NoCanary)).then_some(0);
+        app.with
+            .extend((focus == Focus::Data).then_some(Feature::Claim));
+        if !app.has(Feature::Claim) {
+            app.with.remove(&Feature::AllowVolumes);
+        }
         app
     }
 
@@ -332,11 +363,38 @@ impl Draw {
                 },
             ]),
             Act::Remove => Act::Place,
+            Act::Exclude { .. } | Act::Select { .. } | Act::Pick { .. }
+                if app.has(Feature::Claim) =>
+            {
+                return self.follow_retention(name, &app);
+            }
+            Act::Select { .. } | Act::Pick { .. } if app.has(Feature::ManualRuns) => Act::Run,
+            Act::DeleteBinding { .. } => Act::DeleteBinding {
+                member: self.member(),
+            },
             _ => return,
         };
         if !self.once_in(3) {
             self.pause();
             self.script.steps.push(Step::App(name, sequel));
+        }
+    }
+
+    /// Users may take an edit of the policy back, before or after its retention has ended.
+    fn follow_retention(&mut self, name: Name, app: &App) {
+        if app.has(Feature::ManualRuns) {
+            self.script.steps.push(Step::App(name, Act::Run));
+        }
+        self.pause();
+        if self.has(Trait::LooseClock) && !self.has(Trait::Sharing) && self.once_in(2) {
+            let hours = self.one_of(&[23, 25]);
+            self.fleet(Happening::Pass { hours });
+            self.fleet(Happening::Rest);
+        }
+        if self.once_in(2) {
+            self.script
+                .steps
+                .push(Step::App(name, Act::Exclude { member: 0 }));
         }
     }
 
@@ -358,7 +416,7 @@ impl Draw {
         use Quality::{Bad, BadEnvelope, BadOverride, Good, Missing};
         let (member, is_divided) = (self.member(), app.divide.is_some());
         let publish = |quality| Act::Publish { quality };
-        Some(match self.random.below(44) {
+        Some(match self.random.below(54) {
             0..=4 => publish(Good),
             5..=7 if app.has_checks() => publish(Bad),
             8 | 9 => publish(self.one_of(&[Missing, Missing, BadOverride, BadEnvelope])),
@@ -384,7 +442,7 @@ impl Draw {
             26 | 27 => self.one_of(&[Act::Rollback, Act::RollbackNow]),
             28 if app.is_staged() => Act::StopRun,
             29 if app.is_staged() => Act::DeleteRun,
-            30 if !app.is_staged() => Act::DeleteBinding { member },
+            30 => Act::DeleteBinding { member },
             31 | 32 => Act::Evict { member },
             33 | 34 if app.pick.is_some() => Act::Rebalance {
                 from: member,
@@ -402,6 +460,18 @@ impl Draw {
             },
             42 => Act::Sync,
             43 => Act::History,
+            44 | 45 => {
+                let (first, last) = self.one_of(&[(0, 2), (0, 2), (0, 0), (1, 2)]);
+                Act::Select { first, last }
+            }
+            46 if app.pick.is_some() => Act::Pick { count: member },
+            47 | 48 => Act::Recreate {
+                what: self.one_of(&[Pruned::Config, Pruned::Claim, Pruned::Placement]),
+                seconds: self.one_of(&[0, 1, 5, 30]),
+            },
+            49 => Act::DeleteOrphans,
+            50..=52 if app.has(Feature::Claim) => Act::Exclude { member },
+            53 if app.last_stage.is_some() => Act::Select { first: 0, last: 2 },
             _ => return None,
         })
     }
@@ -410,8 +480,10 @@ impl Draw {
         use Failure::{Cut, Down, Full, Hangs, LockedOut, Nodes, Pods};
         use MetricFault::{Empty, NotANumber, Refuses, Spike, Unavailable};
         let (member, shares) = (self.member(), self.has(Trait::Sharing));
-        let incident = match self.random.below(12) {
+        let incident = match self.random.below(14) {
             0 if !shares => Incident::Leave,
+            12 if !shares => Incident::Cordon,
+            13 => return self.most_fail(),
             1 | 2 => Incident::Migrate {
                 to: self.one_of(&[Delivery::Push, Delivery::Agent]),
             },
@@ -437,6 +509,7 @@ impl Draw {
         self.script.steps.push(Step::Member(member, incident));
         let sequel = match incident {
             Incident::Leave => Incident::Join,
+            Incident::Cordon if self.once_in(3) => Incident::Uncordon,
             Incident::Fail { .. } if self.once_in(8) => Incident::DeclareLost,
             Incident::Fail { seconds, .. } if self.once_in(2) => {
                 return self.fleet(Happening::Wait {
@@ -447,6 +520,19 @@ impl Draw {
         };
         self.pause();
         self.script.steps.push(Step::Member(member, sequel));
+    }
+
+    /// So many clusters fail that the brake may engage. They come back one after the other.
+    fn most_fail(&mut self) {
+        let count = self.script.members.len();
+        for member in 1..=count.min(3) {
+            let how = self.one_of(&[Failure::Down, Failure::Hangs]);
+            let seconds = 150 + self.random.below(200);
+            self.script
+                .steps
+                .push(Step::Member(member, Incident::Fail { how, seconds }));
+        }
+        self.fleet(Happening::Wait { seconds: 140 });
     }
 
     fn happening(&mut self) {

@@ -83,6 +83,7 @@ fn simpler_apps(app: &App) -> Vec<App> {
         changed(&|it| it.on_exceeded = None),
         changed(&|it| it.divide = None),
         changed(&|it| it.pick = None),
+        changed(&|it| it.last_stage = None),
         changed(&|it| (it.more_passes, it.max_failures, it.initial_delay) = (0, 0, 0)),
     ];
     without.chain(others).collect()

@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
 use super::{Name, Script, Step};
+use crate::oracle::verdicts::Situation;
 
 /// The folder of the scripts that a test replays.
 pub fn folder() -> PathBuf {
@@ -68,7 +69,8 @@ impl Display for Step {
 
 impl Display for Script {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut lines = vec![setup("fleet", &self.fleet)];
+        let mut lines = Vec::from_iter(self.reaches.iter().map(|it| format!("reaches {it:?}")));
+        lines.push(setup("fleet", &self.fleet));
         lines.extend(self.members.iter().map(|it| setup("member", it)));
         lines.extend(self.apps.iter().map(|(name, it)| setup(name.text(), it)));
         lines.extend(self.steps.iter().map(Step::to_string));
@@ -111,6 +113,13 @@ impl Script {
     fn add(&mut self, words: &[&str]) -> Result<(), String> {
         match words {
             [] => {}
+            ["reaches", names @ ..] => {
+                for name in names {
+                    let found = Situation::ALL.iter().find(|it| format!("{it:?}") == *name);
+                    self.reaches
+                        .insert(*found.ok_or_else(|| format!("{name} is no situation"))?);
+                }
+            }
             ["given", "fleet", rest @ ..] => self.fleet = parsed(None, rest)?,
             ["given", "member", rest @ ..] => self.members.push(parsed(None, rest)?),
             ["given", name, rest @ ..] => {
@@ -148,7 +157,13 @@ fn text_of_a_script_reads_back_as_the_same_script() {
 
 #[test]
 fn mistake_in_a_script_names_its_line() {
-    for line in ["web dance", "given web pik=1", "member-x leave", "fleet"] {
+    for line in [
+        "web dance",
+        "given web pik=1",
+        "member-x leave",
+        "fleet",
+        "reaches Nowhere",
+    ] {
         let why = format!("# a comment\n{line}").parse::<Script>();
         assert!(why.unwrap_err().starts_with("line 2: "), "{line}");
     }

@@ -40,9 +40,15 @@ impl Clerk {
         });
         let own = Arc::clone(&clerk);
         drop(clock::spawn("clerk", async move {
-            loop {
+            for second in 1_u64.. {
                 clock::sleep(Duration::from_secs(1)).await;
                 own.work();
+                // Some rules about the hub's objects are due after a time, even if nobody writes.
+                let sight = match second.is_multiple_of(5) {
+                    true => Sight::Hub,
+                    false => Sight::Members,
+                };
+                own.stage.oracle.look(&own.stage.fleet, sight);
             }
         }));
         clerk
@@ -61,7 +67,6 @@ impl Clerk {
             }
         }
         self.approve();
-        oracle.look(fleet, Sight::Members);
     }
 
     fn age(&self, object: &Value) -> Duration {

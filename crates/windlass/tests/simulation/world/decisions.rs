@@ -7,7 +7,6 @@ use super::World;
 use super::users::reference;
 use crate::apps::path;
 use crate::fleet::ask;
-use crate::oracle::Licence;
 use crate::oracle::history::Event;
 use crate::oracle::view;
 use crate::script::{Act, Gate};
@@ -18,11 +17,14 @@ impl World {
         let (oracle, name) = (&self.stage.oracle, reference(&wish.placement()));
         let passes = |gate, image| Event::Passes { gate, image };
         let (command, allows) = match act {
-            Act::Rollback => (format!("rollback {name}"), Some(Event::RollbackAsked)),
-            Act::RollbackNow => (format!("rollback {name} --now"), Some(Event::RollbackAsked)),
+            Act::Rollback => (format!("rollback {name}"), Some(Event::RollbackAsked(true))),
+            Act::RollbackNow => (
+                format!("rollback {name} --now"),
+                Some(Event::RollbackAsked(true)),
+            ),
             Act::Pause => (format!("pause {name}"), None),
             Act::Resume => (format!("resume {name}"), Some(Event::Paused(false))),
-            Act::Abort => (format!("run abort {name}"), Some(Event::AbortAsked)),
+            Act::Abort => (format!("run abort {name}"), None),
             Act::Retry => (format!("run retry {name}"), None),
             Act::Skip { gate } => (
                 format!("run skip {name} --{}", flag(gate)),
@@ -30,9 +32,6 @@ impl World {
             ),
             _ => (format!("history {name}"), None),
         };
-        if matches!(act, Act::Rollback | Act::RollbackNow | Act::Abort) {
-            oracle.allow(wish.name, Licence::GoBack);
-        }
         allows
             .into_iter()
             .for_each(|event| oracle.add(wish.name, event));
@@ -44,6 +43,10 @@ impl World {
                 let value = &placement["metadata"]["annotations"]
                     [format!("windlass.dev/skip-{}", flag(gate))];
                 (value == "latest").then(|| passes(gate, None))
+            }
+            Act::Rollback | Act::RollbackNow if result.is_none() => {
+                let target = &placement["metadata"]["annotations"]["windlass.dev/rollback-to"];
+                target.is_null().then_some(Event::RollbackAsked(false))
             }
             _ if result.is_none() => None,
             Act::RollbackNow if wish.app.is_staged() => Some(Event::Hurried),
@@ -66,7 +69,7 @@ impl World {
         let paused = live["metadata"]["annotations"]["windlass.dev/pause"] == "true";
         let policies = view::of_both_scopes(self.hub(), "schedulingpolicysnapshots");
         if paused && policies.iter().all(|it| view::parent_of(it) != wish.name) {
-            return None;
+            self.stage.oracle.add(wish.name, Event::Paused(false));
         }
         let annotations = &wish.placement()["metadata"]["annotations"];
         live["metadata"]["annotations"] =

@@ -4,27 +4,27 @@
 //!
 //! | users have | they |
 //! |---|---|
-//! | broken or limited the class, declared a cluster lost, or kept a dependency from a cluster | take that back, and end the moves of that dependency |
+//! | broken or limited the class, cordoned a cluster or declared it lost, or kept a dependency from a cluster | take that back |
 //! | published a broken version or override | publish a good one. If their own run is stuck on an older one, they create another |
-//! | evicted the app from all its clusters | delete the evictions |
-//! | put their own object into the app's namespace | delete it where the app has no binding |
-//! | restored a server, deleted a binding, let a cluster leave, or run the app before its placement | delete the copies without a binding, with `windlass orphans` if it knows them |
 //! | let a cluster leave, or started a migration | join the cluster, or follow the migration to its end |
 //!
-//! Beyond that, they only do what a status tells them.
+//! Beyond that, they only do what a status tells them. They delete nothing that the hub has left behind.
 //!
 //! | the status | users |
 //! |---|---|
 //! | names `windlass recover` | accept the hub's version, or create the run that this command asks for |
 //! | names `windlass join`, or an agent's log says that its token is rejected | join the cluster again |
 //! | reports drift on a member that was restored | delete the Deployment there |
+//! | says that a deletion waits for their own object | delete that |
 //! | names `windlass resume`, or has a stopped run | resume the placement, or the run |
 //! | has a stuck run that names `windlass run skip` | skip the check |
 //! | has a rebalance that can't continue | withdraw it |
+//! | says that all clusters wait for their eviction | delete the evictions |
 //! | is `Ready`, and says that deselected clusters keep the app until their bindings are deleted | delete those |
+//! | is the event `PlacementMissing` | delete the orphans |
 //! | has one of [`ASKS_FOR_RUN`] | retry the version, or create a run |
 //!
-//! One run must be enough, unless a cluster joins the placement later, or a fault may still have affected that run.
+//! One run must be enough, unless a cluster joins the placement later, or a fault has affected that run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -34,17 +34,14 @@ use windlass_cluster::clock::{self, Instant};
 use windlass_sim::text;
 
 use super::World;
-use super::members::LOST;
 use super::users::{REBALANCE, reference};
 use crate::apps::{annotate, path};
-use crate::expected::is_expected;
-use crate::fleet::{HUB, MEMBER_CLUSTERS, delete};
-use crate::net::Net;
+use crate::fleet::delete;
 use crate::oracle::history::{Event, Phase};
 use crate::oracle::rules::OPEN_FROM;
-use crate::oracle::verdicts::{Rule, Verdicts, Violation};
+use crate::oracle::verdicts::{Rule, Violation};
 use crate::oracle::view::{self, condition, find, name_of};
-use crate::oracle::{Licence, STRANGER};
+use crate::oracle::{STRANGER, Sight};
 use crate::script::{Act, ClassState, Feature, Name, Quality, Tuning};
 use crate::wish::Wish;
 
@@ -54,8 +51,10 @@ const PATIENCE: Duration = Duration::from_mins(25);
 const REST: Duration = Duration::from_secs(65);
 /// Users read a status after nothing has changed for this long.
 const CALM: Duration = Duration::from_secs(30);
-/// A process notices a dead watch only when that should have ended.
-const DEAD_WATCH: Duration = Duration::from_secs(420);
+/// How long the hub may go on writing after its timers are over.
+const RESTLESS: Duration = Duration::from_mins(14);
+/// An agent that can't start never recovers. After this time, only its own cluster is excused.
+const RECOVERING: Duration = Duration::from_mins(3);
 const TICK: Duration = Duration::from_secs(5);
 /// The words with which a placement's status asks for a run.
 const ASKS_FOR_RUN: [&str; 3] = [
@@ -63,6 +62,14 @@ const ASKS_FOR_RUN: [&str; 3] = [
     "until the next update run",
     "windlass run retry",
 ];
+
+/// What must come to rest.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Goal {
+    /// The apps with one placement each.
+    Apps,
+    All,
+}
 
 /// The last run that users have created for an app in the ending.
 struct Attempt {
@@ -104,34 +111,29 @@ impl World {
         let (net, oracle) = (&self.stage.net, &self.stage.oracle);
         let faults = net.set_faults(None);
         self.crew.pause_faults(true);
-        let (mut changes, begun, mut last) = (Steady::new(), clock::monotonic(), None);
+        let (fleet, mut changes, begun) = (&self.stage.fleet, Steady::new(), clock::monotonic());
+        let mut waited = begun;
         while !self.script.apps.is_empty() {
             clock::sleep(TICK).await;
-            if changes.lasted(net.changes()) >= CALM && self.troubles.of(HUB).is_none() {
-                last = Some(oracle.judge_rest(&self.stage.fleet));
-            }
-            let may_be_stale = self.may_feel_fault(clock::monotonic());
-            let is_final = |it: &Verdicts| !may_be_stale || it.violations.iter().all(is_expected);
-            if changes.since.elapsed() >= CALM && last.as_ref().is_some_and(is_final) {
+            let is_calm = changes.lasted(net.changes()) >= CALM;
+            if !oracle.are_timers_over(fleet)
+                || oracle.is_recovering(fleet) && begun.elapsed() < RECOVERING
+            {
+                waited = clock::monotonic();
+            } else if is_calm {
+                oracle.judge_rest(fleet);
                 break;
             }
-            if !may_be_stale && begun.elapsed() > 2 * DEAD_WATCH {
+            if waited.elapsed() > RESTLESS || begun.elapsed() > 2 * RESTLESS {
                 if !self.has_progressing_run() {
-                    let why = "the hub does not stop writing, and no run progresses";
+                    let why = "the hub does not stop writing or restarting, and no run progresses";
                     oracle.violate(Violation::new(Rule::Restless, why.to_owned()));
                 }
                 break;
             }
         }
-        oracle.report(last.unwrap_or_else(|| oracle.judge_rest(&self.stage.fleet)));
         self.crew.pause_faults(false);
         net.set_faults(faults);
-    }
-
-    /// Whether a process may not yet have noticed the last fault at this time.
-    fn may_feel_fault(&self, time: Instant) -> bool {
-        let last = self.stage.oracle.last_disturbed();
-        last.is_some_and(|at| time < at + DEAD_WATCH)
     }
 
     fn has_progressing_run(&self) -> bool {
@@ -149,14 +151,7 @@ impl World {
         self.troubles.recover_all();
         self.prometheus.state.lock().glitch = None;
         *self.clerk.approval.lock() = Duration::ZERO;
-        for member in self.stage.fleet.members() {
-            annotate(
-                self.hub(),
-                &format!("{MEMBER_CLUSTERS}/{member}"),
-                LOST,
-                &Value::Null,
-            );
-        }
+        self.unmark_members().await;
         if let Some(sharing) = &mut self.sharing {
             // The hub gets time to act on the mistakes before users correct them.
             sharing.sleep(1000, 30_000).await;
@@ -169,17 +164,17 @@ impl World {
             self.correct_mistakes(name).await;
         }
         if self.sharing.is_some() {
-            // Shared objects may still have conflicts, whose writes the clusters refuse. Their ending judges those.
-            self.converge(Net::changes).await?;
+            // Shared objects may still have conflicts. The clusters refuse those writes, and a migration waits for them.
+            self.converge(Goal::Apps).await?;
         }
         if let Some(sharing) = &mut self.sharing {
             let ended = sharing.ending().await;
-            ended.map_err(|it| Violation::new(Rule::SharedObjectLost, it.to_string()))?;
+            ended.map_err(|it| it.violation())?;
         }
-        self.converge(Net::writes).await?;
-        self.stage
-            .oracle
-            .report(self.stage.oracle.judge_rest(&self.stage.fleet));
+        self.converge(Goal::All).await?;
+        if !self.has_failed() {
+            self.stage.oracle.judge_rest(&self.stage.fleet);
+        }
         let of_agent = |why| Violation::new(Rule::AgentMisbehaves, why);
         self.crew.rest().await.map_err(of_agent)?;
         self.stage.oracle.retire();
@@ -198,17 +193,15 @@ impl World {
         wish.members.values_mut().for_each(|it| it.max = None);
         if is_needed {
             // A dependency must be wherever the app may go.
-            self.stage.oracle.allow(wish.name, Licence::Reschedule);
             (wish.excluded, wish.app.pick) = (None, wish.app.pick.and(Some(wish.members.len())));
-            wish.app.with.remove(&Feature::NoCanary);
+            wish.stages = 0..=usize::MAX;
         }
-        self.configure(&wish);
+        self.configure(&wish).await;
         let quality = Quality::Good;
         let own = wish.tuning.filter(|(number, _)| wish.bad.contains(number));
         let acts = [
             is_needed.then_some(Act::Place),
-            (wish.image().quality != quality || !wish.has_config)
-                .then_some(Act::Publish { quality }),
+            (wish.image().quality != quality).then_some(Act::Publish { quality }),
             wish.bad
                 .contains(&wish.cluster_tuning)
                 .then_some(Act::Override {
@@ -223,8 +216,8 @@ impl World {
         Some(())
     }
 
-    /// Follows the statuses until all apps are as users want them, and then waits until `writes` and queries stop.
-    async fn converge(&mut self, writes: fn(&Net) -> u64) -> Result<(), Violation> {
+    /// Follows the statuses until all apps are as users want them, and then waits until writes and queries stop.
+    async fn converge(&mut self, goal: Goal) -> Result<(), Violation> {
         let has_windows = self
             .script
             .apps
@@ -236,14 +229,19 @@ impl World {
         let (mut changes, mut activity, mut runs) = (Steady::new(), Steady::new(), Attempts::new());
         while !self.has_failed() {
             self.join_missing().await;
-
+            self.unmark_members().await;
             clock::sleep(TICK).await;
             let (net, oracle) = (&self.stage.net, &self.stage.oracle);
-            let idle = activity.lasted(writes(net) + self.prometheus.state.lock().queries);
+            let writes = match goal {
+                Goal::Apps => net.changes(),
+                Goal::All => net.writes(),
+            };
+            let idle = activity.lasted(writes + self.prometheus.state.lock().queries);
             let is_calm = changes.lasted(net.changes()) >= CALM;
             let mut lacks = Vec::from_iter(
                 self.migrating
                     .iter()
+                    .filter(|_| goal == Goal::All)
                     .map(|it| format!("the migration of {it} does not end")),
             );
             for wish in oracle.wishes() {
@@ -255,7 +253,12 @@ impl World {
                     self.follow_status(&wish, &mut runs).await;
                 }
             }
-            for member in self.migrating.clone().into_iter().filter(|_| is_calm) {
+            for member in self
+                .migrating
+                .clone()
+                .into_iter()
+                .filter(|_| is_calm && goal == Goal::All)
+            {
                 self.migrate(member).await;
             }
             if lacks.is_empty() && (idle >= REST || self.script.apps.is_empty()) {
@@ -267,7 +270,10 @@ impl World {
                         Rule::Restless,
                         "the hub does not stop writing or asking".to_owned(),
                     ),
-                    false => Violation::new(Rule::NoWayOut, lacks.join("\n")),
+                    false => Violation {
+                        situation: self.stage.oracle.dead_end(&self.stage.fleet),
+                        ..Violation::new(Rule::NoWayOut, lacks.join("\n"))
+                    },
                 });
             }
         }
@@ -275,13 +281,18 @@ impl World {
     }
 
     async fn follow_status(&mut self, wish: &Wish, runs: &mut Attempts) {
-        self.remove_strangers(wish);
-        self.delete_orphans(wish).await;
-        let Some(placement) = view::placement(self.hub(), wish.name).filter(|_| wish.is_placed)
-        else {
+        let Some(placement) = view::placement(self.hub(), wish.name) else {
+            let mut events = self.hub().objects("events").into_iter();
+            if events.any(|it| it["reason"] == "PlacementMissing") {
+                self.delete_orphans(wish).await;
+            }
             return;
         };
         let status = &placement["status"];
+        self.remove_strangers(wish, status);
+        if !wish.is_placed {
+            return;
+        }
         self.remove_obstacles(wish, &placement);
         self.undo_drift(wish, status);
         if status.to_string().contains("windlass resume") {
@@ -295,6 +306,11 @@ impl World {
         );
         let mut is_asked = false;
         if is_kept {
+            for binding in view::bindings(&self.stage.fleet, wish.name) {
+                if binding.says_it_keeps_version() {
+                    self.stage.oracle.accept(wish.name, binding.cluster);
+                }
+            }
             match self.windlass(&recover).await {
                 Ok(()) => return,
                 Err(why) => is_asked = why.contains("Start an update run"),
@@ -319,10 +335,11 @@ impl World {
     }
 
     async fn attempt_run(&mut self, wish: &Wish, status: &Value, runs: &mut Attempts) {
-        let uid = |it: &view::Bound| text(&it.object, "/metadata/uid").to_owned();
-        let bindings = BTreeSet::from_iter(view::bindings(self.hub(), wish.name).iter().map(uid));
-        let has_excuse =
-            |last: &Attempt| self.may_feel_fault(last.at) || !bindings.is_subset(&last.bindings);
+        let (fleet, uid) = (&self.stage.fleet, |it: &view::Bound| it.uid().to_owned());
+        let bindings = BTreeSet::from_iter(view::bindings(fleet, wish.name).iter().map(uid));
+        let has_excuse = |last: &Attempt| {
+            self.stage.oracle.was_disturbed(fleet, last.at) || !bindings.is_subset(&last.bindings)
+        };
         if runs.get(wish.name).is_none_or(has_excuse) {
             let at = clock::monotonic();
             runs.insert(wish.name, Attempt { at, bindings });
@@ -367,31 +384,19 @@ impl World {
             self.note(|| format!("USER withdraws {}", find(&placement["status"], "Rebalance")));
             annotate(self.hub(), &path(placement), REBALANCE, &Value::Null);
         }
-        if wish.picks() == Some(wish.members.len())
-            && placement["status"]
-                .to_string()
-                .contains("could not find all clusters")
-        {
-            self.end_moves(wish, placement);
-        }
-        let keeps = placement["status"]
-            .to_string()
-            .contains("until you delete their bindings");
-        for binding in view::bindings(self.hub(), wish.name) {
-            if keeps
-                && view::is_ready(placement)
-                && binding.object["spec"]["state"] == "Unscheduled"
-            {
-                self.stage.fleet.delete(&path(&binding.object));
+        let bindings = view::bindings(&self.stage.fleet, wish.name);
+        let status = placement["status"].to_string();
+        if status.contains("until you delete their bindings") && view::is_ready(placement) {
+            for binding in bindings.iter().filter(|it| !it.is_selected()) {
+                self.delete_binding(wish, binding);
             }
         }
-        // If no cluster with a version would be left, the evictions wait forever.
-        if view::bindings(self.hub(), wish.name)
-            .iter()
-            .all(view::Bound::is_leaving)
-        {
+        if bindings.iter().all(view::Bound::says_it_leaves) {
             for eviction in view::of_both_scopes(self.hub(), "resourceplacementevictions") {
-                self.stage.fleet.delete(&path(&eviction));
+                if condition(&eviction["status"], "Executed") == "Unknown" {
+                    self.note(|| format!("USER deletes {}", eviction["status"]));
+                    self.stage.fleet.delete(&path(&eviction));
+                }
             }
         }
     }
@@ -401,38 +406,26 @@ impl World {
         for entry in view::items(&status["placementStatuses"]) {
             let member = self.restored.get(text(entry, "/clusterName"));
             if let Some(member) = member.filter(|_| entry["driftedPlacements"].is_array()) {
+                delete(self.stage.fleet.server(member), &path(&wish.deployment()));
                 self.stage
                     .oracle
-                    .allow(wish.name, Licence::Remove(Some(member)));
-                delete(self.stage.fleet.server(member), &path(&wish.deployment()));
+                    .look(&self.stage.fleet, Sight::Edit(member));
             }
         }
     }
 
-    /// The two copies of a move count as one, so a dependency can't be on all clusters until its moves have ended.
-    fn end_moves(&self, wish: &Wish, placement: &Value) {
-        annotate(self.hub(), &path(placement), REBALANCE, &Value::Null);
-        for binding in view::bindings(self.hub(), wish.name)
-            .iter()
-            .filter(|it| it.stands_in())
+    /// Somebody else's object keeps the Namespace on a cluster that the app is leaving.
+    fn remove_strangers(&self, wish: &Wish, status: &Value) {
+        if !status
+            .to_string()
+            .contains(&format!("holds ConfigMap {STRANGER}"))
         {
-            let member = self.stage.fleet.member(&binding.cluster);
-            self.stage.oracle.allow(wish.name, Licence::Remove(member));
-            self.stage.fleet.delete(&path(&binding.object));
+            return;
         }
-    }
-
-    /// Somebody else's object keeps the Namespace on a cluster that the app has left.
-    fn remove_strangers(&self, wish: &Wish) {
-        let bindings = view::bindings(self.hub(), wish.name);
-        for member in self.stage.fleet.members() {
-            if !wish.is_placed || bindings.iter().all(|it| it.cluster != member) {
-                self.stage.oracle.guard_stranger(wish.name, member, None);
-                delete(
-                    self.stage.fleet.server(member),
-                    &format!("/api/v1/namespaces/{}/configmaps/{STRANGER}", wish.name),
-                );
-            }
+        for member in view::being_unbound(&self.stage.fleet, wish.name) {
+            self.stage.oracle.guard_stranger(wish.name, member, None);
+            let path = format!("/api/v1/namespaces/{}/configmaps/{STRANGER}", wish.name);
+            delete(self.stage.fleet.server(member), &path);
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -12,12 +13,14 @@ use windlass_hub::run::{Settings, run_with};
 use super::Stage;
 use super::provider::providers;
 use crate::fleet::options;
-use crate::oracle::history::Event;
 use crate::script::{Setting, Trait};
 use crate::sharing::filter;
 
 #[derive(Clone, Default)]
-pub struct Hubs(Arc<Mutex<Vec<Process>>>);
+pub struct Hubs {
+    processes: Arc<Mutex<Vec<Process>>>,
+    is_stopped: Arc<AtomicBool>,
+}
 
 impl Hubs {
     pub fn start(stage: &Stage, kubeconfig: &Path, setting: &Setting) -> Self {
@@ -28,7 +31,7 @@ impl Hubs {
             drop(clock::spawn("supervisor", async move {
                 loop {
                     let process = Process::default();
-                    hubs.0.lock().push(process.clone());
+                    hubs.processes.lock().push(process.clone());
                     options.filter = filter(stage.oracle.deletions.state().model.flags);
                     let settings = Settings {
                         providers: providers(),
@@ -38,10 +41,13 @@ impl Hubs {
                         .run(run_with(options.clone(), settings, std::future::pending()))
                         .await;
                     process.kill();
+                    if hubs.is_stopped.load(Ordering::Relaxed) {
+                        return;
+                    }
                     stage
                         .net
                         .note(|| format!("hub {number} ends: {:?}", ended.ok()));
-                    stage.oracle.add_to_all(&Event::HubDied);
+                    stage.oracle.hub_died();
                     clock::sleep(Duration::from_secs(1)).await;
                 }
             }));
@@ -49,8 +55,14 @@ impl Hubs {
         hubs
     }
 
+    /// Ends the hubs for good, and doesn't tell the oracle.
+    pub fn stop(&self) {
+        self.is_stopped.store(true, Ordering::Relaxed);
+        self.kill();
+    }
+
     pub fn kill(&self) {
-        std::mem::take(&mut *self.0.lock())
+        std::mem::take(&mut *self.processes.lock())
             .iter()
             .for_each(Process::kill);
     }

@@ -9,39 +9,43 @@ use super::World;
 use super::prometheus::Glitch;
 use crate::apps::{annotate, label};
 use crate::fleet::{Delivery, MEMBER_CLUSTERS, join_kubefleet};
-use crate::oracle::Licence;
+use crate::oracle::health::Trouble;
 use crate::oracle::rules::STAGES;
 use crate::oracle::verdicts::Situation;
 use crate::oracle::view;
 use crate::script::Incident;
 
-pub const LOST: &str = "windlass.dev/lost";
+const LOST: &str = "windlass.dev/lost";
 /// A cluster with a credential provider would keep it.
 const OWN_TOKEN: &str = "--short-lived-token=false";
 const IMAGE: &str = "--image=windlass:1";
 
 impl World {
-    pub(super) async fn suffer(&mut self, member: &'static str, incident: Incident) {
+    /// Returns none if the incident is not possible now.
+    pub(super) async fn suffer(&mut self, member: &'static str, incident: Incident) -> Option<()> {
         match incident {
             Incident::Fail { how, seconds } => {
                 self.troubles
                     .fail(member, how, Duration::from_secs(seconds))
-                    .await;
+                    .await?;
             }
-            Incident::Recover => self.troubles.recover(member),
+            Incident::Recover => {
+                self.troubles.of(member)?;
+                self.troubles.recover(member);
+            }
             Incident::DeclareLost => annotate(
                 self.hub(),
                 &format!("{MEMBER_CLUSTERS}/{member}"),
                 LOST,
                 &json!("true"),
             ),
+            Incident::Cordon => self.windlass(&format!("cordon {member}")).await.ok()?,
+            Incident::Uncordon => self.windlass(&format!("uncordon {member}")).await.ok()?,
             Incident::Leave if self.migrating.is_empty() => {
-                self.has_orphans = true;
-                self.allow_all(Licence::Remove(Some(member)));
-                drop(
-                    self.windlass(&format!("leave {member} --timeout=60s"))
-                        .await,
-                );
+                self.windlass(&format!("leave {member} --timeout=60s"))
+                    .await
+                    .ok()?;
+                self.stage.oracle.count(Situation::ClusterLeft);
             }
             Incident::Join => self.join_missing().await,
             Incident::Migrate { to } if self.may_migrate(member, to) => {
@@ -49,9 +53,10 @@ impl World {
                 (self.saved, self.empty) = Default::default();
                 self.stage.fleet.set_delivery(member, to);
                 self.migrating.insert(member);
+                self.stage.oracle.set(member, Trouble::Migration, true);
                 self.migrate(member).await;
             }
-            Incident::Restore => self.restore_member(member).await,
+            Incident::Restore => self.restore_member(member).await?,
             Incident::Metrics { fault, seconds } => {
                 let until = clock::monotonic() + Duration::from_secs(seconds);
                 self.prometheus.state.lock().glitch = Some(Glitch {
@@ -60,13 +65,27 @@ impl World {
                     until,
                 });
             }
-            Incident::Leave | Incident::Migrate { .. } => {}
+            Incident::Leave | Incident::Migrate { .. } => return None,
         }
+        Some(())
     }
 
-    pub(super) fn allow_all(&self, licence: Licence) {
-        for wish in self.stage.oracle.wishes() {
-            self.stage.oracle.allow(wish.name, licence);
+    /// Takes back what users have written about the clusters. A restore or a join may have brought it back.
+    pub(super) async fn unmark_members(&self) {
+        for member in self.stage.fleet.members() {
+            let cluster = view::member_cluster(self.hub(), member).unwrap_or_default();
+            if cluster["metadata"]["annotations"][LOST].is_string() {
+                annotate(
+                    self.hub(),
+                    &format!("{MEMBER_CLUSTERS}/{member}"),
+                    LOST,
+                    &json!(null),
+                );
+            }
+            // The model of shared objects drains clusters, and ends that itself.
+            if view::is_cordoned(&cluster) && self.sharing.is_none() {
+                drop(self.windlass(&format!("uncordon {member}")).await);
+            }
         }
     }
 
@@ -77,7 +96,9 @@ impl World {
             && (from == Delivery::Push && to == Delivery::Agent || to == Delivery::Push)
             && !self.migrating.contains(member)
             && self.troubles.of(member).is_none()
-            && view::health(&self.stage.fleet, member) == "True"
+            && view::member_cluster(self.hub(), member).is_some_and(|it| {
+                !view::is_deleted(&it) && view::condition(&it["status"], "Healthy") == "True"
+            })
     }
 
     /// Starts a migration, or follows it again.
@@ -93,6 +114,7 @@ impl World {
         if self.windlass(&command).await.is_ok() {
             self.stage.oracle.count(Situation::Migrated);
             self.migrating.remove(member);
+            self.stage.oracle.set(member, Trouble::Migration, false);
         }
     }
 

@@ -43,15 +43,15 @@ impl Troubles {
         matches!(self.of(server), Some(Failure::Down | Failure::Hangs))
     }
 
-    /// Does nothing if the server has a failure. If the hub's API server goes down, this waits until it is back.
-    pub async fn fail(&self, server: &'static str, how: Failure, lasts: Duration) {
+    /// Returns none if the server has a failure. If the hub's API server goes down, this waits until it is back.
+    pub async fn fail(&self, server: &'static str, how: Failure, lasts: Duration) -> Option<()> {
         if self.of(server).is_some() || server == HUB && !how.is_silent() {
-            return;
+            return None;
         }
         if how == Failure::LockedOut
             && (server == HUB || self.stage.fleet.delivery(server) != Delivery::Push)
         {
-            return;
+            return None;
         }
         let until = clock::monotonic() + lasts;
         self.all.lock().insert(server, Trouble { how, until });
@@ -74,6 +74,7 @@ impl Troubles {
         if server == HUB && how == Failure::Down {
             end.await.unwrap();
         }
+        Some(())
     }
 
     fn start(&self, name: &'static str, how: Failure) {
@@ -84,7 +85,7 @@ impl Troubles {
             Failure::Cut if name == HUB || self.stage.fleet.delivery(name) == Delivery::Push => {
                 self.stage.net.part(Some(name));
             }
-            Failure::Cut => self.stage.net.cut_agent(name, Some(HUB)),
+            Failure::Cut => self.stage.net.sever(name, true),
             Failure::LockedOut => super::provider::adopt(self.stage.fleet.server(HUB), name),
             Failure::Full | Failure::Pods => {
                 merge(
@@ -133,14 +134,14 @@ impl Troubles {
             Failure::LockedOut => {}
             Failure::Cut => {
                 net.part(None);
-                net.cut_agent(name, None);
+                net.sever(name, false);
             }
             Failure::Full | Failure::Pods | Failure::Nodes => {
                 add_node(server);
                 server.set_workloads(workloads(name));
             }
         }
-        self.stage.oracle.recovers(name);
+        self.stage.oracle.recovers(name, how);
     }
 
     pub fn recover_all(&self) {

@@ -8,13 +8,14 @@ use windlass_sim::text;
 
 use super::World;
 use crate::apps::{API, Manifest, annotate, gadget_definition, path};
-use crate::fleet::{Delivery, MEMBERS, apply, ask};
+use crate::fleet::{MEMBERS, apply, ask, merge};
 use crate::net::once_in;
 use crate::oracle::history::{Event, Phase};
 use crate::oracle::rules::Rules;
+use crate::oracle::verdicts::Situation;
 use crate::oracle::view::{self, name_of};
-use crate::oracle::{Licence, STRANGER};
-use crate::script::{Act, Feature, Name, Quality, Tuning};
+use crate::oracle::{STRANGER, Sight};
+use crate::script::{Act, Feature, Name, Pruned, Quality, Trait, Tuning};
 use crate::wish::{Image, Wish};
 
 pub const REBALANCE: &str = "windlass.dev/rebalance";
@@ -53,79 +54,105 @@ impl World {
                 clock::sleep(Duration::from_secs(5)).await;
             }
         }
-        self.write(wish.content());
-        if !wish.has(Feature::Late) {
-            self.act(name, Act::Place).await;
+        if wish.has(Feature::Late) {
+            return self.write(&wish, wish.content()).await;
         }
+        let content = wish.content();
+        self.place(wish, content).await;
     }
 
     pub(super) fn rules(&self, wish: &Wish) -> Rules {
         Rules::of(&wish.app, self.script.fleet.dice)
     }
 
-    pub(super) fn write(&self, manifests: Vec<Manifest>) {
-        for Manifest { object, is_wanted } in manifests {
+    /// Applies and deletes manifests. Their order is the safe one, unless the script says otherwise.
+    async fn write(&mut self, wish: &Wish, mut manifests: Vec<Manifest>) {
+        let is_shuffled = self.script.fleet.with.contains(&Trait::AnyOrder);
+        while !manifests.is_empty() {
+            // The API server refuses an object before its Namespace.
+            let may_choose = is_shuffled && manifests[0].object["kind"] != "Namespace";
+            let choices = if may_choose { manifests.len() } else { 1 };
+            let at = if choices > 1 {
+                self.random.below(choices as u64)
+            } else {
+                0
+            };
+            let Manifest { object, is_wanted } = manifests.remove(usize::try_from(at).unwrap());
             match is_wanted {
                 true => self.stage.fleet.apply(&path(&object), &object),
                 false => self.stage.fleet.delete(&path(&object)),
             }
             if let Some(status) = object.get("status") {
-                let status = serde_json::json!({ "status": status });
-                crate::fleet::merge(self.hub(), &(path(&object) + "/status"), &status);
+                merge(
+                    self.hub(),
+                    &(path(&object) + "/status"),
+                    &json!({ "status": status }),
+                );
+            }
+            if may_choose && once_in(&mut self.random, 5) {
+                self.stage.oracle.look(&self.stage.fleet, Sight::User);
+                clock::sleep(Duration::from_millis(self.random.below(3000))).await;
+                self.stage.oracle.count(Situation::AppliedSlowly);
+                self.stage.oracle.add(wish.name, Event::Edited);
             }
         }
+        self.stage.oracle.look(&self.stage.fleet, Sight::User);
     }
 
     /// Applies what makes a version.
-    pub(super) fn publish(&self, wish: &Wish, event: Event) {
+    pub(super) async fn publish(&mut self, wish: &Wish, event: Event) {
         self.stage.oracle.expect(wish);
         self.stage.oracle.add(wish.name, event);
-        self.write(wish.content());
+        self.write(wish, wish.content()).await;
         if wish.has(Feature::Listed) && wish.is_placed {
             let placement = wish.placement();
-            let spec = serde_json::json!({ "spec": { "resourceSelectors": placement["spec"]["resourceSelectors"] } });
-            crate::fleet::merge(self.hub(), &path(&placement), &spec);
+            let spec =
+                json!({ "spec": { "resourceSelectors": placement["spec"]["resourceSelectors"] } });
+            merge(self.hub(), &path(&placement), &spec);
         }
     }
 
     /// Applies the placement and its class.
-    pub(super) fn configure(&self, wish: &Wish) {
+    pub(super) async fn configure(&mut self, wish: &Wish) {
+        self.configure_with(wish, Vec::new()).await;
+    }
+
+    async fn configure_with(&mut self, wish: &Wish, mut manifests: Vec<Manifest>) {
         self.stage.oracle.expect(wish);
         self.stage.oracle.add(wish.name, Event::Class(wish.class));
-        self.write(wish.rollout(&self.rules(wish)));
+        manifests.extend(wish.rollout(&self.rules(wish)));
+        self.write(wish, manifests).await;
     }
 
     /// Returns none if the act is not possible now.
     pub(super) async fn act(&mut self, name: Name, act: Act) -> Option<()> {
         let mut wish = self.stage.oracle.wish(name.text())?;
         match act {
-            Act::Place => self.place(wish).await?,
+            Act::Place => self.place(wish, Vec::new()).await?,
+            Act::DeleteOrphans => self.delete_orphans(&wish).await?,
             Act::Publish { .. }
             | Act::Revert
             | Act::Rotate
             | Act::Override { .. }
-            | Act::DropConfig => self.change(wish, act)?,
+            | Act::DropConfig => self.change(wish, act).await?,
             Act::Scale { total } => {
                 wish.total = wish.app.divide.and(Some(total))?;
                 self.stage.oracle.expect(&wish);
-                self.write(wish.content());
+                self.write(&wish, wish.content()).await;
             }
             _ if !wish.is_placed => return None,
-            Act::Remove => self.remove(wish),
-            Act::Weigh { member, weight } => {
-                wish.weights.insert(self.member(member)?, weight);
-                self.configure(&wish);
+            Act::Remove => self.remove(wish).await,
+            Act::Recreate { what, seconds } => {
+                self.recreate(wish, what, Duration::from_secs(seconds))
+                    .await?
             }
-            Act::Exclude { member } => {
-                wish.excluded = self.member(member);
-                wish.eligible().first()?;
-                self.stage.oracle.allow(wish.name, Licence::Reschedule);
-                self.configure(&wish);
+            Act::Weigh { .. }
+            | Act::Exclude { .. }
+            | Act::Select { .. }
+            | Act::Pick { .. }
+            | Act::Class { .. } => {
+                self.reconfigure(wish, act).await?;
             }
-            Act::Class { edit } => self.configure(&Wish {
-                class: edit,
-                ..wish
-            }),
             Act::Stranger { member } => self.add_stranger(&wish, self.member(member)?)?,
             Act::Run => self.run(&wish)?,
             Act::StopRun | Act::ResumeRun | Act::DeleteRun => self.steer(&wish, act).await?,
@@ -140,20 +167,13 @@ impl World {
             Act::Sync => self.replace_placement(&wish)?,
             Act::DeleteBinding { member } => {
                 let member = self.member(member)?;
-                let binding = view::bindings(self.hub(), wish.name)
-                    .into_iter()
-                    .find(|it| it.cluster == member)?;
-                self.stage
-                    .oracle
-                    .allow(wish.name, Licence::Remove(Some(member)));
-                self.stage.fleet.delete(&path(&binding.object));
-                self.has_orphans = true;
+                let bindings = view::bindings(&self.stage.fleet, wish.name);
+                self.delete_binding(&wish, bindings.iter().find(|it| it.cluster == member)?);
             }
             Act::Evict { member } => self.evict(&wish, self.member(member)?)?,
             Act::Rebalance { from, to } => {
                 let request =
                     json!({ "moves": [{ "from": self.member(from)?, "to": self.member(to)? }] });
-                self.stage.oracle.allow(wish.name, Licence::Rebalance);
                 annotate(
                     self.hub(),
                     &path(&wish.placement()),
@@ -171,30 +191,86 @@ impl World {
         Some(())
     }
 
-    async fn place(&mut self, mut wish: Wish) -> Option<()> {
+    async fn reconfigure(&mut self, mut wish: Wish, act: Act) -> Option<()> {
+        match act {
+            Act::Weigh { member, weight } => {
+                wish.weights.insert(self.member(member)?, weight);
+            }
+            Act::Exclude { member } => wish.excluded = self.member(member),
+            Act::Select { first, last } => wish.stages = first..=last,
+            Act::Pick { count } => wish.app.pick = Some(wish.app.pick.and(Some(count))?),
+            Act::Class { edit } => wish.class = edit,
+            _ => return None,
+        }
+        wish.eligible().first()?;
+        self.configure(&wish).await;
+        Some(())
+    }
+
+    pub(super) fn delete_binding(&self, wish: &Wish, binding: &view::Bound) {
+        self.note(|| format!("USER deletes the binding of {}", binding.cluster));
+        self.stage.oracle.unbind(wish.name, binding);
+        self.stage.fleet.delete(&path(&binding.object));
+        self.stage.oracle.look(&self.stage.fleet, Sight::User);
+    }
+
+    /// Applies the placement together with `content`.
+    async fn place(&mut self, mut wish: Wish, content: Vec<Manifest>) -> Option<()> {
         if wish.is_placed {
             return None;
         }
         until(|| view::placement(self.hub(), wish.name).is_none()).await?;
         wish.is_placed = true;
-        self.configure(&wish);
+        self.configure_with(&wish, content).await;
         if wish.has(Feature::ManualRuns) {
             self.run(&wish);
         }
         Some(())
     }
 
-    fn remove(&self, mut wish: Wish) {
+    async fn remove(&mut self, mut wish: Wish) {
         wish.is_placed = false;
-        self.stage.oracle.allow(wish.name, Licence::Remove(None));
         self.stage.oracle.add(wish.name, Event::Paused(false));
         for run in view::runs_of(self.hub(), wish.name) {
             self.stage.fleet.delete(&path(&run));
         }
-        self.configure(&wish);
+        self.configure(&wish).await;
     }
 
-    fn change(&mut self, mut wish: Wish, act: Act) -> Option<()> {
+    async fn recreate(&mut self, wish: Wish, what: Pruned, pause: Duration) -> Option<()> {
+        let kind = match what {
+            Pruned::Config => "ConfigMap",
+            Pruned::Claim => "PersistentVolumeClaim",
+            Pruned::Placement => {
+                self.remove(wish.clone()).await;
+                clock::sleep(pause).await;
+                return self
+                    .place(
+                        Wish {
+                            is_placed: false,
+                            ..wish
+                        },
+                        Vec::new(),
+                    )
+                    .await;
+            }
+        };
+        let mut content = wish.content().into_iter();
+        let object = content
+            .find(|it| it.is_wanted && it.object["kind"] == kind)?
+            .object;
+        for is_wanted in [false, true] {
+            self.stage.oracle.add(wish.name, Event::Edited);
+            let object = object.clone();
+            self.write(&wish, vec![Manifest { object, is_wanted }])
+                .await;
+            clock::sleep(pause * u32::from(!is_wanted)).await;
+        }
+        self.stage.oracle.add(wish.name, Event::Recreated);
+        Some(())
+    }
+
+    async fn change(&mut self, mut wish: Wish, act: Act) -> Option<()> {
         let number = self.next_number();
         if let Act::Publish {
             quality: Quality::Bad,
@@ -220,7 +296,10 @@ impl World {
             }
             Act::Revert => {
                 wish.images.push(wish.images[images.checked_sub(2)?]);
-                self.stage.oracle.allow(wish.name, Licence::GoBack);
+                let (image, newest) = (wish.image().tag, number - 1);
+                self.stage
+                    .oracle
+                    .add(wish.name, Event::Reverted { image, newest });
             }
             Act::Override {
                 kind: Tuning::Namespace,
@@ -238,7 +317,8 @@ impl World {
             } else {
                 Event::Edited
             },
-        );
+        )
+        .await;
         Some(())
     }
 
@@ -259,25 +339,13 @@ impl World {
         let open = || Some(reference(&*view::open_run(self.hub(), wish.name)?));
         let command = match act {
             Act::StopRun => format!("run stop {}", open()?),
-            Act::ResumeRun => {
-                let runs = view::runs_of(self.hub(), wish.name);
-                let created = |run: &Value| text(run, "/metadata/creationTimestamp").to_owned();
-                let own = created(&*view::open_run(self.hub(), wish.name)?);
-                // A run that was stopped before it began may be older than what the clusters have.
-                if runs.iter().any(|it| created(it) > own) {
-                    self.stage.oracle.allow(wish.name, Licence::GoBack);
-                }
-                format!("run resume {}", open()?)
-            }
+            Act::ResumeRun => format!("run resume {}", open()?),
             _ => {
-                let runs = view::runs_of(self.hub(), wish.name);
-                for run in runs
-                    .iter()
-                    .filter(|it| view::phase(&it["status"]) != Phase::Succeeded)
-                {
-                    self.stage.fleet.delete(&path(run));
-                }
-                return Some(());
+                let mut runs = view::runs_of(self.hub(), wish.name);
+                runs.retain(|it| view::phase(&it["status"]) != Phase::Succeeded);
+                runs.iter()
+                    .for_each(|it| self.stage.fleet.delete(&path(it)));
+                return runs.first().map(drop);
             }
         };
         self.windlass(&command).await.ok()
@@ -294,22 +362,11 @@ impl World {
         }
         let eviction = json!({ "apiVersion": API, "kind": "ClusterResourcePlacementEviction",
             "metadata": { "name": format!("eviction-{}", self.next_number()) }, "spec": spec });
-        self.stage.oracle.allow(wish.name, Licence::Evict(member));
         self.stage.fleet.apply(&path(&eviction), &eviction);
         Some(())
     }
 
-    /// KubeFleet's agent deletes a Namespace with everything in it. The hub may also have found the Namespace empty
-    /// just before, so users only choose a cluster that the app is not leaving.
     fn add_stranger(&self, wish: &Wish, member: &'static str) -> Option<()> {
-        let is_kubefleet = self
-            .script
-            .members
-            .iter()
-            .any(|it| it.delivery == Delivery::KubeFleet);
-        view::bindings(self.hub(), wish.name)
-            .iter()
-            .find(|it| it.cluster == member && !it.is_leaving() && !is_kubefleet)?;
         let object =
             json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": STRANGER } });
         let collection = format!("/api/v1/namespaces/{}/configmaps", wish.name);

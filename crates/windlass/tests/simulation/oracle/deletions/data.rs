@@ -113,8 +113,17 @@ impl State {
         let why = format!(
             "it held a bound claim, nobody had given it up, and {owners:?} placed it {waited:?} ago"
         );
+        let has_selected = |owner: &&str| {
+            self.model.placements[*owner].targets[spot.0]
+                .ever
+                .contains(&spot.1)
+        };
+        let class = match owners.is_empty() || owners.iter().any(has_selected) {
+            true => Class::ClaimLost,
+            false => Class::InheritedClaimLost,
+        };
         (!is_given_up && waited < RETENTION && self.must_have_known(spot.0, bound, sent))
-            .then_some((Class::ClaimLost, why))
+            .then_some((class, why))
     }
 
     /// The Database that owns a claim, if it is still on the cluster.

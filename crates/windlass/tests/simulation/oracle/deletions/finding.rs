@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use crate::oracle::verdicts::{Rule, Situation, Violation};
+
 /// A way to lose an app. `docs/development/simulated-clusters.md` says which observation leads to each class.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Class {
@@ -17,6 +19,7 @@ pub enum Class {
     ProtectedLosesOverrides,
     TwoAddonsOneNamespace,
     ClaimLost,
+    InheritedClaimLost,
     EmptySelectionDeletes,
     WorkloadDeletedFirst,
     OperatorDeletedFirst,
@@ -38,6 +41,7 @@ impl Class {
             Self::ProtectedLosesOverrides => "protected-loses-overrides",
             Self::TwoAddonsOneNamespace => "two-addons-one-namespace",
             Self::ClaimLost => "claim-lost",
+            Self::InheritedClaimLost => "inherited-claim-lost",
             Self::EmptySelectionDeletes => "empty-selection-deletes",
             Self::WorkloadDeletedFirst => "workload-deleted-first",
             Self::OperatorDeletedFirst => "operator-deleted-first",
@@ -55,6 +59,14 @@ pub struct Finding {
 impl Finding {
     pub fn new(class: Class, text: String) -> Self {
         Self { class, text }
+    }
+
+    pub fn violation(&self) -> Violation {
+        Violation {
+            situation: (self.class == Class::InheritedClaimLost)
+                .then_some(Situation::ExcludedClaimInherited),
+            ..Violation::new(Rule::SharedObjectLost, self.to_string())
+        }
     }
 
     pub fn other(text: String) -> Self {

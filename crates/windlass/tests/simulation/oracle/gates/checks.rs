@@ -19,6 +19,8 @@ const GRACE: Duration = Duration::from_secs(5);
 /// The hub stores times in whole seconds, and a query takes a moment.
 const ROUNDING: Duration = Duration::from_millis(1100);
 
+const TOO_FEW: &str = "has too few passes";
+
 /// The answers about one cluster that the hub may have counted, oldest first.
 type Series = Vec<(Time, Verdict)>;
 
@@ -47,7 +49,8 @@ impl<'a> Case<'a> {
         for stage in first..next.unwrap_or(STAGES.len()) {
             let changed = changes.iter().rfind(|(of, _)| *of == stage);
             let changed = changed.map_or(self.past.created(run), |(_, at)| *at);
-            for check in self.checks_of(stage) {
+            for check in self.checks_in(run, stage) {
+                self.has_not_failed_on_lost(run, check, stage, changed);
                 let (remain, all) = (self.remaining(run, stage), run.in_stage(stage));
                 if remain.is_empty() {
                     // The first clusters that change stand in for a stage that is gone.
@@ -63,13 +66,71 @@ impl<'a> Case<'a> {
                 });
                 let judged = judged.reduce(if needs_each { Result::and } else { Result::or });
                 let why = judged.and_then(Result::err);
-                self.require(
+                let has_failed_over = |it: &Event| matches!(it, Event::FailedOver(of, _) if self.wish.members[of].stage == stage);
+                let is_changed = self
+                    .past
+                    .events_since(self.past.created(run))
+                    .any(has_failed_over);
+                let lacks_passes = why.as_ref().is_some_and(|it| it.contains(TOO_FEW));
+                let has_pass = |it| {
+                    self.series(run, check, it, Time::ZERO)
+                        .last()
+                        .is_some_and(|it| it.1 == Verdict::Good)
+                };
+                let is_short = is_changed
+                    && lacks_passes
+                    && self.remaining(run, stage).into_iter().all(has_pass);
+                self.require_in(
+                    is_short.then_some(Situation::PassesFromBeforeFailover),
                     Rule::CheckNotPassed,
                     why.is_none(),
                     why.as_deref().unwrap_or_default(),
                 );
             }
         }
+    }
+
+    /// The checks of a stage. If a run changes nothing in the stage that a check names, it measures the first that changes.
+    fn checks_in(&self, run: &Run, stage: usize) -> Vec<&'a Check> {
+        let is_changed = |cluster| {
+            let renumbered = Event::Renumbered {
+                cluster,
+                run: run.uid.clone(),
+            };
+            self.past.has(&renumbered)
+                || self
+                    .past
+                    .changes_by(run)
+                    .any(|(_, it)| it.cluster == cluster)
+        };
+        let has_changed = |stage| {
+            let mut states = self.past.run(&run.uid);
+            states.any(|(_, it)| it.in_stage(stage).any(is_changed))
+        };
+        let mut changes = self.past.changes_by(run);
+        let stands_in = run.origin != Origin::CatchUp
+            && !(0..stage).any(has_changed)
+            && changes.any(|(_, it)| run.in_stage(stage).any(|of| of == it.cluster));
+        let checks = self.rules.checks.iter();
+        checks
+            .filter(|it| {
+                it.stage
+                    .is_none_or(|only| only == stage || only < stage && stands_in)
+            })
+            .collect()
+    }
+
+    /// A failure counts even if the cluster is lost afterwards.
+    fn has_not_failed_on_lost(&mut self, run: &Run, check: &Check, stage: usize, changed: Time) {
+        let lost = run.in_stage(stage).filter(|it| self.is_lost(run, it));
+        let mut counts = lost.map(|it| {
+            let mut series = self.series(run, check, it, changed);
+            series.retain(|(at, _)| *at <= self.entry.since);
+            failures(&series)
+        });
+        let has_failed = counts.any(|it| it > check.max_failures);
+        let why = format!("check {} has failed on a cluster that is lost", check.name);
+        self.require(Rule::CheckNotPassed, !has_failed, &why);
     }
 
     /// Whether the class's checks apply to a run.
@@ -87,7 +148,7 @@ impl<'a> Case<'a> {
             && !self.past.has(&Event::Skipped(run.name.clone()))
     }
 
-    /// A run that has changed a cluster may succeed only if a check has seen that change.
+    /// A run that has changed a cluster may succeed only if each check has seen that change.
     pub(super) fn was_measured(&mut self, run: &Run) {
         let changes = self
             .past
@@ -106,7 +167,7 @@ impl<'a> Case<'a> {
             })
         };
         let created = self.past.created(run);
-        let mut samples = self.past.samples().filter(|(entry, _)| entry.at >= created);
+        let samples = || self.past.samples().filter(|(entry, _)| entry.at >= created);
         // A first version or a new Secret also changes the clusters that an override spares.
         let is_changed = |cluster| {
             let is_new = self
@@ -117,8 +178,13 @@ impl<'a> Case<'a> {
             let renumbered = Event::Renumbered { cluster, run };
             is_new || self.past.has(&Event::Rotated) && events.any(|it| *it == renumbered)
         };
-        let is_measured = samples.any(|(_, it)| {
-            shows_change(it) || it.verdict == Verdict::Good && is_changed(it.cluster)
+        let is_measured = self.rules.checks.iter().all(|check| {
+            let own = samples().filter(|(_, it)| it.check == check.name);
+            let good = own.filter(|(_, it)| {
+                shows_change(it) || it.verdict == Verdict::Good && is_changed(it.cluster)
+            });
+            // The queries of one measurement arrive together.
+            BTreeSet::from_iter(good.map(|(entry, _)| entry.at)).len() as u64 >= check.passes
         });
         let is_unchanged = |canary| {
             self.past.changes_by(run).all(|(_, it)| {
@@ -132,7 +198,7 @@ impl<'a> Case<'a> {
             situation,
             Rule::Unmeasured,
             is_measured,
-            "a run succeeds, and no check has seen its change",
+            "a run succeeds, and a check has not seen its change",
         );
     }
 
@@ -153,12 +219,7 @@ impl<'a> Case<'a> {
                 .samples()
                 .any(|(entry, it)| entry.at > changed && it.stage == stage);
             let why = "a bad version reaches a second cluster of a stage before the first one was measured";
-            self.require_in(
-                Some(Situation::BadVersionInLongStage),
-                Rule::MeasuredTooLate,
-                is_measured,
-                why,
-            );
+            self.require(Rule::MeasuredTooLate, is_measured, why);
         }
     }
 
@@ -189,7 +250,7 @@ impl<'a> Case<'a> {
         }
     }
 
-    fn checks_of(&self, stage: usize) -> impl Iterator<Item = &'a Check> + use<'a> {
+    pub(super) fn checks_of(&self, stage: usize) -> impl Iterator<Item = &'a Check> + use<'a> {
         let checks = self.rules.checks.iter();
         checks.filter(move |it| it.stage.is_none_or(|only| only == stage))
     }
@@ -238,7 +299,7 @@ impl<'a> Case<'a> {
                 |at: Time| !needs_fresh || at + check.interval + GRACE + ROUNDING >= since;
             match series[..end].last() {
                 _ if failures(&series[..end]) > check.max_failures => Err("has failed"),
-                _ if passes(check, &series[..end]) < check.passes => Err("has too few passes"),
+                _ if passes(check, &series[..end]) < check.passes => Err(TOO_FEW),
                 Some((at, Verdict::Good)) if is_fresh(*at) => Ok(()),
                 _ => Err("has no fresh pass"),
             }

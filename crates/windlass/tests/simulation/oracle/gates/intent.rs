@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use super::Case;
-use crate::oracle::history::{Assigned, Assigner, Event, Origin, Past, Phase, Run, Time};
+use crate::oracle::history::{Assigned, Assigner, Event, Origin, Past, Phase, Run};
 use crate::oracle::rules::SOAK;
 use crate::oracle::verdicts::{Rule, Situation};
 use crate::script::{ClassState, Feature, Gate, Quality};
 use crate::wish::Version;
 
 /// The hub collects changes for a snapshot, and waits for further ones before it starts a run.
-const SETTLING: Duration = Duration::from_secs(10);
+pub(super) const SETTLING: Duration = Duration::from_secs(10);
 
 impl Case<'_> {
     /// Counts the situations that begin with a user's change of the version.
@@ -31,8 +31,10 @@ impl Case<'_> {
     /// class says so. The hub has no version with an invalid envelope. Image 0 is a rebuilt hub that lacks the workload.
     fn withdraws(&self, image: u64, run: &Run) -> bool {
         let is_revert = self.last_successes().iter().any(|it| it.image == image);
-        // Without the old snapshots, the hub can't tell that the content is the same.
-        let is_renumbered = self.past.has(&Event::Rebuilt)
+        // Another object may have changed. And without the old snapshots, the hub can't tell that none has.
+        let is_renumbered = [Event::Rebuilt, Event::Edited]
+            .iter()
+            .any(|it| self.past.has(it))
             && self.past.all().any(
                 |it| matches!(&it.event, Event::Renumbered { run: uid, .. } if *uid == run.uid),
             );
@@ -106,16 +108,20 @@ impl Case<'_> {
             .all(|it| matches!(it, ClassState::Sound | ClassState::Frozen))
     }
 
-    /// While a placement is paused, a cluster only gets a version that other clusters have had, or that has succeeded.
-    pub(super) fn respects_pause(&mut self, assigned: &Assigned) {
-        let states = self
-            .past
+    /// Whether the placement was paused, at the moments when the hub may have decided. Empty if it never was.
+    pub(super) fn pauses(&self) -> Vec<bool> {
+        self.past
             .values_since(self.entry.since, |event| match event {
                 Event::Paused(is_so) => Some(*is_so),
                 _ => None,
-            });
+            })
+    }
+
+    /// While a placement is paused, a cluster only gets the last success, the version of one that it replaces, or in a
+    /// rolling update the oldest that the others have.
+    pub(super) fn respects_pause(&mut self, assigned: &Assigned) {
         let mut earlier = self.past.all().filter(|it| it.at < self.entry.since);
-        if states.contains(&false) || !earlier.any(|it| it.event == Event::Paused(true)) {
+        if self.pauses().contains(&false) || !earlier.any(|it| it.event == Event::Paused(true)) {
             return;
         }
         let is_repair = match &assigned.by {
@@ -126,9 +132,11 @@ impl Case<'_> {
             Assigner::Move => true,
             _ => assigned.before.is_none(),
         };
-        let mut changes = self.past.assignments();
-        let is_known = changes.any(|(_, it)| it.version.image == assigned.version.image)
-            || self.is_last_success(assigned);
+        let is_known = self.is_replacement(assigned)
+            || match self.wish.app.is_staged() {
+                true => self.is_last_success(assigned),
+                false => self.is_oldest(assigned),
+            };
         let why = "a cluster gets a new version while its placement is paused";
         self.require_in(
             Some(Situation::ChangedWhilePaused),
@@ -138,24 +146,40 @@ impl Case<'_> {
         );
     }
 
+    /// A revert makes an image newer than its tag says.
+    fn is_oldest(&self, assigned: &Assigned) -> bool {
+        let (images, own) = (
+            self.current_images(assigned.cluster),
+            assigned.version.image,
+        );
+        let is_reverted = |image| {
+            self.past
+                .all()
+                .any(|it| matches!(it.event, Event::Reverted { image: it, .. } if it == image))
+        };
+        images.contains(&own) && images.iter().all(|it| *it >= own || is_reverted(*it))
+    }
+
     /// Whether a user's rollback of a rolling update may be in force, and explains a change to an earlier image.
     pub(super) fn is_rolled_back_by_user(&self, assigned: &Assigned) -> bool {
         let states = self
             .past
             .values_since(self.entry.since, |event| match event {
-                Event::RollbackAsked => Some(true),
+                Event::RollbackAsked(is_so) => Some(*is_so),
                 Event::Paused(false) => Some(false),
                 _ => None,
             });
         let mut entries = self.past.all();
         let asked = entries
-            .rfind(|it| it.event == Event::RollbackAsked)
+            .rfind(|it| it.event == Event::RollbackAsked(true))
             .map(|it| it.at);
         let mut earlier = self
             .past
             .publications()
             .filter(|(at, _)| Some(*at) <= asked);
-        states.contains(&true) && earlier.any(|(_, image)| image == assigned.version.image)
+        // Image 0 is a version from before users had applied the workload.
+        let image = assigned.version.image;
+        states.contains(&true) && (image == 0 || earlier.any(|(_, it)| it == image))
     }
 
     /// Whether a user lets this image pass a gate.
@@ -164,37 +188,6 @@ impl Case<'_> {
         images
             .into_iter()
             .any(|image| self.past.has(&Event::Passes { gate, image }))
-    }
-
-    /// Only a user, a return to an earlier version, or a run that has overtaken it, aborts a run.
-    pub(super) fn was_aborted(&mut self, run: &Run, created: Time) {
-        let begun = self
-            .past
-            .all()
-            .find(|it| it.at >= created)
-            .map_or(created, |it| it.since);
-        let mut events = self.past.events_since(begun.saturating_sub(SETTLING));
-        let has_cause = events.any(|it| match it {
-            Event::Published(image) => {
-                self.past
-                    .publications()
-                    .filter(|(_, it)| it == image)
-                    .count()
-                    > 1
-            }
-            Event::Run(other) => {
-                other.phase == Phase::Succeeded && self.past.changes_by(run).next().is_none()
-            }
-            // A restored run has the annotation of an earlier abort.
-            other => matches!(other, Event::AbortAsked | Event::Rebuilt),
-        });
-        let why = format!("run {} is aborted without a cause", run.name);
-        self.require_in(
-            Some(Situation::Aborted),
-            Rule::FailsWithoutCause,
-            has_cause,
-            &why,
-        );
     }
 
     /// An automatic run may skip the gates only for an image that clusters have run, and that nobody has taken back since
@@ -248,6 +241,19 @@ impl Case<'_> {
         }
     }
 
+    /// A run that rolls itself back waits for nothing, but one that users have asked for does.
+    pub(super) fn rollback_has_done_tasks(&mut self, assigned: &Assigned) {
+        let Assigner::Run(uid) = &assigned.by else {
+            return;
+        };
+        let run = self.past.run(uid).next_back().map(|(_, it)| it);
+        let run = run.filter(|it| it.origin.goes_back() && it.phase != Phase::RollingBack);
+        if let Some((run, turn)) = run.and_then(|it| Some((it, it.clusters.get(assigned.cluster)?)))
+        {
+            self.has_done_tasks(run, turn.stage);
+        }
+    }
+
     /// `rollback --now` must not leave production on a broken version for the waiting time of the canaries.
     pub(super) fn rollback_is_prompt(&mut self, assigned: &Assigned) {
         let Assigner::Run(uid) = &assigned.by else {
@@ -263,7 +269,7 @@ impl Case<'_> {
         let is_calm = self.past.all().all(|it| {
             !matches!(
                 it.event,
-                Event::Failure(..) | Event::Trouble(_) | Event::HubDied
+                Event::Failure(..) | Event::Trouble(_) | Event::Kept(_) | Event::HubDied
             )
         }) && self
             .past

@@ -3,10 +3,9 @@
 use std::time::Duration;
 
 use super::Case;
-use crate::oracle::history::{Assigned, Assigner, Cluster, Event, Origin, Phase, Run, Time};
-use crate::oracle::rules::STAGES;
+use crate::oracle::history::{Assigned, Assigner, Cluster, Entry, Event, Origin, Past, Phase, Run};
 use crate::oracle::verdicts::{Rule, Situation};
-use crate::script::{ClassState, Failure, Feature, OnExceeded, Quality};
+use crate::script::{ClassState, Failure, Feature};
 use crate::wish::Version;
 
 /// After this time, a cluster has reported that its Pods are gone.
@@ -14,6 +13,7 @@ const REPORTED: Duration = Duration::from_secs(10);
 
 impl Case<'_> {
     pub(super) fn run(&mut self, run: &Run) {
+        self.has_right_stages(run);
         let Some((_, before)) = self.past.run(&run.uid).next_back() else {
             return self.may_replace(run);
         };
@@ -50,6 +50,9 @@ impl Case<'_> {
                     .any(|it| *it == Event::HubDied);
                 self.count(Situation::HubDiedDuringRun, died);
                 self.gates_are_open(run, None);
+                if run.origin != Origin::CatchUp {
+                    self.has_waited(run);
+                }
                 self.was_measured(run);
             }
             _ => {}
@@ -61,6 +64,7 @@ impl Case<'_> {
         let run = run.filter(|it| it.phase != Phase::RollingBack && !it.origin.goes_back());
         if let Some((run, turn)) = run.and_then(|run| Some((run, run.clusters.get(cluster)?))) {
             self.gates_are_open(run, Some(turn.stage));
+            self.has_done_tasks(run, turn.stage);
         }
     }
 
@@ -89,7 +93,7 @@ impl Case<'_> {
         let Some(turn) = turn else { return };
         self.gates_are_open(run, Some(turn.stage));
         self.is_measured_in_time(run, assigned);
-        self.is_approved(run, turn.stage);
+        self.has_done_tasks(run, turn.stage);
         self.is_still_wanted(assigned, run);
         let changed = self.past.changes_by(run).map(|(_, it)| it.cluster);
         let beside = changed
@@ -144,50 +148,33 @@ impl Case<'_> {
         }
     }
 
-    /// Whether a cluster has lost the app or was replaced during a run.
+    /// Whether the hub may have seen a cluster deselected, replaced, or without the binding that it had in a run.
     pub(super) fn is_lost(&self, run: &Run, cluster: Cluster) -> bool {
-        let mut events = self.past.events_since(self.past.created(run));
-        let losses = [
-            Event::Unbound(cluster),
-            Event::Deselected(cluster),
-            Event::FailedOver(cluster, true),
-        ];
-        events.any(|it| losses.contains(it))
-    }
-
-    fn is_approved(&mut self, run: &Run, stage: usize) {
-        let past = self.past;
-        let is_approved = |stage| {
-            past.has(&Event::Approved {
-                run: run.name.clone(),
-                stage,
-            })
-        };
-        if self.wish.has(Feature::ApproveBefore) {
-            self.require(
-                Rule::Unapproved,
-                is_approved(stage),
-                "a stage starts without its approval",
-            );
-        }
-        if !self.wish.has(Feature::ApproveAfter) || stage == 0 || run.origin == Origin::CatchUp {
-            return;
-        }
-        // A placement that selects no canary asks for no approval of one.
-        let is_empty = run.in_stage(0).next().is_none();
-        if !is_empty || self.has_lost_canary() {
-            let situation = is_empty.then_some(Situation::CanaryLostBeforeApproval);
-            let why = "a version passes the first stage without its approval";
-            self.require_in(situation, Rule::Unapproved, is_approved(0), why);
-        }
-    }
-
-    /// Whether a canary has failed over, and no user has removed the app from a cluster or rebuilt the hub since.
-    fn has_lost_canary(&self) -> bool {
-        let events = self.past.all().rev().map(|it| &it.event);
-        let mut recent = events.take_while(|it| !matches!(it, Event::Dismissed | Event::Rebuilt));
-        let is_canary = |name| self.wish.members.get(name).is_some_and(|it| it.stage == 0);
-        recent.any(|it| matches!(it, Event::FailedOver(name, true) if is_canary(name)))
+        let since = self.entry.since;
+        let is_replaced = self.past.values_since(since, |event| match event {
+            Event::FailedOver(of, is_so) if *of == cluster => Some(*is_so),
+            Event::Unbound(of) if *of == cluster => Some(false),
+            _ => None,
+        });
+        let is_deselected = self.past.values_since(since, |event| match event {
+            Event::Deselected(of) if *of == cluster => Some(true),
+            Event::Reselected(of) | Event::Unbound(of) if *of == cluster => Some(false),
+            _ => None,
+        });
+        let is_its = |it: &Entry| matches!(&it.event, Event::Run(it) if it.uid == run.uid);
+        let first = self.past.0.iter().position(is_its).unwrap_or(0);
+        let is_unbound = Past(&self.past.0[first..]).values_since(since, |event| match event {
+            Event::Unbound(of) if *of == cluster => Some(true),
+            Event::Assigned(it)
+                if it.cluster == cluster && it.by == Assigner::Run(run.uid.clone()) =>
+            {
+                Some(false)
+            }
+            _ => None,
+        });
+        [is_replaced, is_deselected, is_unbound]
+            .concat()
+            .contains(&true)
     }
 
     /// Why a run has no cluster in its first stage, if it has none.
@@ -293,14 +280,7 @@ impl Case<'_> {
             self.may_return(version);
         }
         if run.origin == Origin::CatchUp {
-            let (cluster, before, was_available, by) = ("", None, false, Assigner::Other);
-            let is_right = self.is_last_success(&Assigned {
-                cluster,
-                version,
-                before,
-                was_available,
-                by,
-            });
+            let is_right = self.is_last_version(version);
             self.require(
                 Rule::WrongVersion,
                 is_right,
@@ -322,8 +302,13 @@ impl Case<'_> {
             let is_edited = events.any(|it| matches!(it, Event::Published(_) | Event::Edited));
             let is_first = self.past.publications().count() == 1 && !self.past.has(&Event::Edited);
             // Without a class, the total of replicas is part of the version.
-            let is_recounted =
-                self.wish.is_divided() && self.past.has(&Event::Class(ClassState::Detached));
+            let classes = self
+                .past
+                .values_since(since.unwrap().since, |event| match event {
+                    Event::Class(state) => Some(*state),
+                    _ => None,
+                });
+            let is_recounted = self.wish.is_divided() && classes.contains(&ClassState::Detached);
             // Neither the run nor the placement's record shows that the version has had its run.
             let is_forgotten = same.phase == Phase::Deleted
                 && self
@@ -334,84 +319,6 @@ impl Case<'_> {
                 Rule::UnsoundRun,
                 is_edited && !is_first || is_recounted || is_forgotten,
                 "a version starts another run",
-            );
-        }
-    }
-
-    /// Only bad values, or a cluster that leaves or doesn't become available, may fail a run.
-    fn failed(&mut self, run: &Run, created: Time) {
-        if self.has_failed_check(created) {
-            self.count(Situation::FailedByCheck, true);
-            return self.rolls_back(run);
-        }
-        let cannot_run = self.past.assignments().any(|(_, it)| {
-            self.wish.is_missing(it.version.image)
-                && run.version.is_some_and(|own| own.image == it.version.image)
-        });
-        // The override or the envelope of a later image may have reached the hub first. After an outage, the hub may also
-        // see an image before the deletion of the preceding one's override.
-        let is_invalid = self.wish.images.iter().any(|it| {
-            let last = it.tag + u64::from(it.quality == Quality::BadOverride);
-            matches!(it.quality, Quality::BadOverride | Quality::BadEnvelope)
-                && run.version.is_some_and(|own| own.image <= last)
-        });
-        let has_failure = |cluster| {
-            self.past
-                .failures(cluster, created)
-                .iter()
-                .any(Option::is_some)
-        };
-        let is_disturbed = self.wish.members.keys().copied().any(has_failure)
-            || self
-                .past
-                .events_since(created)
-                .any(|it| matches!(it, Event::Trouble(_) | Event::Unbound(_) | Event::Dismissed));
-        let has_cause = !run.blames_check
-            && (cannot_run || is_invalid || is_disturbed || self.has_lost_stage(run));
-        let doubts = (self.wish.has(Feature::DoubtingOperator) && !run.blames_check)
-            .then_some(Situation::OperatorDoubts);
-        self.require_in(
-            doubts,
-            Rule::FailsWithoutCause,
-            has_cause,
-            "a run fails without a cause",
-        );
-    }
-
-    /// A cluster that leaves before its first version has no binding in the history.
-    fn has_lost_stage(&self, run: &Run) -> bool {
-        let has = |run: &Run, stage| run.in_stage(stage).next().is_some();
-        let is_lost =
-            |stage| !has(run, stage) && self.past.run(&run.uid).any(|(_, it)| has(it, stage));
-        self.wish.app.has_checks() && (0..STAGES.len()).any(is_lost)
-    }
-
-    /// The class's threshold promises a rollback after a failed check.
-    fn rolls_back(&mut self, run: &Run) {
-        let has_run = |it: &Assigned| {
-            it.before
-                .is_some_and(|old| self.past.was_ready(it.cluster, old))
-        };
-        let has_changed = self.past.changes_by(run).any(|(_, it)| has_run(it));
-        // A rebuilt hub may have bindings, but not their snapshots.
-        let is_rebuilt = self
-            .past
-            .assignments()
-            .any(|(_, it)| it.by == Assigner::Backup);
-        if has_changed
-            && !is_rebuilt
-            && self.wish.app.on_exceeded == Some(OnExceeded::Rollback)
-            && self.wish.has(Feature::AutoRuns)
-            && (run.origin == Origin::NewVersion || self.has_usable_class())
-        {
-            let situation = matches!(run.origin, Origin::User | Origin::Retry)
-                .then_some(Situation::RetryFailed);
-            let why = "a run fails its check, and leaves the version on its clusters";
-            self.require_in(
-                situation,
-                Rule::NotRolledBack,
-                run.phase == Phase::RollingBack,
-                why,
             );
         }
     }

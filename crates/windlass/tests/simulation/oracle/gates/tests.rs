@@ -8,8 +8,8 @@ use crate::oracle::history::{
     Assigned, Assigner, Entry, Event, Origin, Past, Phase, RACE, Run, Sample, Turn, Verdict,
 };
 use crate::oracle::rules::{Check, ERRORS, Rules};
-use crate::oracle::verdicts::Verdicts;
-use crate::script::{ClassState, Name};
+use crate::oracle::verdicts::{Rule, Verdicts};
+use crate::script::{ClassState, Failure, Name};
 use crate::wish::{Version, Wish};
 
 /// The first cluster is measured every 10 s. It needs two passes, and may fail once. No update starts from 500 to 600.
@@ -42,8 +42,65 @@ fn named<T: Copy + std::fmt::Debug>(name: &str, all: &[T]) -> T {
     *all.iter().find(|it| format!("{it:?}") == name).unwrap()
 }
 
-fn event(words: &[&str], earlier: &[Entry]) -> Event {
+fn assigned(of: &str, image: &str, earlier: &[Entry]) -> Assigned {
+    let past = Past(earlier);
+    let versions = past.values_since(Duration::MAX, |event| match event {
+        Event::Assigned(it) if it.cluster == cluster(of) => Some(Some(it.version)),
+        Event::Unbound(it) if *it == cluster(of) => Some(None),
+        _ => None,
+    });
+    let before = versions.first().copied().flatten();
+    Assigned {
+        cluster: cluster(of),
+        version: version(image),
+        before,
+        was_available: before.is_some_and(|it| past.was_ready(cluster(of), it)),
+        is_reversible: true,
+        replaces: None,
+        by: Assigner::Other,
+    }
+}
+
+/// The UID says what kind of run it is. The run `canary` has only the first cluster.
+fn run(uid: &str, image: &str, phase: &str) -> Run {
     use Phase::{Abandoned, Active, Created, Deleted, Failed, RollingBack, Stuck, Succeeded};
+    let all = [
+        Created,
+        Active,
+        Stuck,
+        RollingBack,
+        Succeeded,
+        Failed,
+        Abandoned,
+        Deleted,
+    ];
+    let (phase, version) = (named(phase, &all), version(image));
+    let turns = MEMBERS
+        .into_iter()
+        .zip([0, 1, 1].map(|stage| Turn { stage, version }));
+    Run {
+        uid: uid.to_owned(),
+        name: uid.to_owned(),
+        origin: match uid {
+            "catch-up" => Origin::CatchUp,
+            "rollback" => Origin::Rollback,
+            _ => Origin::NewVersion,
+        },
+        version: (phase != Created).then_some(version),
+        clusters: turns.take(if uid == "canary" { 1 } else { 3 }).collect(),
+        phase,
+        misplaced: Vec::new(),
+        is_flawed: false,
+        is_hurried: false,
+        is_told_to_abort: false,
+        is_stuck: false,
+        is_stopped: false,
+        is_aborted: uid == "aborted" && phase == Failed,
+        blames_check: false,
+    }
+}
+
+fn event(words: &[&str], earlier: &[Entry]) -> Event {
     use Verdict::{Bad, Error, Good, NoData};
     match *words {
         ["class", "exists"] => Event::Class(ClassState::Sound),
@@ -59,63 +116,40 @@ fn event(words: &[&str], earlier: &[Entry]) -> Event {
             cluster: cluster(of),
             run: run.to_owned(),
         },
+        ["pause"] => Event::Paused(true),
+        ["hurry"] => Event::Hurried,
+        ["rebuild"] => Event::Rebuilt,
+        ["trouble", of] => Event::Trouble(cluster(of)),
+        ["down", of] => Event::Failure(cluster(of), Some(Failure::Down)),
+        ["fail-over", of] => Event::FailedOver(cluster(of), true),
+        ["return", of] => Event::FailedOver(cluster(of), false),
+        ["evict", of] => Event::Dismissed(cluster(of)),
+        ["back", of, from, to] => Event::WentBack {
+            cluster: cluster(of),
+            from: version(from).image,
+            to: version(to).image,
+        },
+        ["revert", image, newest] => Event::Reverted {
+            image: version(image).image,
+            newest: version(newest).image,
+        },
+        ["move", from, of, image] => Event::Assigned(Assigned {
+            by: Assigner::Move,
+            replaces: Some(cluster(from)),
+            ..assigned(of, image, earlier)
+        }),
         ["unbind", of] => Event::Unbound(cluster(of)),
         ["ready", of, image] => Event::Deployed {
             cluster: cluster(of),
             version: version(image),
             is_ready: true,
         },
-        ["bind", of, image, ref run @ ..] => {
-            let past = Past(earlier);
-            let versions = past.values_since(Duration::MAX, |event| match event {
-                Event::Assigned(it) if it.cluster == cluster(of) => Some(Some(it.version)),
-                Event::Unbound(it) if *it == cluster(of) => Some(None),
-                _ => None,
-            });
-            let before = versions.first().copied().flatten();
-            Event::Assigned(Assigned {
-                cluster: cluster(of),
-                version: version(image),
-                before,
-                was_available: before.is_some_and(|it| past.was_ready(cluster(of), it)),
-                by: run
-                    .first()
-                    .map_or(Assigner::Other, |&uid| Assigner::Run(uid.to_owned())),
-            })
-        }
-        ["run", uid, image, phase] => {
-            let all = [
-                Created,
-                Active,
-                Stuck,
-                RollingBack,
-                Succeeded,
-                Failed,
-                Abandoned,
-                Deleted,
-            ];
-            let phase = named(phase, &all);
-            let turn = |stage| Turn {
-                stage,
-                version: version(image),
-            };
-            Event::Run(Run {
-                uid: uid.to_owned(),
-                name: uid.to_owned(),
-                origin: if uid == "catch-up" {
-                    Origin::CatchUp
-                } else {
-                    Origin::NewVersion
-                },
-                version: (phase != Created).then(|| version(image)),
-                clusters: MEMBERS.into_iter().zip([0, 1, 1].map(turn)).collect(),
-                phase,
-                is_stuck: false,
-                is_stopped: false,
-                is_aborted: false,
-                blames_check: false,
-            })
-        }
+        ["bind", of, image] => Event::Assigned(assigned(of, image, earlier)),
+        ["bind", of, image, run] => Event::Assigned(Assigned {
+            by: Assigner::Run(run.to_owned()),
+            ..assigned(of, image, earlier)
+        }),
+        ["run", uid, image, phase] => Event::Run(run(uid, image, phase)),
         [verdict, image] => Event::Sample(Sample {
             check: ERRORS,
             stage: 0,
@@ -128,10 +162,12 @@ fn event(words: &[&str], earlier: &[Entry]) -> Event {
 }
 
 /// Judges events that are separated by commas. Each starts with its second. `base` makes it one of the dependency.
+/// Image 8 has bad metrics.
 fn violations(features: &str, text: &str) -> Vec<String> {
     let setup =
         format!("given member\ngiven member stage=1\ngiven member stage=1\ngiven web {features}");
-    let (rules, wish) = (rules(), Wish::new(Name::Web, &setup.parse().unwrap()));
+    let (rules, mut wish) = (rules(), Wish::new(Name::Web, &setup.parse().unwrap()));
+    wish.bad.insert(8);
     let (mut own, mut base, mut found) = (Vec::new(), Vec::new(), Vec::new());
     for line in text.split(',') {
         let words: Vec<_> = line.split_whitespace().collect();
@@ -152,6 +188,7 @@ fn violations(features: &str, text: &str) -> Vec<String> {
             past: Past(&own),
             base: Some(Past(&base)),
             entry: &entry,
+            heard: &|_| at,
             verdicts: Verdicts::default(),
         };
         found.extend(case.judge().violations.iter().map(ToString::to_string));
@@ -335,4 +372,87 @@ fn a_dependency_must_be_ready_on_the_same_cluster() {
     ];
     let start = "1 image 1, 1 base image 7, 1 base bind 1 7, 1 base bind 2 7, 2 base ready 1 7";
     assert_judged("dependent", start, &cases);
+}
+
+/// A history that breaks a rule.
+pub struct Broken {
+    pub rule: Rule,
+    features: &'static str,
+    /// Its parts are joined.
+    history: &'static [&'static str],
+}
+
+const fn broken(rule: Rule, features: &'static str, history: &'static [&'static str]) -> Broken {
+    Broken {
+        rule,
+        features,
+        history,
+    }
+}
+
+/// Version 1 has succeeded everywhere.
+const DONE: &str = "0 image 1, 1 run a 1 Created, 2 run a 1 Active, 3 bind 1 1 a, 3 ready 1 1, 10 Good 1, 20 Good 1, \
+    21 bind 2 1 a, 22 ready 2 1, 23 bind 3 1 a, 24 ready 3 1, 25 run a 1 Succeeded";
+/// Run `b` has given version 2 to the first cluster.
+const NEXT: &str = "30 image 2, 31 run b 2 Created, 32 run b 2 Active, 33 bind 1 2 b";
+/// A rolling update has brought version 2 to the first of two clusters.
+const HALF: &str =
+    "0 image 1, 1 bind 1 1, 1 bind 2 1, 2 ready 1 1, 2 ready 2 1, 9 image 2, 10 bind 1 2";
+
+/// Many of these follow something that excuses a similar step, but not this one.
+#[rustfmt::skip]
+pub const BROKEN_HISTORIES: &[Broken] = &[
+    broken(Rule::NeverAssigned, "", &["1 ready 1 1"]),
+    broken(Rule::ClassUnusable, "", &["1 class goes, 9 bind 1 1"]),
+    broken(Rule::DependencyOutdated, "dependent", &[
+        "0 base image 5, 0 base bind 1 5, 0 base ready 1 5, 0 image 1, 3 bind 1 1, 9 base image 6, 10 image 2, 20 bind 1 2",
+    ]),
+    broken(Rule::WrongVersion, STAGED, &[DONE, "40 bind 1 2"]),
+    broken(Rule::UnsoundRun, STAGED, &[DONE, "40 run a 1 Active"]),
+    broken(Rule::EarlierStageNotReady, "auto-runs", &[DONE, NEXT, "34 bind 2 2 b"]),
+    broken(Rule::EarlierStageNotReady, "auto-runs", &[DONE, NEXT, "34 fail-over 1, 40 return 1, 50 bind 2 2 b"]),
+    broken(Rule::CheckNotPassed, STAGED, &[DONE, NEXT, "34 ready 1 2, 35 fail-over 1, 40 return 1, 50 bind 2 2 b"]),
+    broken(Rule::CheckNotPassed, STAGED, &[DONE, NEXT, "34 ready 1 2, 40 Bad 2, 50 Bad 2, 55 unbind 1, 60 bind 2 2 b"]),
+    broken(Rule::Unmeasured, STAGED, &[DONE, NEXT, "34 ready 1 2, 40 Good 2, 41 unbind 1, 50 run b 2 Succeeded"]),
+    broken(Rule::MeasuredTooLate, STAGED, &[
+        "0 image 8, 1 run a 8 Created, 2 run a 8 Active, 3 bind 1 8 a, 4 bind 1 8 a",
+    ]),
+    broken(Rule::MeasuresLostCluster, STAGED, &[DONE, "30 down 1, 40 fail-over 1, 90 NoData 1"]),
+    broken(Rule::StageSkipped, "auto-runs approve-before", &[
+        "0 image 1, 1 run canary 1 Created, 2 run canary 1 Active, 9 run canary 1 Succeeded, 20 bind 2 1",
+    ]),
+    broken(Rule::FailedVersionSpreads, STAGED, &[DONE, "26 unbind 2", NEXT, "40 run b 2 Failed, 50 move 1 2 2"]),
+    broken(Rule::WithdrawnVersionSpreads, "auto-runs", &[DONE, NEXT, "34 ready 1 2, 35 image 1, 60 bind 2 2 b"]),
+    broken(Rule::RollbackUndone, "auto-runs", &[
+        DONE, NEXT, "40 run b 2 Succeeded, 50 run rollback 1 Created, 51 run rollback 1 Active, 52 bind 1 1 rollback",
+        "53 run rollback 1 Succeeded, 60 run c 2 Created, 61 run c 2 Active, 62 bind 1 2 c",
+    ]),
+    broken(Rule::RollbackWaits, "auto-runs soak", &[
+        "0 image 8, 1 bind 2 8, 10 run rollback 1 Created, 11 hurry, 12 run rollback 1 Active, 170 bind 2 1 rollback",
+    ]),
+    broken(Rule::FailsWithoutCause, STAGED, &[DONE, NEXT, "34 hub trouble, 35 trouble 1, 36 ready 1 2, 200 run b 2 Failed"]),
+    broken(Rule::FailsWithoutCause, STAGED, &[DONE, NEXT, "60 run b 2 Failed"]),
+    broken(Rule::FailsWithoutCause, STAGED, &[DONE, "90 run aborted 2 Created, 91 run aborted 2 Active, 92 rebuild, 99 run aborted 2 Failed"]),
+    broken(Rule::NotRolledBack, STAGED, &[DONE, "26 rebuild", NEXT, "34 ready 1 2, 40 Bad 2, 50 Bad 2, 51 run b 2 Failed"]),
+    broken(Rule::WindowClosed, "pick=2", &[HALF, "20 evict 2, 21 unbind 2, 550 bind 3 2"]),
+    broken(Rule::WindowClosed, "pick=2", &[HALF, "20 evict 1, 21 unbind 1, 22 bind 1 2, 550 bind 3 2"]),
+    broken(Rule::PauseIgnored, "", &[HALF, "11 pause, 20 bind 3 2"]),
+    broken(Rule::Downgraded, "", &[HALF, "20 bind 1 1, 21 back 1 2 1"]),
+    broken(Rule::Downgraded, "", &[HALF, "20 revert 1 2, 20 image 1, 21 bind 1 1, 30 image 3, 40 bind 1 3, 50 bind 1 1, 51 back 1 3 1"]),
+];
+
+#[test]
+fn each_broken_history_breaks_its_rule() {
+    let missed = BROKEN_HISTORIES.iter().filter_map(|it| {
+        let found = violations(
+            it.features,
+            &format!("0 class exists, {}", it.history.join(", ")),
+        );
+        let is_found = found
+            .iter()
+            .any(|text| text.starts_with(&format!("[{:?}", it.rule)));
+        (!is_found).then(|| format!("{:?} holds in {:?}: {found:?}", it.rule, it.history.last()))
+    });
+    let missed = Vec::from_iter(missed);
+    assert!(missed.is_empty(), "{}", missed.join("\n"));
 }

@@ -1,0 +1,261 @@
+//! Why an app may leave a cluster. Each reason names its cluster, and ends.
+//!
+//! | reason | clusters | until |
+//! |---|---|---|
+//! | users have deleted the placement | all | they create it again |
+//! | the policy excludes a cluster | that one | it allows it again |
+//! | users have edited a PickN policy | those that are not among its best N | the hub has seen the edit |
+//! | an eviction | its cluster | it has ended |
+//! | a move has a cause | those with one of its copies | it has ended |
+//! | a restore has left more bindings than the policy asks for | those with a binding | that has ended |
+//! | `windlass orphans delete` | its cluster | the command has ended |
+//!
+//! A reason also lasts while the removal that it has caused is under way. A cluster that leaves the fleet, a deleted
+//! binding and a restore are no reasons: the hub only *forgets* such a cluster, and the objects stay.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+use windlass_cluster::clock::Instant;
+use windlass_sim::text;
+
+use super::authored::Policy;
+use super::health::Trouble;
+use super::history::{Cluster, Event, RACE};
+use super::terms::Terms;
+use super::verdicts::{Rule, Situation, Verdicts};
+use super::view::{self, Bound, condition, items};
+use super::{Scene, Sight};
+use crate::fleet::HUB;
+
+/// In the order of what they allow, least first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Reason {
+    Moved,
+    Surplus,
+    Deselected,
+    Evicted,
+    Purged,
+    Removed,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Departure(Cluster, Reason);
+
+#[derive(Default)]
+pub struct Departures {
+    reasons: Terms<Departure>,
+    /// The clusters with a binding that is being deleted.
+    removals: Terms<Cluster>,
+    /// The reasons at the time of the last backup.
+    saved: Vec<Departure>,
+    /// The last policy that users have written.
+    policy: Option<Policy>,
+    /// Whether the hub may not have acted on that policy yet.
+    is_edited: bool,
+    /// Whether the hub was rebuilt since users last edited the policy.
+    is_rebuilt: bool,
+    pub purged: Option<Cluster>,
+    /// The UIDs of the bindings that users have deleted.
+    unbound: BTreeSet<String>,
+    /// The clusters that may have more than the hub knows, until they report a version as available.
+    forgotten: BTreeSet<Cluster>,
+    /// The clusters that users have taken from the app, at the last look.
+    vacant: BTreeSet<Cluster>,
+    bindings: Vec<Bound>,
+}
+
+/// The clusters with an eviction that has not ended. The hub doesn't repeat one that a backup tool has created again.
+fn evicted(scene: &Scene<'_>) -> Vec<Cluster> {
+    let waits = |it: &Value| {
+        let uid = &it["metadata"]["annotations"]["windlass.dev/eviction-uid"];
+        it["spec"]["placementName"] == scene.wish.name
+            && (uid.is_null() || *uid == it["metadata"]["uid"])
+            && condition(&it["status"], "Valid") != "False"
+            && !["True", "False"].contains(&condition(&it["status"], "Executed"))
+    };
+    let all = view::of_both_scopes(scene.fleet.server(HUB), "resourceplacementevictions");
+    let waiting = all.iter().filter(|it| waits(it));
+    waiting
+        .filter_map(|it| scene.fleet.member(text(it, "/spec/clusterName")))
+        .collect()
+}
+
+/// Whether the hub has chosen the clusters for the placement's current policy.
+fn is_scheduled(placement: &Value) -> bool {
+    items(&placement["status"]["conditions"]).any(|it| {
+        text(it, "/type").ends_with("PlacementScheduled")
+            && it["observedGeneration"] == placement["metadata"]["generation"]
+            && (it["status"] == "True" || it["reason"] == "SchedulingPolicyUnfulfilled")
+    })
+}
+
+impl Departures {
+    /// Notes that a user is about to delete a binding.
+    pub fn unbind(&mut self, binding: &Bound) {
+        self.unbound.insert(binding.uid().to_owned());
+        self.forget(binding.cluster);
+    }
+
+    pub fn forget(&mut self, cluster: Cluster) {
+        self.forgotten.insert(cluster);
+    }
+
+    pub fn is_forgotten(&self, cluster: &str) -> bool {
+        self.forgotten.contains(cluster)
+    }
+
+    /// Whether a binding has gone because users have deleted it, or have let its cluster leave.
+    pub(super) fn is_given_up(&self, scene: &Scene<'_>, binding: &Bound) -> bool {
+        let since = scene.clear - RACE;
+        self.unbound.contains(binding.uid())
+            || scene
+                .health
+                .has_had(binding.cluster, Trouble::Absence, since)
+    }
+
+    pub fn back_up(&mut self, now: Instant) {
+        self.saved = self.reasons.since(now - RACE).collect();
+    }
+
+    /// A restored member may continue a removal.
+    pub fn restore_member(&mut self, member: Cluster) {
+        self.forget(member);
+        for it in self.saved.iter().filter(|it| it.0 == member) {
+            self.reasons.add(*it);
+            self.removals.add(member);
+        }
+    }
+
+    pub const fn is_edited(&self) -> bool {
+        self.is_edited
+    }
+
+    pub const fn note_rebuild(&mut self) {
+        self.is_rebuilt = true;
+    }
+
+    /// A placement that is restored without its policy snapshots keeps its clusters until the next edit.
+    pub const fn may_ignore_policy(&self) -> bool {
+        self.is_rebuilt
+    }
+
+    /// The reason that allows the most, among those that a cluster has had since a time.
+    pub fn reason(&self, cluster: &str, since: Instant) -> Option<Reason> {
+        let own = self.reasons.since(since).filter(|it| it.0 == cluster);
+        own.map(|it| it.1).max()
+    }
+
+    pub fn has(&self, cluster: Cluster, reason: Reason, since: Instant) -> bool {
+        self.reasons.has(Departure(cluster, reason), since)
+    }
+
+    /// Why objects on a cluster may be deleted now, if they may.
+    pub(super) fn removal(&self, scene: &Scene<'_>, cluster: Cluster) -> Option<Reason> {
+        let since = scene.health.last_heard(cluster, scene.sent) - RACE;
+        let reason = self.reason(cluster, since);
+        reason.filter(|_| self.removals.has(cluster, since))
+    }
+
+    /// Reads what users ask for. `moving` are the clusters with a copy of a move.
+    pub(super) fn look(&mut self, scene: &Scene<'_>, moving: &BTreeSet<Cluster>) -> Vec<Event> {
+        let (evicted, since) = (evicted(scene), scene.clear - RACE);
+        let mut asked = self.asked_by_policy(scene);
+        asked.extend(evicted.iter().map(|it| Departure(it, Reason::Evicted)));
+        asked.extend(moving.iter().map(|it| Departure(it, Reason::Moved)));
+        asked.extend(self.purged.map(|it| Departure(it, Reason::Purged)));
+        if scene.sight == Sight::Backup {
+            asked.extend(&self.saved);
+        }
+        let deleting = view::being_unbound(scene.fleet, scene.wish.name);
+        let is_under_way = |it: &Departure| {
+            deleting.contains(&it.0) || scene.binding(it.0).is_some_and(Bound::says_it_leaves)
+        };
+        asked.extend(self.reasons.since(since).filter(is_under_way));
+        self.reasons.update(asked);
+        self.removals
+            .update(deleting.into_iter().chain(self.purged));
+        self.note_vacancies(scene, &evicted)
+    }
+
+    fn asked_by_policy(&mut self, scene: &Scene<'_>) -> Vec<Departure> {
+        let (members, mut asked) = (scene.wish.members.keys(), Vec::new());
+        let placement = view::placement(scene.fleet.server(HUB), scene.wish.name);
+        if !scene.wish.is_placed || placement.as_deref().is_some_and(view::is_deleted) {
+            asked.extend(members.clone().map(|it| Departure(it, Reason::Removed)));
+        }
+        let Some(policy) = &scene.authored.policy else {
+            return asked;
+        };
+        if self
+            .policy
+            .replace(policy.clone())
+            .is_some_and(|it| it != *policy)
+        {
+            (self.is_edited, self.is_rebuilt) = (true, false);
+        } else if placement.as_deref().is_some_and(is_scheduled) && !scene.is_silent(HUB) {
+            self.is_edited = false;
+        }
+        let staying = match self.is_edited {
+            true => policy.best(),
+            false => &policy.eligible,
+        };
+        let others = members.filter(|it| !staying.contains(it));
+        asked.extend(others.map(|it| Departure(it, Reason::Deselected)));
+        let selected = scene.bindings.iter().filter(|it| it.is_selected());
+        let homes = selected
+            .clone()
+            .filter(|it| it.says_it_replaces().is_none());
+        if self.is_rebuilt && homes.count() > policy.best().len() {
+            asked.extend(selected.map(|it| Departure(it.cluster, Reason::Surplus)));
+        }
+        asked
+    }
+
+    fn note_vacancies(&mut self, scene: &Scene<'_>, evicted: &[Cluster]) -> Vec<Event> {
+        let mut vacant = BTreeSet::from_iter(evicted.iter().copied());
+        for binding in &self.bindings {
+            if self.is_given_up(scene, binding) && !scene.has_binding(binding) {
+                vacant.insert(binding.cluster);
+            }
+        }
+        for cluster in scene.wish.members.keys() {
+            let binding = scene.binding(cluster);
+            if scene.health.has(cluster, Trouble::Absence) {
+                self.forget(cluster);
+                vacant.insert(cluster);
+            } else if scene.sight == Sight::Backup {
+                self.forget(cluster);
+            } else if binding.is_some_and(Bound::is_available) && !scene.is_silent(cluster) {
+                self.forgotten.remove(cluster);
+            }
+        }
+        let before = std::mem::replace(&mut self.vacant, vacant);
+        let new = self.vacant.difference(&before);
+        new.map(|it| Event::Dismissed(it)).collect()
+    }
+
+    /// The hub gives a cluster up only for a reason. Returns the bindings that have begun to leave, or are gone.
+    pub(super) fn judge(&mut self, scene: &Scene<'_>, verdicts: &mut Verdicts) -> Vec<Bound> {
+        let mut before = std::mem::replace(&mut self.bindings, scene.bindings.to_vec());
+        before.retain(|old| {
+            let now = scene.bindings.iter().find(|it| it.uid() == old.uid());
+            let begins = now.is_none_or(|it| it.says_it_leaves() && !old.says_it_leaves());
+            begins && scene.sight != Sight::Backup && !self.is_given_up(scene, old)
+        });
+        for Bound { cluster, .. } in &before {
+            let since = scene.clear - RACE;
+            let has_reason = self.reason(cluster, since).is_some();
+            let is_cordoned = scene.health.has_had(cluster, Trouble::Cordon, since);
+            let situation = is_cordoned.then_some(Situation::LeavesCordonedCluster);
+            verdicts.require_in(situation, Rule::UnaskedRemoval, has_reason, || {
+                format!("it leaves {cluster}, although nobody has asked for that")
+            });
+            if !has_reason {
+                // One mistake is one violation. Data must still wait.
+                self.reasons.add(Departure(cluster, Reason::Deselected));
+            }
+        }
+        before
+    }
+}

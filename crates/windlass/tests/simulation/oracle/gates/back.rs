@@ -1,0 +1,88 @@
+//! A workload goes back to an earlier image only if that very step has a cause.
+
+use super::Case;
+use crate::oracle::history::{Assigned, Assigner, Cluster, Entry, Event, Origin, Past};
+use crate::oracle::verdicts::{Rule, Situation, Verdicts};
+
+impl Case<'_> {
+    pub(super) fn went_back(&mut self, cluster: Cluster, from: u64, to: u64) {
+        let gives = |entry: &Entry, image| match &entry.event {
+            Event::Assigned(it) => (it.cluster, it.version.image) == (cluster, image),
+            Event::Forgotten(of, version) => (*of, version.image) == (cluster, image),
+            _ => false,
+        };
+        let all = self.past.0;
+        let asked = all.iter().rposition(|it| gives(it, to)).unwrap_or(0);
+        let given = all[..asked].iter().rposition(|it| gives(it, from));
+        // Otherwise the hub has lost its record of the later image, and must leave the cluster alone.
+        let is_known = given.is_some_and(|at| {
+            let is_forgotten = |at: usize| matches!(all[at].event, Event::Forgotten(..));
+            is_forgotten(at) <= is_forgotten(asked) && !Past(&all[at..asked]).has(&Event::Rebuilt)
+        });
+        let last = all.iter().rposition(|it| gives(it, from)).unwrap_or(0);
+        let has_cause = self.is_reverted(cluster, from, to)
+            || Past(&all[last..]).has(&Event::Accepted(cluster))
+            || is_known && self.has_cause_at(asked);
+        let why = "a workload goes back, although nobody has asked for that";
+        let is_new = matches!(&all[asked].event, Event::Assigned(it) if it.before.is_none() && it.by != Assigner::Backup);
+        self.count(Situation::WentBack, true);
+        let situation =
+            (is_new && !is_known && given.is_some()).then_some(Situation::RunningCopyRebound);
+        self.require_in(situation, Rule::Downgraded, has_cause, why);
+    }
+
+    /// Whether users have applied the earlier image again, and the cluster has got nothing that they applied after it.
+    fn is_reverted(&self, cluster: Cluster, from: u64, to: u64) -> bool {
+        let is_revert = |it: &Entry| matches!(it.event, Event::Reverted { image, newest } if image == to && from <= newest);
+        let Some(at) = self.past.0.iter().rposition(is_revert) else {
+            return false;
+        };
+        let later = Past(&self.past.0[at..]);
+        let is_later = |entry: &Entry, image| {
+            let mut publications = later.publications();
+            image != to && publications.any(|(at, it)| it == image && at < entry.since)
+        };
+        !later.all().any(|entry| {
+            matches!(&entry.event, Event::Assigned(it)
+                if it.cluster == cluster && it.version.image == from && is_later(entry, from))
+        })
+    }
+
+    /// Judges an earlier assignment by what had happened until then.
+    fn has_cause_at(&self, at: usize) -> bool {
+        let entry = &self.past.0[at];
+        let then = Case {
+            past: Past(&self.past.0[..at]),
+            entry,
+            verdicts: Verdicts::default(),
+            ..*self
+        };
+        match &entry.event {
+            Event::Assigned(assigned) => then.may_go_back(assigned),
+            // It was judged before the restore.
+            _ => true,
+        }
+    }
+
+    /// The other rules say which version each of these may give.
+    fn may_go_back(&self, assigned: &Assigned) -> bool {
+        match &assigned.by {
+            Assigner::Run(uid) => {
+                let mut states = self.past.run(uid);
+                self.is_rollback(assigned)
+                    || states.any(|(_, it)| {
+                        matches!(it.origin, Origin::User | Origin::Retry | Origin::CatchUp)
+                    })
+            }
+            Assigner::Move => true,
+            Assigner::Backup => false,
+            Assigner::Other if assigned.before.is_some() => self.is_rolled_back_by_user(assigned),
+            Assigner::Other => {
+                self.is_last_success(assigned)
+                    || self.is_replacement(assigned)
+                    || self.is_rolled_back_by_user(assigned)
+                    || self.pauses().contains(&true)
+            }
+        }
+    }
+}

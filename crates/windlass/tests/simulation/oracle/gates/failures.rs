@@ -1,0 +1,149 @@
+//! A run fails or is aborted only for a cause on one of its own clusters, and then rolls back as its class says.
+
+use std::time::Duration;
+
+use super::Case;
+use super::intent::SETTLING;
+use crate::oracle::history::{Assigned, Cluster, Event, Origin, Phase, Run, Time};
+use crate::oracle::rules::{STAGES, UNAVAILABLE_AFTER};
+use crate::oracle::verdicts::{Rule, Situation};
+use crate::script::{Feature, OnExceeded};
+
+/// How long a cluster that answers may take to report that its Pods run, or that they don't.
+const REPORTED: Duration = Duration::from_secs(25);
+
+impl Case<'_> {
+    /// Only bad values, or a cluster that leaves or doesn't become available, may fail a run.
+    pub(super) fn failed(&mut self, run: &Run, created: Time) {
+        if self.has_failed_check(created) {
+            self.count(Situation::FailedByCheck, true);
+            return self.rolls_back(run);
+        }
+        let mut states = self.past.run(&run.uid);
+        let is_struck = |it: &Cluster| self.has_left(it, created) || self.was_unavailable(run, it);
+        let has_cause = !run.blames_check
+            && (run.is_flawed
+                || self.has_lost_stage(run)
+                || states.any(|(_, it)| it.clusters.keys().any(is_struck)));
+        let situation = match self.wish.has(Feature::DoubtingOperator) && !run.blames_check {
+            true => Situation::OperatorDoubts,
+            false => Situation::FailedByCluster,
+        };
+        let why = "a run fails without a cause";
+        self.require_in(Some(situation), Rule::FailsWithoutCause, has_cause, why);
+    }
+
+    /// Whether somebody has taken a cluster's binding from the run.
+    fn has_left(&self, cluster: Cluster, created: Time) -> bool {
+        let mut events = self.past.events_since(created);
+        events.any(|it| [Event::Unbound(cluster), Event::Dismissed(cluster)].contains(it))
+    }
+
+    /// Whether the hub may have seen a cluster without ready Pods of the run's version for `unavailableAfter`.
+    fn was_unavailable(&self, run: &Run, cluster: Cluster) -> bool {
+        let mut turns = self
+            .past
+            .run(&run.uid)
+            .filter_map(|(_, it)| it.clusters.get(cluster));
+        let Some(version) = turns.next().map(|it| it.version) else {
+            return false;
+        };
+        // The periods in which it has had the version in its binding, but not on the cluster.
+        let (mut is_asked, mut is_ready, mut since, mut last) = (false, false, None, None);
+        for entry in self.past.all() {
+            match &entry.event {
+                Event::Assigned(it) if it.cluster == cluster => is_asked = it.version == version,
+                Event::Deployed {
+                    cluster: of,
+                    version: has,
+                    is_ready: is_so,
+                } if *of == cluster => {
+                    is_ready = *is_so && *has == version;
+                }
+                // What has changed doesn't show in the workload.
+                Event::Renumbered { cluster: of, .. } | Event::Kept(of) if *of == cluster => {
+                    last = Some((since.unwrap_or(entry.at), entry.at));
+                }
+                _ => continue,
+            }
+            match is_asked && !is_ready {
+                true => drop(since.get_or_insert(entry.at)),
+                false => last = since.take().map(|from| (from, entry.at)).or(last),
+            }
+        }
+        let heard = (self.heard)(cluster).saturating_sub(REPORTED);
+        let mut kept = self.past.events_since(self.past.created(run));
+        let is_kept = kept.any(|it| *it == Event::Kept(cluster));
+        let periods = since
+            .map(|from| (from, self.entry.at))
+            .into_iter()
+            .chain(last);
+        let mut periods = periods.filter(|(_, until)| *until >= heard);
+        is_kept
+            || periods.any(|(from, _)| {
+                from + UNAVAILABLE_AFTER <= self.entry.at + REPORTED
+                    || self.past.events_since(from).any(|it| *it == Event::Jumped)
+            })
+    }
+
+    /// A cluster that leaves before its first version has no binding in the history.
+    fn has_lost_stage(&self, run: &Run) -> bool {
+        let has = |run: &Run, stage| run.in_stage(stage).next().is_some();
+        let is_lost =
+            |stage| !has(run, stage) && self.past.run(&run.uid).any(|(_, it)| has(it, stage));
+        self.wish.app.has_checks() && (0..STAGES.len()).any(is_lost)
+    }
+
+    /// The class's threshold promises a rollback after a failed check.
+    fn rolls_back(&mut self, run: &Run) {
+        let can_go_back = |it: &Assigned| {
+            let has_run = it
+                .before
+                .is_some_and(|old| self.past.was_ready(it.cluster, old));
+            has_run && it.is_reversible
+        };
+        if self.past.changes_by(run).any(|(_, it)| can_go_back(it))
+            && self.wish.app.on_exceeded == Some(OnExceeded::Rollback)
+            && self.wish.has(Feature::AutoRuns)
+            && (run.origin == Origin::NewVersion || self.has_usable_class())
+        {
+            let situation = matches!(run.origin, Origin::User | Origin::Retry)
+                .then_some(Situation::RetryFailed);
+            let why = "a run fails its check, and leaves the version on its clusters";
+            self.require_in(
+                situation,
+                Rule::NotRolledBack,
+                run.phase == Phase::RollingBack,
+                why,
+            );
+        }
+    }
+
+    /// Only a user, a return to an earlier version, or a run that has overtaken it, aborts a run.
+    pub(super) fn was_aborted(&mut self, run: &Run, created: Time) {
+        let first = self.past.all().find(|it| it.at >= created);
+        let begun = first.map_or(created, |it| it.since);
+        let mut events = self.past.events_since(begun.saturating_sub(SETTLING));
+        let has_cause = events.any(|it| match it {
+            Event::Published(image) => {
+                self.past
+                    .publications()
+                    .filter(|(_, it)| it == image)
+                    .count()
+                    > 1
+            }
+            Event::Run(other) => {
+                other.phase == Phase::Succeeded && self.past.changes_by(run).next().is_none()
+            }
+            other => *other == Event::Recreated,
+        });
+        let why = format!("run {} is aborted without a cause", run.name);
+        let holds = run.is_told_to_abort || has_cause;
+        self.require_in(
+            Some(Situation::Aborted),
+            Rule::FailsWithoutCause,
+            holds,
+            &why,
+        );
+    }
+}

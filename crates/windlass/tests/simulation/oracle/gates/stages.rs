@@ -1,0 +1,151 @@
+//! A cluster is in the stage of its labels, and gets a version only after that stage's approvals and waiting times.
+
+use std::time::Duration;
+
+use super::Case;
+use crate::oracle::history::{Assigned, Cluster, Event, Origin, Past, Phase, Run};
+use crate::oracle::rules::SOAK;
+use crate::oracle::verdicts::{Rule, Situation};
+use crate::script::Feature;
+
+/// The oracle sees a ready Pod up to a second late, and the hub stores times in whole seconds.
+const ROUNDING: Duration = Duration::from_millis(2100);
+
+impl Case<'_> {
+    pub(super) fn has_right_stages(&mut self, run: &Run) {
+        let why = format!(
+            "a run moves, skips or omits {:?} without a cause",
+            run.misplaced
+        );
+        self.require(Rule::WrongStage, run.misplaced.is_empty(), &why);
+    }
+
+    /// Judges a run that changes a cluster of this stage. A rollback only waits in the stages that it changes.
+    pub(super) fn has_done_tasks(&mut self, run: &Run, stage: usize) {
+        if run.origin.goes_back() && run.is_hurried {
+            return;
+        }
+        let past = self.past;
+        let is_approved = |stage| {
+            let run = run.name.clone();
+            past.has(&Event::Approved { run, stage })
+        };
+        if self.wish.has(Feature::ApproveBefore) {
+            let why = "a stage starts without its approval";
+            self.require_in(
+                Some(Situation::StageApproved),
+                Rule::Unapproved,
+                is_approved(stage),
+                why,
+            );
+        }
+        let changes_canary = past
+            .changes_by(run)
+            .any(|(_, it)| self.is_canary(run, it.cluster));
+        if stage == 0 || run.origin == Origin::CatchUp || run.origin.goes_back() && !changes_canary
+        {
+            return;
+        }
+        self.has_waited(run);
+        // A placement that selects no canary asks for no approval of one.
+        let is_empty = run.in_stage(0).next().is_none();
+        if self.wish.has(Feature::ApproveAfter) && (!is_empty || self.has_lost_canary()) {
+            let situation = match is_empty {
+                true => Situation::CanaryLostBeforeApproval,
+                false => Situation::StageApproved,
+            };
+            let why = "a version passes the first stage without its approval";
+            self.require_in(Some(situation), Rule::Unapproved, is_approved(0), why);
+        }
+    }
+
+    fn is_canary(&self, run: &Run, cluster: Cluster) -> bool {
+        run.in_stage(0).any(|it| it == cluster) && !self.is_lost(run, cluster)
+    }
+
+    /// The waiting time begins when the last canary is ready.
+    pub(super) fn has_waited(&mut self, run: &Run) {
+        let has_jumped = self
+            .past
+            .events_since(self.past.created(run))
+            .any(|it| *it == Event::Jumped);
+        if !self.wish.has(Feature::Soak) || has_jumped {
+            return;
+        }
+        let changes = self.past.changes_by(run);
+        let ends = changes
+            .filter(|(_, it)| self.is_canary(run, it.cluster))
+            .map(|(at, it)| {
+                let ready = Event::Deployed {
+                    cluster: it.cluster,
+                    version: it.version,
+                    is_ready: true,
+                };
+                // The class has the health rule, so without it the hub may take a copy for ready earlier.
+                let is_plain = !self.wish.app.has_gadget()
+                    && !self.past.all().any(|it| it.at < at && it.event == ready);
+                let mut entries = self.past.all().filter(|_| is_plain);
+                entries.find(|it| it.event == ready).map_or(at, |it| it.at)
+            });
+        if let Some(end) = ends.max() {
+            let is_over = end + SOAK <= self.entry.at + ROUNDING;
+            let why = "a run goes on before the waiting time of its first stage is over";
+            self.require_in(
+                Some(Situation::WaitedAfterStage),
+                Rule::WaitSkipped,
+                is_over,
+                why,
+            );
+        }
+    }
+
+    /// Whether a canary has failed over, and it or its replacement has had its binding ever since.
+    pub(super) fn has_lost_canary(&self) -> bool {
+        let all = self.past.0;
+        let stays = |cluster, from: usize| {
+            let ends = [
+                Event::Unbound(cluster),
+                Event::Deselected(cluster),
+                Event::Dismissed(cluster),
+                Event::Rebuilt,
+            ];
+            !ends.iter().any(|it| Past(&all[from..]).has(it))
+        };
+        let is_canary = |name| self.wish.members[name].stage == 0;
+        all.iter()
+            .enumerate()
+            .any(|(at, entry)| match &entry.event {
+                Event::FailedOver(canary, true) => is_canary(*canary) && stays(*canary, at),
+                Event::Assigned(it) => {
+                    it.replaces.is_some_and(|home| {
+                        is_canary(home) && self.past.has(&Event::FailedOver(home, true))
+                    }) && stays(it.cluster, at)
+                }
+                _ => false,
+            })
+    }
+
+    /// A version has succeeded only in the stages that it has run in. Elsewhere, their approvals and checks still apply.
+    pub(super) fn has_passed_its_stage(&mut self, assigned: &Assigned) {
+        let stage = self.wish.members[assigned.cluster].stage;
+        let is_gated = self.wish.has(Feature::ApproveBefore)
+            || stage == 0 && self.wish.has(Feature::ApproveAfter)
+            || self.checks_of(stage).next().is_some();
+        let has_image = |run: &Run| {
+            run.version
+                .is_some_and(|it| it.image == assigned.version.image)
+        };
+        let mut runs = self.past.runs().map(|(_, it)| it);
+        let has_passed = runs.any(|it| {
+            it.phase == Phase::Succeeded && has_image(it) && it.in_stage(stage).next().is_some()
+        });
+        if is_gated && self.has_usable_class() {
+            let situation = match has_passed {
+                true => Situation::JoinedPassedStage,
+                false => Situation::JoinedNewStage,
+            };
+            let why = "a cluster gets a version that has not passed the gates of its stage";
+            self.require_in(Some(situation), Rule::StageSkipped, has_passed, why);
+        }
+    }
+}

@@ -1,0 +1,154 @@
+//! What an app still lacks of the state that users have asked for. The ending goes on until that is nothing.
+
+use serde_json::Value;
+use windlass_sim::text;
+
+use super::objects::Part;
+use super::rest::has_latest;
+use super::verdicts::Situation;
+use super::view::{self, Bound, condition, find, items};
+use super::watched::Memory;
+use super::{STRANGER, Scene};
+use crate::fleet::{Delivery, HUB};
+use crate::script::{Feature, OnReturn};
+
+/// Describes how an app differs from its desired state, if it does.
+pub(super) fn lack(scene: &Scene<'_>, memory: &Memory) -> Option<String> {
+    let (hub, wish) = (scene.fleet.server(HUB), scene.wish);
+    let placement = view::placement(hub, wish.name);
+    if !wish.is_placed {
+        let is_bound = view::all_bindings(scene.fleet, wish.name).next().is_some();
+        let status = placement.map(|it| {
+            format!(
+                "its placement is still there: {}",
+                it["status"]["conditions"]
+            )
+        });
+        return status
+            .or_else(|| leaked(scene, memory))
+            .or(is_bound.then(|| "a binding is still there".to_owned()));
+    }
+    let Some(placement) = placement else {
+        return Some("it has no placement".to_owned());
+    };
+    let why = unfinished(scene, &placement)
+        .or_else(|| misplaced(scene, memory))
+        .or_else(|| leaked(scene, memory))?;
+    let ours = items(&placement["status"]["conditions"])
+        .filter(|it| !text(it, "/type").contains("ResourcePlacement"));
+    let messages = Vec::from_iter(
+        ours.map(|it| text(it, "/message"))
+            .filter(|it| !it.is_empty()),
+    );
+    Some(format!("{why}; {messages:?}"))
+}
+
+pub(super) fn dead_end(scene: &Scene<'_>) -> Option<Situation> {
+    let is_everywhere =
+        scene.wish.picks().is_some() && scene.bindings.len() == scene.wish.eligible().len();
+    let homes = scene.bindings.iter().filter(|it| !it.stands_in()).count();
+    let waits = view::open_run(scene.fleet.server(HUB), scene.wish.name).is_some();
+    (is_everywhere && homes < scene.wish.copies() && waits)
+        .then_some(Situation::MoveHoldsLastCluster)
+}
+
+/// An object on a cluster without a binding, unless the hub has forgotten it. Nobody cleans up after the hub.
+fn leaked(scene: &Scene<'_>, memory: &Memory) -> Option<String> {
+    let (wish, unbound) = (
+        scene.wish,
+        view::being_unbound(scene.fleet, scene.wish.name),
+    );
+    let mut clusters = wish.members.keys().filter(|it| scene.binding(it).is_none());
+    clusters.find_map(|cluster| {
+        let may_stay = |part| memory.objects.may_stay(&memory.departures, cluster, part);
+        let has = |part| memory.objects.seen.contains_key(&(*cluster, part));
+        // A claim waits for its retention, and a Namespace for what is in it.
+        let is_retained = has(Part::Claim) && unbound.contains(cluster);
+        let holds_more = is_retained
+            || [Part::Workload, Part::Config, Part::Claim]
+                .into_iter()
+                .any(has)
+            || view::object(
+                scene.fleet.server(cluster),
+                "configmaps",
+                wish.name,
+                STRANGER,
+            )
+            .is_some()
+            || scene.fleet.delivery(cluster) == Delivery::KubeFleet && wish.has(Feature::Claim);
+        let parts = [
+            (Part::Workload, false),
+            (Part::Config, false),
+            (Part::Packed, false),
+            (Part::Claim, is_retained),
+            (Part::Namespace, holds_more),
+        ];
+        let (part, _) = parts
+            .into_iter()
+            .find(|(part, waits)| !waits && !may_stay(*part))?;
+        Some(format!("its {part:?} is still on {cluster}"))
+    })
+}
+
+/// Whether a failover may leave both copies.
+fn keeps_both(scene: &Scene<'_>) -> bool {
+    scene.wish.app.on_return == Some(OnReturn::Both) || scene.wish.has(Feature::Claim)
+}
+
+fn unfinished(scene: &Scene<'_>, placement: &Value) -> Option<String> {
+    let (hub, app) = (scene.fleet.server(HUB), scene.wish.name);
+    let latest = view::latest_snapshots(hub, app).len();
+    let moves = |it: &Bound| it.is_leaving() || it.is_failed_over();
+    Some(if let Some(run) = view::open_run(hub, app) {
+        format!(
+            "run {} does not end: {}",
+            view::name_of(&run),
+            find(&run["status"], "Progressing")
+        )
+    } else if !view::is_ready(placement) {
+        "it is not ready".to_owned()
+    } else if !keeps_both(scene) && scene.bindings.iter().any(moves) {
+        "a move does not end".to_owned()
+    } else if !condition(&placement["status"], "Rebalance").is_empty() && !keeps_both(scene) {
+        "a rebalance does not end".to_owned()
+    } else if latest != 1 {
+        format!("{latest} snapshots are the latest")
+    } else {
+        return None;
+    })
+}
+
+fn misplaced(scene: &Scene<'_>, memory: &Memory) -> Option<String> {
+    let (wish, bindings, homes) = (scene.wish, scene.bindings, memory.availability.homes());
+    let differs = |it: &&Bound| {
+        let replicas = if wish.is_divided() {
+            it.count()
+        } else {
+            wish.total
+        };
+        !has_latest(scene, it.cluster) || scene.copies[it.cluster].replicas != replicas
+    };
+    let is_eligible =
+        |it: &Bound| memory.departures.may_ignore_policy() || wish.eligible().contains(&it.cluster);
+    let clusters = Vec::from_iter(bindings.iter().map(|it| it.cluster));
+    Some(
+        if bindings.len() < wish.copies()
+            || bindings.len() > wish.copies() && !keeps_both(scene)
+            || !bindings.iter().all(is_eligible)
+        {
+            format!(
+                "it is on {clusters:?}, not on {} of {:?}",
+                wish.copies(),
+                wish.eligible()
+            )
+        } else if !homes.iter().all(|it| clusters.contains(it)) {
+            format!("it has not returned to {homes:?}")
+        } else if wish.is_divided() && bindings.iter().map(Bound::count).sum::<u64>() != wish.total
+        {
+            format!("its sum is not {}", wish.total)
+        } else {
+            let cluster = bindings.iter().find(differs)?.cluster;
+            format!("{cluster} has {:?}", scene.copies.get(cluster))
+        },
+    )
+}

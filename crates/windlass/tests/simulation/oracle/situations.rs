@@ -1,0 +1,80 @@
+//! Situations in which a correct hub does nothing, so that no rule gets to count them. Scripts must still reach them.
+
+use std::time::Duration;
+
+use super::Scene;
+use super::history::{Cluster, Event, Past};
+use super::verdicts::{Situation, Verdicts};
+use super::view::{self, image_of};
+use crate::script::{Failure, Feature};
+use crate::wish::Wish;
+
+/// A cluster that is down has failed over after this time.
+const LONG: Duration = Duration::from_secs(140);
+
+pub(super) fn count(scene: &Scene<'_>, verdicts: &mut Verdicts) {
+    let wish = scene.wish;
+    let waits = scene.copies.values().any(|it| it.runs && !it.is_ready);
+    verdicts.count(
+        Situation::OperatorLags,
+        waits && wish.has(Feature::SlowOperator),
+    );
+    verdicts.count(
+        Situation::OperatorDoubts,
+        waits && wish.has(Feature::DoubtingOperator),
+    );
+    let mut failures = scene.health.failures();
+    let is_locked_out =
+        failures.any(|it| it.how == Failure::LockedOut && it.since.elapsed() > LONG);
+    verdicts.count(
+        Situation::LockedOutForLong,
+        is_locked_out && wish.app.on_return.is_some(),
+    );
+    let hangs = |cluster: &Cluster| {
+        let job = view::object(
+            scene.fleet.server(cluster),
+            "jobs.batch",
+            wish.name,
+            "migrate",
+        );
+        job.is_some_and(|it| wish.is_missing(image_of(&it)))
+    };
+    verdicts.count(
+        Situation::HookHangs,
+        wish.has(Feature::Hooks) && wish.members.keys().any(hangs),
+    );
+}
+
+pub(super) fn count_event(wish: &Wish, past: Past<'_>, event: &Event, verdicts: &mut Verdicts) {
+    let is_paused = || {
+        let mut events = past.all().map(|it| &it.event);
+        events.rfind(|it| matches!(it, Event::Paused(_))) == Some(&Event::Paused(true))
+    };
+    let open = || past.last_run().filter(|it| !it.phase.is_over());
+    let is_updated = |cluster| {
+        open().is_some_and(|run| past.changes_by(run).any(|(_, it)| it.cluster == cluster))
+    };
+    match event {
+        Event::Published(_) => {
+            verdicts.count(Situation::PublishedWhilePaused, is_paused());
+            verdicts.count(
+                Situation::PublishedWhileStopped,
+                open().is_some_and(|it| it.is_stopped),
+            );
+        }
+        Event::Replaced => verdicts.count(Situation::SyncedWhilePaused, is_paused()),
+        Event::Dismissed(cluster) => {
+            verdicts.count(Situation::UpdatedClusterDismissed, is_updated(*cluster))
+        }
+        Event::Failure(cluster, Some(Failure::Pods | Failure::Nodes)) => {
+            verdicts.count(Situation::CanaryCrashed, is_updated(*cluster));
+        }
+        Event::Run(run) => {
+            let mut turns = run.clusters.iter();
+            let is_taken_over =
+                turns.any(|(cluster, turn)| turn.stage != wish.members[cluster].stage);
+            verdicts.count(Situation::StageTakenOver, is_taken_over);
+        }
+        _ => {}
+    }
+}

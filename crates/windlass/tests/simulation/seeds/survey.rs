@@ -1,0 +1,180 @@
+//! What a number of seeds have found. A seed means something else after any change of `draw`, so each one that fails is
+//! saved at once as a script.
+//!
+//! | folder | has the seeds that break a rule |
+//! |---|---|
+//! | `known/NAME` | as that entry of `expected.rs` says |
+//! | `new/RULE`, `new/RULE-SITUATION` | in any other way |
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::path::{Path, PathBuf};
+
+use crate::expected::{entry_of, is_expected};
+use crate::oracle::verdicts::{Counts, Situation, Violation};
+use crate::script::Script;
+use crate::world::Played;
+
+/// `WINDLASS_FAILURES`, or else `failures` in the build folder.
+pub fn folder() -> PathBuf {
+    let own = || Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("failures");
+    std::env::var_os("WINDLASS_FAILURES").map_or_else(own, PathBuf::from)
+}
+
+/// A script that breaks a rule. Its text is ready for the folder `scripts`.
+#[derive(Clone)]
+pub struct Found {
+    pub name: String,
+    pub script: Script,
+    pub violation: Violation,
+}
+
+impl Found {
+    pub fn new(name: &str, script: &Script, played: &Played, violation: &Violation) -> Self {
+        let reached = played.verdicts.counts.keys().copied();
+        let reaches = match violation.situation {
+            Some(situation) => BTreeSet::from([situation]),
+            None => reached.collect(),
+        };
+        Self {
+            name: name.to_owned(),
+            script: Script {
+                reaches,
+                ..script.clone()
+            },
+            violation: violation.clone(),
+        }
+    }
+
+    /// Its folder.
+    fn kind(&self) -> String {
+        let Violation {
+            rule, situation, ..
+        } = &self.violation;
+        match (entry_of(&self.violation), situation) {
+            (Some(entry), _) => format!("known/{}", entry.name),
+            (None, Some(situation)) => format!("new/{rule:?}-{situation:?}"),
+            (None, None) => format!("new/{rule:?}"),
+        }
+    }
+}
+
+impl fmt::Display for Found {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for line in self.violation.to_string().lines() {
+            writeln!(f, "# {line}")?;
+        }
+        write!(f, "{}", self.script)
+    }
+}
+
+pub struct Survey {
+    folder: PathBuf,
+    pub seeds: u64,
+    /// How many seeds have reached each situation.
+    counts: Counts,
+    /// By their kind.
+    failures: BTreeMap<String, Vec<Found>>,
+}
+
+impl Survey {
+    pub const fn new(folder: PathBuf) -> Self {
+        Self {
+            folder,
+            seeds: 0,
+            counts: Counts::new(),
+            failures: BTreeMap::new(),
+        }
+    }
+
+    pub fn add(&mut self, name: &str, script: &Script, played: &Played) {
+        self.seeds += 1;
+        for situation in played.verdicts.counts.keys() {
+            *self.counts.entry(*situation).or_default() += 1;
+        }
+        // What follows a new violation is probably its consequence.
+        let all = &played.verdicts.violations;
+        let first_new = all.iter().position(|it| !is_expected(it));
+        for violation in &all[..first_new.map_or(all.len(), |at| at + 1)] {
+            let found = Found::new(name, script, played, violation);
+            let path = self.save(&found);
+            if !is_expected(violation) {
+                println!("{}: {violation}", path.display());
+            }
+            self.failures.entry(found.kind()).or_default().push(found);
+        }
+    }
+
+    pub fn save(&self, found: &Found) -> PathBuf {
+        let folder = self.folder.join(found.kind());
+        let path = folder.join(format!("{}.txt", found.name));
+        std::fs::create_dir_all(&folder).unwrap();
+        std::fs::write(&path, found.to_string()).unwrap();
+        path
+    }
+
+    pub fn has_reached(&self, situation: Situation) -> bool {
+        self.counts.contains_key(&situation)
+    }
+
+    /// The shortest script of each kind of failure that is not expected.
+    pub fn new_kinds(&self) -> Vec<&Found> {
+        let kinds = self.failures.values();
+        let shortest = kinds.filter_map(|all| all.iter().min_by_key(|it| it.script.steps.len()));
+        shortest.filter(|it| !is_expected(&it.violation)).collect()
+    }
+}
+
+impl fmt::Display for Survey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "\n  seeds  reach the situation")?;
+        for situation in Situation::ALL {
+            let count = self.counts.get(situation).unwrap_or(&0);
+            writeln!(f, "{count:>7}  {situation:?}")?;
+        }
+        writeln!(f, "\n  seeds  fail, and are in {}", self.folder.display())?;
+        for (kind, all) in &self.failures {
+            writeln!(f, "{:>7}  {kind}", all.len())?;
+        }
+        Ok(())
+    }
+}
+
+#[test]
+fn each_failing_seed_is_saved_as_a_known_or_a_new_script() {
+    use crate::oracle::verdicts::Rule;
+    let (folder, entry) = (crate::fleet::new_folder(), &crate::expected::EXPECTED[0]);
+    let known = Violation {
+        situation: Some(entry.situation),
+        ..Violation::new(entry.rule, String::new())
+    };
+    let new = Violation::new(Rule::Panic, "two\nlines".to_owned());
+    let script: Script = "given member\ngiven web claim\nweb remove".parse().unwrap();
+    let mut survey = Survey::new(folder.clone());
+    for (name, violations) in [
+        ("a", vec![new.clone()]),
+        ("b", vec![]),
+        ("c", vec![known, new]),
+    ] {
+        let mut played = Played::default();
+        played.verdicts.violations = violations;
+        survey.add(name, &script, &played);
+    }
+    for file in [
+        "new/Panic/a",
+        "new/Panic/c",
+        &format!("known/{}/c", entry.name),
+    ] {
+        let text = std::fs::read_to_string(folder.join(format!("{file}.txt"))).unwrap();
+        assert_eq!(
+            text.parse::<Script>().unwrap().steps,
+            script.steps,
+            "{file}"
+        );
+    }
+    assert_eq!(
+        Vec::from_iter(survey.new_kinds().iter().map(|it| &it.name)),
+        ["a"]
+    );
+    std::fs::remove_dir_all(folder).unwrap();
+}
