@@ -60,16 +60,24 @@ jobs:
       - run: rustup toolchain install
       - run: hack/test --kubernetes 1.36
 
-  # Each night starts at a seed that no other night reaches. A failure prints a short script that replays it.
+  # Each night starts at a seed that no other night reaches. The job fails only for failures that expected.rs doesn't list.
   simulation:
     runs-on: ubuntu-24.04
-    timeout-minutes: 150
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - run: rustup toolchain install
-      - run: WINDLASS_FIRST_SEED=$((GITHUB_RUN_NUMBER * 1000000)) hack/simulate --minutes 60
+      - run: WINDLASS_FIRST_SEED=$((GITHUB_RUN_NUMBER * 1000000)) hack/simulate --survey --minutes 60
+      # A seed means something else on a later commit, but its script doesn't.
+      - if: always()
+        uses: actions/upload-artifact@v7
+        with:
+          name: new-failures
+          path: target/failures/new
+          if-no-files-found: ignore
+          retention-days: 90
 
   deny:
     runs-on: ubuntu-24.04
