@@ -311,6 +311,31 @@ mod tests {
         }
     }
 
+    #[test]
+    fn cluster_has_only_drifted_if_no_object_is_unapplied_for_another_reason() {
+        let (drift, degraded) = ("Applied FoundDrifts", "Applied FoundDriftsInDegradedMode");
+        let (refused, unavailable) = ("Applied ManifestApplyFailed", "Available Failed");
+        let object = |problem: &&str| {
+            let (type_, reason) = problem.split_once(' ').unwrap();
+            let condition = serde_json::json!({"type": type_, "status": "False", "reason": reason,
+                "message": "", "lastTransitionTime": at(SINCE)});
+            let object = serde_json::json!({"version": "v1", "kind": "Site", "name": "a", "condition": condition});
+            serde_json::from_value(object).unwrap()
+        };
+        for (problems, expected) in [
+            (&[][..], None),
+            (&[drift, degraded], Some(0)),
+            (&[drift, unavailable], Some(1)),
+            (&[drift, refused], None),
+            (&[unavailable], None),
+        ] {
+            let mut binding = binding(&[], 1);
+            let status = binding.status.as_mut().unwrap();
+            status.failed_placements = Some(problems.iter().map(object).collect());
+            assert_eq!(only_drifted(&binding), expected, "{problems:?}");
+        }
+    }
+
     type Row = (Stage, &'static str, &'static str, i64, Readiness);
 
     fn rows() -> Vec<Row> {

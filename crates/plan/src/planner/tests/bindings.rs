@@ -280,6 +280,37 @@ fn timed_out_cluster_is_updated_at_once_unless_unreachable() {
     assert_eq!(moved(&fleet.carry_out()), ["c"]);
 }
 
+/// Unlike a failed cluster, it probably still serves.
+#[test]
+fn clusters_that_have_only_drifted_get_a_new_version_in_turn() {
+    for (reason, expected) in [
+        ("FoundDrifts", &["a"][..]),
+        ("ManifestApplyFailed", &["a", "b", "c"]),
+    ] {
+        let mut fleet = Fleet::new(RolloutStrategyType::RollingUpdate);
+        fleet.carry_out();
+        fleet.report(&["a", "b", "c"]);
+        for binding in fleet.live.values_mut() {
+            let status = binding.status.as_mut().unwrap();
+            let conditions = status.conditions.as_mut().unwrap();
+            conditions.truncate(1);
+            conditions[0].status = "False".to_owned();
+            conditions[0].reason = "NotAllWorkHaveBeenApplied".to_owned();
+            let condition = Condition {
+                reason: reason.to_owned(),
+                ..conditions[0].clone()
+            };
+            let object = serde_json::json!({"version": "v1", "kind": "ConfigMap", "name": "c", "condition": condition});
+            status.failed_placements = Some(vec![serde_json::from_value(object).unwrap()]);
+        }
+        fleet.strategy.apply_strategy = Some(ApplyStrategy {
+            when_to_apply: Some(WhenToApply::IfNotDrifted),
+            ..Default::default()
+        });
+        assert_eq!(moved(&fleet.carry_out()), expected, "{reason}");
+    }
+}
+
 #[test]
 fn reselected_cluster_gets_its_binding_back() {
     let mut fleet = Fleet::new(RolloutStrategyType::RollingUpdate);
@@ -454,4 +485,22 @@ fn rollout_skips_a_cluster_that_keeps_an_unknown_version() {
         fleet.report(&["a"]);
         assert_eq!(fleet.carry_out().replace.len(), 1, "{served}");
     }
+}
+
+/// Its status is about an earlier version, so the cluster may serve although it does not count as available.
+#[test]
+fn deselected_cluster_with_an_outdated_status_stays_until_enough_others_serve() {
+    let mut fleet = Fleet::new(RolloutStrategyType::RollingUpdate);
+    fleet.carry_out();
+    fleet.report(&["a"]);
+    let outdated = fleet.live.get_mut("a").unwrap();
+    outdated.metadata.generation = Some(3);
+    outdated.status.as_mut().unwrap().observed_digest = None;
+    fleet.selected = vec!["b", "c"];
+    fleet.carry_out();
+    assert_eq!(fleet.shown()[0], "a Unscheduled p-0-snapshot");
+    assert!(is_quiet(&fleet.plan()));
+    fleet.report(&["b"]);
+    fleet.carry_out();
+    assert!(!fleet.live.contains_key("a"));
 }

@@ -1,6 +1,8 @@
 //! Bindings that can't get their content yet, or at all.
 
-use windlass_rollout::Readiness::{DiffReported, Failed, InProgress, Ready, Refused, Withheld};
+use windlass_rollout::Readiness::{
+    DiffReported, Failed, InProgress, Ready, Refused, Unreachable, Withheld,
+};
 use windlass_rollout::RolloutBinding;
 
 use super::{current, deleting, limits, number, old, on, row, scheduled, unscheduled, waiting};
@@ -183,4 +185,34 @@ fn cluster_with_withheld_content_keeps_serving_but_uses_a_slot() {
         ],
         [&[], &["c"], &[], &[]],
     );
+}
+
+#[test]
+fn withheld_content_leaves_no_budget_for_a_silent_cluster_that_may_serve() {
+    for (name, first, changed) in [
+        ("the others serve for good", Ready, &["c"][..]),
+        ("one of them may change at any moment", Withheld, &[]),
+    ] {
+        let held: &[&str] = if changed.is_empty() { &["c"] } else { &[] };
+        row(
+            name,
+            limits(3, number(1), number(1)),
+            &[
+                current("a", first),
+                current("b", Ready),
+                old("c", Unreachable),
+            ],
+            [changed, &[], &[], held],
+        );
+        row(
+            name,
+            limits(3, number(1), number(1)),
+            &[
+                current("a", first),
+                current("b", Ready),
+                unscheduled("c", Unreachable),
+            ],
+            [&[], &[], changed, &[]],
+        );
+    }
 }
