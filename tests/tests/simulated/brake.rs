@@ -26,7 +26,10 @@ pub(crate) fn tests() -> Vec<Group> {
             the_brake_stops_failovers_except_from_a_lost_cluster,
         ],
     };
-    vec![list.build()]
+    let small = scenarios! { || fleets::in_virtual_time::with_crds("brake-restart", 2);
+        a_new_hub_moves_nothing_before_the_agent_has_had_time_to_report,
+    };
+    vec![list.build(), small.build()]
 }
 
 fn set_up() -> Bed {
@@ -182,4 +185,37 @@ fn a_recovery_releases_the_brake_and_the_app_returns(Bed { fleet, receiver }: &m
     for placement in ["crp web", "crp batch"] {
         fleet.wait_for_reason(placement, "Failover", "NotNeeded");
     }
+}
+
+/// The stored permission is old enough, but the cluster may have recovered while no hub was running.
+fn a_new_hub_moves_nothing_before_the_agent_has_had_time_to_report(fleet: &mut Fleet) {
+    fleet.start_hub_with(&HUB_FLAGS);
+    fleet.join_pull("member-1", &[]);
+    fleet.kubectl(
+        "hub",
+        r#"patch cluster member-1 --type=merge -p {"spec":{"heartbeatPeriodSeconds":2}}"#,
+    );
+    fleets::join(fleet, &["member-2"]);
+    fleet.apply("hub", &class("quick", "failover: {after: 20s}"));
+    prefer(fleet, "web", &[], &["member-1"]);
+    place(fleet, "web", "quick", &pick("web", 1), "");
+    let clusters = |fleet: &Fleet| fleet.get("hub", "crb", "{.items[*].spec.targetCluster}");
+    assert_eq!(clusters(fleet), "member-1");
+
+    fleet.kill_agent("member-1");
+    fleet.wait_for_reason("cluster member-1", ALLOWED, ALLOWED);
+    fleet.kill_hub();
+    let allowed = windlass_tests::time::now();
+    eventually("the delay has passed", || {
+        windlass_tests::time::now()
+            .duration_since(allowed)
+            .as_secs()
+            > 20
+    });
+    fleet.start_hub_with(&HUB_FLAGS);
+    drop(fleet.settled(|_| true));
+    assert_eq!(clusters(fleet), "member-1");
+    fleet.start_agent("member-1");
+    fleet.wait_for_reason("crp web", "Failover", "NotNeeded");
+    assert_eq!(clusters(fleet), "member-1");
 }

@@ -4,9 +4,11 @@ use kube_core::ResourceExt;
 use serde_json::json;
 use windlass_api::binding::BindingState;
 use windlass_api::moves::{LOST, REPLACES};
+use windlass_api::{Condition, Time};
 
 use super::super::overrides::{cro, rule};
 use super::world::{AFTER, World, claim, frozen, parse, pick, pick_among, selector};
+use crate::brake::LOCKED_OUT;
 use crate::planner::other_clusters::OtherClusters;
 
 #[test]
@@ -175,6 +177,53 @@ fn brake_stops_failovers_unless_a_cluster_is_declared_lost() {
         .insert(LOST.to_owned(), "true".to_owned());
     world.settle();
     world.expect("d0 e0", "False Moving");
+}
+
+#[test]
+fn only_a_permission_from_this_outage_and_since_the_brake_starts_the_delay() {
+    type Change = fn(&mut World);
+    fn condition<'a>(world: &'a mut World, type_: &str) -> &'a mut Condition {
+        let status = world.cluster("e").status.as_mut().unwrap();
+        let mut all = status.conditions.iter_mut().flatten();
+        all.find(|it| it.type_ == type_).unwrap()
+    }
+    let rows: [(&str, Change, &str); 5] = [
+        ("it is valid", |_| (), "d0 e0"),
+        (
+            "the cluster has recovered in between",
+            |world| {
+                let now = Time(world.picture.now);
+                condition(world, "Healthy").last_transition_time = now;
+            },
+            "e0",
+        ),
+        (
+            "the brake was engaged in between",
+            |world| world.gates.brake.released = Some(world.picture.now),
+            "e0",
+        ),
+        (
+            "it is refused",
+            |world| condition(world, "FailoverAllowed").status = "False".into(),
+            "e0",
+        ),
+        (
+            "only the credentials have failed",
+            |world| {
+                let permission = condition(world, "FailoverAllowed");
+                (permission.status, permission.reason) = ("False".into(), LOCKED_OUT.into());
+            },
+            "e0",
+        ),
+    ];
+    for (name, change, copies) in rows {
+        let mut world = World::running(1, json!({}));
+        world.set_health("e", false);
+        world.pass(AFTER - 1);
+        change(&mut world);
+        world.pass(2 * AFTER);
+        assert_eq!(world.copies(), copies, "{name}");
+    }
 }
 
 #[test]

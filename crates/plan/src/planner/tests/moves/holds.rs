@@ -1,4 +1,4 @@
-//! A rule that is one more step in the list.
+//! What holds a cluster back, and what tells dependent placements to wait.
 
 use serde_json::json;
 
@@ -41,5 +41,51 @@ fn a_step_that_adds_a_hold_keeps_every_rollout_from_the_cluster() {
             (1, 0),
             "{strategy}"
         );
+    }
+}
+
+#[test]
+fn a_rolling_update_removes_no_deselected_cluster_during_a_freeze() {
+    let mut world = World::running(2, json!({}));
+    world.set_class(frozen());
+    world.set_policy(pick(1));
+    world.converge();
+    assert_eq!(world.copies(), "d0 e0");
+    world.set_class(json!({}));
+    world.converge();
+    assert_eq!(world.copies(), "e0");
+}
+
+/// A write may fail. The binding then still reports that the earlier version is available.
+#[test]
+fn dependents_wait_on_a_cluster_until_its_binding_has_the_latest_version() {
+    let mut world = World::running(2, json!({}));
+    world.gates.has_dependents = true;
+    let behind = |world: &mut World| {
+        let lag = world.plan().1.lag.unwrap();
+        assert!(!lag.is_unknown && !lag.has_failed);
+        Vec::from_iter(lag.clusters).join(" ")
+    };
+    assert_eq!(behind(&mut world), "");
+    world.edit();
+    assert_eq!(behind(&mut world), "d e");
+    world.settle();
+    assert_eq!(world.copies(), "d1 e0");
+    assert_eq!(behind(&mut world), "e");
+    world.report("d");
+    assert_eq!(behind(&mut world), "e");
+    world.settle();
+    assert_eq!(behind(&mut world), "");
+}
+
+#[test]
+fn dependents_wait_everywhere_while_the_latest_version_has_no_snapshot() {
+    for refused in [None, Some("it is too large".to_owned())] {
+        let mut world = World::running(2, json!({}));
+        world.gates.has_dependents = true;
+        let has_failed = refused.is_some();
+        (world.picture.snapshot_waits, world.picture.refused) = (true, refused);
+        let lag = world.plan().1.lag.unwrap();
+        assert_eq!((lag.is_unknown, lag.has_failed), (true, has_failed));
     }
 }
