@@ -403,6 +403,43 @@ fn stateful_set_availability_respects_partition_and_on_delete() {
 }
 
 #[test]
+fn status_of_an_earlier_generation_makes_nothing_available() {
+    let allowed =
+        json!({"type": "DisruptionAllowed", "status": "True", "reason": "SufficientPods"});
+    for (group, kind, mut status) in [
+        (
+            "apps",
+            "Deployment",
+            json!({"availableReplicas": 1, "updatedReplicas": 1}),
+        ),
+        (
+            "apps",
+            "StatefulSet",
+            json!({"availableReplicas": 1, "currentReplicas": 1, "updatedReplicas": 1}),
+        ),
+        (
+            "apps",
+            "DaemonSet",
+            json!({"desiredNumberScheduled": 1, "currentNumberScheduled": 1,
+                   "updatedNumberScheduled": 1, "numberAvailable": 1}),
+        ),
+        (
+            "policy",
+            "PodDisruptionBudget",
+            json!({"disruptionsAllowed": 1, "conditions": [allowed]}),
+        ),
+    ] {
+        let found = [json!(2), json!(1), Value::Null].map(|observed| {
+            status["observedGeneration"] = observed;
+            let live =
+                json!({"metadata": {"generation": 2}, "spec": {"replicas": 1}, "status": status});
+            judge(&id(group, kind), &live) == Availability::Available
+        });
+        assert_eq!(found, [true, false, false], "{kind}");
+    }
+}
+
+#[test]
 fn on_delete_daemon_set_is_available_with_outdated_pods() {
     let not_yet = |why: &str| Availability::NotYet(format!("{why}{EVENTS}"));
     let updating = "2 of 2 pods are available, and its update is in progress";

@@ -8,6 +8,7 @@ mod attempts;
 mod failover;
 mod holds;
 mod properties;
+mod readiness;
 mod rebalance;
 mod replicas;
 mod retention;
