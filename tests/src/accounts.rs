@@ -51,6 +51,48 @@ impl Fleet {
         self.account("windlass")
     }
 
+    /// The names of a control plane's API groups, with the core group.
+    ///
+    /// # Panics
+    /// If they can't be read.
+    #[must_use]
+    pub fn api_groups(&self, plane: &str) -> Vec<serde_json::Value> {
+        let apis: serde_json::Value = self
+            .kubectl(plane, "get --raw /apis")
+            .parse()
+            .expect("it is JSON");
+        let groups = apis["groups"].as_array().into_iter().flatten();
+        groups
+            .map(|it| it["name"].clone())
+            .chain(["".into()])
+            .collect()
+    }
+
+    /// Runs `during` while a ClusterRole has other rules. `edit` gets each rule.
+    ///
+    /// # Panics
+    /// If there is no such role.
+    pub fn with_rules(
+        &self,
+        plane: &str,
+        role: &str,
+        edit: impl FnMut(&mut serde_json::Value),
+        during: impl FnOnce(),
+    ) {
+        let role = format!("clusterrole {role}");
+        let set = |rules: &[serde_json::Value]| {
+            let patch = serde_json::json!({ "rules": rules });
+            self.kubectl(plane, &format!("patch {role} --type=merge -p {patch}"));
+        };
+        let before: Vec<serde_json::Value> =
+            serde_json::from_str(&self.get(plane, &role, "{.rules}")).expect("the role has rules");
+        let mut changed = before.clone();
+        changed.iter_mut().for_each(edit);
+        set(&changed);
+        during();
+        set(&before);
+    }
+
     /// Installs the guard rails, and waits until the API server enforces the policy for the hub's account.
     fn install_guard_rails(&self) {
         let folder = root().join("deploy/guard-rails");

@@ -481,4 +481,48 @@ mod tests {
             );
         }
     }
+
+    #[test]
+    fn a_deletion_is_confirmed_only_by_the_placements_own_uid() {
+        for (noted, expected) in [
+            ("own", Fate::Removed(RemovalMode::Placement)),
+            ("before-the-restore", Fate::Undecided),
+            ("", Fate::Undecided),
+        ] {
+            let mut placement = Placement::default();
+            placement.metadata.uid = Some("own".to_owned());
+            placement.metadata.deletion_timestamp = Some(Time(jiff::Timestamp::UNIX_EPOCH));
+            let note = (labels::DELETION_CONFIRMED.to_owned(), noted.to_owned());
+            placement.annotations_mut().extend([note]);
+            let found = fate(
+                &MemberCluster::default(),
+                Some(&placement),
+                &Binding::default(),
+            );
+            assert_eq!(found, expected, "{noted}");
+        }
+    }
+
+    #[test]
+    fn a_deselected_cluster_keeps_what_it_has_inherited_until_its_first_run() {
+        use RolloutStrategyType::{External, RollingUpdate};
+        let cluster = MemberCluster::default();
+        for (type_, snapshot, cause, expected) in [
+            (External, "", Cause::Deselected, RemovalMode::Abandon),
+            (External, "", Cause::Evicted, RemovalMode::Placement),
+            (External, "p-0", Cause::Deselected, RemovalMode::Placement),
+            (RollingUpdate, "", Cause::Deselected, RemovalMode::Placement),
+        ] {
+            let (mut placement, mut binding) = (Placement::default(), Binding::default());
+            placement.spec.strategy.get_or_insert_default().type_ = Some(type_);
+            binding.spec.resource_snapshot_name = snapshot.to_owned();
+            give_up_for(&mut binding, cause, &cluster);
+            let found = fate(&cluster, Some(&placement), &binding);
+            assert_eq!(
+                found,
+                Fate::Removed(expected),
+                "{type_:?} {snapshot} {cause:?}"
+            );
+        }
+    }
 }

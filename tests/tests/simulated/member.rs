@@ -51,6 +51,7 @@ pub(crate) fn tests() -> Vec<Group> {
         takeover::stale_fields_of_the_kubefleet_agent_are_removed,
         recreated::recreated_object_is_replaced_if_immutable_fields_differ,
         recreated::protected_placement_does_not_replace_objects,
+        recreated::allow_recreate_on_a_placement_spares_resources_with_finalizers,
         recreated::mirrored_status_uses_the_generation_of_the_hub_object,
         left::replica_counts_set_by_autoscalers_are_kept,
         left::ignored_fields_keep_the_value_set_on_the_member after [replica_counts_set_by_autoscalers_are_kept],

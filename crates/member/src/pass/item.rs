@@ -460,7 +460,7 @@ impl Item<'_> {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use windlass_api::ObjectKey;
     use windlass_api::placement::ApplyStrategy;
     use windlass_render::parent::Parent;
@@ -469,7 +469,7 @@ mod tests {
 
     use super::*;
 
-    fn desired(manifests: &[Arc<Manifest>]) -> Desired {
+    pub(crate) fn desired(manifests: &[Arc<Manifest>]) -> Desired {
         Desired {
             parent: Parent {
                 placement: ObjectKey::cluster("w"),

@@ -259,6 +259,48 @@ mod tests {
     use windlass_render::manifest::Manifest;
 
     use super::*;
+    use crate::pass::item::items;
+    use crate::pass::item::tests::desired;
+
+    #[test]
+    fn version_counts_as_available_only_if_no_old_pod_or_refused_object_is_left() {
+        let set = json!({"apiVersion": "apps/v1", "kind": "StatefulSet",
+            "metadata": {"name": "db", "namespace": "n", "generation": 1},
+            "spec": {"replicas": 2, "updateStrategy": {"type": "OnDelete"}}});
+        let desired = desired(&[Arc::new(Manifest::of_snapshot(set.clone()))]);
+        for (available, updated, problem, expected) in [
+            (2, 2, None, Rollout::Available),
+            (1, 2, None, Rollout::Applied),
+            (2, 1, None, Rollout::Applied),
+            (
+                2,
+                2,
+                Some(ManifestReason::ManifestApplyFailed),
+                Rollout::Applying,
+            ),
+            (
+                2,
+                2,
+                Some(ManifestReason::PreparingToProcess),
+                Rollout::Applying,
+            ),
+            (2, 2, Some(ManifestReason::Duplicated), Rollout::Available),
+        ] {
+            let mut live = set.clone();
+            live["status"] = json!({"observedGeneration": 1, "replicas": 2,
+                "availableReplicas": available, "updatedReplicas": updated});
+            let mut items = items(&desired, &desired.manifests);
+            items[0].live = Some(Arc::new(serde_json::from_value(live).unwrap()));
+            if let Some(reason) = problem {
+                items[0].stop(reason, String::new(), None);
+            }
+            assert_eq!(
+                rollout(&items),
+                expected,
+                "{available} {updated} {problem:?}"
+            );
+        }
+    }
 
     #[test]
     fn apply_error_names_a_dropped_object_only_if_it_conflicts() {

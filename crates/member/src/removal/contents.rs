@@ -318,10 +318,20 @@ mod tests {
 
     #[test]
     fn foreign_and_kept_objects_block_namespace_deletion() {
-        use Weight::{Foreign, Nothing, Placed, Staying};
+        use Weight::{Foreign, Nothing, Placed, Retained, Staying};
         let owned = |api_version: &str, kind: &str, uid: &str| json!({"ownerReferences": [{"apiVersion": api_version, "kind": kind, "name": "o", "uid": uid}]});
         let (plain, kept) = (json!({}), json!({"annotations": {labels::KEEP: "true"}}));
         let claim = "PersistentVolumeClaim";
+        let with = |mut metadata: Value, field: &str, value: Value| {
+            metadata[field] = value;
+            metadata
+        };
+        let (ours, theirs) = (
+            owned("g/v1", OWNER_KIND, "us"),
+            owned("g/v1", OWNER_KIND, "them"),
+        );
+        let going = |metadata| with(metadata, "deletionTimestamp", json!("2026-01-01T00:00:00Z"));
+        let marked = |metadata, key: &str| with(metadata, "annotations", json!({key: "true"}));
         // Expected weights: by default, with allow-cascade, and if the placement stays on the cluster.
         #[rustfmt::skip]
         let rows = [
@@ -341,6 +351,11 @@ mod tests {
             (claim, "data", kept, [Staying; 3]),
             ("ConfigMap", "ours", owned("g/v1", OWNER_KIND, "us"), [Nothing, Nothing, Staying]),
             ("ConfigMap", "theirs", owned("g/v1", OWNER_KIND, "them"), [Placed; 3]),
+            ("ConfigMap", "ours", going(ours), [Nothing; 3]),
+            (claim, "theirs", marked(theirs.clone(), labels::KEEP), [Staying; 3]),
+            (claim, "theirs", marked(theirs.clone(), labels::RETAINED_SINCE), [Retained; 3]),
+            (claim, "theirs", going(marked(theirs, labels::RETAINED_SINCE)), [Placed; 3]),
+            (claim, "data", marked(owned("example.com/v1", "Cluster", "c"), labels::KEEP), [Staying; 3]),
             ("Pod", "web-1", owned("apps/v1", "ReplicaSet", "r"), [Nothing; 3]),
         ];
         for (kind, name, mut metadata, expected) in rows {

@@ -1,10 +1,12 @@
 //! Objects that stay although no placement wants them.
 
-use windlass_tests::{Fleet, eventually};
+use serde_json::{Value, json};
+use windlass_tests::place::crd;
+use windlass_tests::{Fleet, eventually, is_pull};
 
 use super::app::{
-    GROUP, app, applied, claim, config, delete, deployment, is_deleted, namespace, owner, place,
-    placed, placement, reports, uid, uids, whole,
+    CLUSTER, GROUP, app, applied, claim, config, delete, deployment, is_deleted, namespace, owner,
+    place, placed, placement, reports, uid, uids, whole,
 };
 
 pub fn stateful_set_pvc_blocks_neither_eviction_nor_rescheduling(fleet: &Fleet) {
@@ -178,6 +180,81 @@ pub fn pvc_with_an_external_owner_blocks_namespace_deletion(fleet: &Fleet) {
     fleet.kubectl("hub", "delete crp owned --wait=false");
     reports(fleet, "owned", "holds PersistentVolumeClaim theirs");
     assert_eq!(uid(fleet, "ns owned", "owned"), before[0]);
+}
+
+/// Lets a Namespace go with whatever it contains, and waits for that.
+fn allow_cascade(fleet: &Fleet, name: &str) {
+    fleet.kubectl(
+        "member-1",
+        &format!("annotate ns {name} windlass.dev/allow-cascade=true"),
+    );
+    is_deleted(fleet, &format!("ns {name}"), name);
+}
+
+pub fn an_object_on_a_later_page_blocks_namespace_deletion(fleet: &Fleet) {
+    let before = place(fleet, "paged");
+    // These fill the first page of a list, and may go with their owner.
+    let owners = format!(
+        "ownerReferences: [{{apiVersion: v1, kind: Namespace, name: paged, uid: '{}'}}]",
+        before[0]
+    );
+    let owned = (0..500).map(|number| config("paged", &format!("a{number}, {owners}")));
+    fleet.apply(
+        "member-1",
+        &(owned.collect::<String>() + &config("paged", "theirs")),
+    );
+    fleet.kubectl("hub", "delete crp paged --wait=false");
+    reports(fleet, "paged", "holds ConfigMap theirs");
+    assert_eq!(uid(fleet, "ns paged", "paged"), before[0]);
+    allow_cascade(fleet, "paged");
+}
+
+pub fn a_kind_that_cannot_be_listed_blocks_namespace_deletion(fleet: &Fleet) {
+    let before = place(fleet, "unlisted");
+    let groups = fleet.api_groups("member-1");
+    fleet.apply("member-1", &crd("Vault", "unlisted.example.com", &["v1"]));
+    fleet.kubectl(
+        "member-1",
+        "wait --for=condition=Established crd/vaults.unlisted.example.com",
+    );
+    let role = match is_pull() {
+        true => "windlass-agent",
+        false => "windlass-hub",
+    };
+    let without_the_kind = |rule: &mut Value| {
+        if rule["apiGroups"] == json!(["*"]) {
+            rule["apiGroups"] = json!(groups);
+        }
+    };
+    fleet.with_rules("member-1", role, without_the_kind, || {
+        fleet.kubectl("hub", "delete crp unlisted --wait=false");
+        reports(fleet, "unlisted", "can't check whether it holds any vaults");
+        assert_eq!(uid(fleet, "ns unlisted", "unlisted"), before[0]);
+        allow_cascade(fleet, "unlisted");
+    });
+}
+
+pub fn a_config_map_stays_while_a_workload_keeps_its_drift(fleet: &Fleet) {
+    let rest = format!("{CLUSTER}, strategy: {{applyStrategy: {{whenToApply: IfNotDrifted}}}}");
+    let keeps_drift = placement("drifted", "drifted", "NamespaceWithResources", &rest);
+    fleet.apply("hub", &(app("drifted") + &keeps_drift));
+    applied(fleet, "drifted");
+    let before = placed(fleet, "drifted");
+    let set_image = |image: &str| {
+        let patch = json!([{"op": "replace", "path": "/spec/template/spec/containers/0/image", "value": image}]);
+        fleet.kubectl(
+            "member-1",
+            &format!("patch deploy web -n drifted --type=json -p {patch}"),
+        );
+    };
+    set_image("hotfix");
+    reports(fleet, "drifted", "1 of 4 objects is not applied");
+    fleet.kubectl("hub", "delete cm c -n drifted");
+    reports(fleet, "drifted", "1 of 3 objects is not applied");
+    drop(fleet.settled(|_| true));
+    assert_eq!(uids(fleet, "drifted"), before);
+    set_image("i");
+    is_deleted(fleet, "cm c", "drifted");
 }
 
 pub fn annotated_objects_outlive_their_placement(fleet: &mut Fleet) {

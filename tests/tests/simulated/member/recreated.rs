@@ -1,5 +1,6 @@
 //! Objects that are edited, or deleted and recreated, on the hub.
 
+use windlass_tests::manifests::Placement;
 use windlass_tests::{Fleet, condition, eventually, root};
 
 use super::{MEMBER, config, is_available, namespace, placement};
@@ -197,4 +198,88 @@ pub fn protected_placement_does_not_replace_objects(fleet: &Fleet) {
         "annotate crp guarded windlass.dev/deletion-protection-",
     );
     fleet.kubectl("hub", "delete crp guarded --timeout=60s");
+}
+
+const BUCKETS: &str = "
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: buckets.example.com}
+spec:
+  group: example.com
+  names: {kind: Bucket, plural: buckets}
+  scope: Namespaced
+  versions:
+  - name: v1
+    served: true
+    storage: true
+    schema:
+      openAPIV3Schema:
+        type: object
+        properties:
+          spec:
+            type: object
+            properties:
+              region:
+                type: string
+                x-kubernetes-validations: [{rule: self == oldSelf, message: is immutable}]
+";
+
+/// A finalizer may delete data outside the cluster. The object's own annotation overrules that of the placement.
+pub fn allow_recreate_on_a_placement_spares_resources_with_finalizers(fleet: &Fleet) {
+    // The name, the object's own annotation, whether it has a finalizer, and whether it is deleted.
+    let rows = [
+        ("plain", None, false, true),
+        ("exempt", Some(false), false, false),
+        ("finalized", None, true, false),
+        ("allowed", Some(true), true, true),
+    ];
+    let envelope = |region: &str| {
+        let buckets = rows.map(|(name, own, ..)| {
+            let own = own.map_or(String::new(), |it| {
+                format!("windlass.dev/allow-recreate: '{it}'")
+            });
+            format!(
+                "{name}: {{apiVersion: example.com/v1, kind: Bucket, spec: {{region: {region}}},
+                  metadata: {{name: {name}, namespace: buckets, annotations: {{{own}}}}}}}"
+            )
+        });
+        format!(
+            "{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ResourceEnvelope,
+              metadata: {{name: all, namespace: buckets}}, data: {{{}}}}}",
+            buckets.join(", ")
+        )
+    };
+    let set_finalizers = |list: &str| {
+        for (name, ..) in rows.iter().filter(|row| row.2) {
+            let patch = format!(r#"{{"metadata":{{"finalizers":[{list}]}}}}"#);
+            fleet.kubectl(
+                MEMBER,
+                &format!("patch buckets {name} -n buckets --type=merge -p {patch}"),
+            );
+        }
+    };
+    let identities = || {
+        let path = "{.metadata.uid}{.metadata.deletionTimestamp}";
+        rows.map(|(name, ..)| fleet.get(MEMBER, &format!("buckets {name} -n buckets"), path))
+    };
+    fleet.apply(MEMBER, BUCKETS);
+    fleet.apply("hub", &namespace("buckets"));
+    fleet.apply("hub", &envelope("east"));
+    let allows = Placement::new("buckets").annotations("windlass.dev/allow-recreate: 'true'");
+    fleet.apply("hub", &allows.yaml());
+    eventually("it is placed", || is_available(fleet, "buckets"));
+    set_finalizers(r#""example.com/delete-the-data""#);
+    let before = identities();
+    fleet.apply("hub", &envelope("west"));
+    eventually("the others are refused", || {
+        let failed = "{.status.placementStatuses[0].failedPlacements[*].condition.message}";
+        let messages = fleet.get("hub", "crp buckets", failed);
+        messages.matches("doesn't cover").count() == 2
+    });
+    drop(fleet.settled(|_| true));
+    for ((row, before), after) in rows.iter().zip(before).zip(identities()) {
+        assert_eq!(before != after, row.3, "{}", row.0);
+    }
+    set_finalizers("");
+    fleet.kubectl("hub", "delete crp buckets --timeout=60s");
 }
