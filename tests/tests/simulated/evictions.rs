@@ -2,7 +2,7 @@
 
 mod apps;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 use self::apps::{app, budget, is_whole, place};
@@ -47,6 +47,7 @@ pub(crate) fn tests() -> Vec<Group> {
         ],
         budget_also_protects_clusters_that_are_still_rolling_out,
         evictions_work_with_the_external_strategy,
+        budget_counts_although_its_watch_has_not_reported_it,
     };
     vec![list.build()]
 }
@@ -315,4 +316,35 @@ fn evictions_work_with_the_external_strategy(fleet: &Fleet) {
                 .is_empty()
     });
     fleet.kubectl("hub", "delete crp ext");
+}
+
+fn budget_counts_although_its_watch_has_not_reported_it(fleet: &Fleet) {
+    fleet.apply("hub", &app("unseen", "{placementType: PickAll}"));
+    eventually("it is placed", || is_whole(fleet, "unseen", 3));
+    let before = binding(fleet, "unseen", "member-1");
+    // The rule for budgets also covers evictions, so the one that lets the hub update those takes over.
+    let no_watch = |rule: &mut Value| {
+        let resources = rule["resources"].to_string();
+        if resources.contains("disruptionbudgets") {
+            rule["verbs"] = json!(["get"]);
+        } else if resources.contains("evictions") {
+            rule["verbs"] = json!(["get", "list", "watch", "update"]);
+        }
+    };
+    let mut groups = fleet.api_groups("hub");
+    groups.retain(|it| it != "placement.kubernetes-fleet.io");
+    let other_groups = |rule: &mut Value| rule["apiGroups"] = json!(groups);
+    let evict = || {
+        // A running watch outlasts its right.
+        fleet.control("stop", "hub");
+        fleet.control("start", "hub");
+        fleet.apply("hub", &budget("unseen", "{minAvailable: 3}"));
+        fleet.apply("hub", &eviction("unseen-1", "unseen", "member-1", ""));
+        eventually("it is decided", || outcome(fleet, "unseen-1").contains(' '));
+    };
+    fleet.with_rules("hub", "windlass-hub-read", other_groups, || {
+        fleet.with_rules("hub", "windlass-hub-write", no_watch, evict);
+    });
+    assert_eq!(outcome(fleet, "unseen-1"), "True False");
+    assert_eq!(binding(fleet, "unseen", "member-1"), before);
 }
