@@ -214,3 +214,83 @@ impl Resource for HubWork {
         &mut self.metadata
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use windlass_plan::works::agent::order::Version;
+    use windlass_render::deletion::Protection;
+    use windlass_render::revision::Known;
+
+    use super::*;
+
+    /// The two Works of an order, as the hub writes them.
+    fn works() -> Vec<HubWork> {
+        let part = |name: &str| Part::new(name.to_owned(), Digest::of_bytes(name.as_bytes()), None);
+        let work = |part: &Part| -> HubWork {
+            let annotations = json!({labels::WRITTEN: written(1, part.digest)});
+            let metadata = json!({"name": part.name, "generation": 1, "annotations": annotations});
+            serde_json::from_value(json!({"metadata": metadata})).unwrap()
+        };
+        let mut version = Version::new(Digest::of_bytes(b""), &[], Vec::new(), Known::default());
+        version.works = vec![part("web-work"), part("web-1")];
+        let mut works = Vec::from_iter(version.works.iter().map(work));
+        let parent = Parent {
+            placement: ObjectKey::cluster("web"),
+            rival: None,
+        };
+        let order = Order::new(parent, Protection::Off, Task::Deliver(Box::new(version)));
+        let annotations = works[0].annotations_mut();
+        annotations.insert(labels::ORDER.to_owned(), order.text());
+        works
+    }
+
+    #[test]
+    fn order_counts_only_if_all_its_works_are_as_the_hub_wrote_them() {
+        type Change = fn(&mut Vec<HubWork>);
+        let rows: [(&str, Change, bool); 6] = [
+            ("complete", |_| (), true),
+            ("one is missing", |works| works.truncate(1), false),
+            (
+                "the first is edited",
+                |works| works[0].metadata.generation = Some(2),
+                false,
+            ),
+            (
+                "the second is edited",
+                |works| works[1].metadata.generation = Some(2),
+                false,
+            ),
+            (
+                "one has another version",
+                |works| {
+                    let other = written(1, Digest::of_bytes(b"other"));
+                    works[1]
+                        .annotations_mut()
+                        .insert(labels::WRITTEN.to_owned(), other);
+                },
+                false,
+            ),
+            (
+                "the order is on a copy",
+                |works| {
+                    works.push(works[0].clone());
+                    works[0].metadata.name = Some("copy".to_owned());
+                },
+                false,
+            ),
+        ];
+        for (about, change, counts) in rows {
+            let mut works = works();
+            change(&mut works);
+            let find = |name: &str| {
+                works
+                    .iter()
+                    .find(|it| it.name() == name)
+                    .cloned()
+                    .map(Arc::new)
+            };
+            assert_eq!(gather(&works[0], find).is_some(), counts, "{about}");
+        }
+    }
+}
