@@ -85,4 +85,19 @@ pub const EXPECTED: &[Expected] = &[
         rule: Rule::NoWayOut,
         situation: Situation::MoveHoldsLastCluster,
     },
+    Expected {
+        name: "restored-member-skips-hook",
+        rule: Rule::HookSkipped,
+        situation: Situation::HookAfterRestore,
+    },
+    Expected {
+        name: "restored-report-starts-failover",
+        rule: Rule::FailoverWithoutCause,
+        situation: Situation::UnhealthyInBackup,
+    },
+    Expected {
+        name: "unrecorded-install-has-no-index",
+        rule: Rule::StatusSilent,
+        situation: Situation::InstallNeverRecorded,
+    },
 ];

@@ -463,29 +463,17 @@ impl Net {
         if is_change || fate != Fate::Arrives {
             self.note(|| format!("{} {fate:?} {}", what(), response.status()));
         }
-        if is_write {
-            self.count_answer(name, &parts.uri, response.status());
-        }
-        if [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&response.status())
-            && let Some(member) = agent.or(fleet.member(name))
-        {
-            observer.rejected(member);
-        }
         if name == HUB {
             self.hub_has_answered(fleet, &parts, &body, response.status());
         }
-        if is_change {
-            let (server, method, path) = (name, &parts.method, parts.uri.path());
-            observer.written(
-                fleet,
-                &Write {
-                    server,
-                    method,
-                    path,
-                    sent,
-                },
-            );
-        }
+        let (method, path) = (&parts.method, parts.uri.path());
+        let request = Write {
+            server: name,
+            method,
+            path,
+            sent,
+        };
+        self.report(fleet, observer, &request, &parts.uri, response.status());
         if is_change && name != HUB && self.is_fatal(parts.uri.path()) {
             observer.died_in_delivery();
             return self.die(what()).await;
@@ -508,6 +496,28 @@ impl Net {
                     lag: None,
                 }) as Box<DynBody>
             })),
+        }
+    }
+
+    /// Counts an answered request, and tells the observer.
+    fn report(
+        &self,
+        fleet: &Fleet,
+        observer: &dyn Observer,
+        request: &Write<'_>,
+        uri: &http::Uri,
+        status: StatusCode,
+    ) {
+        if [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&status)
+            && let Some(member) = self.agent().or(fleet.member(request.server))
+        {
+            observer.rejected(member);
+        }
+        if request.method != Method::GET {
+            self.count_answer(request.server, uri, status);
+            if !request.path.contains("/leases/") {
+                observer.written(fleet, request);
+            }
         }
     }
 

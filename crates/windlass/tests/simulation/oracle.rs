@@ -252,8 +252,8 @@ impl Oracle {
         }
     }
 
-    /// Starts or stops to guard somebody else's object in an app's namespace.
-    pub fn guard_stranger(&self, app: &str, member: Cluster, uid: Option<&str>) {
+    /// Guards somebody else's object in an app's namespace.
+    pub fn guard_stranger(&self, app: &str, member: Cluster, uid: &str) {
         self.with(app, |it| it.memory.objects.guard(member, uid));
     }
 
@@ -472,11 +472,18 @@ impl Oracle {
         state.apps[app].lack(&state.around.look(fleet, Sight::Hub, clock::monotonic()))
     }
 
-    /// What keeps an app from its desired state, if the oracle can tell.
+    /// What keeps all apps from their desired state, if the oracle can tell.
     pub fn dead_end(&self, fleet: &Fleet) -> Option<Situation> {
         let state = self.state.lock();
         let look = state.around.look(fleet, Sight::Hub, clock::monotonic());
-        state.apps.values().find_map(|it| it.dead_end(&look))
+        let is_excused = |it: &Watched| it.lack(&look).is_none() || it.dead_end(&look).is_some();
+        let base = state
+            .apps
+            .get(Name::Db.text())
+            .and_then(|it| it.dead_end(&look));
+        let waits = |it: &Watched| it.wish.has(Feature::Dependent) && base.is_some();
+        let found = state.apps.values().find_map(|it| it.dead_end(&look));
+        found.filter(|_| state.apps.values().all(|it| is_excused(it) || waits(it)))
     }
 
     pub fn violate(&self, violation: Violation) {

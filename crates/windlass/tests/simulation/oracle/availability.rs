@@ -13,6 +13,8 @@
 //!
 //! The promised number is the last total that was available as a whole, or any lower one that a user has set since.
 
+mod bindings;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -29,7 +31,7 @@ use super::verdicts::{Rule, Situation, Verdicts};
 use super::view::{Bound, Copies};
 use super::{Replaced, Scene, Sight};
 use crate::fleet::Delivery;
-use crate::script::{Failure, Feature, OnReturn};
+use crate::script::{Failure, Feature};
 use crate::wish::Wish;
 
 /// How long the hub may act on a total after a user has changed it again. A request takes up to 40 seconds.
@@ -296,14 +298,18 @@ impl Availability {
 
     /// How many copies must be available after one is deleted for this reason.
     fn least_copies(&self, scene: &Scene<'_>, reason: Option<Reason>) -> usize {
-        let has_budget = scene.wish.has(Feature::Budget)
-            && scene.wish.picks().is_some()
-            && scene.health.failures().next().is_none();
+        let has_budget = scene.wish.has(Feature::Budget) && scene.wish.picks().is_some();
+        // The Pods of these may have died since the hub decided.
+        let failing = scene
+            .health
+            .failures()
+            .filter(|it| !it.how.is_silent())
+            .count();
         // A move owes nothing for a copy that has no part in it, and is missing or doesn't serve for its own reasons.
         let selected = scene.bindings.iter().filter(|it| it.is_selected());
         let owed = selected.filter(|it| self.moved.contains(it.cluster) || serves(scene, it));
         match reason {
-            Some(Reason::Evicted) if has_budget => scene.wish.copies().saturating_sub(1),
+            Some(Reason::Evicted) if has_budget => scene.wish.copies().saturating_sub(1 + failing),
             Some(Reason::Moved) | None => owed.count().min(scene.wish.copies()).max(1),
             // The deletion of its binding was the decision.
             Some(_) => 0,
@@ -334,7 +340,11 @@ impl Availability {
             let running = scene.copies.values().filter(|it| it.runs).count();
             let holds = updating.len() < 2 || running + 1 >= self.least_target(scene);
             let is_forgotten = self.forgotten.remove(cluster);
-            let situation = match updating.iter().any(|it| self.rebound.contains(it)) {
+            let others = updating
+                .iter()
+                .filter(|it| !self.rebound.contains(*it))
+                .count();
+            let situation = match others < updating.len() && others < 2 {
                 true => Some(Situation::RunningCopyRebound),
                 false => is_forgotten.then_some(Situation::RestoredBeforeFirstVersion),
             };
@@ -371,223 +381,6 @@ impl Availability {
         if sum(scene.bindings) == total && scene.bindings.iter().all(is_delivered) {
             (self.promised, self.mismatch) = (total, None);
         }
-    }
-
-    pub(super) fn judge_bindings(
-        &mut self,
-        scene: &Scene<'_>,
-        asked: &Departures,
-        verdicts: &mut Verdicts,
-    ) {
-        let mut before = std::mem::replace(&mut self.bindings, scene.bindings.to_vec());
-        self.targets.update([target(scene)]);
-        if scene.sight == Sight::Backup {
-            verdicts.count(
-                Situation::RestoredBeforeFirstVersion,
-                !self.forgotten.is_empty(),
-            );
-            verdicts.count(
-                Situation::RestoredAfterScaling,
-                self.mismatch == Some(Situation::RestoredAfterScaling),
-            );
-            return;
-        }
-        self.silence.judge(scene, &before, verdicts);
-        let all = before.len();
-        before.retain(|it| scene.has_binding(it) || !asked.is_given_up(scene, it));
-        self.judge_counts(scene, &before, verdicts);
-        let twins = scene
-            .bindings
-            .iter()
-            .filter_map(|it| Some((it.cluster, it.role.replaces?)));
-        self.twins.extend(twins);
-        self.twins
-            .retain(|copy, home| [copy, &*home].iter().all(|it| scene.binding(it).is_some()));
-        for now in scene.bindings {
-            let old = before.iter().find(|it| it.uid() == now.uid());
-            match old {
-                Some(old) => self.changed(scene, old, now, verdicts),
-                None => self.added(scene, asked, now, verdicts),
-            }
-            if old.is_none_or(|it| it.snapshot().is_empty()) && !now.snapshot().is_empty() {
-                self.surges(scene, now, verdicts);
-            }
-            self.moved.extend(
-                now.role
-                    .replaces
-                    .into_iter()
-                    .flat_map(|it| [it, now.cluster]),
-            );
-        }
-        self.rebound
-            .retain(|it| scene.binding(it).is_some_and(|it| !it.is_available()));
-        for old in before.iter().filter(|it| !scene.has_binding(it)) {
-            verdicts.count(Situation::CopyRemoved, !old.snapshot().is_empty());
-            if !scene.wish.is_divided() && !is_surprised(scene) {
-                self.removed(
-                    scene,
-                    old,
-                    asked.reason(old.cluster, scene.clear - RACE),
-                    verdicts,
-                );
-            }
-        }
-        let is_asked = |it: &Bound| asked.reason(it.cluster, scene.sent) > Some(Reason::Moved);
-        if before.len() < all || scene.authored.rebalance.is_some() || before.iter().any(is_asked) {
-            self.homes = Some(Vec::new());
-        }
-        let is_first = scene.bindings.len() == scene.wish.copies()
-            && !scene.bindings.iter().any(Bound::stands_in);
-        if is_first && scene.wish.app.on_return == Some(OnReturn::Return) {
-            self.homes
-                .get_or_insert_with(|| scene.bindings.iter().map(|it| it.cluster).collect());
-        }
-    }
-
-    /// `before` lacks the bindings that users have taken away. Their replicas stay on the clusters.
-    fn judge_counts(&mut self, scene: &Scene<'_>, before: &[Bound], verdicts: &mut Verdicts) {
-        let (old, new) = (sum(before), sum(scene.bindings));
-        if new < old && scene.wish.has(Feature::Running) && !scene.bindings.is_empty() {
-            // The class may allow fewer replicas than have run before.
-            let most = |it: &Bound| scene.wish.members[it.cluster].max.filter(|it| *it > 0);
-            let room: Option<u64> = scene.bindings.iter().map(most).sum();
-            self.promised = self.promised.min(room.unwrap_or(u64::MAX));
-        }
-        verdicts.count(Situation::CountLowered, new < old);
-        if new < old && scene.wish.has_class() && scene.authored.policy.is_some() {
-            verdicts.require_in(
-                self.mismatch,
-                Rule::ReplicasDrop,
-                new >= self.promised,
-                || format!("the counts drop from {old} to {new} of {}", self.promised),
-            );
-        }
-    }
-
-    fn added(
-        &mut self,
-        scene: &Scene<'_>,
-        asked: &Departures,
-        binding: &Bound,
-        verdicts: &mut Verdicts,
-    ) {
-        let (cluster, health) = (binding.cluster, scene.health);
-        verdicts.count(Situation::ReplacementAdded, binding.stands_in());
-        if scene.copies.contains_key(cluster) {
-            self.rebound.insert(cluster);
-            // A binding that a user has deleted comes back on its cluster.
-            if asked.is_forgotten(cluster) {
-                return;
-            }
-        }
-        let is_cordoned = health.has_lasted(cluster, Trouble::Cordon, scene.clear - RACE);
-        verdicts.require(
-            Rule::PlacedOnCordonedCluster,
-            !is_cordoned || scene.wish.has(Feature::Fixed),
-            || format!("it is placed on {cluster}, which is cordoned"),
-        );
-        let is_dead = |cluster| {
-            health
-                .known_unreachable(scene.fleet, cluster)
-                .is_some_and(|at| at <= scene.sent)
-        };
-        let healthy = scene
-            .wish
-            .eligible()
-            .into_iter()
-            .filter(|it| health.is_calm(it, scene.sent));
-        if scene.wish.picks().is_some_and(|it| healthy.count() >= it)
-            && scene.wish.eligible().into_iter().any(is_dead)
-        {
-            let situation = (!binding.stands_in()).then_some(Situation::PlacedDuringFailure);
-            verdicts.require_in(
-                situation,
-                Rule::PlacedOnDeadCluster,
-                !is_dead(cluster),
-                || format!("it is placed on {cluster}, which has been down for long"),
-            );
-        }
-    }
-
-    fn removed(
-        &self,
-        scene: &Scene<'_>,
-        binding: &Bound,
-        reason: Option<Reason>,
-        verdicts: &mut Verdicts,
-    ) {
-        let is_long_down = |it: &Bound| {
-            scene.health.failing(it.cluster).is_some_and(|it| {
-                matches!(it.how, Failure::Down | Failure::Hangs)
-                    && it.since + UNNOTICED < scene.sent
-            })
-        };
-        let others = scene.bindings.iter().filter(|it| serves(scene, it));
-        let holds = match reason {
-            Some(Reason::Moved) | None => {
-                !serves(scene, binding) || others.clone().any(|it| !is_long_down(it))
-            }
-            Some(Reason::Deselected | Reason::Surplus) => {
-                let since = self.running_since.get(binding.cluster);
-                let is_known =
-                    binding.is_available() && since.is_some_and(|it| *it + RACE < scene.sent);
-                verdicts.count(Situation::DeselectedCopyRemoved, is_known);
-                !is_known
-                    || scene.is_silent(binding.cluster)
-                    || others.count() + 1 >= self.least_target(scene)
-            }
-            Some(_) => true,
-        };
-        verdicts.require(Rule::CopiesDrop, holds, || {
-            format!(
-                "the copy on {} is given up too early: {:?}",
-                binding.cluster, scene.copies
-            )
-        });
-    }
-
-    /// Judges the first version of a binding. `maxSurge` is a quarter of the target, rounded up.
-    fn surges(&self, scene: &Scene<'_>, binding: &Bound, verdicts: &mut Verdicts) {
-        if scene.wish.app.is_staged()
-            || binding.stands_in()
-            || scene.copies.contains_key(binding.cluster)
-        {
-            return;
-        }
-        let has_app = |it: &&Bound| {
-            !it.snapshot().is_empty()
-                && !self.twins.contains_key(it.cluster)
-                && (!it.is_failed_over() || self.twins.values().any(|home| *home == it.cluster))
-        };
-        let copies = scene.bindings.iter().filter(has_app).count();
-        let target = self.targets.since(scene.clear - RACE).max().unwrap_or(0);
-        let situation = (copies > target).then_some(Situation::Surged);
-        verdicts.require_in(
-            situation,
-            Rule::TooManyCopies,
-            copies <= target + target.div_ceil(4),
-            || format!("{copies} clusters have it, and the target is {target}"),
-        );
-    }
-
-    fn changed(&mut self, scene: &Scene<'_>, old: &Bound, now: &Bound, verdicts: &mut Verdicts) {
-        let (wish, fails) = (scene.wish, now.is_failed_over() && !old.is_failed_over());
-        let is_new_version = old.snapshot() != now.snapshot() && !old.snapshot().is_empty();
-        let since = self.running_since.get(now.cluster);
-        if is_new_version && since.is_none_or(|it| *it + RACE > scene.sent) {
-            self.excused.insert(now.cluster);
-        }
-        self.was_recounted |= old.count() != now.count();
-        verdicts.count(Situation::ReplicasTakenOver, fails && wish.is_divided());
-        let is_updating = scene
-            .copies
-            .values()
-            .any(|it| it.version.image != wish.image().tag);
-        verdicts.count(
-            Situation::FailoverDuringRollingUpdate,
-            fails && is_updating && !wish.app.is_staged(),
-        );
-        self.returns.judge(scene, old, now, verdicts);
     }
 }
 

@@ -1,24 +1,28 @@
 //! Each change runs the hooks of its version and of its event, and each cluster gets its own variant.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
+use serde_json::Value;
 use windlass_sim::text;
 
 use super::history::Cluster;
 use super::verdicts::{Rule, Situation, Verdicts};
-use super::versions::Offers;
+use super::versions::{Content, Offers};
 use super::view::{self, Copies, condition, image_of};
 use super::{Scene, Sight};
 use crate::script::Feature;
 
 #[derive(Default)]
 pub struct Hooks {
-    /// The images of the post hooks that have succeeded on each cluster.
+    /// The images of the post hooks that have succeeded on each cluster since its workload last changed.
     announced: BTreeSet<(Cluster, u64)>,
     /// The UIDs of the install hooks so far.
     installs: BTreeSet<String>,
     /// The clusters whose workload the hub has reported as available, and that have kept it.
     installed: BTreeSet<Cluster>,
+    /// The clusters that users have restored or edited, and whose workload has not changed since.
+    restored: BTreeSet<Cluster>,
 }
 
 impl Hooks {
@@ -32,59 +36,86 @@ impl Hooks {
         if !scene.wish.has(Feature::Hooks) {
             return;
         }
-        for cluster in scene.wish.members.keys().copied() {
-            let server = scene.fleet.server(cluster);
-            let job = |name| view::object(server, "jobs.batch", scene.wish.name, name);
-            let succeeded = |name| {
-                let job = job(name).filter(|it| condition(&it["status"], "Complete") == "True");
-                job.map(|it| image_of(&it))
-            };
-            self.announced
-                .extend(succeeded("announce").map(|it| (cluster, it)));
-            let install = job("install").map(|it| text(&it, "/metadata/uid").to_owned());
-            let installs = install.is_some_and(|uid| self.installs.insert(uid));
-            let Some(copy) = scene.copies.get(cluster) else {
-                self.installed.remove(cluster);
-                continue;
-            };
+        for cluster in scene.wish.members.keys() {
+            let image = |copies: &Copies| copies.get(cluster).map(|it| it.version.image);
             if scene.sight == Sight::Edit(cluster) {
+                self.restored.insert(cluster);
+            } else if image(before) != image(scene.copies) && !self.restored.contains(cluster) {
+                self.announced.retain(|(of, _)| of != cluster);
+            }
+            self.announced
+                .extend(succeeded(scene, cluster, "announce").map(|it| (*cluster, it)));
+            self.judge_install(scene, cluster, verdicts);
+            if scene.copies.contains_key(cluster) && scene.sight != Sight::Edit(cluster) {
+                self.judge_change(scene, cluster, before, offers.of(cluster), verdicts);
+            } else {
                 self.installed.remove(cluster);
-                continue;
-            }
-            verdicts.require(
-                Rule::WrongHook,
-                !(installs && self.installed.contains(cluster)),
-                || format!("{cluster} runs the install hook, although it has the app"),
-            );
-            let offers = offers.of(cluster);
-            if before
-                .get(cluster)
-                .is_none_or(|it| it.version != copy.version)
-                && !offers.is_empty()
-            {
-                let mut own = offers
-                    .iter()
-                    .filter(|it| it.workload == Some(copy.version.image));
-                let has_run = own.any(|it| it.hooks.is_none() || it.hooks == succeeded("migrate"));
-                verdicts.require_in(Some(Situation::HookRan), Rule::HookSkipped, has_run, || {
-                    format!("{cluster} has changed before its hook had succeeded")
-                });
-            }
-            if scene
-                .binding(cluster)
-                .is_some_and(view::Bound::is_available)
-                && scene.sight == Sight::Hub
-            {
-                let image = offers.last().and_then(|it| it.hooks);
-                let has_run = image.is_none_or(|it| self.announced.contains(&(cluster, it)));
-                verdicts.require(Rule::HookSkipped, has_run, || {
-                    format!("{cluster} is available before its post hook has succeeded")
-                });
-                self.installed
-                    .extend(image.map(|_| cluster).filter(|_| !scene.is_silent(cluster)));
             }
         }
     }
+
+    fn judge_install(&mut self, scene: &Scene<'_>, cluster: Cluster, verdicts: &mut Verdicts) {
+        let install =
+            job(scene, cluster, "install").map(|it| text(&it, "/metadata/uid").to_owned());
+        let is_new = install.is_some_and(|uid| self.installs.insert(uid));
+        let has_app = self.installed.contains(cluster)
+            && scene.copies.contains_key(cluster)
+            && scene.sight != Sight::Edit(cluster);
+        verdicts.require(Rule::WrongHook, !(is_new && has_app), || {
+            format!("{cluster} runs the install hook, although it has the app")
+        });
+    }
+
+    fn judge_change(
+        &mut self,
+        scene: &Scene<'_>,
+        cluster: Cluster,
+        before: &Copies,
+        offers: &[Content],
+        verdicts: &mut Verdicts,
+    ) {
+        let version = scene.copies[cluster].version;
+        if before.get(cluster).is_none_or(|it| it.version != version) && !offers.is_empty() {
+            let mut own = offers
+                .iter()
+                .filter(|it| it.workload == Some(version.image));
+            let has_run = own
+                .any(|it| it.hooks.is_none() || it.hooks == succeeded(scene, cluster, "migrate"));
+            let situation = match self.restored.remove(cluster) {
+                true => Situation::HookAfterRestore,
+                false => Situation::HookRan,
+            };
+            verdicts.require_in(Some(situation), Rule::HookSkipped, has_run, || {
+                format!("{cluster} has changed before its hook had succeeded")
+            });
+        }
+        let is_available = scene
+            .binding(cluster)
+            .is_some_and(view::Bound::is_available);
+        let image = offers.last().and_then(|it| it.hooks);
+        if let Some(image) = image.filter(|_| is_available && !scene.is_silent(cluster)) {
+            let has_run = self.announced.contains(&(cluster, image));
+            verdicts.require(Rule::HookSkipped, has_run, || {
+                format!("{cluster} is available before its post hook has succeeded")
+            });
+            self.installed.insert(cluster);
+        }
+    }
+}
+
+fn job(scene: &Scene<'_>, cluster: &str, name: &str) -> Option<Arc<Value>> {
+    view::object(
+        scene.fleet.server(cluster),
+        "jobs.batch",
+        scene.wish.name,
+        name,
+    )
+}
+
+/// The image of a hook, if it has succeeded.
+fn succeeded(scene: &Scene<'_>, cluster: &str, name: &str) -> Option<u64> {
+    let job = job(scene, cluster, name).filter(|it| condition(&it["status"], "Complete") == "True");
+    job.map(|it| image_of(&it))
 }
 
 pub(super) fn judge_variants(scene: &Scene<'_>, verdicts: &mut Verdicts) {

@@ -18,7 +18,7 @@ use windlass_cluster::clock::{self, Instant};
 use self::data::Placed;
 pub use self::data::RETENTION;
 use self::finding::{Class, Finding};
-use self::model::{Demands, Model, Reason, Spot};
+use self::model::{Demands, Flags, Model, Reason, Spot};
 use super::outages::Outages;
 use crate::fleet::{Fleet, HUB};
 use crate::net::{Observer, Write};
@@ -65,6 +65,8 @@ pub struct State {
     pub restarted: Option<Instant>,
     /// Whether a whole retention has passed since the last mistake.
     pub is_retention_over: bool,
+    /// Whether a flag of the hub has ever excluded claims.
+    has_excluded_claims: bool,
     /// The first violation.
     pub finding: Option<Finding>,
     /// The model's requirements over time, each with its start time.
@@ -135,6 +137,7 @@ impl State {
         self.note_placed_data();
         change(&mut self.model);
         self.model.refresh();
+        self.has_excluded_claims |= self.model.flags == Flags::AllowFewKinds;
         self.history
             .push((clock::monotonic(), self.model.demands()));
     }

@@ -7,13 +7,14 @@
 //! | users have edited a PickN policy | those that are not among its best N | the hub has seen the edit |
 //! | an eviction | its cluster | it has ended |
 //! | a move has a cause | those with one of its copies | it has ended |
-//! | a restore has left more bindings than the policy asks for | those with a binding | that has ended |
+//! | a rebuild leaves more bindings than the policy asks for | those with a binding | its objects are back |
 //! | `windlass orphans delete` | its cluster | the command has ended |
 //!
 //! A reason also lasts while the removal that it has caused is under way. A cluster that leaves the fleet, a deleted
 //! binding and a restore are no reasons: the hub only *forgets* such a cluster, and the objects stay.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use serde_json::Value;
 use windlass_cluster::clock::Instant;
@@ -27,6 +28,9 @@ use super::verdicts::{Rule, Situation, Verdicts};
 use super::view::{self, Bound, condition, items};
 use super::{Scene, Sight};
 use crate::fleet::HUB;
+
+/// After this time, all objects of a rebuilt hub are back.
+const RESTORING: Duration = Duration::from_mins(1);
 
 /// In the order of what they allow, least first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -51,7 +55,8 @@ pub struct Departures {
     saved: Vec<Departure>,
     /// The last policy that users have written.
     policy: Option<Policy>,
-    /// Whether the hub may not have acted on that policy yet.
+    /// In force until the hub has acted on that policy.
+    edit: Terms<()>,
     is_edited: bool,
     /// Whether the hub was rebuilt since users last edited the policy.
     is_rebuilt: bool,
@@ -60,6 +65,9 @@ pub struct Departures {
     unbound: BTreeSet<String>,
     /// The clusters that may have more than the hub knows, until they report a version as available.
     forgotten: BTreeSet<Cluster>,
+    /// The clusters that may still have a record from the time that the hub has forgotten, until they have got another
+    /// version. Each has the first snapshot that it has reported as available.
+    unproven: BTreeMap<Cluster, Option<String>>,
     /// The clusters that users have taken from the app, at the last look.
     vacant: BTreeSet<Cluster>,
     bindings: Vec<Bound>,
@@ -99,10 +107,15 @@ impl Departures {
 
     pub fn forget(&mut self, cluster: Cluster) {
         self.forgotten.insert(cluster);
+        self.unproven.insert(cluster, None);
     }
 
     pub fn is_forgotten(&self, cluster: &str) -> bool {
         self.forgotten.contains(cluster)
+    }
+
+    pub fn may_keep_version(&self, cluster: &str) -> bool {
+        self.unproven.contains_key(cluster)
     }
 
     /// Whether a binding has gone because users have deleted it, or have let its cluster leave.
@@ -168,8 +181,20 @@ impl Departures {
             asked.extend(&self.saved);
         }
         let deleting = view::being_unbound(scene.fleet, scene.wish.name);
-        let is_under_way = |it: &Departure| {
-            deleting.contains(&it.0) || scene.binding(it.0).is_some_and(Bound::says_it_leaves)
+        let picks = scene
+            .authored
+            .policy
+            .as_ref()
+            .is_none_or(|it| it.picks.is_some());
+        // Only PickN may stay away from a cluster that its policy allows again.
+        let is_under_way = |Departure(cluster, reason): &Departure| {
+            let binding = scene.binding(cluster);
+            deleting.contains(cluster)
+                || binding.is_some_and(|it| match reason {
+                    Reason::Moved => it.says_it_leaves(),
+                    Reason::Deselected => !it.is_selected() && (picks || self.is_edited),
+                    _ => !it.is_selected(),
+                })
         };
         asked.extend(self.reasons.since(since).filter(is_under_way));
         self.reasons.update(asked);
@@ -196,6 +221,7 @@ impl Departures {
         } else if placement.as_deref().is_some_and(is_scheduled) && !scene.is_silent(HUB) {
             self.is_edited = false;
         }
+        self.edit.update(self.is_edited.then_some(()));
         let staying = match self.is_edited {
             true => policy.best(),
             false => &policy.eligible,
@@ -206,7 +232,10 @@ impl Departures {
         let homes = selected
             .clone()
             .filter(|it| it.says_it_replaces().is_none());
-        if self.is_rebuilt && homes.count() > policy.best().len() {
+        let is_restoring = scene
+            .rebuilt
+            .is_some_and(|at| scene.health.last_heard(HUB, scene.sent) < at + RESTORING);
+        if is_restoring && homes.count() > policy.best().len() {
             asked.extend(selected.map(|it| Departure(it.cluster, Reason::Surplus)));
         }
         asked
@@ -225,9 +254,23 @@ impl Departures {
                 self.forget(cluster);
                 vacant.insert(cluster);
             } else if scene.sight == Sight::Backup {
-                self.forget(cluster);
-            } else if binding.is_some_and(Bound::is_available) && !scene.is_silent(cluster) {
+                self.unproven.insert(cluster, None);
+                let old = self.bindings.iter().find(|it| it.cluster == *cluster);
+                let is_same = old
+                    .zip(binding)
+                    .is_some_and(|(old, now)| old.version() == now.version());
+                self.forgotten.extend((!is_same).then_some(*cluster));
+            } else if let Some(binding) =
+                binding.filter(|it| it.is_available() && !scene.is_silent(cluster))
+            {
                 self.forgotten.remove(cluster);
+                let first = self
+                    .unproven
+                    .get_mut(cluster)
+                    .map(|it| it.get_or_insert_with(|| binding.snapshot().to_owned()));
+                if first.is_some_and(|it| it != binding.snapshot()) {
+                    self.unproven.remove(cluster);
+                }
             }
         }
         let before = std::mem::replace(&mut self.vacant, vacant);
@@ -246,7 +289,8 @@ impl Departures {
         for Bound { cluster, .. } in &before {
             let since = scene.clear - RACE;
             let has_reason = self.reason(cluster, since).is_some();
-            let is_cordoned = scene.health.has_had(cluster, Trouble::Cordon, since);
+            let is_cordoned =
+                scene.health.has_had(cluster, Trouble::Cordon, since) && self.edit.has((), since);
             let situation = is_cordoned.then_some(Situation::LeavesCordonedCluster);
             verdicts.require_in(situation, Rule::UnaskedRemoval, has_reason, || {
                 format!("it leaves {cluster}, although nobody has asked for that")

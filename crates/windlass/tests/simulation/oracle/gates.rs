@@ -146,7 +146,10 @@ impl Case<'_> {
             _ if !is_staged => {}
             Assigner::Run(uid) => self.assigned_by_run(assigned, uid),
             _ if is_replacement && !self.is_last_success(assigned) => self.has_not_failed(assigned),
-            Assigner::Move => {}
+            Assigner::Move => {
+                let why = "a move gives a version that none of its copies has had";
+                self.require(Rule::WrongVersion, is_replacement, why);
+            }
             _ => self.assigned_without_run(assigned, is_replacement),
         }
     }
@@ -221,15 +224,20 @@ impl Case<'_> {
                 .contains(&assigned.version.image),
             (_, Some(_)) => false,
             (Assigner::Move, None) => {
-                let mut earlier = self.past.assignments().map(|(_, it)| it);
-                let is_copy = |it: &Assigned| {
-                    Some(it.cluster) == assigned.replaces || it.replaces == assigned.replaces
+                let is_copy = |it: &Cluster| {
+                    Some(*it) == assigned.replaces
+                        || of(*it)
+                            .next_back()
+                            .is_some_and(|it| it.replaces == assigned.replaces)
                 };
-                is_success || earlier.any(|it| is_copy(it) && has_image(it))
+                let mut copies = self.wish.members.keys().copied().filter(is_copy);
+                is_success
+                    || copies.any(|it| self.recent_images(it).contains(&assigned.version.image))
             }
-            _ if of(assigned.cluster)
-                .next_back()
-                .is_some_and(|it| it.version == assigned.version) =>
+            _ if self.is_dismissed(assigned.cluster)
+                && of(assigned.cluster)
+                    .next_back()
+                    .is_some_and(|it| it.version == assigned.version) =>
             {
                 true
             }
@@ -238,6 +246,34 @@ impl Case<'_> {
                 vacancies.any(|it| is_success || of(it).next_back().is_some_and(has_image))
             }
         }
+    }
+
+    /// Whether users have taken a cluster from the app, or have rebuilt the hub, since its last binding began.
+    fn is_dismissed(&self, cluster: Cluster) -> bool {
+        let events = self.past.all().rev().map(|it| &it.event);
+        let mut later = events.take_while(
+            |it| !matches!(it, Event::Assigned(it) if it.cluster == cluster && it.before.is_none()),
+        );
+        later.any(|it| [Event::Dismissed(cluster), Event::Rebuilt].contains(it))
+    }
+
+    /// The images that a cluster's binding has had since the last one that it reported as available, and the one before.
+    fn recent_images(&self, cluster: Cluster) -> Vec<u64> {
+        let changes = self.past.assignments().rev().map(|(_, it)| it);
+        let mut images = Vec::new();
+        for change in changes.filter(|it| it.cluster == cluster) {
+            images.extend(
+                change
+                    .before
+                    .into_iter()
+                    .chain([change.version])
+                    .map(|it| it.image),
+            );
+            if change.was_available {
+                break;
+            }
+        }
+        images
     }
 
     /// The clusters that users have taken from a PickN placement, and that no new binding has replaced yet.
@@ -264,15 +300,18 @@ impl Case<'_> {
     /// The images that the bindings of the other clusters may have had when the hub decided.
     fn current_images(&self, except: Cluster) -> Vec<u64> {
         let others = self.wish.members.keys().filter(|it| **it != except);
-        let images = others.flat_map(|cluster| {
-            self.past
-                .values_since(self.entry.since, |event| match event {
-                    Event::Assigned(it) if it.cluster == *cluster => Some(Some(it.version.image)),
-                    Event::Unbound(of) if of == cluster => Some(None),
-                    _ => None,
-                })
-        });
-        images.flatten().collect()
+        others.flat_map(|it| self.images_of(it)).collect()
+    }
+
+    fn images_of(&self, cluster: Cluster) -> Vec<u64> {
+        let images = self
+            .past
+            .values_since(self.entry.since, |event| match event {
+                Event::Assigned(it) if it.cluster == cluster => Some(Some(it.version.image)),
+                Event::Unbound(of) if *of == cluster => Some(None),
+                _ => None,
+            });
+        images.into_iter().flatten().collect()
     }
 
     fn class_is_usable(&mut self, by: &Assigner) {

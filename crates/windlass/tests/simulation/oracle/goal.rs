@@ -47,9 +47,7 @@ pub(super) fn dead_end(scene: &Scene<'_>) -> Option<Situation> {
     let is_everywhere =
         scene.wish.picks().is_some() && scene.bindings.len() == scene.wish.eligible().len();
     let homes = scene.bindings.iter().filter(|it| !it.stands_in()).count();
-    let waits = view::open_run(scene.fleet.server(HUB), scene.wish.name).is_some();
-    (is_everywhere && homes < scene.wish.copies() && waits)
-        .then_some(Situation::MoveHoldsLastCluster)
+    (is_everywhere && homes < scene.wish.copies()).then_some(Situation::MoveHoldsLastCluster)
 }
 
 /// An object on a cluster without a binding, unless the hub has forgotten it. Nobody cleans up after the hub.

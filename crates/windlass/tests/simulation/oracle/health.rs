@@ -156,7 +156,7 @@ impl Health {
         }
     }
 
-    /// Returns whether the wall clock has jumped since the last call. If it has gone back, the hub's timers are late.
+    /// Returns whether the wall clock has jumped forward since the last call. If it has gone back, the hub's timers are late.
     pub fn read_clocks(&mut self) -> bool {
         let now = Reading(clock::monotonic(), clock::now());
         let Some(last) = self.clocks.replace(now) else {
@@ -166,11 +166,11 @@ impl Health {
         // The wall clock has whole seconds.
         let has_jumped = jump.unsigned_abs() > Duration::from_secs(1);
         if has_jumped {
-            self.jumped = Some(now.0);
+            self.jumped = jump.is_positive().then_some(now.0).or(self.jumped);
             let delay = Duration::try_from(-jump).unwrap_or_default();
             self.add(HUB, Trouble::Fault, delay);
         }
-        has_jumped
+        has_jumped && jump.is_positive()
     }
 
     pub fn has_jumped(&self, since: Instant) -> bool {

@@ -66,7 +66,7 @@ pub enum Event {
     Trouble(&'static str),
     /// The cluster gets nothing, because it keeps an unknown version.
     Kept(Cluster),
-    /// The wall clock has jumped.
+    /// The wall clock has jumped forward.
     Jumped,
     /// A cluster has failed, or has recovered.
     Failure(Cluster, Option<Failure>),
@@ -150,7 +150,7 @@ pub struct Run {
     pub is_stopped: bool,
     /// Whether its own snapshots have an override, an envelope or a hook that can't work.
     pub is_flawed: bool,
-    /// Whether a user has asked it to skip its waiting times and approvals.
+    /// Whether a user has approved that it skips its waiting times and approvals.
     pub is_hurried: bool,
     pub is_told_to_abort: bool,
     /// Whether it says that a user or a revert has ended it.

@@ -278,7 +278,12 @@ fn has_cause(scene: &Scene<'_>, cluster: Cluster, verdicts: &mut Verdicts) -> bo
         Some(Failure::LockedOut) => Rule::LockedOutFailsOver,
         _ => Rule::FailoverWithoutCause,
     };
-    verdicts.require(rule, has_cause, || {
+    let heard = health.last_heard(cluster, at);
+    let situation = scene
+        .restored
+        .is_some_and(|it| it >= heard)
+        .then_some(Situation::UnhealthyInBackup);
+    verdicts.require_in(situation.filter(|_| !has_cause), rule, has_cause, || {
         format!("{cluster} fails over, although it has not been unhealthy for `after`")
     });
     let is_lost = health.has_had(cluster, Trouble::Lost, scene.clear - RACE);
@@ -292,5 +297,6 @@ fn has_cause(scene: &Scene<'_>, cluster: Cluster, verdicts: &mut Verdicts) -> bo
     verdicts.require(Rule::BrakeIgnored, !is_braked, || {
         format!("{cluster} fails over while the brake holds")
     });
-    has_cause
+    // One mistake is one violation.
+    has_cause || situation.is_some()
 }

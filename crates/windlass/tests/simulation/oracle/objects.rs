@@ -18,12 +18,13 @@ use windlass_sim::text;
 
 use super::deletions::RETENTION;
 use super::departures::{Departures, Reason};
+use super::health::Trouble;
 use super::history::{Cluster, Event, RACE};
 use super::verdicts::{Rule, Situation, Verdicts};
 use super::versions::{Content, Offers};
 use super::view::{self, Bound, image_of, is_deleted, items, name_of};
 use super::{Scene, Sight};
-use crate::fleet::{Delivery, HUB};
+use crate::fleet::Delivery;
 use crate::script::Feature;
 
 /// The name of somebody else's objects.
@@ -108,15 +109,9 @@ pub struct Objects {
 }
 
 impl Objects {
-    pub fn guard(&mut self, member: Cluster, uid: Option<&str>) {
-        let stranger = |uid: &str| Stranger {
-            uid: uid.to_owned(),
-            created: clock::monotonic(),
-        };
-        match uid.map(stranger) {
-            Some(it) => self.strangers.insert(member, it),
-            None => self.strangers.remove(member),
-        };
+    pub fn guard(&mut self, member: Cluster, uid: &str) {
+        let (uid, created) = (uid.to_owned(), clock::monotonic());
+        self.strangers.insert(member, Stranger { uid, created });
     }
 
     /// Whether an object may stay on a cluster that the app has no binding for. A forgotten cluster has orphans.
@@ -127,7 +122,7 @@ impl Objects {
 
     pub fn accept(&mut self, member: Cluster) {
         let own = self.seen.iter_mut().filter(|((of, _), _)| *of == member);
-        own.for_each(|(_, it)| it.is_accepted = true);
+        own.for_each(|(_, it)| (it.is_accepted, it.is_released) = (true, true));
     }
 
     pub fn is_accepted(&self, cluster: Cluster) -> bool {
@@ -263,7 +258,8 @@ impl Objects {
             let is_unseen = stranger.created + RACE > scene.health.last_heard(cluster, scene.sent)
                 || scene.fleet.delivery(cluster) == Delivery::KubeFleet;
             let has_namespace = self.seen.contains_key(&(*cluster, Part::Namespace));
-            if is_unseen && !has_namespace || scene.sight == Sight::Edit(cluster) {
+            if is_unseen && !has_namespace || found.is_none() && scene.sight == Sight::Edit(cluster)
+            {
                 return false;
             }
             let is_intact = found.is_some_and(|it| it["metadata"]["ownerReferences"].is_null());
@@ -324,7 +320,9 @@ impl Objects {
             let Some(since) = since.and_then(|it| it.parse::<Timestamp>().ok()) else {
                 continue;
             };
-            if scene.is_silent(cluster) || scene.is_silent(HUB) || scene.binding(cluster).is_some()
+            if scene.is_silent(cluster)
+                || scene.health.has(cluster, Trouble::Lost)
+                || scene.binding(cluster).is_some()
             {
                 continue;
             }
@@ -335,8 +333,9 @@ impl Objects {
                 Rule::WrongRetention,
                 is_named && !is_over,
                 || {
+                    let conditions = &placement["status"]["conditions"];
                     format!(
-                        "{cluster} retains a claim since {since}; the status names it: {is_named}"
+                        "{cluster} retains a claim since {since}, and the status says {conditions}"
                     )
                 },
             );

@@ -157,6 +157,7 @@ impl Recorder {
                 old => {
                     self.note_absent(scene, asked, text(&object, "/metadata/uid"));
                     let mut run = self.run(scene, &object);
+                    run.is_hurried |= old.as_ref().is_some_and(|it| it.is_hurried);
                     self.check_stages(scene, moves, &object, old.as_ref(), &mut run);
                     events.extend((old.as_ref() != Some(&run)).then(|| Event::Run(run.clone())));
                     run
@@ -258,7 +259,7 @@ impl Recorder {
             clusters,
             misplaced: Vec::new(),
             is_flawed,
-            is_hurried: annotations["windlass.dev/now"].is_string(),
+            is_hurried: is_hurried(scene, name_of(object)),
             is_told_to_abort: annotations["windlass.dev/abort-by"].is_string(),
             version: latest,
             phase: view::phase(status),
@@ -271,6 +272,16 @@ impl Recorder {
             }),
         }
     }
+}
+
+/// Whether a user has approved that a run skips its tasks.
+fn is_hurried(scene: &Scene<'_>, run: &str) -> bool {
+    let requests = of_both_scopes(scene.fleet.server(HUB), "approvalrequests");
+    requests.iter().any(|it| {
+        it["spec"]["parentStageRollout"] == run
+            && it["spec"]["targetStage"] == "now"
+            && condition(&it["status"], "Approved") == "True"
+    })
 }
 
 fn origin(run: &Value, app: &str) -> Origin {

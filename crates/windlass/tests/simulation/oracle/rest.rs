@@ -244,6 +244,42 @@ impl Rest<'_> {
             || format!("{serving} of {needed} replicas serve, and {failover}"),
         );
         self.has_working_version(&working);
+        self.is_shared_out(&struck, &working);
+    }
+
+    /// If the other clusters have room, they take over the replicas of one that has been down for long enough.
+    fn is_shared_out(&mut self, struck: &[&Bound], working: &[&Bound]) {
+        let (scene, wish) = (self.scene, self.scene.wish);
+        let has_room = |it: &&Bound| {
+            scene.health.is_calm(it.cluster, scene.sent)
+                && wish.members[it.cluster].max.is_none()
+                && it.is_available()
+                && !it.is_leaving()
+        };
+        if wish.is_divided()
+            && self.may_move(struck)
+            && !working.is_empty()
+            && working.iter().all(has_room)
+        {
+            let holds = struck.iter().all(|it| it.is_failed_over());
+            self.verdicts.require(Rule::CandidateOverlooked, holds, || {
+                format!(
+                    "the others have room, and don't take over the replicas of {}",
+                    struck[0].cluster
+                )
+            });
+        }
+    }
+
+    /// A mistake in the selection blocks every move.
+    fn may_move(&self, struck: &[&Bound]) -> bool {
+        let (scene, wish) = (self.scene, self.scene.wish);
+        !matches!(
+            wish.image().quality,
+            Quality::BadOverride | Quality::BadEnvelope
+        ) && !brake::may_be_engaged(scene.fleet, scene.health, FAILOVER_AFTER)
+            && (!wish.has(Feature::Claim) || wish.has(Feature::AllowVolumes))
+            && struck.iter().all(|it| !it.is_leaving())
     }
 
     /// A replacement has a broken version only if no cluster has ever run another one.
@@ -340,14 +376,7 @@ impl Rest<'_> {
                 && has_room
                 && has_pods
         };
-        // A mistake in the selection blocks every move.
-        let is_blocked = matches!(
-            wish.image().quality,
-            Quality::BadOverride | Quality::BadEnvelope
-        ) || brake::may_be_engaged(scene.fleet, scene.health, FAILOVER_AFTER);
-        let may_move = wish.picks().is_some()
-            && (!wish.has(Feature::Claim) || wish.has(Feature::AllowVolumes));
-        if is_blocked || !may_move || struck.iter().any(|it| it.is_leaving()) {
+        if wish.picks().is_none() || !self.may_move(struck) {
             return;
         }
         if let Some(free) = wish.eligible().into_iter().find(is_free) {

@@ -53,7 +53,7 @@ impl Returns {
         let working = scene
             .bindings
             .iter()
-            .filter(|it| it.cluster != now.cluster && !it.is_failed_over());
+            .filter(|it| it.cluster != now.cluster && !it.is_failed_over() && it.is_selected());
         let heard = working.filter(|it| !scene.is_silent(it.cluster));
         let others = Vec::from_iter(heard.clone().filter_map(|it| scene.copies.get(it.cluster)));
         let is_even = wish.tuning.is_none_or(|(_, kind)| kind == Tuning::All);

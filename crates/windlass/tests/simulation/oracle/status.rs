@@ -21,6 +21,7 @@ use super::versions::Content;
 use super::view::{self, condition, image_of, items, name_of};
 use super::{Scene, Sight};
 use crate::fleet::{Delivery, HUB};
+use crate::script::Feature;
 
 /// An object of the app in one version.
 type Piece = (Part, u64);
@@ -152,9 +153,8 @@ impl Statuses {
                 .unwrap_or_else(clock::monotonic);
             self.stale.insert(cluster, since);
             let is_due = since + NOTICED + report_lag(scene, cluster) < scene.sent;
-            let is_new = scene
-                .binding(cluster)
-                .is_some_and(|it| it.snapshot().is_empty());
+            let is_new = scene.wish.has(Feature::Claim)
+                && scene.binding(cluster).is_some_and(|it| !it.is_available());
             let situation =
                 (is_new && there.is_none()).then_some(Situation::ReselectedAfterRemoval);
             verdicts.require_in(situation, Rule::StatusStale, !is_due, || {
@@ -240,6 +240,7 @@ impl Claim<'_> {
                 true => Some(Situation::LeftoverOfReleasedCopy),
                 false => binding
                     .annotation("rolled-back")
+                    .filter(|_| part == Part::Config)
                     .map(|_| Situation::LeftoverOfRollback),
             };
             verdicts.require_in(situation, Rule::Leftover, false, || {
@@ -344,7 +345,13 @@ fn names_all_copies(scene: &Scene<'_>, placement: &Value, verdicts: &mut Verdict
         // The hub can't render the binding's version, so it has not looked at the cluster.
         let has_version =
             has_version && view::condition(&binding.object["status"], "Overridden") != "False";
-        verdicts.require(
+        let installs = text(
+            view::find(&binding.object["status"], "HooksSucceeded"),
+            "/message",
+        )
+        .contains("pre-install");
+        verdicts.require_in(
+            (is_placed && installs).then_some(Situation::InstallNeverRecorded),
             Rule::StatusSilent,
             has_index || !is_placed || is_forgotten && !has_version && !can_be_named,
             || {

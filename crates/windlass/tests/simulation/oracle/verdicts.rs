@@ -64,7 +64,7 @@ situations! {
         EditAfterRollback RevertAfterRollback RevertAfterFailure RollbackWithWaitingTime ChangedWhilePaused
         PublishedWhilePaused PublishedWhileStopped SyncedWhilePaused AppliedSlowly ClassDetached
         // Delivery.
-        HookRan HookHangs VariantDelivered EnvelopesListed DiedInDelivery TakeoverOfRunningApp RunningCopyRebound
+        HookRan HookHangs InstallNeverRecorded VariantDelivered EnvelopesListed DiedInDelivery TakeoverOfRunningApp RunningCopyRebound
         LeftoverOfReleasedCopy LeftoverOfRollback
         // Failures and moves.
         AgentSilent NodesLost ClusterFull LockedOutForLong LostClusterFailsOver BrakeEngaged FailoversInLine
@@ -77,7 +77,7 @@ situations! {
         SurplusWithData ExcludedClaimInherited OrphansDeleted ReselectedAfterRemoval
         // Restores.
         RestoreUnnoticed RestoredBeforeFirstVersion RestoredAfterScaling RebuiltAfterScaling ReadyAfterRestore
-        MemberRestored;
+        MemberRestored HookAfterRestore UnhealthyInBackup;
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -193,8 +193,8 @@ impl Watched {
         }
         for binding in &mut self.found.bindings {
             let (cluster, says_so) = (binding.cluster, binding.says_it_keeps_version());
-            let is_forgotten = it.departures.is_forgotten(cluster);
-            verdicts.require(Rule::KeptWithoutCause, is_forgotten || !says_so, || {
+            let has_cause = it.departures.may_keep_version(cluster);
+            verdicts.require(Rule::KeptWithoutCause, has_cause || !says_so, || {
                 format!("{cluster} keeps a version, although the hub has never lost its record")
             });
             let reason = it.departures.reason(cluster, look.clear - RACE);
@@ -202,7 +202,7 @@ impl Watched {
                 is_failed_over: it.moves.has_failed_over(cluster),
                 replaces: it.moves.home_of(cluster),
                 is_leaving: binding.says_it_leaves() && reason.is_some(),
-                keeps_version: says_so && is_forgotten,
+                keeps_version: says_so && has_cause,
             };
         }
         events

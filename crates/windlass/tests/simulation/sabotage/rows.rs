@@ -203,6 +203,7 @@ fn failovers() -> Vec<Row> {
         row(WrongCopyStays, 1, "pick=1 on-return=Both", [failover(json!({ "onReturn": "Return" })), outage()]),
         // The hub says that it waits.
         row(CandidateOverlooked, 1, WEB, [failover(json!({ "after": "1h" })), down(), Steps("fleet rest")]),
+        row(CandidateOverlooked, 1, "divide=4 on-return=Return", [failover(json!({ "after": "1h" })), down(), Steps("fleet rest")]),
         row(FailoverServesNothing, 1, WEB, [Stop, down(), Steps("fleet rest")]),
         row(BrokenVersionCopied, 1, WEB, [
             Steps("web publish quality=missing, fleet wait seconds=9"), Stop, down(),

@@ -14,8 +14,8 @@
 //! |---|---|
 //! | names `windlass recover` | accept the hub's version, or create the run that this command asks for |
 //! | names `windlass join`, or an agent's log says that its token is rejected | join the cluster again |
-//! | reports drift on a member that was restored | delete the Deployment there |
-//! | says that a deletion waits for their own object | delete that |
+//! | reports drift on a member that was restored | delete the drifted objects there |
+//! | says that a deletion waits for a ConfigMap in the Namespace | delete that |
 //! | names `windlass resume`, or has a stopped run | resume the placement, or the run |
 //! | has a stuck run that names `windlass run skip` | skip the check |
 //! | has a rebalance that can't continue | withdraw it |
@@ -29,7 +29,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use windlass_cluster::clock::{self, Instant};
 use windlass_sim::text;
 
@@ -37,11 +37,11 @@ use super::World;
 use super::users::{REBALANCE, reference};
 use crate::apps::{annotate, path};
 use crate::fleet::delete;
+use crate::oracle::Sight;
 use crate::oracle::history::{Event, Phase};
 use crate::oracle::rules::OPEN_FROM;
 use crate::oracle::verdicts::{Rule, Violation};
 use crate::oracle::view::{self, condition, find, name_of};
-use crate::oracle::{STRANGER, Sight};
 use crate::script::{Act, ClassState, Feature, Name, Quality, Tuning};
 use crate::wish::Wish;
 
@@ -231,36 +231,14 @@ impl World {
             self.join_missing().await;
             self.unmark_members().await;
             clock::sleep(TICK).await;
-            let (net, oracle) = (&self.stage.net, &self.stage.oracle);
+            let net = &self.stage.net;
             let writes = match goal {
                 Goal::Apps => net.changes(),
                 Goal::All => net.writes(),
             };
             let idle = activity.lasted(writes + self.prometheus.state.lock().queries);
             let is_calm = changes.lasted(net.changes()) >= CALM;
-            let mut lacks = Vec::from_iter(
-                self.migrating
-                    .iter()
-                    .filter(|_| goal == Goal::All)
-                    .map(|it| format!("the migration of {it} does not end")),
-            );
-            for wish in oracle.wishes() {
-                let Some(lack) = self.stage.oracle.lack(&self.stage.fleet, wish.name) else {
-                    continue;
-                };
-                lacks.push(format!("{}: {lack}", wish.name));
-                if is_calm {
-                    self.follow_status(&wish, &mut runs).await;
-                }
-            }
-            for member in self
-                .migrating
-                .clone()
-                .into_iter()
-                .filter(|_| is_calm && goal == Goal::All)
-            {
-                self.migrate(member).await;
-            }
+            let lacks = self.lacks(goal, is_calm, &mut runs).await;
             if lacks.is_empty() && (idle >= REST || self.script.apps.is_empty()) {
                 break;
             }
@@ -280,21 +258,52 @@ impl World {
         Ok(())
     }
 
+    /// What is not yet as users want it. Once the fleet is calm, they do something about that.
+    async fn lacks(&mut self, goal: Goal, is_calm: bool, runs: &mut Attempts) -> Vec<String> {
+        let mut lacks = Vec::from_iter(
+            self.migrating
+                .iter()
+                .filter(|_| goal == Goal::All)
+                .map(|it| format!("the migration of {it} does not end")),
+        );
+        for wish in self.stage.oracle.wishes() {
+            let Some(lack) = self.stage.oracle.lack(&self.stage.fleet, wish.name) else {
+                continue;
+            };
+            lacks.push(format!("{}: {lack}", wish.name));
+            if is_calm {
+                self.follow_status(&wish, runs).await;
+            }
+        }
+        for member in self
+            .migrating
+            .clone()
+            .into_iter()
+            .filter(|_| is_calm && goal == Goal::All)
+        {
+            self.migrate(member).await;
+        }
+        lacks
+    }
+
     async fn follow_status(&mut self, wish: &Wish, runs: &mut Attempts) {
         let Some(placement) = view::placement(self.hub(), wish.name) else {
             let mut events = self.hub().objects("events").into_iter();
-            if events.any(|it| it["reason"] == "PlacementMissing") {
+            if events.any(|it| {
+                it["reason"] == "PlacementMissing"
+                    && it.to_string().contains(&format!("\"{}-member", wish.name))
+            }) {
                 self.delete_orphans(wish).await;
             }
             return;
         };
         let status = &placement["status"];
-        self.remove_strangers(wish, status);
+        self.empty_namespaces(wish, status);
         if !wish.is_placed {
             return;
         }
         self.remove_obstacles(wish, &placement);
-        self.undo_drift(wish, status);
+        self.undo_drift(status);
         if status.to_string().contains("windlass resume") {
             self.decide(wish, Act::Resume).await;
             return;
@@ -401,31 +410,43 @@ impl World {
         }
     }
 
-    /// The restore of a member is an edit there. The hub creates a missing Deployment again.
-    fn undo_drift(&self, wish: &Wish, status: &Value) {
+    /// The restore of a member is an edit there. The hub creates a missing object again.
+    fn undo_drift(&self, status: &Value) {
         for entry in view::items(&status["placementStatuses"]) {
-            let member = self.restored.get(text(entry, "/clusterName"));
-            if let Some(member) = member.filter(|_| entry["driftedPlacements"].is_array()) {
-                delete(self.stage.fleet.server(member), &path(&wish.deployment()));
-                self.stage
-                    .oracle
-                    .look(&self.stage.fleet, Sight::Edit(member));
+            let Some(member) = self.restored.get(text(entry, "/clusterName")) else {
+                continue;
+            };
+            for id in view::items(&entry["driftedPlacements"]) {
+                let version = [text(id, "/group"), text(id, "/version")].join("/");
+                let object = json!({ "apiVersion": version.trim_start_matches('/'), "kind": id["kind"], "metadata": id });
+                self.delete_on(member, &path(&object));
             }
         }
     }
 
-    /// Somebody else's object keeps the Namespace on a cluster that the app is leaving.
-    fn remove_strangers(&self, wish: &Wish, status: &Value) {
-        if !status
-            .to_string()
-            .contains(&format!("holds ConfigMap {STRANGER}"))
-        {
-            return;
-        }
+    /// An object that is not the placement's keeps the Namespace on a cluster that the app is leaving.
+    fn empty_namespaces(&self, wish: &Wish, status: &Value) {
+        let status = status.to_string();
         for member in view::being_unbound(&self.stage.fleet, wish.name) {
-            self.stage.oracle.guard_stranger(wish.name, member, None);
-            let path = format!("/api/v1/namespaces/{}/configmaps/{STRANGER}", wish.name);
-            delete(self.stage.fleet.server(member), &path);
+            let wait = format!(
+                "{member} (removing; waiting for Namespace {}, which holds ConfigMap ",
+                wish.name
+            );
+            if let Some((_, rest)) = status.split_once(&wait) {
+                let name = rest.split([' ', ',']).next().unwrap();
+                self.delete_on(
+                    member,
+                    &format!("/api/v1/namespaces/{}/configmaps/{name}", wish.name),
+                );
+            }
         }
+    }
+
+    fn delete_on(&self, member: &'static str, path: &str) {
+        self.note(|| format!("USER deletes {path} on {member}"));
+        delete(self.stage.fleet.server(member), path);
+        self.stage
+            .oracle
+            .look(&self.stage.fleet, Sight::Edit(member));
     }
 }

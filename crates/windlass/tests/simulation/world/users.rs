@@ -68,9 +68,15 @@ impl World {
     /// Applies and deletes manifests. Their order is the safe one, unless the script says otherwise.
     async fn write(&mut self, wish: &Wish, mut manifests: Vec<Manifest>) {
         let is_shuffled = self.script.fleet.with.contains(&Trait::AnyOrder);
+        // The API server refuses an object before its Namespace, and an Addon's render comes from the hub.
+        let is_fixed = |it: &Manifest| {
+            it.object["kind"] == "Namespace"
+                || it.object["kind"] == "Addon"
+                || name_of(&it.object) == "render"
+        };
+        manifests.sort_by_key(|it| is_shuffled && !is_fixed(it));
         while !manifests.is_empty() {
-            // The API server refuses an object before its Namespace.
-            let may_choose = is_shuffled && manifests[0].object["kind"] != "Namespace";
+            let may_choose = is_shuffled && !is_fixed(&manifests[0]);
             let choices = if may_choose { manifests.len() } else { 1 };
             let at = if choices > 1 {
                 self.random.below(choices as u64)
@@ -172,14 +178,7 @@ impl World {
             }
             Act::Evict { member } => self.evict(&wish, self.member(member)?)?,
             Act::Rebalance { from, to } => {
-                let request =
-                    json!({ "moves": [{ "from": self.member(from)?, "to": self.member(to)? }] });
-                annotate(
-                    self.hub(),
-                    &path(&wish.placement()),
-                    REBALANCE,
-                    &json!(request.to_string()),
-                );
+                self.rebalance(&wish, self.member(from)?, self.member(to)?);
             }
             Act::Await { member } => {
                 let member = self.member(member)?;
@@ -189,6 +188,16 @@ impl World {
             }
         }
         Some(())
+    }
+
+    fn rebalance(&self, wish: &Wish, from: &str, to: &str) {
+        let request = json!({ "moves": [{ "from": from, "to": to }] }).to_string();
+        annotate(
+            self.hub(),
+            &path(&wish.placement()),
+            REBALANCE,
+            &json!(request),
+        );
     }
 
     async fn reconfigure(&mut self, mut wish: Wish, act: Act) -> Option<()> {
@@ -231,8 +240,11 @@ impl World {
     async fn remove(&mut self, mut wish: Wish) {
         wish.is_placed = false;
         self.stage.oracle.add(wish.name, Event::Paused(false));
-        for run in view::runs_of(self.hub(), wish.name) {
-            self.stage.fleet.delete(&path(&run));
+        // Some users have their runs beside the placement, and delete both.
+        if once_in(&mut self.random, 2) {
+            for run in view::runs_of(self.hub(), wish.name) {
+                self.stage.fleet.delete(&path(&run));
+            }
         }
         self.configure(&wish).await;
     }
@@ -380,7 +392,7 @@ impl World {
         (!is_refused).then(|| {
             self.stage
                 .oracle
-                .guard_stranger(wish.name, member, Some(text(&made, "/metadata/uid")));
+                .guard_stranger(wish.name, member, text(&made, "/metadata/uid"));
         })
     }
 }

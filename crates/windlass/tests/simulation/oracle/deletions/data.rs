@@ -118,10 +118,12 @@ impl State {
                 .ever
                 .contains(&spot.1)
         };
-        let class = match owners.is_empty() || owners.iter().any(has_selected) {
-            true => Class::ClaimLost,
-            false => Class::InheritedClaimLost,
-        };
+        let class =
+            match !self.has_excluded_claims || owners.is_empty() || owners.iter().any(has_selected)
+            {
+                true => Class::ClaimLost,
+                false => Class::InheritedClaimLost,
+            };
         (!is_given_up && waited < RETENTION && self.must_have_known(spot.0, bound, sent))
             .then_some((class, why))
     }

@@ -27,7 +27,7 @@ type Series = Vec<(Time, Verdict)>;
 impl<'a> Case<'a> {
     /// Judges a run that changes a cluster of the stage `next`, or that succeeds.
     pub(super) fn gates_are_open(&mut self, run: &Run, next: Option<usize>) {
-        if !self.is_checked(run) {
+        if !self.is_checked(run, self.entry.since) {
             return;
         }
         let changes = self.past.all().filter_map(|entry| {
@@ -51,43 +51,53 @@ impl<'a> Case<'a> {
             let changed = changed.map_or(self.past.created(run), |(_, at)| *at);
             for check in self.checks_in(run, stage) {
                 self.has_not_failed_on_lost(run, check, stage, changed);
-                let (remain, all) = (self.remaining(run, stage), run.in_stage(stage));
-                if remain.is_empty() {
-                    // The first clusters that change stand in for a stage that is gone.
-                    continue;
-                }
-                // A query for the whole stage has no series for a cluster without Pods, and goes on with a replacement.
-                let needs_each = check.name == ERRORS;
-                let clusters = if needs_each { remain } else { all.collect() };
-                let judged = clusters.into_iter().map(|cluster| {
-                    let series = self.series(run, check, cluster, changed);
-                    let is_open = self.gate_is_open(check, &series, next.is_some());
-                    is_open.map_err(|why| format!("check {} {why} on {cluster}", check.name))
-                });
-                let judged = judged.reduce(if needs_each { Result::and } else { Result::or });
-                let why = judged.and_then(Result::err);
-                let has_failed_over = |it: &Event| matches!(it, Event::FailedOver(of, _) if self.wish.members[of].stage == stage);
-                let is_changed = self
-                    .past
-                    .events_since(self.past.created(run))
-                    .any(has_failed_over);
-                let lacks_passes = why.as_ref().is_some_and(|it| it.contains(TOO_FEW));
-                let has_pass = |it| {
-                    self.series(run, check, it, Time::ZERO)
-                        .last()
-                        .is_some_and(|it| it.1 == Verdict::Good)
-                };
-                let is_short = is_changed
-                    && lacks_passes
-                    && self.remaining(run, stage).into_iter().all(has_pass);
-                self.require_in(
-                    is_short.then_some(Situation::PassesFromBeforeFailover),
-                    Rule::CheckNotPassed,
-                    why.is_none(),
-                    why.as_deref().unwrap_or_default(),
-                );
+                self.has_passed(run, check, stage, changed, next.is_some());
             }
         }
+    }
+
+    fn has_passed(
+        &mut self,
+        run: &Run,
+        check: &Check,
+        stage: usize,
+        changed: Time,
+        needs_fresh: bool,
+    ) {
+        let (remain, all) = (self.remaining(run, stage), run.in_stage(stage));
+        if remain.is_empty() {
+            // The first clusters that change stand in for a stage that is gone.
+            return;
+        }
+        // A query for the whole stage has no series for a cluster without Pods, and goes on with a replacement.
+        let needs_each = check.name == ERRORS;
+        let clusters = if needs_each { remain } else { all.collect() };
+        let judged = clusters.into_iter().map(|cluster| {
+            let series = self.series(run, check, cluster, changed);
+            let is_open = self.gate_is_open(check, &series, needs_fresh);
+            is_open.map_err(|why| format!("check {} {why} on {cluster}", check.name))
+        });
+        let judged = judged.reduce(if needs_each { Result::and } else { Result::or });
+        let why = judged.and_then(Result::err);
+        let has_failed_over = |it: &Event| matches!(it, Event::FailedOver(of, _) if self.wish.members[of].stage == stage);
+        let is_changed = self
+            .past
+            .events_since(self.past.created(run))
+            .any(has_failed_over);
+        let lacks_passes = why.as_ref().is_some_and(|it| it.contains(TOO_FEW));
+        let has_pass = |it| {
+            self.series(run, check, it, Time::ZERO)
+                .last()
+                .is_some_and(|it| it.1 == Verdict::Good)
+        };
+        let is_short =
+            is_changed && lacks_passes && self.remaining(run, stage).into_iter().all(has_pass);
+        self.require_in(
+            is_short.then_some(Situation::PassesFromBeforeFailover),
+            Rule::CheckNotPassed,
+            why.is_none(),
+            why.as_deref().unwrap_or_default(),
+        );
     }
 
     /// The checks of a stage. If a run changes nothing in the stage that a check names, it measures the first that changes.
@@ -105,7 +115,14 @@ impl<'a> Case<'a> {
         };
         let has_changed = |stage| {
             let mut states = self.past.run(&run.uid);
-            states.any(|(_, it)| it.in_stage(stage).any(is_changed))
+            // A cluster that is lost before any measurement shows nothing.
+            let is_measured = |cluster| {
+                let mut samples = self.past.samples();
+                samples
+                    .any(|(entry, it)| it.cluster == cluster && entry.at >= self.past.created(run))
+            };
+            let counts = |it| is_changed(it) && (!self.is_lost(run, it) || is_measured(it));
+            states.any(|(_, it)| it.in_stage(stage).any(counts))
         };
         let mut changes = self.past.changes_by(run);
         let stands_in = run.origin != Origin::CatchUp
@@ -133,14 +150,12 @@ impl<'a> Case<'a> {
         self.require(Rule::CheckNotPassed, !has_failed, &why);
     }
 
-    /// Whether the class's checks apply to a run.
-    fn is_checked(&self, run: &Run) -> bool {
-        let classes = self
-            .past
-            .values_since(self.past.created(run), |event| match event {
-                Event::Class(state) => Some(*state),
-                _ => None,
-            });
+    /// Whether the class's checks have applied to a run at every moment since a time.
+    fn is_checked(&self, run: &Run, since: Time) -> bool {
+        let classes = self.past.values_since(since, |event| match event {
+            Event::Class(state) => Some(*state),
+            _ => None,
+        });
         // A rebuilt hub may start a run before it has the workload. The oracle knows a version only by that.
         self.wish.app.has_checks()
             && run.version.is_none_or(|it| it.image != 0)
@@ -155,7 +170,10 @@ impl<'a> Case<'a> {
             .changes_by(run)
             .filter_map(|(_, it)| Some((it.before?, it.version)));
         let changes = Vec::from_iter(changes);
-        if changes.is_empty() || run.origin == Origin::CatchUp || !self.is_checked(run) {
+        if changes.is_empty()
+            || run.origin == Origin::CatchUp
+            || !self.is_checked(run, self.past.created(run))
+        {
             return;
         }
         let changes_image = changes.iter().any(|(old, new)| old.image != new.image);
@@ -213,7 +231,9 @@ impl<'a> Case<'a> {
         let is_first_stage = (0..stage).all(|earlier| run.in_stage(earlier).next().is_none());
         let has_checks = self.checks_of(stage).next().is_some()
             || is_first_stage && run.origin != Origin::CatchUp;
-        if let Some((changed, _)) = first.filter(|_| self.is_checked(run) && has_checks) {
+        if let Some((changed, _)) =
+            first.filter(|_| self.is_checked(run, self.past.created(run)) && has_checks)
+        {
             let is_measured = self
                 .past
                 .samples()

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use super::Case;
 use super::intent::SETTLING;
+use crate::fleet::Delivery;
 use crate::oracle::history::{Assigned, Cluster, Event, Origin, Phase, Run, Time};
 use crate::oracle::rules::{STAGES, UNAVAILABLE_AFTER};
 use crate::oracle::verdicts::{Rule, Situation};
-use crate::script::{Feature, OnExceeded};
+use crate::script::{Failure, Feature, OnExceeded};
 
 /// How long a cluster that answers may take to report that its Pods run, or that they don't.
 const REPORTED: Duration = Duration::from_secs(25);
@@ -20,7 +21,11 @@ impl Case<'_> {
             return self.rolls_back(run);
         }
         let mut states = self.past.run(&run.uid);
-        let is_struck = |it: &Cluster| self.has_left(it, created) || self.was_unavailable(run, it);
+        let is_struck = |it: &Cluster| {
+            self.has_left(it, created)
+                || self.was_unavailable(run, it)
+                || self.is_silent_for_long(it)
+        };
         let has_cause = !run.blames_check
             && (run.is_flawed
                 || self.has_lost_stage(run)
@@ -37,6 +42,14 @@ impl Case<'_> {
     fn has_left(&self, cluster: Cluster, created: Time) -> bool {
         let mut events = self.past.events_since(created);
         events.any(|it| [Event::Unbound(cluster), Event::Dismissed(cluster)].contains(it))
+    }
+
+    /// The hub may take longer than `unavailableAfter` to notice that an agent is silent.
+    fn is_silent_for_long(&self, cluster: Cluster) -> bool {
+        let since = (self.entry.at + REPORTED).saturating_sub(UNAVAILABLE_AFTER);
+        let failures = self.past.failures(cluster, since);
+        self.wish.members[cluster].delivery == Delivery::Agent
+            && failures.iter().all(|it| it.is_some_and(Failure::is_silent))
     }
 
     /// Whether the hub may have seen a cluster without ready Pods of the run's version for `unavailableAfter`.

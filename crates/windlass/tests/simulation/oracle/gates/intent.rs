@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::Case;
-use crate::oracle::history::{Assigned, Assigner, Event, Origin, Past, Phase, Run};
+use crate::oracle::history::{Assigned, Assigner, Cluster, Event, Origin, Past, Phase, Run, Time};
 use crate::oracle::rules::SOAK;
 use crate::oracle::verdicts::{Rule, Situation};
 use crate::script::{ClassState, Feature, Gate, Quality};
@@ -146,18 +146,32 @@ impl Case<'_> {
         );
     }
 
-    /// A revert makes an image newer than its tag says.
+    /// An image is as old as its last publication before a cluster got it. So a revert makes it newer than its tag says.
     fn is_oldest(&self, assigned: &Assigned) -> bool {
-        let (images, own) = (
-            self.current_images(assigned.cluster),
-            assigned.version.image,
-        );
-        let is_reverted = |image| {
-            self.past
+        let age = |cluster: Cluster, image: u64| {
+            let mut changes = self.past.assignments();
+            let given = changes.rfind(|(_, it)| (it.cluster, it.version.image) == (cluster, image));
+            let reverts = self
+                .past
                 .all()
-                .any(|it| matches!(it.event, Event::Reverted { image: it, .. } if it == image))
+                .filter(|it| Some(it.at) <= given.map(|(at, _)| at));
+            let last = reverts.filter_map(|entry| match entry.event {
+                Event::Reverted { image: it, newest } if it == image => Some((newest, entry.at)),
+                _ => None,
+            });
+            last.last().unwrap_or((image, Time::ZERO))
         };
-        images.contains(&own) && images.iter().all(|it| *it >= own || is_reverted(*it))
+        let (own, others) = (assigned.version.image, self.wish.members.keys().copied());
+        let others = others.filter(|it| *it != assigned.cluster);
+        let newest = |it| {
+            self.images_of(it)
+                .into_iter()
+                .map(|image| age(it, image))
+                .max()
+        };
+        let oldest = others.clone().filter_map(newest).min();
+        let mut holders = others.filter(|it| self.images_of(it).contains(&own));
+        holders.any(|it| Some(age(it, own)) <= oldest)
     }
 
     /// Whether a user's rollback of a rolling update may be in force, and explains a change to an earlier image.
@@ -250,6 +264,15 @@ impl Case<'_> {
         let run = run.filter(|it| it.origin.goes_back() && it.phase != Phase::RollingBack);
         if let Some((run, turn)) = run.and_then(|it| Some((it, it.clusters.get(assigned.cluster)?)))
         {
+            let why = "a rollback assigns another version than its own";
+            self.require(Rule::WrongVersion, turn.version == assigned.version, why);
+            let is_asked =
+                run.origin == Origin::Return || self.past.has(&Event::RollbackAsked(true));
+            self.require(
+                Rule::UnsoundRun,
+                is_asked,
+                "a rollback runs that nobody has asked for",
+            );
             self.has_done_tasks(run, turn.stage);
         }
     }
