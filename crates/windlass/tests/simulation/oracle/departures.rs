@@ -186,13 +186,18 @@ impl Departures {
             .policy
             .as_ref()
             .is_none_or(|it| it.picks.is_some());
-        // Only PickN may stay away from a cluster that its policy allows again.
+        // Only PickN may stay away from a cluster that its policy allows again, unless that is cordoned.
         let is_under_way = |Departure(cluster, reason): &Departure| {
             let binding = scene.binding(cluster);
             deleting.contains(cluster)
                 || binding.is_some_and(|it| match reason {
                     Reason::Moved => it.says_it_leaves(),
-                    Reason::Deselected => !it.is_selected() && (picks || self.is_edited),
+                    Reason::Deselected => {
+                        !it.is_selected()
+                            && (picks
+                                || self.is_edited
+                                || scene.health.has(cluster, Trouble::Cordon))
+                    }
                     _ => !it.is_selected(),
                 })
         };

@@ -118,7 +118,14 @@ impl Recorder {
             let is_other_run = old.is_none_or(|old| old.run != now.run);
             let is_open = |uid: &String| self.runs.get(uid).is_some_and(|it| !it.phase.is_over());
             let by = match now.run.clone() {
-                _ if binding.stands_in() && old.is_none() => Assigner::Move,
+                // A run gives a replacement its first version if the lost cluster had none.
+                _ if binding.stands_in()
+                    && old.is_none()
+                    && !(now.run.as_ref().is_some_and(is_open)
+                        && is_first_of_move(scene, binding)) =>
+                {
+                    Assigner::Move
+                }
                 Some(uid) if is_other_run && (old.is_some() || is_open(&uid)) => Assigner::Run(uid),
                 _ if now.is_failed_over && scene.wish.app.is_staged() => Assigner::Move,
                 Some(uid) if old.is_some() || is_open(&uid) => Assigner::Run(uid),
@@ -178,8 +185,8 @@ impl Recorder {
             let binding = scene.binding(cluster);
             binding.is_none_or(|it| it.is_failed_over() || it.is_leaving())
                 || scene.health.has(cluster, Trouble::Absence)
-// `departures` judges this.
-|| asked.is_edited() && scene.health.has(cluster, Trouble::Cordon)
+                // `departures` judges this.
+                || asked.is_edited() && scene.health.has(cluster, Trouble::Cordon)
                 || asked.reason(cluster, scene.clear - RACE) > Some(Reason::Moved)
                 || scene.wish.app.on_return.is_some()
                     && scene.health.may_fail_over(scene.fleet, cluster, scene.sent)
@@ -272,6 +279,12 @@ impl Recorder {
             }),
         }
     }
+}
+
+/// Whether the cluster that a binding replaces has no version.
+fn is_first_of_move(scene: &Scene<'_>, binding: &view::Bound) -> bool {
+    let home = binding.role.replaces.and_then(|it| scene.binding(it));
+    home.is_some_and(|it| it.snapshot().is_empty())
 }
 
 /// Whether a user has approved that a run skips its tasks.

@@ -14,7 +14,7 @@ use crate::script::{Failure, Feature, OnExceeded};
 const REPORTED: Duration = Duration::from_secs(25);
 
 impl Case<'_> {
-    /// Only bad values, or a cluster that leaves or doesn't become available, may fail a run.
+    /// Only bad values, a deleted placement, or a cluster that leaves or doesn't become available, may fail a run.
     pub(super) fn failed(&mut self, run: &Run, created: Time) {
         if self.has_failed_check(created) {
             self.count(Situation::FailedByCheck, true);
@@ -28,6 +28,7 @@ impl Case<'_> {
         };
         let has_cause = !run.blames_check
             && (run.is_flawed
+                || !self.wish.is_placed
                 || self.has_lost_stage(run)
                 || states.any(|(_, it)| it.clusters.keys().any(is_struck)));
         let situation = match self.wish.has(Feature::DoubtingOperator) && !run.blames_check {

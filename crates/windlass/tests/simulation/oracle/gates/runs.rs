@@ -106,7 +106,8 @@ impl Case<'_> {
 
     /// A cluster that came earlier in the run must have been ready with the version, and must still be.
     fn works(&mut self, run: &Run, cluster: Cluster) {
-        if self.is_lost(run, cluster) {
+        // A version from before users applied the workload has nothing that could be unready.
+        if self.is_lost(run, cluster) || run.clusters[cluster].version.image == 0 {
             return;
         }
         let (version, is_ready) = (run.clusters[cluster].version, false);
@@ -287,7 +288,13 @@ impl Case<'_> {
                 "a catch-up run has another version than the last success",
             );
         }
-        let mut runs = self.past.runs().map(|(_, it)| it);
+        // The run of an earlier placement of this name may be deleted late.
+        let is_own = |run: &&Run| {
+            self.past
+                .run(&run.uid)
+                .any(|(_, it)| it.phase != Phase::Deleted)
+        };
+        let mut runs = self.past.runs().map(|(_, it)| it).filter(is_own);
         let same = runs.rfind(|it| it.origin == Origin::NewVersion && it.version == Some(version));
         if let Some(same) = same.filter(|_| run.origin == Origin::NewVersion) {
             // The earlier run may have started with the first of several changes.
