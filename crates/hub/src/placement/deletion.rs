@@ -273,7 +273,11 @@ fn drop_leaving_clusters(
         return false;
     };
     let was = entries.len();
-    entries.retain(|it| it.cluster_name.as_deref().is_some_and(|name| held.contains(name)));
+    entries.retain(|it| {
+        it.cluster_name
+            .as_deref()
+            .is_some_and(|name| held.contains(name))
+    });
     entries.len() < was
 }
 
