@@ -100,4 +100,19 @@ pub const EXPECTED: &[Expected] = &[
         rule: Rule::StatusSilent,
         situation: Situation::InstallNeverRecorded,
     },
+    Expected {
+        name: "excluded-hooks-update-all-at-once",
+        rule: Rule::TooManyUnavailable,
+        situation: Situation::HooksExcluded,
+    },
+    Expected {
+        name: "restore-downgrades-evicted-cluster",
+        rule: Rule::Downgraded,
+        situation: Situation::EvictedAfterBackup,
+    },
+    Expected {
+        name: "eviction-turns-ready",
+        rule: Rule::FalseReady,
+        situation: Situation::ReadyWhileGivenUp,
+    },
 ];

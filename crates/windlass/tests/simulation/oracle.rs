@@ -58,6 +58,7 @@ use windlass_cluster::clock::{self, Instant};
 use self::authored::Authored;
 use self::brake::Brake;
 use self::deletions::Deletions;
+use self::deletions::model::Flags;
 use self::gates::Case;
 pub use self::gates::tests::BROKEN_HISTORIES;
 use self::health::{Health, Trouble};
@@ -107,6 +108,7 @@ struct Look<'a> {
     clear: Instant,
     restored: Option<Instant>,
     rebuilt: Option<Instant>,
+    excludes_jobs: bool,
 }
 
 /// What the rules see of an app at one moment.
@@ -122,6 +124,7 @@ struct Scene<'a> {
     /// When the hub was last restored from etcd, and from objects.
     restored: Option<Instant>,
     rebuilt: Option<Instant>,
+    excludes_jobs: bool,
     wish: &'a Wish,
     authored: &'a Authored,
     bindings: &'a [Bound],
@@ -162,6 +165,8 @@ struct Surroundings {
     outages: Outages,
     restored: Option<Instant>,
     rebuilt: Option<Instant>,
+    /// Whether the hub's flags keep it from placing Jobs.
+    excludes_jobs: bool,
 }
 
 impl Surroundings {
@@ -175,6 +180,7 @@ impl Surroundings {
             clear: self.outages.last_clear(HUB, sent),
             restored: self.restored,
             rebuilt: self.rebuilt,
+            excludes_jobs: self.excludes_jobs,
         }
     }
 }
@@ -201,6 +207,13 @@ impl Oracle {
             begun: clock::monotonic(),
             state: Mutex::default(),
         }
+    }
+
+    /// Returns the flags that users have given the hub that starts.
+    pub fn hub_starts(&self) -> Flags {
+        let flags = self.deletions.state().model.flags;
+        self.state.lock().around.excludes_jobs = flags == Flags::AllowFewKinds;
+        flags
     }
 
     pub fn watch(&self, wish: &Wish, rules: Rules) {

@@ -346,6 +346,9 @@ impl Availability {
                 .count();
             let situation = match others < updating.len() && others < 2 {
                 true => Some(Situation::RunningCopyRebound),
+                false if scene.excludes_jobs && scene.wish.has(Feature::Hooks) => {
+                    Some(Situation::HooksExcluded)
+                }
                 false => is_forgotten.then_some(Situation::RestoredBeforeFirstVersion),
             };
             verdicts.require_in(situation, Rule::TooManyUnavailable, holds, || {

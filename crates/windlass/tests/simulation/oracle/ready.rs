@@ -146,7 +146,10 @@ impl Readiness {
             // Until the threshold is over, the hub has nothing but the report from the backup.
             return;
         }
-        let situation = is_restored.then_some(Situation::ReadyAfterRestore);
+        let is_given_up = scene.binding(cluster).is_some_and(|it| !it.is_selected());
+        let situation = (is_given_up && grace.is_zero())
+            .then_some(Situation::ReadyWhileGivenUp)
+            .or(is_restored.then_some(Situation::ReadyAfterRestore));
         verdicts.require_in(situation, Rule::FalseReady, is_right, || {
             let (there, wanted) = (scene.copies.get(cluster), scene.authored);
             format!("it is Ready, and {cluster} has {there:?} instead of {wanted:?}")

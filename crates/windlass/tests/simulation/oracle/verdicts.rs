@@ -64,7 +64,8 @@ situations! {
         EditAfterRollback RevertAfterRollback RevertAfterFailure RollbackWithWaitingTime ChangedWhilePaused
         PublishedWhilePaused PublishedWhileStopped SyncedWhilePaused AppliedSlowly ClassDetached
         // Delivery.
-        HookRan HookHangs InstallNeverRecorded VariantDelivered EnvelopesListed DiedInDelivery TakeoverOfRunningApp RunningCopyRebound
+        HookRan HookHangs HooksExcluded InstallNeverRecorded VariantDelivered EnvelopesListed DiedInDelivery
+        TakeoverOfRunningApp RunningCopyRebound
         LeftoverOfReleasedCopy LeftoverOfRollback
         // Failures and moves.
         AgentSilent NodesLost ClusterFull LockedOutForLong LostClusterFailsOver BrakeEngaged FailoversInLine
@@ -74,10 +75,10 @@ situations! {
         PassesFromBeforeFailover MoveHoldsLastCluster
         // Removals.
         DeselectedCopyRemoved LeavesCordonedCluster ClusterLeft PartlyRemoved ObjectPruned DataRetained RetentionEnded
-        SurplusWithData ExcludedClaimInherited OrphansDeleted ReselectedAfterRemoval
+        SurplusWithData ExcludedClaimInherited OrphansDeleted ReselectedAfterRemoval ReadyWhileGivenUp
         // Restores.
         RestoreUnnoticed RestoredBeforeFirstVersion RestoredAfterScaling RebuiltAfterScaling ReadyAfterRestore
-        MemberRestored HookAfterRestore UnhealthyInBackup;
+        MemberRestored HookAfterRestore UnhealthyInBackup EvictedAfterBackup;
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

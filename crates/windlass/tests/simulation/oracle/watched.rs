@@ -67,6 +67,7 @@ impl Found {
             clear: look.clear,
             restored: look.restored,
             rebuilt: look.rebuilt,
+            excludes_jobs: look.excludes_jobs,
             wish,
             authored: &self.authored,
             bindings: &self.bindings,

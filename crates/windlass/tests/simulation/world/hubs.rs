@@ -32,7 +32,7 @@ impl Hubs {
                 loop {
                     let process = Process::default();
                     hubs.processes.lock().push(process.clone());
-                    options.filter = filter(stage.oracle.deletions.state().model.flags);
+                    options.filter = filter(stage.oracle.hub_starts());
                     let settings = Settings {
                         providers: providers(),
                         ..Settings::default()

@@ -1,6 +1,7 @@
 //! The hub's decisions: the bindings that it adds, changes and deletes.
 
 use super::{Availability, UNNOTICED, is_surprised, serves, sum, target};
+use crate::oracle::authored::Policy;
 use crate::oracle::departures::{Departures, Reason};
 use crate::oracle::health::Trouble;
 use crate::oracle::history::RACE;
@@ -206,8 +207,12 @@ impl Availability {
         {
             return;
         }
+        // A cluster that the policy gives up before the app has reached it has no copy.
+        let best = scene.authored.policy.as_ref().map(Policy::best);
         let has_app = |it: &&Bound| {
             !it.snapshot().is_empty()
+                && (scene.copies.contains_key(it.cluster)
+                    || best.is_none_or(|all| all.contains(&it.cluster)))
                 && !self.twins.contains_key(it.cluster)
                 && (!it.is_failed_over() || self.twins.values().any(|home| *home == it.cluster))
         };

@@ -26,8 +26,14 @@ impl Case<'_> {
         let why = "a workload goes back, although nobody has asked for that";
         let is_new = matches!(&all[asked].event, Event::Assigned(it) if it.before.is_none() && it.by != Assigner::Backup);
         self.count(Situation::WentBack, true);
-        let situation =
-            (is_new && !is_known && given.is_some()).then_some(Situation::RunningCopyRebound);
+        // The backup has a binding that the hub has replaced since.
+        let is_replaced = matches!(
+            all.get(last).map(|it| &it.event),
+            Some(Event::Forgotten(..))
+        ) && Past(&all[asked..]).has(&Event::Dismissed(cluster));
+        let situation = (is_new && !is_known && given.is_some())
+            .then_some(Situation::RunningCopyRebound)
+            .or(is_replaced.then_some(Situation::EvictedAfterBackup));
         self.require_in(situation, Rule::Downgraded, has_cause, why);
     }
 

@@ -248,6 +248,7 @@ impl<'a> Case<'a> {
         let since = self.entry.since.saturating_sub(REPLANNED);
         let states = self.past.values_since(since, |event| match event {
             Event::FailedOver(of, is_so) if *of == sample.cluster => Some(*is_so),
+            Event::Unbound(of) if *of == sample.cluster => Some(false),
             _ => None,
         });
         let is_old = self
