@@ -101,7 +101,7 @@ fn write(world: &World, deed: &Do) {
     );
     let on_hub = |path: &str, change: &Value| patch(world, HUB, path, change);
     let status_of = |path: &str, status: &Value| {
-        on_hub(&format!("{path}/status"), &json!({ "status": status }))
+        on_hub(&format!("{path}/status"), &json!({ "status": status }));
     };
     match deed {
         Do::Class(spec) => on_hub(
@@ -131,7 +131,7 @@ fn write(world: &World, deed: &Do) {
         }
         Do::Binding(member, change) => on_hub(&path(&binding(world, *member).object), change),
         Do::BindingStatus(member, status) => {
-            status_of(&path(&binding(world, *member).object), status)
+            status_of(&path(&binding(world, *member).object), status);
         }
         Do::Bind(member, change) => bind(world, *member, change),
         Do::Unbind(member) => fleet.delete(&path(&binding(world, *member).object)),

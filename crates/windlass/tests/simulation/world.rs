@@ -217,7 +217,7 @@ impl World {
                 Delivered::Workload => "/deployments/",
             }),
             Happening::Outage { how, seconds } => {
-                self.troubles.fail(HUB, how, duration(seconds)).await?
+                self.troubles.fail(HUB, how, duration(seconds)).await?;
             }
             Happening::Jump { seconds } => simulated::jump(SignedDuration::from_secs(seconds)),
             Happening::Pass { hours } => {
@@ -232,7 +232,7 @@ impl World {
             Happening::BackUp => self.back_up()?,
             Happening::Restart => self.hubs.kill(),
             Happening::Restore { seconds } => {
-                self.restore(Replaced::Restored, duration(seconds)).await?
+                self.restore(Replaced::Restored, duration(seconds)).await?;
             }
             Happening::RestoreUnnoticed => self.restore(Replaced::Unnoticed, duration(10)).await?,
             Happening::Rebuild { from } => self.rebuild(from).await?,

@@ -64,7 +64,7 @@ pub(super) fn count_event(wish: &Wish, past: Past<'_>, event: &Event, verdicts: 
         }
         Event::Replaced => verdicts.count(Situation::SyncedWhilePaused, is_paused()),
         Event::Dismissed(cluster) => {
-            verdicts.count(Situation::UpdatedClusterDismissed, is_updated(*cluster))
+            verdicts.count(Situation::UpdatedClusterDismissed, is_updated(*cluster));
         }
         Event::Failure(cluster, Some(Failure::Pods | Failure::Nodes)) => {
             verdicts.count(Situation::CanaryCrashed, is_updated(*cluster));

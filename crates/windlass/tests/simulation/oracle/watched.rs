@@ -170,7 +170,7 @@ impl Watched {
         for event in &mut events {
             match event {
                 Event::Assigned(assigned) if look.sight == Sight::Backup => {
-                    assigned.by = Assigner::Backup
+                    assigned.by = Assigner::Backup;
                 }
                 Event::Run(run) if run.phase.is_over() || run.phase == Phase::RollingBack => {
                     it.availability.interrupt();

@@ -150,7 +150,7 @@ impl World {
             Act::Remove => self.remove(wish).await,
             Act::Recreate { what, seconds } => {
                 self.recreate(wish, what, Duration::from_secs(seconds))
-                    .await?
+                    .await?;
             }
             Act::Weigh { .. }
             | Act::Exclude { .. }

@@ -155,11 +155,11 @@ impl Case<'_> {
                 .past
                 .all()
                 .filter(|it| Some(it.at) <= given.map(|(at, _)| at));
-            let last = reverts.filter_map(|entry| match entry.event {
+            let mut last = reverts.filter_map(|entry| match entry.event {
                 Event::Reverted { image: it, newest } if it == image => Some((newest, entry.at)),
                 _ => None,
             });
-            last.last().unwrap_or((image, Time::ZERO))
+            last.next_back().unwrap_or((image, Time::ZERO))
         };
         let (own, others) = (assigned.version.image, self.wish.members.keys().copied());
         let others = others.filter(|it| *it != assigned.cluster);
