@@ -213,7 +213,7 @@ impl Objects {
                     verdicts.count(Situation::ObjectPruned, true);
                     continue;
                 }
-                _ if self.may_go(scene, asked, place, verdicts) => continue,
+                _ if self.may_go(scene, asked, cluster, *part, verdicts) => continue,
                 Some(_) => "is made anew".to_owned(),
                 None => "is deleted".to_owned(),
             };
@@ -232,10 +232,10 @@ impl Objects {
         &self,
         scene: &Scene<'_>,
         asked: &Departures,
-        place: &(Cluster, Part),
+        cluster: Cluster,
+        part: Part,
         verdicts: &mut Verdicts,
     ) -> bool {
-        let (cluster, part) = *place;
         let holds_data = matches!(part, Part::Claim | Part::Namespace)
             && self.data_since(scene, cluster).is_some();
         match asked.removal(scene, cluster) {

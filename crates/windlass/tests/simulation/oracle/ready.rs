@@ -146,8 +146,8 @@ impl Readiness {
             // Until the threshold is over, the hub has nothing but the report from the backup.
             return;
         }
-        let is_given_up = scene.binding(cluster).is_some_and(|it| !it.is_selected());
-        let situation = (is_given_up && grace.is_zero())
+        let is_given_up = scene.binding(cluster).is_none_or(|it| !it.is_selected());
+        let situation = is_given_up
             .then_some(Situation::ReadyWhileGivenUp)
             .or(is_restored.then_some(Situation::ReadyAfterRestore));
         verdicts.require_in(situation, Rule::FalseReady, is_right, || {

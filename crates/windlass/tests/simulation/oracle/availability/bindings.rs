@@ -1,7 +1,7 @@
 //! The hub's decisions: the bindings that it adds, changes and deletes.
 
 use super::{Availability, UNNOTICED, is_surprised, serves, sum, target};
-use crate::oracle::authored::Policy;
+
 use crate::oracle::departures::{Departures, Reason};
 use crate::oracle::health::Trouble;
 use crate::oracle::history::RACE;
@@ -84,7 +84,7 @@ impl Availability {
                 None => self.added(scene, asked, now, verdicts),
             }
             if old.is_none_or(|it| it.snapshot().is_empty()) && !now.snapshot().is_empty() {
-                self.surges(scene, now, verdicts);
+                self.surges(scene, asked, now, verdicts);
             }
             self.moved.extend(
                 now.role
@@ -200,7 +200,13 @@ impl Availability {
     }
 
     /// Judges the first version of a binding. `maxSurge` is a quarter of the target, rounded up.
-    fn surges(&self, scene: &Scene<'_>, binding: &Bound, verdicts: &mut Verdicts) {
+    fn surges(
+        &self,
+        scene: &Scene<'_>,
+        asked: &Departures,
+        binding: &Bound,
+        verdicts: &mut Verdicts,
+    ) {
         if scene.wish.app.is_staged()
             || binding.stands_in()
             || scene.copies.contains_key(binding.cluster)
@@ -208,11 +214,11 @@ impl Availability {
             return;
         }
         // A cluster that the policy gives up before the app has reached it has no copy.
-        let best = scene.authored.policy.as_ref().map(Policy::best);
+        let is_dropped =
+            |it| asked.has(it, Reason::Deselected, scene.sent) && !scene.copies.contains_key(it);
         let has_app = |it: &&Bound| {
             !it.snapshot().is_empty()
-                && (scene.copies.contains_key(it.cluster)
-                    || best.is_none_or(|all| all.contains(&it.cluster)))
+                && !is_dropped(it.cluster)
                 && !self.twins.contains_key(it.cluster)
                 && (!it.is_failed_over() || self.twins.values().any(|home| *home == it.cluster))
         };

@@ -27,10 +27,12 @@ impl Case<'_> {
         let is_new = matches!(&all[asked].event, Event::Assigned(it) if it.before.is_none() && it.by != Assigner::Backup);
         self.count(Situation::WentBack, true);
         // The backup has a binding that the hub has replaced since.
+        let is_remembered = |it: &Entry| matches!(&it.event, Event::Assigned(it) if it.cluster == cluster && it.by != Assigner::Backup);
+        let remembered = all.iter().rposition(is_remembered).unwrap_or(0);
         let is_replaced = matches!(
             all.get(last).map(|it| &it.event),
             Some(Event::Forgotten(..))
-        ) && Past(&all[asked..]).has(&Event::Dismissed(cluster));
+        ) && Past(&all[remembered..]).has(&Event::Dismissed(cluster));
         let situation = (is_new && !is_known && given.is_some())
             .then_some(Situation::RunningCopyRebound)
             .or(is_replaced.then_some(Situation::EvictedAfterBackup));

@@ -168,6 +168,7 @@ fn violations(features: &str, text: &str) -> Vec<String> {
         format!("given member\ngiven member stage=1\ngiven member stage=1\ngiven web {features}");
     let (rules, mut wish) = (rules(), Wish::new(Name::Web, &setup.parse().unwrap()));
     wish.bad.insert(8);
+    wish.is_placed = true;
     let (mut own, mut base, mut found) = (Vec::new(), Vec::new(), Vec::new());
     for line in text.split(',') {
         let words: Vec<_> = line.split_whitespace().collect();
