@@ -280,9 +280,7 @@ pub fn roll_up(picture: &Picture, outcome: &Outcome<'_>) -> Aggregate {
             binding,
             desired_digest: *desired,
             snapshot_index: index.as_deref(),
-            current_policy: outcome
-                .policy_snapshot
-                .is_none_or(|latest| binding.spec.scheduling_policy_snapshot_name == latest),
+            current_policy: counts(binding, outcome.policy_snapshot),
             held_back: outcome.held.contains(&binding.name_any()),
             unreachable: picture.unreachable.contains(&binding.spec.target_cluster),
         });
