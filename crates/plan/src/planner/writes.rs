@@ -122,7 +122,12 @@ impl<'a> Next<'a> {
             Origin::RollingUpdate(_) if !is_new => {}
             Origin::RollingUpdate(change) => self.note_way_back(*change),
             Origin::Run(run) => self.note_run(run),
-            Origin::Inherited => self.record.update_run = None,
+            Origin::Inherited => {
+                self.record.update_run = None;
+                if is_rolling && self.cluster.had().is_none() && !self.context.gates.is_empty() {
+                    self.note_way_back(Change::Replacement);
+                }
+            }
         }
     }
 
