@@ -58,7 +58,7 @@ pub(crate) struct Pass<'a> {
 }
 
 impl Pass<'_> {
-    /// Runs the pass under the Work's lock. Retries once if the AppliedWork has changed, or a Namespace is not new.
+    /// Runs the pass under the Work's lock. Retries once if the AppliedWork may have changed, or a Namespace is not new.
     pub async fn run(&self) -> Passed {
         let work_lock = self.works.lock(&self.desired.work_name);
         let _guard = work_lock.lock().await;
@@ -68,7 +68,7 @@ impl Pass<'_> {
             .echoes()
             .during(&self.desired.work_name);
         let mut result = self.attempt().await;
-        if let Err(ApiError::Conflict(_) | ApiError::NotFound(_)) = result {
+        if self.may_be_outdated(&result) {
             // The AppliedWork is read again, and everything is checked once more.
             result = match self.works.read(&self.desired.work_name).await {
                 Ok(_) => self.attempt().await,
@@ -92,6 +92,18 @@ impl Pass<'_> {
                 error: Some(error),
                 ..Outcome::default()
             }),
+        }
+    }
+
+    /// Whether an attempt may have used an outdated AppliedWork. An attempt that keeps a version writes nothing, so no
+    /// conflict would reveal that.
+    fn may_be_outdated(&self, result: &Result<Passed, ApiError>) -> bool {
+        match result {
+            Ok(Err(kept)) => self
+                .known
+                .is_some_and(|it| it.kept.as_ref() != Some(&kept.record)),
+            Ok(Ok(_)) => false,
+            Err(error) => matches!(error, ApiError::Conflict(_) | ApiError::NotFound(_)),
         }
     }
 
