@@ -111,8 +111,23 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::EvictedAfterBackup,
     },
     Expected {
-        name: "eviction-turns-ready",
-        rule: Rule::FalseReady,
-        situation: Situation::ReadyWhileGivenUp,
+        name: "restored-hub-shrinks-first",
+        rule: Rule::ReplicasDrop,
+        situation: Situation::RestoredBeforeFirstVersion,
+    },
+    Expected {
+        name: "reselected-cluster-loses-override",
+        rule: Rule::SharedObjectLost,
+        situation: Situation::ProtectedClusterReselected,
+    },
+    Expected {
+        name: "unused-binding-releases-claim",
+        rule: Rule::NoWayOut,
+        situation: Situation::ClaimOfUnusedBinding,
+    },
+    Expected {
+        name: "migrated-envelope-blocks-placement",
+        rule: Rule::NoWayOut,
+        situation: Situation::EnvelopeOfFormerAgent,
     },
 ];

@@ -49,6 +49,7 @@ pub mod view;
 mod watched;
 
 use std::collections::BTreeMap;
+use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -103,33 +104,40 @@ struct Look<'a> {
     fleet: &'a Fleet,
     health: &'a Health,
     brake: &'a Brake,
-    sight: Sight,
-    sent: Instant,
-    clear: Instant,
-    restored: Option<Instant>,
-    rebuilt: Option<Instant>,
-    excludes_jobs: bool,
-}
-
-/// What the rules see of an app at one moment.
-struct Scene<'a> {
-    fleet: &'a Fleet,
-    health: &'a Health,
-    brake: &'a Brake,
+    hub: HubSetUp,
     sight: Sight,
     /// When the hub or the agent sent the write that led here.
     sent: Instant,
     /// The last moment up to then when the hub certainly had a current view of its own objects.
     clear: Instant,
-    /// When the hub was last restored from etcd, and from objects.
+}
+
+/// What administrators have done with the hub.
+#[derive(Clone, Copy, Default)]
+struct HubSetUp {
+    /// When it was last restored from etcd, and from objects.
     restored: Option<Instant>,
     rebuilt: Option<Instant>,
+    /// Whether its flags keep it from placing Jobs.
     excludes_jobs: bool,
+}
+
+/// What the rules see of an app during a look.
+struct Scene<'a> {
+    look: &'a Look<'a>,
     wish: &'a Wish,
     authored: &'a Authored,
     bindings: &'a [Bound],
     copies: &'a Copies,
     ready: &'a BTreeMap<Cluster, Instant>,
+}
+
+impl<'a> Deref for Scene<'a> {
+    type Target = Look<'a>;
+
+    fn deref(&self) -> &Self::Target {
+        self.look
+    }
 }
 
 impl Scene<'_> {
@@ -163,10 +171,7 @@ struct Surroundings {
     health: Health,
     brake: Brake,
     outages: Outages,
-    restored: Option<Instant>,
-    rebuilt: Option<Instant>,
-    /// Whether the hub's flags keep it from placing Jobs.
-    excludes_jobs: bool,
+    hub: HubSetUp,
 }
 
 impl Surroundings {
@@ -175,12 +180,10 @@ impl Surroundings {
             fleet,
             health: &self.health,
             brake: &self.brake,
+            hub: self.hub,
             sight,
             sent,
             clear: self.outages.last_clear(HUB, sent),
-            restored: self.restored,
-            rebuilt: self.rebuilt,
-            excludes_jobs: self.excludes_jobs,
         }
     }
 }
@@ -212,7 +215,7 @@ impl Oracle {
     /// Returns the flags that users have given the hub that starts.
     pub fn hub_starts(&self) -> Flags {
         let flags = self.deletions.state().model.flags;
-        self.state.lock().around.excludes_jobs = flags == Flags::AllowFewKinds;
+        self.state.lock().around.hub.excludes_jobs = flags == Flags::AllowFewKinds;
         flags
     }
 
@@ -401,10 +404,10 @@ impl Oracle {
             .verdicts
             .count(Situation::RestoreUnnoticed, replaced == Replaced::Unnoticed);
         if replaced == Replaced::Rebuilt {
-            state.around.rebuilt = now;
+            state.around.hub.rebuilt = now;
             self.record_for_all(&mut state, &Event::Rebuilt);
         } else {
-            state.around.restored = now;
+            state.around.hub.restored = now;
         }
         drop(state);
         self.look(fleet, Sight::Backup);
@@ -429,6 +432,7 @@ impl Oracle {
         if state.apps.is_empty() {
             return;
         }
+        let known = state.verdicts.violations.len();
         self.look_around(state, fleet, sight);
         // The dependency comes first, so its history is complete when the dependent app is judged.
         for app in Vec::from_iter(state.apps.keys().copied()) {
@@ -447,11 +451,25 @@ impl Oracle {
                 self.record(state, app, sent, event);
             }
         }
+        if state.verdicts.violations.len() > known {
+            self.note_objects(fleet);
+        }
+    }
+
+    /// A replay shows what the hub says when a rule breaks.
+    fn note_objects(&self, fleet: &Fleet) {
+        for resource in ["resourceplacements", "resourcebindings", "stagedupdateruns"] {
+            for object in view::of_both_scopes(fleet.server(HUB), resource) {
+                let (name, marks) = (view::name_of(&object), &object["metadata"]["annotations"]);
+                self.net
+                    .note(|| format!("STATE {resource}/{name} {marks} {}", object["status"]));
+            }
+        }
     }
 
     fn look_around(&self, state: &mut State, fleet: &Fleet, sight: Sight) {
-        if state.around.health.read_clocks() {
-            self.record_for_all(state, &Event::Jumped);
+        if let Some(skipped) = state.around.health.read_clocks() {
+            self.record_for_all(state, &Event::Jumped(skipped));
         }
         let (Surroundings { health, brake, .. }, mut verdicts) =
             (&mut state.around, Verdicts::default());

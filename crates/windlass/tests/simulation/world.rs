@@ -246,7 +246,7 @@ impl World {
         if let Err(why) = self.crew.conduct() {
             oracle.violate(Violation::new(Rule::AgentMisbehaves, why));
         }
-        if let Some(finding) = self.sharing.as_ref().and_then(Sharing::finding) {
+        for finding in self.sharing.iter().flat_map(Sharing::findings) {
             oracle.violate(finding.violation());
         }
         !oracle.verdicts().violations.iter().all(is_expected)

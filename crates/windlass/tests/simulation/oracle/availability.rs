@@ -90,12 +90,21 @@ fn serving(copies: &Copies) -> usize {
     copies.values().filter(|it| it.available > 0).count()
 }
 
-/// Whether Pods have died so recently that the hub may have decided without knowing.
-fn is_surprised(scene: &Scene<'_>) -> bool {
-    let mut all = scene.health.failures();
-    all.any(|it| {
-        matches!(it.how, Failure::Pods | Failure::Nodes) && it.since + UNNOTICED > scene.sent
-    })
+/// The copies as the hub may have seen them when it decided about a cluster. It may not know of Pods that have just died.
+fn as_reported(scene: &Scene<'_>, decided: Cluster) -> Copies {
+    let heard = scene.health.last_heard(decided, scene.sent);
+    let mut copies = scene.copies.clone();
+    for (cluster, copy) in &mut copies {
+        let failing = scene
+            .health
+            .failing(cluster)
+            .filter(|it| matches!(it.how, Failure::Pods | Failure::Nodes));
+        let known = heard.min(scene.health.last_heard(cluster, scene.sent));
+        if failing.is_some_and(|it| it.since + UNNOTICED > known) {
+            copy.available = copy.replicas;
+        }
+    }
+    copies
 }
 
 impl Availability {
@@ -235,7 +244,7 @@ impl Availability {
         }
         for (cluster, old) in before {
             let shrinks = now.get(cluster).map(|it| it.replicas) < Some(old.replicas);
-            if shrinks && !is_surprised(scene) && scene.sight != Sight::Edit(cluster) {
+            if shrinks && scene.sight != Sight::Edit(cluster) {
                 self.shrunk(
                     scene,
                     before,
@@ -258,7 +267,7 @@ impl Availability {
         reason: Option<Reason>,
         verdicts: &mut Verdicts,
     ) {
-        let now = scene.copies;
+        let now = &as_reported(scene, cluster);
         let change = || format!("on {cluster}, {before:?} became {now:?}");
         let is_rebound = self.rebound.contains(cluster);
         // KubeFleet's agent applies a Work without telling the hub what the cluster ran before.
@@ -275,8 +284,12 @@ impl Availability {
             let situation = is_rebound
                 .then_some(Situation::RunningCopyRebound)
                 .or(situation);
+            let forgotten = self
+                .forgotten
+                .contains(cluster)
+                .then_some(Situation::RestoredBeforeFirstVersion);
             verdicts.require_in(
-                self.mismatch.or(situation),
+                forgotten.or(self.mismatch).or(situation),
                 Rule::ReplicasDrop,
                 holds,
                 || {
@@ -299,17 +312,12 @@ impl Availability {
     /// How many copies must be available after one is deleted for this reason.
     fn least_copies(&self, scene: &Scene<'_>, reason: Option<Reason>) -> usize {
         let has_budget = scene.wish.has(Feature::Budget) && scene.wish.picks().is_some();
-        // The Pods of these may have died since the hub decided.
-        let failing = scene
-            .health
-            .failures()
-            .filter(|it| !it.how.is_silent())
-            .count();
         // A move owes nothing for a copy that has no part in it, and is missing or doesn't serve for its own reasons.
         let selected = scene.bindings.iter().filter(|it| it.is_selected());
-        let owed = selected.filter(|it| self.moved.contains(it.cluster) || serves(scene, it));
+        let owed =
+            selected.filter(|it| self.moved.contains(it.cluster) || serves(scene.copies, it));
         match reason {
-            Some(Reason::Evicted) if has_budget => scene.wish.copies().saturating_sub(1 + failing),
+            Some(Reason::Evicted) if has_budget => scene.wish.copies().saturating_sub(1),
             Some(Reason::Moved) | None => owed.count().min(scene.wish.copies()).max(1),
             // The deletion of its binding was the decision.
             Some(_) => 0,
@@ -346,7 +354,7 @@ impl Availability {
                 .count();
             let situation = match others < updating.len() && others < 2 {
                 true => Some(Situation::RunningCopyRebound),
-                false if scene.excludes_jobs && scene.wish.has(Feature::Hooks) => {
+                false if scene.hub.excludes_jobs && scene.wish.has(Feature::Hooks) => {
                     Some(Situation::HooksExcluded)
                 }
                 false => is_forgotten.then_some(Situation::RestoredBeforeFirstVersion),
@@ -387,9 +395,8 @@ impl Availability {
     }
 }
 
-fn serves(scene: &Scene<'_>, binding: &Bound) -> bool {
-    scene
-        .copies
+fn serves(copies: &Copies, binding: &Bound) -> bool {
+    copies
         .get(binding.cluster)
         .is_some_and(|it| it.available > 0)
 }

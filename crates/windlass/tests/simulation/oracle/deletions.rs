@@ -18,7 +18,7 @@ use windlass_cluster::clock::{self, Instant};
 use self::data::Placed;
 pub use self::data::RETENTION;
 use self::finding::{Class, Finding};
-use self::model::{Demands, Flags, Model, Reason, Spot};
+use self::model::{Demands, Flags, Model, Reason, Selected, Spot};
 use super::outages::Outages;
 use crate::fleet::{Fleet, HUB};
 use crate::net::{Observer, Write};
@@ -67,8 +67,9 @@ pub struct State {
     pub is_retention_over: bool,
     /// Whether a flag of the hub has ever excluded claims.
     has_excluded_claims: bool,
-    /// The first violation.
-    pub finding: Option<Finding>,
+    /// The clusters that a protected placement has ever given up.
+    deselected: BTreeSet<&'static str>,
+    pub findings: Vec<Finding>,
     /// The model's requirements over time, each with its start time.
     history: Vec<(Instant, Demands)>,
     pending: BTreeMap<&'static str, Vec<Pending>>,
@@ -138,6 +139,12 @@ impl State {
         change(&mut self.model);
         self.model.refresh();
         self.has_excluded_claims |= self.model.flags == Flags::AllowFewKinds;
+        for (_, placement) in self.model.live().filter(|(_, it)| it.is_protected()) {
+            let targets = placement.targets.iter();
+            let given_up =
+                targets.filter(|(_, it)| it.selected != Selected::Yes && !it.ever.is_empty());
+            self.deselected.extend(given_up.map(|(member, _)| *member));
+        }
         self.history
             .push((clock::monotonic(), self.model.demands()));
     }
@@ -189,7 +196,7 @@ impl State {
                     (seen.created, seen.placed) = (before.created, before.placed);
                     seen.bound = seen.bound.map(|now| before.bound.unwrap_or(now));
                     let lost = self.lost_override(&spot, &before, seen);
-                    self.finding = self.finding.take().or(lost);
+                    self.findings.extend(lost);
                 }
                 None => gone.push((spot, before)),
             }
@@ -203,7 +210,7 @@ impl State {
                 let guarded = self.guarded.keys().filter(|(of, _)| *of == member);
                 self.stranded.extend(guarded.cloned());
             }
-            self.finding = self.finding.take().or(finding);
+            self.findings.extend(finding);
         }
     }
 
@@ -246,7 +253,11 @@ impl State {
                 spot.1, spot.0
             )
         };
-        is_lost.then(|| Finding::new(Class::ProtectedLosesOverrides, text()))
+        let class = match self.deselected.contains(spot.0) {
+            true => Class::ReselectedLosesOverrides,
+            false => Class::ProtectedLosesOverrides,
+        };
+        is_lost.then(|| Finding::new(class, text()))
     }
 
     fn judge(&self, spot: &Spot, before: &Seen, sent: Instant) -> Option<Finding> {

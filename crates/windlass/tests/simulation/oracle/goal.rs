@@ -3,6 +3,7 @@
 use serde_json::Value;
 use windlass_sim::text;
 
+use super::history::Cluster;
 use super::objects::Part;
 use super::rest::has_latest;
 use super::verdicts::Situation;
@@ -43,11 +44,37 @@ pub(super) fn lack(scene: &Scene<'_>, memory: &Memory) -> Option<String> {
     Some(format!("{why}; {messages:?}"))
 }
 
-pub(super) fn dead_end(scene: &Scene<'_>) -> Option<Situation> {
-    let is_everywhere =
-        scene.wish.picks().is_some() && scene.bindings.len() == scene.wish.eligible().len();
+/// What keeps an app from its desired state for good, if the oracle can tell.
+pub(super) fn dead_end(scene: &Scene<'_>, memory: &Memory) -> Option<Situation> {
+    let (wish, fleet) = (scene.wish, scene.fleet);
+    let is_everywhere = wish.picks().is_some() && scene.bindings.len() == wish.eligible().len();
     let homes = scene.bindings.iter().filter(|it| !it.stands_in()).count();
-    (is_everywhere && homes < scene.wish.copies()).then_some(Situation::MoveHoldsLastCluster)
+    let has_envelope = |binding: &Bound| {
+        let mut works = fleet
+            .server(binding.cluster)
+            .objects(view::APPLIED_WORKS)
+            .into_iter();
+        fleet.delivery(binding.cluster) != Delivery::KubeFleet
+            && works.any(|it| view::name_of(&it).contains(&format!("{}-work-envelope-", wish.name)))
+    };
+    let has_claim = |cluster: &Cluster| memory.objects.seen.contains_key(&(*cluster, Part::Claim));
+    let found = [
+        (
+            Situation::MoveHoldsLastCluster,
+            is_everywhere && homes < wish.copies(),
+        ),
+        (
+            Situation::EnvelopeOfFormerAgent,
+            scene.bindings.iter().any(has_envelope),
+        ),
+        (
+            Situation::ClaimOfUnusedBinding,
+            memory.departures.never_delivered().any(|it| has_claim(&it)),
+        ),
+    ];
+    found
+        .into_iter()
+        .find_map(|(it, is_there)| is_there.then_some(it))
 }
 
 /// An object on a cluster without a binding, unless the hub has forgotten it. Nobody cleans up after the hub.

@@ -80,7 +80,8 @@ pub struct Health {
     begun: Instant,
     spells: BTreeMap<&'static str, Vec<Spell>>,
     clocks: Option<Reading>,
-    jumped: Option<Instant>,
+    /// When the wall clock has jumped forward, and by how much.
+    jumps: BTreeMap<Instant, Duration>,
 }
 
 impl Default for Health {
@@ -89,7 +90,7 @@ impl Default for Health {
             begun: clock::monotonic(),
             spells: BTreeMap::new(),
             clocks: None,
-            jumped: None,
+            jumps: BTreeMap::new(),
         }
     }
 }
@@ -156,25 +157,20 @@ impl Health {
         }
     }
 
-    /// Returns whether the wall clock has jumped forward since the last call. If it has gone back, the hub's timers are late.
-    pub fn read_clocks(&mut self) -> bool {
+    /// Returns how far the wall clock has jumped forward since the last call. If it has gone back, the hub's timers are late.
+    pub fn read_clocks(&mut self) -> Option<Duration> {
         let now = Reading(clock::monotonic(), clock::now());
-        let Some(last) = self.clocks.replace(now) else {
-            return false;
-        };
+        let last = self.clocks.replace(now)?;
         let jump = now.1.duration_since(last.1 + (now.0 - last.0));
         // The wall clock has whole seconds.
-        let has_jumped = jump.unsigned_abs() > Duration::from_secs(1);
-        if has_jumped {
-            self.jumped = jump.is_positive().then_some(now.0).or(self.jumped);
-            let delay = Duration::try_from(-jump).unwrap_or_default();
-            self.add(HUB, Trouble::Fault, delay);
+        let length = Some(jump.unsigned_abs()).filter(|it| *it > Duration::from_secs(1))?;
+        if jump.is_negative() {
+            self.add(HUB, Trouble::Fault, length);
+            return None;
         }
-        has_jumped && jump.is_positive()
-    }
-
-    pub fn has_jumped(&self, since: Instant) -> bool {
-        self.jumped.is_some_and(|at| at >= since)
+        
+        *self.jumps.entry(now.0).or_default() += length;
+        Some(length)
     }
 
     pub fn failing(&self, server: &str) -> Option<Failing> {
@@ -270,7 +266,8 @@ impl Health {
             return false;
         };
         let delay = SOONEST * u32::from(own.clone().all(needs_threshold));
-        let is_due = first + delay + FAILOVER_AFTER <= at + RACE || self.has_jumped(first);
+        let skipped: Duration = self.jumps.range(first..).map(|(_, by)| *by).sum();
+        let is_due = first + delay + FAILOVER_AFTER <= at + skipped + RACE;
         own.clone().any(|it| it.trouble == Trouble::Lost) || is_due && own.clone().any(is_cause)
     }
 

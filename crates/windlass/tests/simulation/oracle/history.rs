@@ -35,7 +35,7 @@ pub enum Event {
     Edited,
     /// That part was the Secret, which a [`Version`] doesn't show.
     Rotated,
-    /// A user has created an object again, so the content is what it was before its deletion.
+    /// A user creates an object again, so the content is what it was before its deletion.
     Recreated,
     Class(ClassState),
     /// A user has approved a stage of the run with this name.
@@ -66,8 +66,8 @@ pub enum Event {
     Trouble(&'static str),
     /// The cluster gets nothing, because it keeps an unknown version.
     Kept(Cluster),
-    /// The wall clock has jumped forward.
-    Jumped,
+    /// The wall clock has jumped forward by this much.
+    Jumped(Duration),
     /// A cluster has failed, or has recovered.
     Failure(Cluster, Option<Failure>),
     HubDied,
@@ -250,6 +250,15 @@ impl<'a> Past<'a> {
     pub fn events_since(self, time: Time) -> impl Iterator<Item = &'a Event> {
         let entries = self.all().filter(move |entry| entry.at >= time);
         entries.map(|entry| &entry.event)
+    }
+
+    /// How much the wall clock has skipped since a time. The hub's timers are shorter by that much.
+    pub fn skipped_since(self, time: Time) -> Duration {
+        let skipped = |event: &Event| match event {
+            Event::Jumped(by) => *by,
+            _ => Duration::ZERO,
+        };
+        self.events_since(time).map(skipped).sum()
     }
 
     pub fn runs(self) -> impl DoubleEndedIterator<Item = (Time, &'a Run)> {

@@ -280,6 +280,7 @@ fn has_cause(scene: &Scene<'_>, cluster: Cluster, verdicts: &mut Verdicts) -> bo
     };
     let heard = health.last_heard(cluster, at);
     let situation = scene
+        .hub
         .restored
         .is_some_and(|it| it >= heard)
         .then_some(Situation::UnhealthyInBackup);

@@ -155,7 +155,7 @@ impl Objects {
         };
         let situation = match asked.reason(cluster, scene.clear - RACE) {
             Some(Reason::Moved) if !scene.has_binding(binding) => None,
-            Some(Reason::Surplus) if scene.rebuilt.is_some_and(|at| since < at) => {
+            Some(Reason::Surplus) if scene.hub.rebuilt.is_some_and(|at| since < at) => {
                 Some(Situation::SurplusWithData)
             }
             _ => return,

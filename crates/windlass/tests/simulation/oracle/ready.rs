@@ -141,15 +141,12 @@ impl Readiness {
         let mut authored = self.authored.iter();
         let is_right =
             authored.any(|(it, until)| until.is_none_or(|until| until >= seen) && has_run(it));
-        let is_restored = scene.restored.is_some_and(|at| at >= heard);
+        let is_restored = scene.hub.restored.is_some_and(|at| at >= heard);
         if is_restored && scene.health.is_unreachable(scene.fleet, cluster) {
             // Until the threshold is over, the hub has nothing but the report from the backup.
             return;
         }
-        let is_given_up = scene.binding(cluster).is_none_or(|it| !it.is_selected());
-        let situation = is_given_up
-            .then_some(Situation::ReadyWhileGivenUp)
-            .or(is_restored.then_some(Situation::ReadyAfterRestore));
+        let situation = is_restored.then_some(Situation::ReadyAfterRestore);
         verdicts.require_in(situation, Rule::FalseReady, is_right, || {
             let (there, wanted) = (scene.copies.get(cluster), scene.authored);
             format!("it is Ready, and {cluster} has {there:?} instead of {wanted:?}")

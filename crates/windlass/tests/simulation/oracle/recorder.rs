@@ -117,18 +117,11 @@ impl Recorder {
             events.extend(changes_of_role(old, &now));
             let is_other_run = old.is_none_or(|old| old.run != now.run);
             let is_open = |uid: &String| self.runs.get(uid).is_some_and(|it| !it.phase.is_over());
+            let follows = binding.stands_in() && old.is_none()
+                || now.is_failed_over && scene.wish.app.is_staged();
             let by = match now.run.clone() {
-                // A run gives a replacement its first version if the lost cluster had none.
-                _ if binding.stands_in()
-                    && old.is_none()
-                    && !(now.run.as_ref().is_some_and(is_open)
-                        && is_first_of_move(scene, binding)) =>
-                {
-                    Assigner::Move
-                }
-                Some(uid) if is_other_run && (old.is_some() || is_open(&uid)) => Assigner::Run(uid),
-                _ if now.is_failed_over && scene.wish.app.is_staged() => Assigner::Move,
                 Some(uid) if old.is_some() || is_open(&uid) => Assigner::Run(uid),
+                _ if follows => Assigner::Move,
                 _ => Assigner::Other,
             };
             if old.is_none_or(|old| old.version != now.version) {
@@ -279,12 +272,6 @@ impl Recorder {
             }),
         }
     }
-}
-
-/// Whether the cluster that a binding replaces has no version.
-fn is_first_of_move(scene: &Scene<'_>, binding: &view::Bound) -> bool {
-    let home = binding.role.replaces.and_then(|it| scene.binding(it));
-    home.is_some_and(|it| it.snapshot().is_empty())
 }
 
 /// Whether a user has approved that a run skips its tasks.

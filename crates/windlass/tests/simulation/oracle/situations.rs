@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::Scene;
-use super::history::{Cluster, Event, Past};
+use super::history::{Cluster, Event, Past, Phase};
 use super::verdicts::{Situation, Verdicts};
 use super::view::{self, image_of};
 use crate::script::{Failure, Feature};
@@ -62,9 +62,20 @@ pub(super) fn count_event(wish: &Wish, past: Past<'_>, event: &Event, verdicts: 
                 open().is_some_and(|it| it.is_stopped),
             );
         }
+        Event::Reverted { .. } => {
+            let mut all = past.assignments();
+            verdicts.count(
+                Situation::RevertDuringMove,
+                all.any(|(_, it)| it.replaces.is_some()),
+            );
+        }
         Event::Replaced => verdicts.count(Situation::SyncedWhilePaused, is_paused()),
         Event::Dismissed(cluster) => {
             verdicts.count(Situation::UpdatedClusterDismissed, is_updated(*cluster));
+            verdicts.count(
+                Situation::DismissedAfterFailedRun,
+                past.last_run().is_some_and(|it| it.phase == Phase::Failed),
+            );
         }
         Event::Failure(cluster, Some(Failure::Pods | Failure::Nodes)) => {
             verdicts.count(Situation::CanaryCrashed, is_updated(*cluster));

@@ -229,8 +229,12 @@ impl Claim<'_> {
             view::object(server, "deployments.apps", scene.wish.name, "app").unwrap_or_default();
         let labels = &workload["spec"]["template"]["metadata"]["labels"];
         let has_field = labels["tuned"].is_string() && labels["tuning"] == "0";
+        // Users may have created the object again, before the hub has pruned it.
+        let is_wanted_again =
+            scene.authored.content.config.is_some() && binding.annotation("rolled-back").is_none();
         let has_config = self.pieces.iter().all(|(part, _)| *part != Part::Config)
-            && objects.seen.contains_key(&(*cluster, Part::Config));
+            && objects.seen.contains_key(&(*cluster, Part::Config))
+            && !is_wanted_again;
         for (part, is_left) in [(Part::Workload, has_field), (Part::Config, has_config)] {
             // `windlass recover` says that it releases such objects.
             if !is_left || part == Part::Config && objects.is_accepted(cluster) {
@@ -296,10 +300,7 @@ fn names_existing_versions(scene: &Scene<'_>, placement: &Value, verdicts: &mut 
 /// Whether a cluster has completely applied a snapshot that the placement has.
 fn records_known_version(scene: &Scene<'_>, placement: &Value, cluster: &str) -> bool {
     let snapshots = view::of_both_scopes(scene.fleet.server(HUB), "resourcesnapshots");
-    let works = scene
-        .fleet
-        .server(cluster)
-        .objects("appliedworks.placement.kubernetes-fleet.io");
+    let works = scene.fleet.server(cluster).objects(view::APPLIED_WORKS);
     works.iter().any(
         |work| match Vec::from_iter(text(work, "/status/digest").split('/'))[..] {
             [digest, uid, index, hash, ..]
@@ -343,8 +344,8 @@ fn names_all_copies(scene: &Scene<'_>, placement: &Value, verdicts: &mut Verdict
         let snapshots = view::of_both_scopes(scene.fleet.server(HUB), "resourcesnapshots");
         let has_version = snapshots.iter().any(|it| name_of(it) == binding.snapshot());
         // The hub can't render the binding's version, so it has not looked at the cluster.
-        let has_version =
-            has_version && view::condition(&binding.object["status"], "Overridden") != "False";
+        let fails = |type_| condition(&binding.object["status"], type_) == "False";
+        let has_version = has_version && !fails("Overridden") && !fails("WorkSynchronized");
         let installs = text(
             view::find(&binding.object["status"], "HooksSucceeded"),
             "/message",

@@ -66,16 +66,17 @@ situations! {
         // Delivery.
         HookRan HookHangs HooksExcluded InstallNeverRecorded VariantDelivered EnvelopesListed DiedInDelivery
         TakeoverOfRunningApp RunningCopyRebound
-        LeftoverOfReleasedCopy LeftoverOfRollback
+        LeftoverOfReleasedCopy LeftoverOfRollback EnvelopeOfFormerAgent
         // Failures and moves.
         AgentSilent NodesLost ClusterFull LockedOutForLong LostClusterFailsOver BrakeEngaged FailoversInLine
         FailoverDuringRollingUpdate FailoverOfMeasuredCluster FailoverOfBrokenVersion MoveAfterFailedRun
         OverrideDuringFailover ReplacementFull NoRoomForReplicas ScaledDownWithDeadReplicas PlacedDuringFailure
         PolicyEditedDuringFailure Rebalanced ReturnOfDependency RebalanceOfDependency Surged
-        PassesFromBeforeFailover MoveHoldsLastCluster
+        PassesFromBeforeFailover MoveHoldsLastCluster RevertDuringMove
         // Removals.
         DeselectedCopyRemoved LeavesCordonedCluster ClusterLeft PartlyRemoved ObjectPruned DataRetained RetentionEnded
-        SurplusWithData ExcludedClaimInherited OrphansDeleted ReselectedAfterRemoval ReadyWhileGivenUp
+        SurplusWithData ExcludedClaimInherited OrphansDeleted ReselectedAfterRemoval DismissedAfterFailedRun
+        ClaimOfUnusedBinding ProtectedClusterReselected
         // Restores.
         RestoreUnnoticed RestoredBeforeFirstVersion RestoredAfterScaling RebuiltAfterScaling ReadyAfterRestore
         MemberRestored HookAfterRestore UnhealthyInBackup EvictedAfterBackup;

@@ -11,6 +11,7 @@ use crate::fleet::{Delivery, Fleet, HUB};
 use crate::script::ClassState;
 use crate::wish::{Version, Wish};
 
+pub const APPLIED_WORKS: &str = "appliedworks.placement.kubernetes-fleet.io";
 pub const GADGETS: &str = "gadgets.example.com";
 
 pub fn items(list: &Value) -> impl Iterator<Item = &Value> {

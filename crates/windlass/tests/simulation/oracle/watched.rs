@@ -57,17 +57,9 @@ pub struct Memory {
 }
 
 impl Found {
-    fn scene<'a>(&'a self, look: &Look<'a>, wish: &'a Wish) -> Scene<'a> {
+    fn scene<'a>(&'a self, look: &'a Look<'a>, wish: &'a Wish) -> Scene<'a> {
         Scene {
-            fleet: look.fleet,
-            health: look.health,
-            brake: look.brake,
-            sight: look.sight,
-            sent: look.sent,
-            clear: look.clear,
-            restored: look.restored,
-            rebuilt: look.rebuilt,
-            excludes_jobs: look.excludes_jobs,
+            look,
             wish,
             authored: &self.authored,
             bindings: &self.bindings,
@@ -226,7 +218,7 @@ impl Watched {
     }
 
     pub(super) fn dead_end(&self, look: &Look<'_>) -> Option<Situation> {
-        super::goal::dead_end(&self.found.scene(look, &self.wish))
+        super::goal::dead_end(&self.found.scene(look, &self.wish), &self.memory)
     }
 
     pub fn back_up(&mut self) {
@@ -263,7 +255,7 @@ impl Watched {
                 | Event::Reverted { .. }
                 | Event::Rotated
                 | Event::Recreated
-                | Event::Jumped
+                | Event::Jumped(_)
                 | Event::Dismissed(_)) => it,
                 // A hub that goes on still knows these passes.
                 Event::Sample(it) if it.verdict == history::Verdict::Good => Event::Sample(it),

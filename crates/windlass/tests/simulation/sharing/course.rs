@@ -151,8 +151,8 @@ impl Sharing {
         }
     }
 
-    pub fn finding(&self) -> Option<Finding> {
-        self.oracle.state().finding.clone()
+    pub fn findings(&self) -> Vec<Finding> {
+        self.oracle.state().findings.clone()
     }
 
     /// Sleeps for a random number of milliseconds.

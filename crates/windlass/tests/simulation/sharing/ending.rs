@@ -11,12 +11,13 @@ use super::course::Sharing;
 use super::expiry::{stays_for_data, waits_for_retention};
 use super::objects::{Key, Kind, OVERRIDDEN_REPLICAS, immutable_field_of, owners_of, version_of};
 use super::placements::{Effect, Policy, Protection, Scope, Spec};
+use crate::expected::is_expected;
 use crate::fleet::HUB;
 use crate::net::once_in;
 use crate::oracle::deletions::State;
 use crate::oracle::deletions::finding::{Class, Finding};
 use crate::oracle::deletions::model::{Flags, Life, Model, Placement, Reason, Selected, Spot};
-use crate::oracle::view::condition;
+use crate::oracle::view::{self, condition};
 
 /// How long the hub may take to converge after the faults stop.
 const PATIENCE: Duration = Duration::from_secs(900);
@@ -50,7 +51,13 @@ impl Sharing {
             }
             self.settle().await?;
         }
-        self.finding().map_or(Ok(()), Err)
+        self.has_no_new_finding()
+    }
+
+    fn has_no_new_finding(&self) -> Result<(), Finding> {
+        let mut all = self.findings().into_iter();
+        all.find(|it| !is_expected(&it.violation()))
+            .map_or(Ok(()), Err)
     }
 
     /// Takes back what would keep other apps from their clusters.
@@ -181,7 +188,7 @@ impl Sharing {
         let mut quiet = (self.writes(), begun);
         loop {
             clock::sleep(Duration::from_secs(5)).await;
-            self.finding().map_or(Ok(()), Err)?;
+            self.has_no_new_finding()?;
             if begun.elapsed() > HESITATION {
                 self.remove_obstacles();
                 self.finalize_stranded();
@@ -223,7 +230,20 @@ impl Sharing {
         })
     }
 
-    /// Deletes objects on the clusters that the hub must not delete, and that keep it from finishing.
+    /// Whether the status of a placement names both a cluster and an object.
+    pub fn is_named(&self, member: &str, key: &Key) -> bool {
+        let placements = view::of_both_scopes(self.fleet.server(HUB), "resourceplacements");
+        placements.iter().any(|placement| {
+            let status = &placement["status"];
+            let mut conditions = view::items(&status["conditions"]).map(|it| text(it, "/message"));
+            let mut entries = view::items(&status["placementStatuses"]);
+            conditions.any(|it| it.contains(member) && it.contains(&key.name))
+                || entries
+                    .any(|it| it["clusterName"] == member && it.to_string().contains(&key.name))
+        })
+    }
+
+    /// Deletes the objects on the clusters that the hub must not delete, once a status says that they keep it from finishing.
     fn remove_obstacles(&self) {
         let state = &mut *self.oracle.state();
         let model = &state.model;
@@ -245,9 +265,9 @@ impl Sharing {
                 .filter(|_| model.anybody_may_want(spot));
             let fields = wanted.zip(immutable_field_of(&seen.object));
             let is_recreated = key.is_packed() && key.kind == Kind::Deployment;
-            holds_container
-                || !is_recreated
-                    && fields.is_some_and(|(object, field)| object.immutable_field() != field)
+            let conflicts = !is_recreated
+                && fields.is_some_and(|(object, field)| object.immutable_field() != field);
+            (holds_container || conflicts) && self.is_named(member, key)
         });
         for ((member, key), _) in obstacles {
             self.net.note(|| format!("USER deletes {key} on {member}"));

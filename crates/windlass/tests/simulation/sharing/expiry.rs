@@ -61,7 +61,8 @@ impl Sharing {
         }
     }
 
-    /// Removes the finalizers that the operator added while its own deletion was under way. No hub can prevent those.
+    /// Removes the finalizers that the operator added while its own deletion was under way. No hub can prevent those,
+    /// but a status must name them.
     pub fn finalize_stranded(&self) {
         let stranded = self.oracle.state().stranded.clone();
         for (member, key) in stranded {
@@ -69,7 +70,9 @@ impl Sharing {
             let patch = json!({ "metadata": { "finalizers": null } });
             let databases = server.objects(&Kind::Database.resource());
             let mut hanging = databases.iter().filter(|it| is_terminating(it));
-            if hanging.any(|it| Key::of(Kind::Database, it).as_ref() == Some(&key)) {
+            if hanging.any(|it| Key::of(Kind::Database, it).as_ref() == Some(&key))
+                && self.is_named(member, &key)
+            {
                 self.net
                     .note(|| format!("USER finalizes {key} on {member}"));
                 ask(server, "PATCH", &key.path(), type_, &patch);

@@ -41,7 +41,7 @@ impl World {
             ),
             Incident::Cordon => self.windlass(&format!("cordon {member}")).await.ok()?,
             Incident::Uncordon => self.windlass(&format!("uncordon {member}")).await.ok()?,
-            Incident::Leave if self.migrating.is_empty() => {
+            Incident::Leave if !self.migrating.contains(member) => {
                 self.windlass(&format!("leave {member} --timeout=60s"))
                     .await
                     .ok()?;
@@ -95,10 +95,7 @@ impl World {
         from != to
             && (from == Delivery::Push && to == Delivery::Agent || to == Delivery::Push)
             && !self.migrating.contains(member)
-            && self.troubles.of(member).is_none()
-            && view::member_cluster(self.hub(), member).is_some_and(|it| {
-                !view::is_deleted(&it) && view::condition(&it["status"], "Healthy") == "True"
-            })
+            && view::member_cluster(self.hub(), member).is_some_and(|it| !view::is_deleted(&it))
     }
 
     /// Starts a migration, or follows it again.

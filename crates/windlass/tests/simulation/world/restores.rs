@@ -19,7 +19,6 @@ use crate::wish::Wish;
 
 /// The minimum time to set up an API server. Hubs rely on that (`crates/cluster/src/cache/outage.rs`).
 const SETTING_UP: Duration = Duration::from_secs(5);
-const APPLIED_WORKS: &str = "appliedworks.placement.kubernetes-fleet.io";
 /// What the manual says to leave out of a backup.
 const HISTORY: [&str; 6] = [
     "resourcebindings",
@@ -205,7 +204,10 @@ impl World {
             if binding.is_some() && view::placement(self.hub(), wish.name).is_some() {
                 continue;
             }
-            let mut works = fleet.server(member).objects(APPLIED_WORKS).into_iter();
+            let mut works = fleet
+                .server(member)
+                .objects(view::APPLIED_WORKS)
+                .into_iter();
             let work = works.find(|it| name_of(it) == work_of(wish));
             if work.is_some() && fleet.delivery(member) != Delivery::KubeFleet {
                 let (name, credentials) = (work_of(wish), self.credentials(member));

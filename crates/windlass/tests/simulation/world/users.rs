@@ -273,12 +273,14 @@ impl World {
             .object;
         for is_wanted in [false, true] {
             self.stage.oracle.add(wish.name, Event::Edited);
+            if is_wanted {
+                self.stage.oracle.add(wish.name, Event::Recreated);
+            }
             let object = object.clone();
             self.write(&wish, vec![Manifest { object, is_wanted }])
                 .await;
             clock::sleep(pause * u32::from(!is_wanted)).await;
         }
-        self.stage.oracle.add(wish.name, Event::Recreated);
         Some(())
     }
 

@@ -1,7 +1,6 @@
 //! The hub's decisions: the bindings that it adds, changes and deletes.
 
-use super::{Availability, UNNOTICED, is_surprised, serves, sum, target};
-
+use super::{Availability, UNNOTICED, as_reported, serves, sum, target};
 use crate::oracle::departures::{Departures, Reason};
 use crate::oracle::health::Trouble;
 use crate::oracle::history::RACE;
@@ -49,7 +48,7 @@ impl Availability {
         });
         for old in before.iter().filter(|it| !scene.has_binding(it)) {
             verdicts.count(Situation::CopyRemoved, !old.snapshot().is_empty());
-            if !scene.wish.is_divided() && !is_surprised(scene) {
+            if !scene.wish.is_divided() {
                 self.removed(
                     scene,
                     old,
@@ -175,10 +174,11 @@ impl Availability {
                     && it.since + UNNOTICED < scene.sent
             })
         };
-        let others = scene.bindings.iter().filter(|it| serves(scene, it));
+        let reported = as_reported(scene, binding.cluster);
+        let others = scene.bindings.iter().filter(|it| serves(&reported, it));
         let holds = match reason {
             Some(Reason::Moved) | None => {
-                !serves(scene, binding) || others.clone().any(|it| !is_long_down(it))
+                !serves(scene.copies, binding) || others.clone().any(|it| !is_long_down(it))
             }
             Some(Reason::Deselected | Reason::Surplus) => {
                 let since = self.running_since.get(binding.cluster);

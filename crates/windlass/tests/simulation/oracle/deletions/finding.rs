@@ -17,6 +17,7 @@ pub enum Class {
     CascadeOrphan,
     NamespaceTakesOwnedObjects,
     ProtectedLosesOverrides,
+    ReselectedLosesOverrides,
     TwoAddonsOneNamespace,
     ClaimLost,
     InheritedClaimLost,
@@ -39,6 +40,7 @@ impl Class {
             Self::CascadeOrphan => "cascade-orphan",
             Self::NamespaceTakesOwnedObjects => "namespace-takes-owned-objects",
             Self::ProtectedLosesOverrides => "protected-loses-overrides",
+            Self::ReselectedLosesOverrides => "reselected-loses-overrides",
             Self::TwoAddonsOneNamespace => "two-addons-one-namespace",
             Self::ClaimLost => "claim-lost",
             Self::InheritedClaimLost => "inherited-claim-lost",
@@ -63,8 +65,11 @@ impl Finding {
 
     pub fn violation(&self) -> Violation {
         Violation {
-            situation: (self.class == Class::InheritedClaimLost)
-                .then_some(Situation::ExcludedClaimInherited),
+            situation: match self.class {
+                Class::InheritedClaimLost => Some(Situation::ExcludedClaimInherited),
+                Class::ReselectedLosesOverrides => Some(Situation::ProtectedClusterReselected),
+                _ => None,
+            },
             ..Violation::new(Rule::SharedObjectLost, self.to_string())
         }
     }

@@ -95,8 +95,7 @@ impl Case<'_> {
         let mut periods = periods.filter(|(_, until)| *until >= heard);
         is_kept
             || periods.any(|(from, _)| {
-                from + UNAVAILABLE_AFTER <= self.entry.at + REPORTED
-                    || self.past.events_since(from).any(|it| *it == Event::Jumped)
+                from + UNAVAILABLE_AFTER <= self.entry.at + self.past.skipped_since(from) + REPORTED
             })
     }
 

@@ -65,11 +65,7 @@ impl Case<'_> {
 
     /// The waiting time begins when the last canary is ready.
     pub(super) fn has_waited(&mut self, run: &Run) {
-        let has_jumped = self
-            .past
-            .events_since(self.past.created(run))
-            .any(|it| *it == Event::Jumped);
-        if !self.wish.has(Feature::Soak) || has_jumped {
+        if !self.wish.has(Feature::Soak) {
             return;
         }
         let changes = self.past.changes_by(run);
@@ -88,7 +84,8 @@ impl Case<'_> {
                 entries.find(|it| it.event == ready).map_or(at, |it| it.at)
             });
         if let Some(end) = ends.max() {
-            let is_over = end + SOAK <= self.entry.at + ROUNDING;
+            let skipped = self.past.skipped_since(end.saturating_sub(ROUNDING));
+            let is_over = end + SOAK <= self.entry.at + skipped + ROUNDING;
             let why = "a run goes on before the waiting time of its first stage is over";
             self.require_in(
                 Some(Situation::WaitedAfterStage),
