@@ -130,4 +130,9 @@ pub const EXPECTED: &[Expected] = &[
         rule: Rule::NoWayOut,
         situation: Situation::EnvelopeOfFormerAgent,
     },
+    Expected {
+        name: "unnoticed-restore-fails-run",
+        rule: Rule::FailsWithoutCause,
+        situation: Situation::RestoreUnnoticed,
+    },
 ];

@@ -400,9 +400,9 @@ impl Oracle {
         for watched in state.apps.values_mut() {
             watched.hub_is(fleet, replaced);
         }
-        state
-            .verdicts
-            .count(Situation::RestoreUnnoticed, replaced == Replaced::Unnoticed);
+        if replaced == Replaced::Unnoticed {
+            self.record_for_all(&mut state, &Event::RestoredUnnoticed);
+        }
         if replaced == Replaced::Rebuilt {
             state.around.hub.rebuilt = now;
             self.record_for_all(&mut state, &Event::Rebuilt);

@@ -31,7 +31,7 @@ impl Wish {
     }
 
     /// An Addon with its status, and its envelope. The ConfigMap `variant` names its cluster and its rules.
-    pub(super) fn variants(&self) -> Vec<Manifest> {
+    pub fn variants(&self) -> Vec<Manifest> {
         if !self.has(Feature::Variants) {
             return Vec::new();
         }

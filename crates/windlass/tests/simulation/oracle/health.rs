@@ -168,7 +168,7 @@ impl Health {
             self.add(HUB, Trouble::Fault, length);
             return None;
         }
-        
+
         *self.jumps.entry(now.0).or_default() += length;
         Some(length)
     }

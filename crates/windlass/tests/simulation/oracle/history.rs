@@ -71,6 +71,8 @@ pub enum Event {
     /// A cluster has failed, or has recovered.
     Failure(Cluster, Option<Failure>),
     HubDied,
+    /// The hub's API server was restored under a hub process that goes on.
+    RestoredUnnoticed,
     /// The hub's objects were restored one by one, without their statuses.
     Rebuilt,
     Assigned(Assigned),

@@ -69,6 +69,7 @@ pub(super) fn count_event(wish: &Wish, past: Past<'_>, event: &Event, verdicts: 
                 all.any(|(_, it)| it.replaces.is_some()),
             );
         }
+        Event::RestoredUnnoticed => verdicts.count(Situation::RestoreUnnoticed, true),
         Event::Replaced => verdicts.count(Situation::SyncedWhilePaused, is_paused()),
         Event::Dismissed(cluster) => {
             verdicts.count(Situation::UpdatedClusterDismissed, is_updated(*cluster));

@@ -344,8 +344,8 @@ fn names_all_copies(scene: &Scene<'_>, placement: &Value, verdicts: &mut Verdict
         let snapshots = view::of_both_scopes(scene.fleet.server(HUB), "resourcesnapshots");
         let has_version = snapshots.iter().any(|it| name_of(it) == binding.snapshot());
         // The hub can't render the binding's version, so it has not looked at the cluster.
-        let fails = |type_| condition(&binding.object["status"], type_) == "False";
-        let has_version = has_version && !fails("Overridden") && !fails("WorkSynchronized");
+        let has_version =
+            has_version && condition(&binding.object["status"], "Overridden") != "False";
         let installs = text(
             view::find(&binding.object["status"], "HooksSucceeded"),
             "/message",

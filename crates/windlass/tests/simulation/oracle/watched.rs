@@ -40,12 +40,20 @@ struct Found {
     ready: BTreeMap<Cluster, Instant>,
 }
 
+/// What the oracle knew at the last backup.
+#[derive(Clone, Default)]
+struct Saved {
+    recorder: Recorder,
+    history: Vec<Entry>,
+    /// The position in the current history of the first entry after the backup.
+    end: usize,
+}
+
 /// The state of each group of rules.
 #[derive(Default)]
 pub struct Memory {
     recorder: Recorder,
-    /// The recorder and the length of the history at the last backup.
-    saved: Option<(Recorder, usize)>,
+    saved: Saved,
     pub departures: Departures,
     pub moves: Moves,
     offers: Offers,
@@ -101,8 +109,10 @@ impl Watched {
         self.memory.availability.expect(&self.wish, wish);
         if wish.is_placed && !self.wish.is_placed {
             // A new placement knows nothing of the runs of an earlier one.
-            self.history.retain(|it| !matches!(it.event, Event::Run(_)));
-            self.memory.saved = None;
+            let stays = |it: &Entry| !matches!(it.event, Event::Run(_));
+            let end = &mut self.memory.saved.end;
+            *end = self.history[..*end].iter().filter(|it| stays(it)).count();
+            self.history.retain(stays);
         }
         self.wish = wish.clone();
     }
@@ -223,7 +233,11 @@ impl Watched {
 
     pub fn back_up(&mut self) {
         let it = &mut self.memory;
-        it.saved = Some((it.recorder.clone(), self.history.len()));
+        it.saved = Saved {
+            recorder: it.recorder.clone(),
+            history: self.history.clone(),
+            end: self.history.len(),
+        };
         it.departures.back_up(clock::monotonic());
     }
 
@@ -243,9 +257,11 @@ impl Watched {
 
     /// Forgets what the hub has forgotten: all that was written to it since the backup.
     fn rewind(&mut self) {
-        let (recorder, length) = self.memory.saved.clone().unwrap_or_default();
-        self.memory.recorder = recorder;
-        for mut entry in self.history.split_off(length) {
+        let saved = self.memory.saved.clone();
+        let later = self.history.split_off(saved.end);
+        self.memory.saved.end = saved.history.len();
+        (self.memory.recorder, self.history) = (saved.recorder, saved.history);
+        for mut entry in later {
             entry.event = match entry.event {
                 Event::Assigned(it) => Event::Forgotten(it.cluster, it.version),
                 it @ (Event::Deployed { .. }

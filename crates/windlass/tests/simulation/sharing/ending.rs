@@ -214,7 +214,9 @@ impl Sharing {
     fn writes(&self) -> u64 {
         let spots: BTreeSet<Spot> = self.read(|model| {
             let all = model.placements.values();
-            all.flat_map(|it| held_conflicts(model, it)).collect()
+            all.flat_map(|it| [held_conflicts(model, it), mistyped_conflicts(model, it)])
+                .flatten()
+                .collect()
         });
         let refused = spots
             .iter()
@@ -357,6 +359,24 @@ fn held_conflicts(model: &Model, placement: &Placement) -> Vec<Spot> {
         }));
     }
     spots
+}
+
+/// The objects that clusters may refuse in the last version of a placement that a typo holds.
+fn mistyped_conflicts(model: &Model, placement: &Placement) -> Vec<Spot> {
+    let may_conflict =
+        |key: &&Key| model.ever_replaced.contains(key) || model.ever_overridden.contains(key);
+    let targets = placement
+        .targets
+        .iter()
+        .filter(|_| model.may_be_held(placement));
+    targets
+        .flat_map(|(member, it)| {
+            it.ever
+                .iter()
+                .filter(may_conflict)
+                .map(|key| (*member, key.clone()))
+        })
+        .collect()
 }
 
 fn must_be_available(model: &Model, placement: &Placement) -> bool {

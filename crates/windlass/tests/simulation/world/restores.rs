@@ -134,8 +134,11 @@ impl World {
                 self.stage.oracle.add(wish.name, Event::Paused(false));
             }
         }
-        for namespace in self.stage.oracle.wishes().iter().map(Wish::namespace) {
+        for wish in self.stage.oracle.wishes() {
+            let namespace = wish.namespace();
             self.hub().put(&collection(&namespace), &namespace);
+            // No Addon's controller runs here, so its render must be back before the placement.
+            wish.variants().iter().for_each(|it| self.apply(it));
         }
         while !all.is_empty() {
             let object =

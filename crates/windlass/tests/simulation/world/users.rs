@@ -83,18 +83,7 @@ impl World {
             } else {
                 0
             };
-            let Manifest { object, is_wanted } = manifests.remove(usize::try_from(at).unwrap());
-            match is_wanted {
-                true => self.stage.fleet.apply(&path(&object), &object),
-                false => self.stage.fleet.delete(&path(&object)),
-            }
-            if let Some(status) = object.get("status") {
-                merge(
-                    self.hub(),
-                    &(path(&object) + "/status"),
-                    &json!({ "status": status }),
-                );
-            }
+            self.apply(&manifests.remove(usize::try_from(at).unwrap()));
             if may_choose && once_in(&mut self.random, 5) {
                 self.stage.oracle.look(&self.stage.fleet, Sight::User);
                 clock::sleep(Duration::from_millis(self.random.below(3000))).await;
@@ -103,6 +92,21 @@ impl World {
             }
         }
         self.stage.oracle.look(&self.stage.fleet, Sight::User);
+    }
+
+    pub(super) fn apply(&self, manifest: &Manifest) {
+        let object = &manifest.object;
+        match manifest.is_wanted {
+            true => self.stage.fleet.apply(&path(object), object),
+            false => self.stage.fleet.delete(&path(object)),
+        }
+        if let Some(status) = object.get("status") {
+            merge(
+                self.hub(),
+                &(path(object) + "/status"),
+                &json!({ "status": status }),
+            );
+        }
     }
 
     /// Applies what makes a version.
