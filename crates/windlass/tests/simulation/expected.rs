@@ -135,4 +135,9 @@ pub const EXPECTED: &[Expected] = &[
         rule: Rule::FailsWithoutCause,
         situation: Situation::RestoreUnnoticed,
     },
+    Expected {
+        name: "rebuild-moves-running-app",
+        rule: Rule::UnaskedRemoval,
+        situation: Situation::SurplusWithWorkload,
+    },
 ];

@@ -118,6 +118,8 @@ struct HubSetUp {
     /// When it was last restored from etcd, and from objects.
     restored: Option<Instant>,
     rebuilt: Option<Instant>,
+    /// When the backup of that restore was taken.
+    restored_from: Option<Instant>,
     /// Whether its flags keep it from placing Jobs.
     excludes_jobs: bool,
 }
@@ -172,6 +174,7 @@ struct Surroundings {
     brake: Brake,
     outages: Outages,
     hub: HubSetUp,
+    backed_up: Option<Instant>,
 }
 
 impl Surroundings {
@@ -387,11 +390,9 @@ impl Oracle {
     }
 
     pub fn backed_up(&self) {
-        self.state
-            .lock()
-            .apps
-            .values_mut()
-            .for_each(Watched::back_up);
+        let mut state = self.state.lock();
+        state.around.backed_up = Some(clock::monotonic());
+        state.apps.values_mut().for_each(Watched::back_up);
     }
 
     /// Notes that the hub's API server has just been replaced.
@@ -408,6 +409,7 @@ impl Oracle {
             self.record_for_all(&mut state, &Event::Rebuilt);
         } else {
             state.around.hub.restored = now;
+            state.around.hub.restored_from = state.around.backed_up;
         }
         drop(state);
         self.look(fleet, Sight::Backup);

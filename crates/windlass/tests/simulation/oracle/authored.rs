@@ -15,8 +15,14 @@ pub struct Authored {
     tunings: Vec<Tuned>,
     /// None if the placement is missing, or is being deleted.
     pub policy: Option<Policy>,
-    /// The cluster to which users have asked to move a copy.
-    pub rebalance: Option<Cluster>,
+    pub rebalance: Option<Rebalance>,
+}
+
+/// Users have asked to move a copy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Rebalance {
+    pub from: Cluster,
+    pub to: Cluster,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -76,7 +82,13 @@ impl Authored {
             content: Content::of(objects.iter().map(|it| &**it)),
             tunings: overrides.iter().map(|it| Tuned::of(&it["spec"])).collect(),
             policy: placement.map(|it| Policy::of(fleet, &it["spec"]["policy"])),
-            rebalance: request.and_then(|it| fleet.member(text(&it["moves"][0], "/to"))),
+            rebalance: request.and_then(|it| {
+                let end = |name| fleet.member(text(&it["moves"][0], name));
+                Some(Rebalance {
+                    from: end("/from")?,
+                    to: end("/to")?,
+                })
+            }),
         }
     }
 

@@ -62,7 +62,7 @@ pub struct Availability {
     excused: BTreeSet<Cluster>,
     /// Since when each copy has run without interruption.
     running_since: BTreeMap<Cluster, Instant>,
-    /// The clusters that had no version in the backup that was restored, and have not been updated since.
+    /// The clusters that had no version in the backup that was restored, and have not reported one as available since.
     forgotten: BTreeSet<Cluster>,
     /// The clusters that have got their binding while they had the app, and have not reported a version as available since.
     rebound: BTreeSet<Cluster>,
@@ -244,7 +244,7 @@ impl Availability {
         }
         for (cluster, old) in before {
             let shrinks = now.get(cluster).map(|it| it.replicas) < Some(old.replicas);
-            if shrinks && scene.sight != Sight::Edit(cluster) {
+            if shrinks && !asked.is_hurried(scene, cluster) && scene.sight != Sight::Edit(cluster) {
                 self.shrunk(
                     scene,
                     before,
@@ -347,7 +347,7 @@ impl Availability {
             let updating = Vec::from_iter(self.updating.iter().copied().filter(counts));
             let running = scene.copies.values().filter(|it| it.runs).count();
             let holds = updating.len() < 2 || running + 1 >= self.least_target(scene);
-            let is_forgotten = self.forgotten.remove(cluster);
+            let is_forgotten = self.forgotten.contains(cluster);
             let others = updating
                 .iter()
                 .filter(|it| !self.rebound.contains(*it))

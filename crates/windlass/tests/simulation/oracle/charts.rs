@@ -1,6 +1,6 @@
 //! Each change runs the hooks of its version and of its event, and each cluster gets its own variant.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -21,8 +21,9 @@ pub struct Hooks {
     installs: BTreeSet<String>,
     /// The clusters whose workload the hub has reported as available, and that have kept it.
     installed: BTreeSet<Cluster>,
-    /// The clusters that users have restored or edited, and whose workload has not changed since.
-    restored: BTreeSet<Cluster>,
+    /// The clusters that users have restored or edited, and whose workload has not changed since. Each has the image that
+    /// it had before.
+    restored: BTreeMap<Cluster, Option<u64>>,
 }
 
 impl Hooks {
@@ -39,8 +40,10 @@ impl Hooks {
         for cluster in scene.wish.members.keys() {
             let image = |copies: &Copies| copies.get(cluster).map(|it| it.version.image);
             if scene.sight == Sight::Edit(cluster) {
-                self.restored.insert(cluster);
-            } else if image(before) != image(scene.copies) && !self.restored.contains(cluster) {
+                self.restored
+                    .entry(cluster)
+                    .or_insert_with(|| image(before));
+            } else if image(before) != image(scene.copies) && !self.restored.contains_key(cluster) {
                 self.announced.retain(|(of, _)| of != cluster);
             }
             self.announced
@@ -81,7 +84,7 @@ impl Hooks {
                 .filter(|it| it.workload == Some(version.image));
             let has_run = own
                 .any(|it| it.hooks.is_none() || it.hooks == succeeded(scene, cluster, "migrate"));
-            let situation = match self.restored.remove(cluster) {
+            let situation = match self.restored.remove(cluster).flatten() == Some(version.image) {
                 true => Situation::HookAfterRestore,
                 false => Situation::HookRan,
             };

@@ -67,8 +67,8 @@ pub struct State {
     pub is_retention_over: bool,
     /// Whether a flag of the hub has ever excluded claims.
     has_excluded_claims: bool,
-    /// The clusters that a protected placement has ever given up.
-    deselected: BTreeSet<&'static str>,
+    /// For each app's Namespace on a cluster that its protected placement has given up, whether that has selected it again.
+    reselected: BTreeMap<Spot, bool>,
     pub findings: Vec<Finding>,
     /// The model's requirements over time, each with its start time.
     history: Vec<(Instant, Demands)>,
@@ -140,10 +140,17 @@ impl State {
         self.model.refresh();
         self.has_excluded_claims |= self.model.flags == Flags::AllowFewKinds;
         for (_, placement) in self.model.live().filter(|(_, it)| it.is_protected()) {
-            let targets = placement.targets.iter();
-            let given_up =
-                targets.filter(|(_, it)| it.selected != Selected::Yes && !it.ever.is_empty());
-            self.deselected.extend(given_up.map(|(member, _)| *member));
+            for (member, target) in placement
+                .targets
+                .iter()
+                .filter(|(_, it)| !it.ever.is_empty())
+            {
+                let spot = (*member, Key::namespace(&placement.spec.app));
+                if target.selected != Selected::Yes || self.reselected.contains_key(&spot) {
+                    self.reselected
+                        .insert(spot, target.selected != Selected::No);
+                }
+            }
         }
         self.history
             .push((clock::monotonic(), self.model.demands()));
@@ -253,7 +260,8 @@ impl State {
                 spot.1, spot.0
             )
         };
-        let class = match self.deselected.contains(spot.0) {
+        let class = match self.reselected.get(&(spot.0, Key::namespace(&spot.1.app))) == Some(&true)
+        {
             true => Class::ReselectedLosesOverrides,
             false => Class::ProtectedLosesOverrides,
         };

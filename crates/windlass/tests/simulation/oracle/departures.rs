@@ -63,6 +63,8 @@ pub struct Departures {
     pub purged: Option<Cluster>,
     /// The UIDs of the bindings that users have deleted.
     unbound: BTreeSet<String>,
+    /// The clusters that still have one of those.
+    unbinding: Terms<Cluster>,
     /// The clusters that may have more than the hub knows, until they report a version as available.
     forgotten: BTreeSet<Cluster>,
     /// The clusters that may still have a record from the time that the hub has forgotten, until they have got another
@@ -179,6 +181,12 @@ impl Departures {
         reason.filter(|_| self.removals.has(cluster, since))
     }
 
+    /// Whether users have hurried a removal, by deleting the binding of a cluster that the app was about to leave.
+    pub(super) fn is_hurried(&self, scene: &Scene<'_>, cluster: Cluster) -> bool {
+        let since = scene.health.last_heard(cluster, scene.sent) - RACE;
+        self.unbinding.has(cluster, since) && self.removal(scene, cluster).is_some()
+    }
+
     /// Reads what users ask for. `moving` are the clusters with a copy of a move.
     pub(super) fn look(&mut self, scene: &Scene<'_>, moving: &BTreeSet<Cluster>) -> Vec<Event> {
         let (evicted, since) = (evicted(scene), scene.clear - RACE);
@@ -212,6 +220,9 @@ impl Departures {
         };
         asked.extend(self.reasons.since(since).filter(is_under_way));
         self.reasons.update(asked);
+        let unbound = view::all_bindings(scene.fleet, scene.wish.name)
+            .filter(|it| self.unbound.contains(it.uid()));
+        self.unbinding.update(unbound.map(|it| it.cluster));
         self.removals
             .update(deleting.into_iter().chain(self.purged));
         self.note_vacancies(scene, &evicted)
@@ -274,7 +285,10 @@ impl Departures {
                 let is_same = old
                     .zip(binding)
                     .is_some_and(|(old, now)| old.version() == now.version());
-                self.forgotten.extend((!is_same).then_some(*cluster));
+                let is_leaving = old.is_none()
+                    && view::being_unbound(scene.fleet, scene.wish.name).contains(cluster);
+                self.forgotten
+                    .extend((!is_same && !is_leaving).then_some(*cluster));
             } else if let Some(binding) =
                 binding.filter(|it| it.is_available() && !scene.is_silent(cluster))
             {
@@ -290,7 +304,15 @@ impl Departures {
         }
         let before = std::mem::replace(&mut self.vacant, vacant);
         let new = self.vacant.difference(&before);
-        new.map(|it| Event::Dismissed(it)).collect()
+        let has_binding = |it: &&Cluster| {
+            self.bindings
+                .iter()
+                .any(|old| old.cluster == **it && old.is_selected() && scene.has_binding(old))
+        };
+        let staying = before.difference(&self.vacant).filter(has_binding);
+        new.map(|it| Event::Dismissed(it))
+            .chain(staying.map(|it| Event::Stays(it)))
+            .collect()
     }
 
     /// The hub gives a cluster up only for a reason. Returns the bindings that have begun to leave, or are gone.

@@ -220,7 +220,7 @@ impl Case<'_> {
         match (&assigned.by, assigned.before) {
             // Each copy of a move may follow another one.
             (Assigner::Move, Some(_)) => self
-                .current_images(assigned.cluster)
+                .images_of_move(assigned)
                 .contains(&assigned.version.image),
             (_, Some(_)) => false,
             (Assigner::Move, None) => {
@@ -243,7 +243,10 @@ impl Case<'_> {
             }
             _ => {
                 let mut vacancies = self.vacancies().into_iter();
-                vacancies.any(|it| is_success || of(it).next_back().is_some_and(has_image))
+                // With runs, the cluster that has left may have had a version that has not passed all gates.
+                let is_own =
+                    |it| !self.wish.app.is_staged() && of(it).next_back().is_some_and(has_image);
+                vacancies.any(|it| is_success || is_own(it))
             }
         }
     }
@@ -286,6 +289,10 @@ impl Case<'_> {
                     vacant.push(*cluster);
                     open += 1;
                 }
+                Event::Stays(cluster) if vacant.contains(cluster) => {
+                    vacant.retain(|it| it != cluster);
+                    open = open.saturating_sub(1);
+                }
                 Event::Assigned(it) if it.before.is_none() => {
                     bound.push(it.cluster);
                     open = open.saturating_sub(1);
@@ -297,9 +304,20 @@ impl Case<'_> {
         vacant
     }
 
-    /// The images that the bindings of the other clusters may have had when the hub decided.
-    fn current_images(&self, except: Cluster) -> Vec<u64> {
-        let others = self.wish.members.keys().filter(|it| **it != except);
+    /// The images that the other copies of a move may have had when the hub decided. All clusters share divided replicas.
+    fn images_of_move(&self, assigned: &Assigned) -> Vec<u64> {
+        let home = assigned.replaces.unwrap_or(assigned.cluster);
+        let is_copy = |cluster: Cluster| {
+            let mut all = self.past.assignments();
+            self.wish.is_divided()
+                || cluster == home
+                || all.any(|(_, it)| it.cluster == cluster && it.replaces == Some(home))
+        };
+        let others = self
+            .wish
+            .members
+            .keys()
+            .filter(|it| **it != assigned.cluster && is_copy(it));
         others.flat_map(|it| self.images_of(it)).collect()
     }
 

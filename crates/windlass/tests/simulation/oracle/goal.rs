@@ -55,9 +55,16 @@ pub(super) fn dead_end(scene: &Scene<'_>, memory: &Memory) -> Option<Situation> 
             .objects(view::APPLIED_WORKS)
             .into_iter();
         fleet.delivery(binding.cluster) != Delivery::KubeFleet
+            && !binding.is_available()
             && works.any(|it| view::name_of(&it).contains(&format!("{}-work-envelope-", wish.name)))
     };
     let has_claim = |cluster: &Cluster| memory.objects.seen.contains_key(&(*cluster, Part::Claim));
+    let placement = view::placement(fleet.server(HUB), wish.name);
+    let is_done = placement.map_or(!wish.is_placed, |it| {
+        unfinished(scene, &it)
+            .or_else(|| misplaced(scene, memory))
+            .is_none()
+    });
     let found = [
         (
             Situation::MoveHoldsLastCluster,
@@ -69,7 +76,7 @@ pub(super) fn dead_end(scene: &Scene<'_>, memory: &Memory) -> Option<Situation> 
         ),
         (
             Situation::ClaimOfUnusedBinding,
-            memory.departures.never_delivered().any(|it| has_claim(&it)),
+            is_done && memory.departures.never_delivered().any(|it| has_claim(&it)),
         ),
     ];
     found

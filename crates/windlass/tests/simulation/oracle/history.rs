@@ -62,6 +62,8 @@ pub enum Event {
     Replaced,
     /// A user has evicted the app from this cluster, has deleted its binding, or lets it leave the fleet.
     Dismissed(Cluster),
+    /// That has ended, and the cluster still has its binding.
+    Stays(Cluster),
     /// A request to this server has hit a fault.
     Trouble(&'static str),
     /// The cluster gets nothing, because it keeps an unknown version.
@@ -241,7 +243,7 @@ pub enum Verdict {
 pub struct Past<'a>(pub &'a [Entry]);
 
 impl<'a> Past<'a> {
-    pub fn all(self) -> impl DoubleEndedIterator<Item = &'a Entry> {
+    pub fn all(self) -> std::slice::Iter<'a, Entry> {
         self.0.iter()
     }
 

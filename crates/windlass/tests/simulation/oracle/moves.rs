@@ -13,6 +13,7 @@ use jiff::Timestamp;
 use windlass_cluster::clock::{self, Instant};
 use windlass_sim::text;
 
+use super::authored::Rebalance;
 use super::departures::{Departures, Reason};
 use super::health::Trouble;
 use super::history::{Cluster, RACE};
@@ -50,8 +51,7 @@ pub struct Moves {
     losses: BTreeMap<Cluster, Loss>,
     /// The cluster for which each other one stands in.
     stand_ins: BTreeMap<Cluster, Cluster>,
-    /// The clusters to which users have asked to move a copy.
-    targets: Terms<Cluster>,
+    requests: Terms<Rebalance>,
     /// The stages that each binding has got from the clusters that it has replaced, by its name.
     stages: BTreeMap<String, BTreeSet<usize>>,
     bindings: Vec<Bound>,
@@ -82,7 +82,7 @@ impl Moves {
     }
 
     pub(super) fn judge(&mut self, scene: &Scene<'_>, asked: &Departures, verdicts: &mut Verdicts) {
-        self.targets.update(scene.authored.rebalance);
+        self.requests.update(scene.authored.rebalance);
         if scene.sight == Sight::Backup {
             // These marks were judged before the backup.
             (self.losses, self.stand_ins) = Default::default();
@@ -166,7 +166,10 @@ impl Moves {
         let home = home.and_then(|it| scene.fleet.member(it)).unwrap();
         let others = self.stand_ins.iter().filter(|(_, of)| **of == home);
         let mut copies = others.map(|(copy, _)| *copy).chain([home]);
-        let is_asked = self.targets.has(binding.cluster, since);
+        let to = binding.cluster;
+        let is_asked = copies
+            .clone()
+            .any(|from| self.requests.has(Rebalance { from, to }, since));
         verdicts.count(Situation::Rebalanced, is_asked);
         scene.sight == Sight::Backup
             || is_asked
@@ -279,11 +282,12 @@ fn has_cause(scene: &Scene<'_>, cluster: Cluster, verdicts: &mut Verdicts) -> bo
         _ => Rule::FailoverWithoutCause,
     };
     let heard = health.last_heard(cluster, at);
-    let situation = scene
+    let was_unhealthy = scene
         .hub
-        .restored
-        .is_some_and(|it| it >= heard)
-        .then_some(Situation::UnhealthyInBackup);
+        .restored_from
+        .is_some_and(|it| health.may_be_unhealthy(cluster, it));
+    let is_restored = scene.hub.restored.is_some_and(|it| it >= heard);
+    let situation = (is_restored && was_unhealthy).then_some(Situation::UnhealthyInBackup);
     verdicts.require_in(situation.filter(|_| !has_cause), rule, has_cause, || {
         format!("{cluster} fails over, although it has not been unhealthy for `after`")
     });

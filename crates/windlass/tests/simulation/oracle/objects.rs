@@ -83,10 +83,13 @@ pub struct Seen {
     uid: String,
     pub image: u64,
     is_owned: bool,
-    /// Whether the hub has forgotten it at some time, or it was there before its placement.
+    /// Whether the hub has forgotten it or it was there before its placement, and the hub may not know all of it since.
     pub is_released: bool,
     /// Whether a user has accepted the hub's version of its cluster since it was created.
     is_accepted: bool,
+    /// Whether users have deleted it on the hub while the cluster had it.
+    is_dropped: bool,
+    created: Instant,
     /// Since when it is a bound claim.
     bound: Option<Instant>,
 }
@@ -141,7 +144,7 @@ impl Objects {
         (bound + RACE < scene.health.last_heard(cluster, scene.sent)).then_some(bound)
     }
 
-    /// No move and no surplus takes an app away from its data.
+    /// No move takes an app away from its data, and no rebuild takes it from a cluster that has had it before.
     pub(super) fn judge_leaving(
         &self,
         scene: &Scene<'_>,
@@ -149,19 +152,27 @@ impl Objects {
         binding: &Bound,
         verdicts: &mut Verdicts,
     ) {
-        let cluster = binding.cluster;
-        let Some(since) = self.data_since(scene, cluster) else {
-            return;
+        let (cluster, data) = (binding.cluster, self.data_since(scene, binding.cluster));
+        let workload = self.seen.get(&(cluster, Part::Workload));
+        let is_older = |since: Option<Instant>| {
+            since
+                .zip(scene.hub.rebuilt)
+                .is_some_and(|(since, at)| since < at)
         };
-        let situation = match asked.reason(cluster, scene.clear - RACE) {
-            Some(Reason::Moved) if !scene.has_binding(binding) => None,
-            Some(Reason::Surplus) if scene.hub.rebuilt.is_some_and(|at| since < at) => {
-                Some(Situation::SurplusWithData)
+        let (rule, situation) = match asked.reason(cluster, scene.clear - RACE) {
+            Some(Reason::Moved) if data.is_some() && !scene.has_binding(binding) => {
+                (Rule::DataAbandoned, None)
+            }
+            Some(Reason::Surplus) if is_older(data) => {
+                (Rule::DataAbandoned, Some(Situation::SurplusWithData))
+            }
+            Some(Reason::Surplus) if is_older(workload.map(|it| it.created)) => {
+                (Rule::UnaskedRemoval, Some(Situation::SurplusWithWorkload))
             }
             _ => return,
         };
-        verdicts.require_in(situation, Rule::DataAbandoned, false, || {
-            format!("it leaves {cluster}, which has its bound claim")
+        verdicts.require_in(situation, rule, false, || {
+            format!("it leaves {cluster}, which has its workload or its bound claim")
         });
     }
 
@@ -193,7 +204,7 @@ impl Objects {
         verdicts: &mut Verdicts,
     ) -> Vec<Event> {
         self.note_wishes(scene, asked);
-        let (found, mut events) = (self.on_clusters(scene, asked), Vec::new());
+        let (found, mut events) = (self.on_clusters(scene, asked, offers), Vec::new());
         for (place @ (cluster, part), old) in &self.seen {
             let offers = offers.of(cluster).iter().map(|it| part.within(it));
             let is_offered = |image| offers.clone().any(|it| it == image);
@@ -209,7 +220,10 @@ impl Objects {
                 Some(new) if new.uid == old.uid => {
                     format!("goes back from {} to {}", old.image, new.image)
                 }
-                _ if self.lacking.contains(part) && is_offered(None) => {
+                _ if self.lacking.contains(part)
+                    && is_offered(None)
+                    && (old.is_dropped || old.bound.is_none()) =>
+                {
                     verdicts.count(Situation::ObjectPruned, true);
                     continue;
                 }
@@ -274,6 +288,7 @@ impl Objects {
         &self,
         scene: &Scene<'_>,
         asked: &Departures,
+        offers: &Offers,
     ) -> BTreeMap<(Cluster, Part), Seen> {
         let mut found = BTreeMap::new();
         let is_drawn = |part: &Part| match part {
@@ -294,8 +309,12 @@ impl Objects {
                     image: image_of(&object),
                     is_owned,
                     is_accepted: old.is_some_and(|it| it.is_accepted),
+                    is_dropped: old.is_some_and(|it| it.is_dropped)
+                        || self.lacking.contains(&part) && part.within(&self.authored).is_none(),
+                    created: old.map_or_else(clock::monotonic, |it| it.created),
                     is_released: asked.is_forgotten(cluster)
-                        || old.map_or(!is_owned, |it| it.is_released),
+                        || old.map_or(!is_owned, |it| it.is_released)
+                            && !is_taken_back(scene, cluster, &object, part, offers),
                     bound: (object["status"]["phase"] == "Bound").then_some(bound),
                     uid,
                 };
@@ -341,4 +360,23 @@ impl Objects {
             );
         }
     }
+}
+
+/// Whether the hub has delivered a version with an object and with all of its fields.
+fn is_taken_back(
+    scene: &Scene<'_>,
+    cluster: Cluster,
+    object: &Value,
+    part: Part,
+    offers: &Offers,
+) -> bool {
+    let is_available =
+        scene.binding(cluster).is_some_and(Bound::is_available) && !scene.is_silent(cluster);
+    is_available
+        && object["metadata"]["ownerReferences"].is_array()
+        && object["spec"]["template"]["metadata"]["labels"]["tuned"].is_null()
+        && offers
+            .of(cluster)
+            .last()
+            .is_some_and(|it| part.within(it).is_some())
 }

@@ -10,6 +10,7 @@ use super::health::Trouble;
 use super::history::{Assigned, Assigner, Cluster, Event, Origin, Phase, RACE, Run, Turn};
 use super::moves::Moves;
 use super::rules::STAGES;
+use super::terms::Terms;
 use super::versions::{Content, Tuned};
 use super::view::{self, condition, items, name_of, of_both_scopes, parent_of};
 use super::{Scene, Sight};
@@ -38,8 +39,8 @@ pub struct Recorder {
     tunings: BTreeMap<String, Tuned>,
     bindings: BTreeMap<String, Bound>,
     runs: BTreeMap<String, Run>,
-    /// By the UID of each open run, the clusters that it has had a cause to pass over.
-    absent: BTreeMap<String, BTreeSet<Cluster>>,
+    /// The clusters that a run has a cause to pass over.
+    absent: Terms<Cluster>,
 }
 
 impl Recorder {
@@ -51,7 +52,8 @@ impl Recorder {
         moves: &Moves,
     ) -> Vec<Event> {
         self.snapshots(scene);
-        let mut events = self.runs(scene, asked, moves);
+        self.note_absent(scene, asked);
+        let mut events = self.runs(scene, moves);
         events.extend(self.bindings(scene));
         events
     }
@@ -146,7 +148,7 @@ impl Recorder {
         gone.chain(events).collect()
     }
 
-    fn runs(&mut self, scene: &Scene<'_>, asked: &Departures, moves: &Moves) -> Vec<Event> {
+    fn runs(&mut self, scene: &Scene<'_>, moves: &Moves) -> Vec<Event> {
         let (mut before, mut events) = (std::mem::take(&mut self.runs), Vec::new());
         for object in view::runs_of(scene.fleet.server(HUB), scene.wish.name) {
             let run = match before.remove(text(&object, "/metadata/uid")) {
@@ -155,7 +157,6 @@ impl Recorder {
                     old
                 }
                 old => {
-                    self.note_absent(scene, asked, text(&object, "/metadata/uid"));
                     let mut run = self.run(scene, &object);
                     run.is_hurried |= old.as_ref().is_some_and(|it| it.is_hurried);
                     self.check_stages(scene, moves, &object, old.as_ref(), &mut run);
@@ -173,7 +174,7 @@ impl Recorder {
     }
 
     /// A run's status is written before the bindings of the same plan.
-    fn note_absent(&mut self, scene: &Scene<'_>, asked: &Departures, uid: &str) {
+    fn note_absent(&mut self, scene: &Scene<'_>, asked: &Departures) {
         let is_absent = |cluster: &Cluster| {
             let binding = scene.binding(cluster);
             binding.is_none_or(|it| it.is_failed_over() || it.is_leaving())
@@ -185,10 +186,7 @@ impl Recorder {
                     && scene.health.may_fail_over(scene.fleet, cluster, scene.sent)
         };
         let absent = scene.wish.members.keys().copied().filter(is_absent);
-        self.absent
-            .entry(uid.to_owned())
-            .or_default()
-            .extend(absent);
+        self.absent.update(absent);
     }
 
     /// Puts each cluster into the stage of its labels, unless it has replaced one of the stage that the run names.
@@ -217,7 +215,9 @@ impl Recorder {
         let is_whole = stages().next().is_some() && run.origin != Origin::CatchUp;
         let missing = scene.wish.members.keys().copied().filter(|it| {
             !run.clusters.contains_key(it)
-                && !self.absent[&run.uid].contains(it)
+                && old
+                    .is_none_or(|old| old.phase == Phase::Created || old.clusters.contains_key(it))
+                && !self.absent.has(it, scene.clear - RACE)
                 && (is_whole || is_listed(it))
         });
         let missing = Vec::from_iter(missing.filter(|_| scene.sight != Sight::Backup));

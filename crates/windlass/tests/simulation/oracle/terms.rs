@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use windlass_cluster::clock::{self, Instant};
 
 /// Each key has its end, or none while it is in force.
+#[derive(Clone)]
 pub struct Terms<K>(BTreeMap<K, Option<Instant>>);
 
 impl<K> Default for Terms<K> {

@@ -75,7 +75,7 @@ situations! {
         PassesFromBeforeFailover MoveHoldsLastCluster RevertDuringMove
         // Removals.
         DeselectedCopyRemoved LeavesCordonedCluster ClusterLeft PartlyRemoved ObjectPruned DataRetained RetentionEnded
-        SurplusWithData ExcludedClaimInherited OrphansDeleted ReselectedAfterRemoval DismissedAfterFailedRun
+        SurplusWithData SurplusWithWorkload ExcludedClaimInherited OrphansDeleted ReselectedAfterRemoval DismissedAfterFailedRun
         ClaimOfUnusedBinding ProtectedClusterReselected
         // Restores.
         RestoreUnnoticed RestoredBeforeFirstVersion RestoredAfterScaling RebuiltAfterScaling ReadyAfterRestore

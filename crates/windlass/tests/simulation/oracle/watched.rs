@@ -272,6 +272,7 @@ impl Watched {
                 | Event::Rotated
                 | Event::Recreated
                 | Event::Jumped(_)
+                | Event::Stays(_)
                 | Event::Dismissed(_)) => it,
                 // A hub that goes on still knows these passes.
                 Event::Sample(it) if it.verdict == history::Verdict::Good => Event::Sample(it),

@@ -6,6 +6,7 @@
 //! |---|---|
 //! | broken or limited the class, cordoned a cluster or declared it lost, or kept a dependency from a cluster | take that back |
 //! | published a broken version or override | publish a good one. If their own run is stuck on an older one, they create another |
+//! | a bad version on several clusters, and one query for a whole stage | skip that check in their run, because it also measures the bad version |
 //! | let a cluster leave, or started a migration | join the cluster, or follow the migration to its end |
 //!
 //! Beyond that, they only do what a status tells them. They delete nothing that the hub has left behind.
@@ -356,6 +357,15 @@ impl World {
                 true => self.decide(wish, Act::Retry).await,
                 false => self.run(wish),
             };
+            let copies = view::copies(&self.stage.fleet, wish);
+            if wish.has(Feature::StageCheck)
+                && copies.values().filter(|it| wish.is_bad(it.version)).count() > 1
+            {
+                clock::sleep(Duration::from_secs(1)).await;
+                if let Some(run) = view::open_run(self.hub(), wish.name) {
+                    self.skip_checks(wish, &run).await;
+                }
+            }
         }
     }
 
@@ -366,15 +376,19 @@ impl World {
         } else if text(find(&run["status"], "Progressing"), "/message")
             .contains("windlass run skip")
         {
-            self.stage
-                .oracle
-                .add(wish.name, Event::Skipped(name_of(run).to_owned()));
-            for check in self.rules(wish).checks {
-                drop(
-                    self.windlass(&format!("run skip {} {}", reference(run), check.name))
-                        .await,
-                );
-            }
+            self.skip_checks(wish, run).await;
+        }
+    }
+
+    async fn skip_checks(&self, wish: &Wish, run: &Value) {
+        self.stage
+            .oracle
+            .add(wish.name, Event::Skipped(name_of(run).to_owned()));
+        for check in self.rules(wish).checks {
+            drop(
+                self.windlass(&format!("run skip {} {}", reference(run), check.name))
+                    .await,
+            );
         }
     }
 

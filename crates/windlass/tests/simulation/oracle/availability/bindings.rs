@@ -43,6 +43,8 @@ impl Availability {
         self.judge_each(scene, asked, &before, verdicts);
         self.rebound
             .retain(|it| scene.binding(it).is_some_and(|it| !it.is_available()));
+        self.forgotten
+            .retain(|it| scene.binding(it).is_none_or(|it| !it.is_available()));
         self.excused.retain(|it| {
             scene.is_silent(it) || scene.binding(it).is_some_and(|it| !it.is_available())
         });

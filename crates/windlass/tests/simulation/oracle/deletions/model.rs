@@ -447,6 +447,20 @@ impl Model {
             || self.placements.values().any(keeps)
     }
 
+    /// Whether two protected placements may both keep an object that users have deleted on the hub.
+    fn hold_the_same(&self, one: &Placement, other: &Placement) -> bool {
+        let is_deleted = |key: &Key| key.kind != Kind::Namespace && !self.objects.contains_key(key);
+        let mut targets = one
+            .targets
+            .iter()
+            .filter(|_| one.is_protected() && other.is_protected());
+        targets.any(|(member, it)| {
+            it.ever
+                .intersection(&other.targets[member].ever)
+                .any(is_deleted)
+        })
+    }
+
     /// Two placements of an app that may both claim an object other than the Namespace.
     pub fn conflict(&self, app: &str) -> Option<(String, String)> {
         let of_app = || {
@@ -458,11 +472,12 @@ impl Model {
         let found = pairs.find(|((_, one), (_, other))| {
             let keys = self.matched(one).filter(|key| key.kind != Kind::Namespace);
             let mut spots = keys.flat_map(|key| self.spots(key));
-            spots.any(|spot| {
-                let may_hold = (other.is_protected() || self.may_be_held(other))
-                    && other.targets[spot.0].ever.contains(&spot.1);
-                self.may_want(one, &spot) && (may_hold || self.may_want(other, &spot))
-            })
+            self.hold_the_same(one, other)
+                || spots.any(|spot| {
+                    let may_hold = (other.is_protected() || self.may_be_held(other))
+                        && other.targets[spot.0].ever.contains(&spot.1);
+                    self.may_want(one, &spot) && (may_hold || self.may_want(other, &spot))
+                })
         });
         found.map(|(one, other)| (one.0.clone(), other.0.clone()))
     }

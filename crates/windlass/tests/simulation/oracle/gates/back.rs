@@ -24,19 +24,30 @@ impl Case<'_> {
             || Past(&all[last..]).has(&Event::Accepted(cluster))
             || is_known && self.has_cause_at(asked);
         let why = "a workload goes back, although nobody has asked for that";
-        let is_new = matches!(&all[asked].event, Event::Assigned(it) if it.before.is_none() && it.by != Assigner::Backup);
         self.count(Situation::WentBack, true);
-        // The backup has a binding that the hub has replaced since.
-        let is_remembered = |it: &Entry| matches!(&it.event, Event::Assigned(it) if it.cluster == cluster && it.by != Assigner::Backup);
-        let remembered = all.iter().rposition(is_remembered).unwrap_or(0);
-        let is_replaced = matches!(
-            all.get(last).map(|it| &it.event),
-            Some(Event::Forgotten(..))
-        ) && Past(&all[remembered..]).has(&Event::Dismissed(cluster));
-        let situation = (is_new && !is_known && given.is_some())
-            .then_some(Situation::RunningCopyRebound)
-            .or(is_replaced.then_some(Situation::EvictedAfterBackup));
+        let is_new = matches!(&all[asked].event, Event::Assigned(it) if it.before.is_none() && it.by != Assigner::Backup);
+        let is_lost =
+            |at: usize| matches!(all.get(at).map(|it| &it.event), Some(Event::Forgotten(..)));
+        let situation = if is_new && !is_known && given.is_some_and(is_lost) {
+            Some(Situation::RunningCopyRebound)
+        } else {
+            (is_lost(last) && self.has_lost_binding(cluster))
+                .then_some(Situation::EvictedAfterBackup)
+        };
         self.require_in(situation, Rule::Downgraded, has_cause, why);
+    }
+
+    /// Whether users have taken a cluster's binding away since the last version that the hub remembers.
+    fn has_lost_binding(&self, cluster: Cluster) -> bool {
+        let is_remembered = |it: &&Event| matches!(it, Event::Assigned(it) if it.cluster == cluster && it.by != Assigner::Backup);
+        let later = self
+            .past
+            .all()
+            .rev()
+            .map(|it| &it.event)
+            .take_while(|it| !is_remembered(it));
+        let count = |event: Event| later.clone().filter(|it| **it == event).count();
+        count(Event::Dismissed(cluster)) > count(Event::Stays(cluster))
     }
 
     /// Whether users have applied the earlier image again, and the cluster has got nothing that they applied after it.

@@ -143,12 +143,16 @@ impl Case<'_> {
         let begun = first.map_or(created, |it| it.since);
         let mut events = self.past.events_since(begun.saturating_sub(SETTLING));
         let has_cause = events.any(|it| match it {
+            Event::Reverted { .. } => true,
+            // After a restore, users apply their version again.
             Event::Published(image) => {
-                self.past
-                    .publications()
-                    .filter(|(_, it)| it == image)
-                    .count()
-                    > 1
+                run.version.is_none_or(|it| it.image != *image)
+                    && self
+                        .past
+                        .publications()
+                        .filter(|(_, it)| it == image)
+                        .count()
+                        > 1
             }
             Event::Run(other) => {
                 other.phase == Phase::Succeeded && self.past.changes_by(run).next().is_none()

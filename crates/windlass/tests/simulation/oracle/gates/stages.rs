@@ -49,7 +49,11 @@ impl Case<'_> {
         self.has_waited(run);
         // A placement that selects no canary asks for no approval of one.
         let is_empty = run.in_stage(0).next().is_none();
-        if self.wish.has(Feature::ApproveAfter) && (!is_empty || self.has_lost_canary()) {
+        let mut changes = past.changes_by(run);
+        let has_canary = !is_empty
+            || self.has_lost_canary()
+            || changes.any(|(_, it)| self.was_canary(run, it.cluster));
+        if self.wish.has(Feature::ApproveAfter) && has_canary {
             let situation = match is_empty {
                 true => Situation::CanaryLostBeforeApproval,
                 false => Situation::StageApproved,
@@ -63,14 +67,19 @@ impl Case<'_> {
         run.in_stage(0).any(|it| it == cluster) && !self.is_lost(run, cluster)
     }
 
-    /// The waiting time begins when the last canary is ready.
+    fn was_canary(&self, run: &Run, cluster: Cluster) -> bool {
+        let mut states = self.past.run(&run.uid);
+        states.any(|(_, it)| it.in_stage(0).any(|it| it == cluster))
+    }
+
+    /// The waiting time begins when the last canary is ready. For one that is lost, it begins with its update at the earliest.
     pub(super) fn has_waited(&mut self, run: &Run) {
         if !self.wish.has(Feature::Soak) {
             return;
         }
         let changes = self.past.changes_by(run);
         let ends = changes
-            .filter(|(_, it)| self.is_canary(run, it.cluster))
+            .filter(|(_, it)| self.was_canary(run, it.cluster))
             .map(|(at, it)| {
                 let ready = Event::Deployed {
                     cluster: it.cluster,
@@ -79,6 +88,7 @@ impl Case<'_> {
                 };
                 // The class has the health rule, so without it the hub may take a copy for ready earlier.
                 let is_plain = !self.wish.app.has_gadget()
+                    && self.is_canary(run, it.cluster)
                     && !self.past.all().any(|it| it.at < at && it.event == ready);
                 let mut entries = self.past.all().filter(|_| is_plain);
                 entries.find(|it| it.event == ready).map_or(at, |it| it.at)
