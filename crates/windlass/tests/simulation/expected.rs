@@ -140,4 +140,14 @@ pub const EXPECTED: &[Expected] = &[
         rule: Rule::UnaskedRemoval,
         situation: Situation::SurplusWithWorkload,
     },
+    Expected {
+        name: "rebuilt-hub-updates-all-at-once",
+        rule: Rule::TooManyUnavailable,
+        situation: Situation::RebuiltWithoutSnapshot,
+    },
+    Expected {
+        name: "unbuilt-version-hides-restore",
+        rule: Rule::StatusStale,
+        situation: Situation::RestoredWhileUnbuilt,
+    },
 ];

@@ -178,6 +178,16 @@ struct Surroundings {
 }
 
 impl Surroundings {
+    /// The hub's report about a cluster is no older than this. After a restore, it may come from the backup.
+    fn last_report(&self, cluster: Cluster, at: Instant) -> Instant {
+        let heard = self.health.last_heard(cluster, at);
+        let backup = self
+            .hub
+            .restored_from
+            .filter(|_| self.hub.restored >= Some(heard));
+        backup.map_or(heard, |it| heard.min(self.health.last_heard(cluster, it)))
+    }
+
     fn look<'a>(&'a self, fleet: &'a Fleet, sight: Sight, sent: Instant) -> Look<'a> {
         Look {
             fleet,
@@ -306,7 +316,7 @@ impl Oracle {
             past: Past(&watched.history),
             base: state.apps.get(Name::Db.text()).map(|it| Past(&it.history)),
             entry: &entry,
-            heard: &|cluster| around.health.last_heard(cluster, at) - self.begun,
+            heard: &|cluster| around.last_report(cluster, at) - self.begun,
             verdicts: Verdicts::default(),
         };
         let verdicts = case.judge();

@@ -66,6 +66,8 @@ pub struct Availability {
     forgotten: BTreeSet<Cluster>,
     /// The clusters that have got their binding while they had the app, and have not reported a version as available since.
     rebound: BTreeSet<Cluster>,
+    /// The clusters that are being updated, and on which a rebuilt hub has never looked at the app.
+    unseen: BTreeSet<Cluster>,
     /// The clusters that have had a part in a move since their copy was created.
     moved: BTreeSet<Cluster>,
     /// The cluster for which a move has added each binding, while both exist. They count as one.
@@ -347,22 +349,34 @@ impl Availability {
             let updating = Vec::from_iter(self.updating.iter().copied().filter(counts));
             let running = scene.copies.values().filter(|it| it.runs).count();
             let holds = updating.len() < 2 || running + 1 >= self.least_target(scene);
-            let is_forgotten = self.forgotten.contains(cluster);
-            let others = updating
-                .iter()
-                .filter(|it| !self.rebound.contains(*it))
-                .count();
-            let situation = match others < updating.len() && others < 2 {
-                true => Some(Situation::RunningCopyRebound),
-                false if scene.hub.excludes_jobs && scene.wish.has(Feature::Hooks) => {
-                    Some(Situation::HooksExcluded)
-                }
-                false => is_forgotten.then_some(Situation::RestoredBeforeFirstVersion),
-            };
+            let situation = self.why_at_once(scene, &updating);
             verdicts.require_in(situation, Rule::TooManyUnavailable, holds, || {
                 format!("it is updated on {updating:?} at once")
             });
         }
+    }
+
+    /// What may have misled the hub, if it updates these clusters at once.
+    fn why_at_once(&self, scene: &Scene<'_>, updating: &[Cluster]) -> Option<Situation> {
+        let explains = |clusters: &BTreeSet<Cluster>| {
+            let others = updating.iter().filter(|it| !clusters.contains(*it)).count();
+            others < updating.len().min(2)
+        };
+        let found = [
+            (Situation::RunningCopyRebound, explains(&self.rebound)),
+            (Situation::RebuiltWithoutSnapshot, explains(&self.unseen)),
+            (
+                Situation::HooksExcluded,
+                scene.hub.excludes_jobs && scene.wish.has(Feature::Hooks),
+            ),
+            (
+                Situation::RestoredBeforeFirstVersion,
+                explains(&self.forgotten),
+            ),
+        ];
+        found
+            .into_iter()
+            .find_map(|(it, is_there)| is_there.then_some(it))
     }
 
     fn least_target(&self, scene: &Scene<'_>) -> usize {

@@ -33,8 +33,7 @@ pub enum Event {
     },
     /// A user has changed another part of the version.
     Edited,
-    /// That part was the Secret, which a [`Version`] doesn't show.
-    Rotated,
+
     /// A user creates an object again, so the content is what it was before its deletion.
     Recreated,
     Class(ClassState),
@@ -85,6 +84,8 @@ pub enum Event {
         cluster: Cluster,
         run: String,
     },
+    /// Those snapshots differ in an object that a [`Version`] doesn't show, such as the Secret.
+    Altered(Cluster),
     /// Other clusters have started or stopped to do the work of this one.
     FailedOver(Cluster, bool),
     /// The policy no longer selects this cluster.

@@ -83,8 +83,10 @@ pub struct Seen {
     uid: String,
     pub image: u64,
     is_owned: bool,
-    /// Whether the hub has forgotten it or it was there before its placement, and the hub may not know all of it since.
-    pub is_released: bool,
+    /// Whether the hub has forgotten it at some time, or it was there before its placement.
+    is_released: bool,
+    /// Whether the hub has not delivered all of it since then.
+    is_unknown: bool,
     /// Whether a user has accepted the hub's version of its cluster since it was created.
     is_accepted: bool,
     /// Whether users have deleted it on the hub while the cluster had it.
@@ -125,7 +127,9 @@ impl Objects {
 
     pub fn accept(&mut self, member: Cluster) {
         let own = self.seen.iter_mut().filter(|((of, _), _)| *of == member);
-        own.for_each(|(_, it)| (it.is_accepted, it.is_released) = (true, true));
+        own.for_each(|(_, it)| {
+            (it.is_accepted, it.is_released, it.is_unknown) = (true, true, true)
+        });
     }
 
     pub fn is_accepted(&self, cluster: Cluster) -> bool {
@@ -133,9 +137,9 @@ impl Objects {
         config.is_some_and(|it| it.is_accepted && !it.is_owned)
     }
 
-    pub fn is_released(&self, cluster: Cluster, part: Part) -> bool {
+    pub fn is_unknown(&self, cluster: Cluster, part: Part) -> bool {
         let seen = self.seen.get(&(cluster, part));
-        seen.is_some_and(|it| it.is_released)
+        seen.is_some_and(|it| it.is_unknown)
     }
 
     /// Since when a cluster has a bound claim, if the hub must know that.
@@ -305,6 +309,7 @@ impl Objects {
                 let old = self.seen.get(&(*cluster, part)).filter(|it| it.uid == uid);
                 let is_owned = object["metadata"]["ownerReferences"].is_array();
                 let bound = old.and_then(|it| it.bound).unwrap_or_else(clock::monotonic);
+                let is_forgotten = asked.is_forgotten(cluster);
                 let seen = Seen {
                     image: image_of(&object),
                     is_owned,
@@ -312,8 +317,9 @@ impl Objects {
                     is_dropped: old.is_some_and(|it| it.is_dropped)
                         || self.lacking.contains(&part) && part.within(&self.authored).is_none(),
                     created: old.map_or_else(clock::monotonic, |it| it.created),
-                    is_released: asked.is_forgotten(cluster)
-                        || old.map_or(!is_owned, |it| it.is_released)
+                    is_released: is_forgotten || old.map_or(!is_owned, |it| it.is_released),
+                    is_unknown: is_forgotten
+                        || old.map_or(!is_owned, |it| it.is_unknown)
                             && !is_taken_back(scene, cluster, &object, part, offers),
                     bound: (object["status"]["phase"] == "Bound").then_some(bound),
                     uid,

@@ -1,6 +1,7 @@
 //! Finds the events of an app's history. It compares the objects on the hub with those that it saw last.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde_json::Value;
 use windlass_sim::text;
@@ -23,6 +24,8 @@ struct Bound {
     cluster: Cluster,
     version: Version,
     snapshot: String,
+    /// That snapshot, if it exists.
+    resources: Option<Arc<Value>>,
     is_available: bool,
     is_failed_over: bool,
     is_kept: bool,
@@ -30,12 +33,20 @@ struct Bound {
     run: Option<String>,
 }
 
+impl Bound {
+    fn objects(&self) -> Option<&Value> {
+        self.resources
+            .as_ref()
+            .map(|it| &it["spec"]["selectedResources"])
+    }
+}
+
 #[derive(Clone, Default)]
 pub struct Recorder {
     /// The content of each resource snapshot, by name. Snapshots can expire while they are named.
     contents: BTreeMap<String, Content>,
-    /// The names of those that exist.
-    existing: BTreeSet<String>,
+    /// Those that exist.
+    existing: BTreeMap<String, Arc<Value>>,
     tunings: BTreeMap<String, Tuned>,
     bindings: BTreeMap<String, Bound>,
     runs: BTreeMap<String, Run>,
@@ -64,7 +75,7 @@ impl Recorder {
         for snapshot in of_both_scopes(hub, "resourcesnapshots") {
             if parent_of(&snapshot) == app {
                 let name = name_of(&snapshot).to_owned();
-                self.existing.insert(name.clone());
+                self.existing.insert(name.clone(), Arc::clone(&snapshot));
                 self.contents.insert(name, Content::of_snapshot(&snapshot));
             }
         }
@@ -99,6 +110,7 @@ impl Recorder {
             cluster,
             version: self.version(binding.snapshot(), &object["spec"], is_canary),
             snapshot: binding.snapshot().to_owned(),
+            resources: self.existing.get(binding.snapshot()).cloned(),
             is_available: binding.is_available(),
             is_failed_over: binding.is_failed_over(),
             is_kept: binding.keeps_version(),
@@ -133,7 +145,7 @@ impl Recorder {
                     before: old.map(|old| old.version),
                     was_available: old.is_some_and(|old| old.is_available),
                     is_reversible: old.is_some_and(|old| {
-                        self.existing.contains(&old.snapshot)
+                        self.existing.contains_key(&old.snapshot)
                             && self.image(&old.snapshot) == old.version.image
                     }),
                     replaces: binding.role.replaces,
@@ -141,6 +153,10 @@ impl Recorder {
                 }));
             } else if is_other_run && let Assigner::Run(run) = by {
                 events.push(Event::Renumbered { cluster, run });
+                events.extend(
+                    old.is_some_and(|old| old.objects() != now.objects())
+                        .then_some(Event::Altered(cluster)),
+                );
             }
             self.bindings.insert(uid.to_owned(), now);
         }

@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use windlass_cluster::clock::{self, Instant};
 use windlass_sim::text;
 
+use super::departures::Departures;
 use super::history::Cluster;
 use super::objects::{Objects, Part};
 use super::ready::{NOTICED, report_lag};
@@ -80,7 +81,13 @@ impl Statuses {
             .collect()
     }
 
-    pub(super) fn judge(&mut self, scene: &Scene<'_>, objects: &Objects, verdicts: &mut Verdicts) {
+    pub(super) fn judge(
+        &mut self,
+        scene: &Scene<'_>,
+        asked: &Departures,
+        objects: &Objects,
+        verdicts: &mut Verdicts,
+    ) {
         let seen = objects.seen.iter();
         self.ever
             .extend(seen.map(|((cluster, part), it)| (*cluster, (*part, it.image))));
@@ -103,7 +110,7 @@ impl Statuses {
             is_waiting && !scene.copies.is_empty(),
         );
         let claims = self.claims(scene, &placement);
-        self.are_fresh(scene, &claims, verdicts);
+        self.are_fresh(scene, asked, &claims, verdicts);
         for Claim {
             cluster,
             index,
@@ -130,7 +137,13 @@ impl Statuses {
         self.conditions_are_sound(&placement, verdicts);
     }
 
-    fn are_fresh(&mut self, scene: &Scene<'_>, claims: &[Claim<'_>], verdicts: &mut Verdicts) {
+    fn are_fresh(
+        &mut self,
+        scene: &Scene<'_>,
+        asked: &Departures,
+        claims: &[Claim<'_>],
+        verdicts: &mut Verdicts,
+    ) {
         let before = std::mem::take(&mut self.stale);
         for Claim {
             cluster,
@@ -155,8 +168,12 @@ impl Statuses {
             let is_due = since + NOTICED + report_lag(scene, cluster) < scene.sent;
             let is_new = scene.wish.has(Feature::Claim)
                 && scene.binding(cluster).is_some_and(|it| !it.is_available());
-            let situation =
-                (is_new && there.is_none()).then_some(Situation::ReselectedAfterRemoval);
+            let situation = match scene.binding(cluster).is_some_and(view::Bound::is_unbuilt)
+                && asked.may_keep_version(cluster)
+            {
+                true => Some(Situation::RestoredWhileUnbuilt),
+                false => (is_new && there.is_none()).then_some(Situation::ReselectedAfterRemoval),
+            };
             verdicts.require_in(situation, Rule::StatusStale, !is_due, || {
                 format!("the status says that {cluster} has index {index} with {named:?}, and it has had {there:?} for {:?}", since.elapsed())
             });
@@ -195,9 +212,13 @@ impl Statuses {
     ) {
         // The hub can't know what runs on a cluster that doesn't answer.
         let claims = self.claims(scene, placement);
-        // `are_fresh` reports an entry whose whole workload is gone.
+        // `are_fresh` reports an entry whose whole workload is gone, or whose cluster the hub doesn't look at.
         let is_there = |it: &Claim<'_>| {
-            !self.stale.contains_key(it.cluster) || scene.copies.contains_key(it.cluster)
+            !self.stale.contains_key(it.cluster)
+                || scene.copies.contains_key(it.cluster)
+                    && !scene
+                        .binding(it.cluster)
+                        .is_some_and(view::Bound::is_unbuilt)
         };
         for claim in claims
             .iter()
@@ -240,7 +261,7 @@ impl Claim<'_> {
             if !is_left || part == Part::Config && objects.is_accepted(cluster) {
                 continue;
             }
-            let situation = match objects.is_released(cluster, part) {
+            let situation = match objects.is_unknown(cluster, part) {
                 true => Some(Situation::LeftoverOfReleasedCopy),
                 false => binding
                     .annotation("rolled-back")

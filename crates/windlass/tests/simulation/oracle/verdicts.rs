@@ -78,7 +78,8 @@ situations! {
         SurplusWithData SurplusWithWorkload ExcludedClaimInherited OrphansDeleted ReselectedAfterRemoval DismissedAfterFailedRun
         ClaimOfUnusedBinding ProtectedClusterReselected
         // Restores.
-        RestoreUnnoticed RestoredBeforeFirstVersion RestoredAfterScaling RebuiltAfterScaling ReadyAfterRestore
+        RestoreUnnoticed RestoredBeforeFirstVersion RestoredAfterScaling RebuiltAfterScaling RebuiltWithoutSnapshot RestoredWhileUnbuilt
+        ReadyAfterRestore
         MemberRestored HookAfterRestore UnhealthyInBackup EvictedAfterBackup;
 }
 

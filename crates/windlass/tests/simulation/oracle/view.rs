@@ -168,6 +168,14 @@ impl Bound {
             && available["observedGeneration"] == self.object["metadata"]["generation"]
     }
 
+    /// Whether it says that the hub can't build what it asks for.
+    pub fn is_unbuilt(&self) -> bool {
+        ["Overridden", "WorkSynchronized"]
+            .iter()
+            .any(|it| condition(&self.object["status"], it) == "False")
+            && !self.says_it_keeps_version()
+    }
+
     /// Its count of divided replicas.
     pub fn count(&self) -> u64 {
         let record = self

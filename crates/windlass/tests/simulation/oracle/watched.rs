@@ -166,7 +166,8 @@ impl Watched {
             .judge_copies(scene, &before, &it.departures, verdicts);
         it.availability
             .judge_dependents(scene, &before, &it.departures, needed, verdicts);
-        it.statuses.judge(scene, &it.objects, verdicts);
+        it.statuses
+            .judge(scene, &it.departures, &it.objects, verdicts);
         it.readiness.judge(scene, verdicts);
         situations::count(scene, verdicts);
         for event in &mut events {
@@ -269,7 +270,6 @@ impl Watched {
                 | Event::Forgotten(..)
                 | Event::Edited
                 | Event::Reverted { .. }
-                | Event::Rotated
                 | Event::Recreated
                 | Event::Jumped(_)
                 | Event::Stays(_)

@@ -188,7 +188,10 @@ impl Draw {
         let is_staged = web.is_staged();
         let fits =
             |it: &Feature| !(is_staged && matches!(it, Feature::ManualRuns | Feature::AutoRuns));
-        let has_clusters = |it: &Feature| *it != Feature::NoCanary || web.last_stage.is_none();
+        let has_clusters = |it: &Feature| {
+            *it != Feature::NoCanary
+                || web.last_stage.is_none() && self.script.members.iter().any(|it| it.stage > 0)
+        };
         let more_features = Vec::from_iter(more.with.into_iter().filter(fits).filter(has_clusters));
         web.with.extend(more_features);
         web.on_return = web.on_return.or(more.on_return);

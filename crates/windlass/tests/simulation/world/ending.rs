@@ -6,7 +6,7 @@
 //! |---|---|
 //! | broken or limited the class, cordoned a cluster or declared it lost, or kept a dependency from a cluster | take that back |
 //! | published a broken version or override | publish a good one. If their own run is stuck on an older one, they create another |
-//! | a bad version on several clusters, and one query for a whole stage | skip that check in their run, because it also measures the bad version |
+//! | a query that also measures the clusters of a stage that still have a bad version | correct the query |
 //! | let a cluster leave, or started a migration | join the cluster, or follow the migration to its end |
 //!
 //! Beyond that, they only do what a status tells them. They delete nothing that the hub has left behind.
@@ -150,7 +150,7 @@ impl World {
         self.crew.calm_down();
         self.stage.net.heal();
         self.troubles.recover_all();
-        self.prometheus.state.lock().glitch = None;
+        self.prometheus.calm_down();
         *self.clerk.approval.lock() = Duration::ZERO;
         self.unmark_members().await;
         if let Some(sharing) = &mut self.sharing {
@@ -357,15 +357,6 @@ impl World {
                 true => self.decide(wish, Act::Retry).await,
                 false => self.run(wish),
             };
-            let copies = view::copies(&self.stage.fleet, wish);
-            if wish.has(Feature::StageCheck)
-                && copies.values().filter(|it| wish.is_bad(it.version)).count() > 1
-            {
-                clock::sleep(Duration::from_secs(1)).await;
-                if let Some(run) = view::open_run(self.hub(), wish.name) {
-                    self.skip_checks(wish, &run).await;
-                }
-            }
         }
     }
 
@@ -376,19 +367,15 @@ impl World {
         } else if text(find(&run["status"], "Progressing"), "/message")
             .contains("windlass run skip")
         {
-            self.skip_checks(wish, run).await;
-        }
-    }
-
-    async fn skip_checks(&self, wish: &Wish, run: &Value) {
-        self.stage
-            .oracle
-            .add(wish.name, Event::Skipped(name_of(run).to_owned()));
-        for check in self.rules(wish).checks {
-            drop(
-                self.windlass(&format!("run skip {} {}", reference(run), check.name))
-                    .await,
-            );
+            self.stage
+                .oracle
+                .add(wish.name, Event::Skipped(name_of(run).to_owned()));
+            for check in self.rules(wish).checks {
+                drop(
+                    self.windlass(&format!("run skip {} {}", reference(run), check.name))
+                        .await,
+                );
+            }
         }
     }
 

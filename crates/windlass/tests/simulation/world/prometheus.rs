@@ -30,6 +30,8 @@ pub struct Glitch {
 pub struct State {
     pub glitch: Option<Glitch>,
     pub queries: u64,
+    /// Whether users keep a stage's query from the clusters that still have a bad version from before the run.
+    is_corrected: bool,
 }
 
 pub struct Prometheus {
@@ -47,6 +49,12 @@ impl Prometheus {
     pub fn wire(self: &Arc<Self>) -> Wire {
         let server = Arc::clone(self);
         fake::serve(move |asked| Arc::clone(&server).answer(asked.query))
+    }
+
+    /// Ends its fault, and lets users correct their query.
+    pub fn calm_down(&self) {
+        let mut state = self.state.lock();
+        (state.glitch, state.is_corrected) = (None, true);
     }
 
     async fn answer(self: Arc<Self>, query: String) -> fake::Sample {
@@ -74,15 +82,22 @@ impl Prometheus {
     }
 
     /// The clusters that a stage's query matches: those of the run, where a replacement has the lost cluster's stage.
-    fn clusters(&self, app: &str, stage: &str) -> Vec<Cluster> {
-        let run = view::open_run(self.stage.fleet.server(HUB), app).unwrap_or_default();
+    fn clusters(&self, wish: &Wish, stage: &str) -> Vec<Cluster> {
+        let run = view::open_run(self.stage.fleet.server(HUB), wish.name).unwrap_or_default();
         let listed = items(&run["status"]["stagesStatus"]).filter(|it| it["stageName"] == stage);
         let entries = listed
             .flat_map(|it| items(&it["clusters"]))
             .filter(|it| condition(it, "Skipped") != "True");
-        entries
-            .filter_map(|it| self.stage.fleet.member(it["clusterName"].as_str()?))
-            .collect()
+        let is_corrected = self.state.lock().is_corrected;
+        let cluster = |entry: &Value| {
+            let cluster = self.stage.fleet.member(entry["clusterName"].as_str()?)?;
+            let is_bad = || {
+                view::deployed(&self.stage.fleet, wish, cluster)
+                    .is_some_and(|it| wish.is_bad(it.version))
+            };
+            (!is_corrected || condition(entry, "Started") == "True" || !is_bad()).then_some(cluster)
+        };
+        entries.filter_map(cluster).collect()
     }
 
     /// One series for each cluster that matches the query, answers, and has Pods of the app.
@@ -100,7 +115,7 @@ impl Prometheus {
         };
         let named = label(query, "cluster").and_then(|it| fleet.member(it));
         let mut all = Vec::new();
-        for cluster in named.map_or_else(|| self.clusters(app, stage), |it| vec![it]) {
+        for cluster in named.map_or_else(|| self.clusters(&wish, stage), |it| vec![it]) {
             let copy = view::deployed(fleet, &wish, cluster);
             // A cluster without a share of divided replicas has a series, so that no run waits for it forever.
             let copy = copy.filter(|it| {

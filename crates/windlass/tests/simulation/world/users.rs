@@ -300,9 +300,7 @@ impl World {
         {
             wish.bad.insert(number);
         }
-        if act == Act::Rotate {
-            self.stage.oracle.add(wish.name, Event::Rotated);
-        }
+
         let images = wish.images.len();
         match act {
             Act::Publish { quality } => {

@@ -43,8 +43,9 @@ impl Availability {
         self.judge_each(scene, asked, &before, verdicts);
         self.rebound
             .retain(|it| scene.binding(it).is_some_and(|it| !it.is_available()));
-        self.forgotten
-            .retain(|it| scene.binding(it).is_none_or(|it| !it.is_available()));
+        for clusters in [&mut self.forgotten, &mut self.unseen] {
+            clusters.retain(|it| scene.binding(it).is_none_or(|it| !it.is_available()));
+        }
         self.excused.retain(|it| {
             scene.is_silent(it) || scene.binding(it).is_some_and(|it| !it.is_available())
         });
@@ -101,7 +102,10 @@ impl Availability {
         let (old, new) = (sum(before), sum(scene.bindings));
         if new < old && scene.wish.has(Feature::Running) && !scene.bindings.is_empty() {
             // The class may allow fewer replicas than have run before.
-            let most = |it: &Bound| scene.wish.members[it.cluster].max.filter(|it| *it > 0);
+            let most = |it: &Bound| match scene.wish.members[it.cluster].max {
+                Some(0) => Some(it.count()),
+                max => max,
+            };
             let room: Option<u64> = scene.bindings.iter().map(most).sum();
             self.promised = self.promised.min(room.unwrap_or(u64::MAX));
         }
@@ -241,6 +245,12 @@ impl Availability {
         let since = self.running_since.get(now.cluster);
         if is_new_version && since.is_none_or(|it| *it + RACE > scene.sent) {
             self.excused.insert(now.cluster);
+        }
+        if is_new_version
+            && old.is_unbuilt()
+            && old.object["status"]["observedResourceSnapshotName"].is_null()
+        {
+            self.unseen.insert(now.cluster);
         }
         self.was_recounted |= old.count() != now.count();
         verdicts.count(Situation::ReplicasTakenOver, fails && wish.is_divided());

@@ -111,7 +111,10 @@ impl<'a> Case<'a> {
                 || self
                     .past
                     .changes_by(run)
-                    .any(|(_, it)| it.cluster == cluster)
+                    .any(|(_, it)| it.cluster == cluster) || self.past.events_since(self.past.created(run)).any(|it| {
+        // A replacement has the change of the cluster that it replaces.
+        matches!(it, Event::Assigned(it) if it.cluster == cluster && it.replaces.is_some_and(|home| self.past.changes_by(run).any(|(_, it)| it.cluster == home)))
+    })
         };
         let has_changed = |stage| {
             let mut states = self.past.run(&run.uid);
@@ -192,9 +195,11 @@ impl<'a> Case<'a> {
                 .past
                 .changes_by(run)
                 .any(|(_, it)| it.cluster == cluster && it.before.is_none());
-            let (run, mut events) = (run.uid.clone(), self.past.events_since(created));
-            let renumbered = Event::Renumbered { cluster, run };
-            is_new || self.past.has(&Event::Rotated) && events.any(|it| *it == renumbered)
+            is_new
+                || self
+                    .past
+                    .events_since(created)
+                    .any(|it| *it == Event::Altered(cluster))
         };
         let is_measured = self.rules.checks.iter().all(|check| {
             let own = samples().filter(|(_, it)| it.check == check.name);
