@@ -150,4 +150,29 @@ pub const EXPECTED: &[Expected] = &[
         rule: Rule::StatusStale,
         situation: Situation::RestoredWhileUnbuilt,
     },
+    Expected {
+        name: "inherited-object-is-pruned-first",
+        rule: Rule::SharedObjectLost,
+        situation: Situation::InheritedObjectPruned,
+    },
+    Expected {
+        name: "excluded-hook-is-skipped",
+        rule: Rule::HookSkipped,
+        situation: Situation::HooksExcluded,
+    },
+    Expected {
+        name: "deleted-binding-escapes-rollback",
+        rule: Rule::NotRolledBack,
+        situation: Situation::UpdatedClusterDismissed,
+    },
+    Expected {
+        name: "overtaken-run-skips-checks",
+        rule: Rule::CheckNotPassed,
+        situation: Situation::OvertakenRunResumed,
+    },
+    Expected {
+        name: "named-cluster-loses-app",
+        rule: Rule::UnaskedRemoval,
+        situation: Situation::UnhealthyClusterNamedAgain,
+    },
 ];

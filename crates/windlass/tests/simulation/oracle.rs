@@ -500,11 +500,15 @@ impl Oracle {
     pub fn judge_rest(&self, fleet: &Fleet) {
         self.look(fleet, Sight::Hub);
         let state = &mut *self.state.lock();
+        let known = state.verdicts.violations.len();
         let look = state.around.look(fleet, Sight::Hub, clock::monotonic());
         for (app, watched) in state.apps.iter().filter(|(_, it)| it.wish.is_placed) {
             let mut verdicts = Verdicts::default();
             watched.judge_rest(&look, &mut verdicts);
             self.include(&mut state.verdicts, verdicts, app);
+        }
+        if state.verdicts.violations.len() > known {
+            self.note_objects(fleet);
         }
     }
 

@@ -58,7 +58,7 @@ pub struct Availability {
     /// The clusters whose copy ran until the hub updated it, and doesn't run again yet.
     updating: BTreeSet<Cluster>,
     /// The clusters whose next update is no step of the current rollout: the hub has ordered it for an earlier one, or
-    /// while the copy did not run.
+    /// while the copy did not run, or the cluster has failed over since.
     excused: BTreeSet<Cluster>,
     /// Since when each copy has run without interruption.
     running_since: BTreeMap<Cluster, Instant>,
@@ -283,15 +283,13 @@ impl Availability {
             let has_dead = now.values().any(|it| it.available < it.replicas);
             let situation = (has_dead && (is_lowered || self.has_lost_pods))
                 .then_some(Situation::ScaledDownWithDeadReplicas);
-            let situation = is_rebound
-                .then_some(Situation::RunningCopyRebound)
-                .or(situation);
+            let rebound = is_rebound.then_some(Situation::RunningCopyRebound);
             let forgotten = self
                 .forgotten
                 .contains(cluster)
                 .then_some(Situation::RestoredBeforeFirstVersion);
             verdicts.require_in(
-                forgotten.or(self.mismatch).or(situation),
+                rebound.or(forgotten).or(self.mismatch).or(situation),
                 Rule::ReplicasDrop,
                 holds,
                 || {

@@ -41,6 +41,8 @@ pub struct Seen {
     /// Since when the object is a bound claim, or owns one.
     bound: Option<Instant>,
     placed: Placed,
+    /// Whether one placement has handed it to another.
+    is_inherited: bool,
 }
 
 /// A write to a cluster that the oracle has not judged yet.
@@ -202,6 +204,9 @@ impl State {
                 Some(seen) => {
                     (seen.created, seen.placed) = (before.created, before.placed);
                     seen.bound = seen.bound.map(|now| before.bound.unwrap_or(now));
+                    let (old, new) = (owners_of(&before.object), owners_of(&seen.object));
+                    seen.is_inherited = before.is_inherited
+                        || !old.is_empty() && new.iter().any(|it| !old.contains(it));
                     let lost = self.lost_override(&spot, &before, seen);
                     self.findings.extend(lost);
                 }
@@ -468,7 +473,9 @@ impl State {
                     .is_some_and(|object| object.is_unsigned);
                 let is_refused =
                     seen.is_none() && is_unsigned && self.model.clusters[member].refuses;
-                let class = if is_refused {
+                let class = if before.is_inherited && seen.is_none() {
+                    Class::InheritedPrunedFirst
+                } else if is_refused {
                     Class::PruneAfterRefusal
                 } else if serves && seen.is_some() {
                     Class::WorkloadDeletedFirst
@@ -518,6 +525,7 @@ fn objects_on(fleet: &Fleet, member: &'static str) -> BTreeMap<Spot, Seen> {
                     created: now,
                     bound: has_data.then_some(now),
                     placed: Placed::at_creation(),
+                    is_inherited: false,
                 };
                 found.insert((member, key), seen);
             }

@@ -328,12 +328,17 @@ impl Departures {
             let begins = now.is_none_or(|it| it.says_it_leaves() && !old.says_it_leaves());
             begins && scene.sight != Sight::Backup && !self.is_given_up(scene, old)
         });
-        for Bound { cluster, .. } in &before {
+        for old @ Bound { cluster, .. } in &before {
             let since = scene.clear - RACE;
             let has_reason = self.reason(cluster, since).is_some();
             let is_cordoned =
                 scene.health.has_had(cluster, Trouble::Cordon, since) && self.edit.has((), since);
-            let situation = is_cordoned.then_some(Situation::LeavesCordonedCluster);
+            let is_named = scene.authored.policy.as_ref().is_some_and(|it| it.is_fixed)
+                && !old.is_selected()
+                && scene.health.may_be_unhealthy(cluster, scene.sent);
+            let situation = is_cordoned
+                .then_some(Situation::LeavesCordonedCluster)
+                .or(is_named.then_some(Situation::UnhealthyClusterNamedAgain));
             verdicts.require_in(situation, Rule::UnaskedRemoval, has_reason, || {
                 format!("it leaves {cluster}, although nobody has asked for that")
             });

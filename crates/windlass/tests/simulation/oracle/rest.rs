@@ -45,7 +45,7 @@ pub(super) fn judge(
     rest.failover_works();
     rest.replicas_overflow();
     if scene.health.failures().next().is_none() {
-        rest.sum_is_right();
+        rest.sum_is_right(past);
         rest.content_decides(past);
         rest.revert_ends_the_run(past);
         rest.keeps_only_unknown_versions(&memory.availability);
@@ -69,6 +69,19 @@ pub(super) fn has_latest(scene: &Scene<'_>, cluster: &str) -> bool {
         )
 }
 
+/// A cluster records the digest of a version only after all of it is applied.
+fn records_whole_version(scene: &Scene<'_>, cluster: &str) -> bool {
+    let mut works = scene
+        .fleet
+        .server(cluster)
+        .objects(view::APPLIED_WORKS)
+        .into_iter();
+    !works.any(|it| {
+        view::name_of(&it).starts_with(scene.wish.name)
+            && text(&it, "/status/digest").starts_with('/')
+    })
+}
+
 /// The image of the last run that succeeded.
 fn last_success(past: Past<'_>) -> Option<u64> {
     let mut runs = past.runs().map(|(_, run)| run);
@@ -90,9 +103,19 @@ impl Rest<'_> {
         }
     }
 
-    fn sum_is_right(&mut self) {
+    fn sum_is_right(&mut self, past: Past<'_>) {
         let (scene, wish) = (self.scene, self.scene.wish);
-        if wish.is_divided() && view::is_ready(self.placement) {
+        // Without a class, a new cluster has no count to keep.
+        let has_class =
+            |it: &&Event| matches!(it, Event::Class(state) if *state != ClassState::Detached);
+        let mut detached = past
+            .all()
+            .rev()
+            .map(|it| &it.event)
+            .take_while(|it| !has_class(it));
+        let is_undivided = wish.class == ClassState::Detached
+            && detached.any(|it| matches!(it, Event::Assigned(it) if it.before.is_none()));
+        if wish.is_divided() && !is_undivided && view::is_ready(self.placement) {
             let copies = scene
                 .bindings
                 .iter()
@@ -190,7 +213,9 @@ impl Rest<'_> {
             self.verdicts.require_in(
                 situation,
                 Rule::KeptWithoutCause,
-                !(has_count && binding.keeps_version()),
+                !(has_count
+                    && binding.keeps_version()
+                    && records_whole_version(scene, binding.cluster)),
                 || {
                     format!(
                         "{} has exactly what the hub wants, and the hub keeps it as unknown",

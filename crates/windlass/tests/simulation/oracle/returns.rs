@@ -10,7 +10,7 @@ use super::history::{Cluster, Phase};
 use super::verdicts::{Rule, Situation, Verdicts};
 use super::view::{self, Bound};
 use crate::fleet::HUB;
-use crate::script::Tuning;
+use crate::script::{Failure, Tuning};
 
 #[derive(Default)]
 pub struct Returns {
@@ -54,7 +54,7 @@ impl Returns {
             .bindings
             .iter()
             .filter(|it| it.cluster != now.cluster && !it.is_failed_over() && it.is_selected());
-        let heard = working.filter(|it| !scene.is_silent(it.cluster));
+        let heard = working.filter(|it| !scene.failure(it.cluster).is_some_and(Failure::is_silent));
         let others = Vec::from_iter(heard.clone().filter_map(|it| scene.copies.get(it.cluster)));
         let is_even = wish.tuning.is_none_or(|(_, kind)| kind == Tuning::All);
         let is_behind =

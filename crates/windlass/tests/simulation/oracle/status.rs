@@ -35,6 +35,8 @@ pub struct Statuses {
     partial: BTreeSet<(String, String)>,
     /// Since when the entry of each cluster has named another workload than it has.
     stale: BTreeMap<Cluster, Instant>,
+    /// Those of them that have broken the rule. One mistake is one violation.
+    overdue: BTreeSet<Cluster>,
     /// The status and the transition time of each condition, by the placement's UID and the condition's type.
     conditions: BTreeMap<String, (String, String)>,
 }
@@ -144,6 +146,7 @@ impl Statuses {
         claims: &[Claim<'_>],
         verdicts: &mut Verdicts,
     ) {
+        self.overdue.retain(|it| self.stale.contains_key(it));
         let before = std::mem::take(&mut self.stale);
         for Claim {
             cluster,
@@ -165,7 +168,8 @@ impl Statuses {
                 .copied()
                 .unwrap_or_else(clock::monotonic);
             self.stale.insert(cluster, since);
-            let is_due = since + NOTICED + report_lag(scene, cluster) < scene.sent;
+            let is_due = since + NOTICED + report_lag(scene, cluster) < scene.sent
+                && self.overdue.insert(cluster);
             let is_new = scene.wish.has(Feature::Claim)
                 && scene.binding(cluster).is_some_and(|it| !it.is_available());
             let situation = match scene.binding(cluster).is_some_and(view::Bound::is_unbuilt)

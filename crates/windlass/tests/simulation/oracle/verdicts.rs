@@ -59,7 +59,7 @@ situations! {
         WaitedForDependency DependencyChanged ExceptionOutsideWindow GateSkipped FirstVersionWithoutRun
         JoinedPassedStage JoinedNewStage StageTakenOver CanaryFailedOver CanaryNotSelected CanaryUnchanged
         CanaryLostBeforeApproval CanaryCrashed UpdatedClusterDismissed OperatorLags OperatorDoubts FailedByCluster
-        Superseded Replaced RunDeleted Aborted RetryFailed VersionWithdrawn Returned
+        Superseded Replaced RunDeleted Aborted RetryFailed VersionWithdrawn OvertakenRunResumed Returned
         // Decisions and edits.
         EditAfterRollback RevertAfterRollback RevertAfterFailure RollbackWithWaitingTime ChangedWhilePaused
         PublishedWhilePaused PublishedWhileStopped SyncedWhilePaused AppliedSlowly ClassDetached
@@ -76,7 +76,7 @@ situations! {
         // Removals.
         DeselectedCopyRemoved LeavesCordonedCluster ClusterLeft PartlyRemoved ObjectPruned DataRetained RetentionEnded
         SurplusWithData SurplusWithWorkload ExcludedClaimInherited OrphansDeleted ReselectedAfterRemoval DismissedAfterFailedRun
-        ClaimOfUnusedBinding ProtectedClusterReselected
+        ClaimOfUnusedBinding ProtectedClusterReselected InheritedObjectPruned UnhealthyClusterNamedAgain
         // Restores.
         RestoreUnnoticed RestoredBeforeFirstVersion RestoredAfterScaling RebuiltAfterScaling RebuiltWithoutSnapshot RestoredWhileUnbuilt
         ReadyAfterRestore

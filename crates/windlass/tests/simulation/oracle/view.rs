@@ -253,6 +253,13 @@ pub fn being_unbound(fleet: &Fleet, app: &str) -> Vec<Cluster> {
     deleted.map(|it| it.cluster).collect()
 }
 
+/// Whether a binding names a snapshot without any object of a kind.
+pub fn lacks_kind(fleet: &Fleet, binding: &Bound, kind: &str) -> bool {
+    let mut snapshots = of_both_scopes(fleet.server(HUB), "resourcesnapshots").into_iter();
+    let own = snapshots.find(|it| name_of(it) == binding.snapshot());
+    own.is_some_and(|it| items(&it["spec"]["selectedResources"]).all(|it| it["kind"] != kind))
+}
+
 /// The object of an app with this name.
 pub fn object(server: &Server, resource: &str, app: &str, name: &str) -> Option<Arc<Value>> {
     let mut all = server.objects(resource).into_iter();
@@ -300,7 +307,13 @@ pub fn deployed(fleet: &Fleet, wish: &Wish, member: &str) -> Option<Deployed> {
         && wish.class != ClassState::Detached
         && fleet.delivery(member) != Delivery::KubeFleet;
     let gadget_works = || {
-        object(fleet.server(member), GADGETS, wish.name, "app").is_some_and(|it| {
+        // The hub's flags may exclude the kind.
+        let is_left_out = || {
+            bindings(fleet, wish.name)
+                .iter()
+                .any(|it| it.cluster == member && lacks_kind(fleet, it, "Gadget"))
+        };
+        object(fleet.server(member), GADGETS, wish.name, "app").map_or_else(is_left_out, |it| {
             it["status"]["observedGeneration"] == it["metadata"]["generation"]
                 && condition(&it["status"], "Ready") == "True"
         })

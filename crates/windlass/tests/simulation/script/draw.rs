@@ -292,7 +292,7 @@ impl Draw {
         app.on_return = fails_over.then(|| self.one_of(&[Return, Return, Stay, Both]));
         app.divide = self.once_in(3).then(|| 6 + self.random.below(12));
         let picks = focus == Focus::Data || fails_over && app.divide.is_none() || self.once_in(2);
-        let most = self.script.members.len() - 1;
+        let most = 1.max(self.script.members.len() - 1);
         app.pick = picks.then(|| self.one_of(&[1, 2, 2, 3]).min(most));
         app.last_stage = (self.once_in(6) && !app.has(Feature::NoCanary)).then_some(0);
         app.with

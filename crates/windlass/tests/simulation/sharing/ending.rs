@@ -266,7 +266,15 @@ impl Sharing {
                 .get(key)
                 .filter(|_| model.anybody_may_want(spot));
             let fields = wanted.zip(immutable_field_of(&seen.object));
-            let is_recreated = key.is_packed() && key.kind == Kind::Deployment;
+            let is_protected = |owner: &&str| {
+                model
+                    .placements
+                    .get(*owner)
+                    .is_some_and(Placement::is_protected)
+            };
+            let is_recreated = key.is_packed()
+                && key.kind == Kind::Deployment
+                && !owners_of(&seen.object).iter().any(is_protected);
             let conflicts = !is_recreated
                 && fields.is_some_and(|(object, field)| object.immutable_field() != field);
             (holds_container || conflicts) && self.is_named(member, key)

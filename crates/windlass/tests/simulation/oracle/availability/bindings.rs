@@ -5,7 +5,7 @@ use crate::oracle::departures::{Departures, Reason};
 use crate::oracle::health::Trouble;
 use crate::oracle::history::RACE;
 use crate::oracle::verdicts::{Rule, Situation, Verdicts};
-use crate::oracle::view::Bound;
+use crate::oracle::view::{self, Bound};
 use crate::oracle::{Scene, Sight};
 use crate::script::{Failure, Feature, OnReturn};
 
@@ -112,6 +112,14 @@ impl Availability {
         verdicts.count(Situation::CountLowered, new < old);
         // A rebuilt hub may have the placement before the workload. The clusters' replicas are judged, too.
         let is_whole = scene.authored.policy.is_some() && scene.authored.content.workload.is_some();
+        // Users may roll back to a version from before they had applied the workload.
+        let is_dropped = |it: &Bound| {
+            it.annotation("rolled-back").is_some()
+                && view::lacks_kind(scene.fleet, it, "Deployment")
+        };
+        if scene.bindings.iter().any(is_dropped) {
+            self.promised = self.promised.min(new);
+        }
         if new < old && scene.wish.has_class() && is_whole {
             verdicts.require_in(
                 self.mismatch,
@@ -243,7 +251,9 @@ impl Availability {
         let (wish, fails) = (scene.wish, now.is_failed_over() && !old.is_failed_over());
         let is_new_version = old.snapshot() != now.snapshot() && !old.snapshot().is_empty();
         let since = self.running_since.get(now.cluster);
-        if is_new_version && since.is_none_or(|it| *it + RACE > scene.sent) {
+        if is_new_version && since.is_none_or(|it| *it + RACE > scene.sent)
+            || fails && !now.is_available()
+        {
             self.excused.insert(now.cluster);
         }
         if is_new_version

@@ -13,6 +13,7 @@ pub enum Class {
     FlagDeletesClaims,
     RestoredClaimDeleted,
     PruneAfterRefusal,
+    InheritedPrunedFirst,
     HubCrdDeleted,
     CascadeOrphan,
     NamespaceTakesOwnedObjects,
@@ -36,6 +37,7 @@ impl Class {
             Self::FlagDeletesClaims => "flag-deletes-claims",
             Self::RestoredClaimDeleted => "restored-claim-deleted",
             Self::PruneAfterRefusal => "prune-after-refusal",
+            Self::InheritedPrunedFirst => "inherited-pruned-first",
             Self::HubCrdDeleted => "hub-crd-deleted",
             Self::CascadeOrphan => "cascade-orphan",
             Self::NamespaceTakesOwnedObjects => "namespace-takes-owned-objects",
@@ -68,6 +70,7 @@ impl Finding {
             situation: match self.class {
                 Class::InheritedClaimLost => Some(Situation::ExcludedClaimInherited),
                 Class::ReselectedLosesOverrides => Some(Situation::ProtectedClusterReselected),
+                Class::InheritedPrunedFirst => Some(Situation::InheritedObjectPruned),
                 _ => None,
             },
             ..Violation::new(Rule::SharedObjectLost, self.to_string())

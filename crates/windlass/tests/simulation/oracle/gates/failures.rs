@@ -125,8 +125,17 @@ impl Case<'_> {
             && self.wish.has(Feature::AutoRuns)
             && (run.origin == Origin::NewVersion || self.has_usable_class())
         {
-            let situation = matches!(run.origin, Origin::User | Origin::Retry)
-                .then_some(Situation::RetryFailed);
+            let is_unbound = |(at, it): (Time, &Assigned)| {
+                self.past
+                    .events_since(at)
+                    .any(|event| *event == Event::Unbound(it.cluster))
+            };
+            let mut reversible = self.past.changes_by(run).filter(|(_, it)| can_go_back(it));
+            let situation = match reversible.all(is_unbound) {
+                true => Some(Situation::UpdatedClusterDismissed),
+                false => matches!(run.origin, Origin::User | Origin::Retry)
+                    .then_some(Situation::RetryFailed),
+            };
             let why = "a run fails its check, and leaves the version on its clusters";
             self.require_in(
                 situation,
@@ -157,7 +166,8 @@ impl Case<'_> {
             Event::Run(other) => {
                 other.phase == Phase::Succeeded && self.past.changes_by(run).next().is_none()
             }
-            other => *other == Event::Recreated,
+            // A run may begin before all objects are back.
+            other => [Event::Recreated, Event::Rebuilt].contains(other),
         });
         let why = format!("run {} is aborted without a cause", run.name);
         let holds = run.is_told_to_abort || has_cause;
