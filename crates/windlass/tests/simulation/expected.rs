@@ -175,4 +175,14 @@ pub const EXPECTED: &[Expected] = &[
         rule: Rule::UnaskedRemoval,
         situation: Situation::UnhealthyClusterNamedAgain,
     },
+    Expected {
+        name: "deleted-run-counts-as-success",
+        rule: Rule::WrongVersion,
+        situation: Situation::FirstRunDeleted,
+    },
+    Expected {
+        name: "replacement-misses-override",
+        rule: Rule::Unmeasured,
+        situation: Situation::CanaryReplacedWithoutOverride,
+    },
 ];

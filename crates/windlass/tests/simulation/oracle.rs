@@ -120,8 +120,13 @@ struct HubSetUp {
     rebuilt: Option<Instant>,
     /// When the backup of that restore was taken.
     restored_from: Option<Instant>,
-    /// Whether its flags keep it from placing Jobs.
-    excludes_jobs: bool,
+    flags: Flags,
+}
+
+impl HubSetUp {
+    fn excludes_jobs(self) -> bool {
+        self.flags == Flags::AllowFewKinds
+    }
 }
 
 /// What the rules see of an app during a look.
@@ -228,7 +233,7 @@ impl Oracle {
     /// Returns the flags that users have given the hub that starts.
     pub fn hub_starts(&self) -> Flags {
         let flags = self.deletions.state().model.flags;
-        self.state.lock().around.hub.excludes_jobs = flags == Flags::AllowFewKinds;
+        self.state.lock().around.hub.flags = flags;
         flags
     }
 

@@ -365,7 +365,7 @@ impl Availability {
             (Situation::RebuiltWithoutSnapshot, explains(&self.unseen)),
             (
                 Situation::HooksExcluded,
-                scene.hub.excludes_jobs && scene.wish.has(Feature::Hooks),
+                scene.hub.excludes_jobs() && scene.wish.has(Feature::Hooks),
             ),
             (
                 Situation::RestoredBeforeFirstVersion,

@@ -86,7 +86,7 @@ impl Hooks {
                 .any(|it| it.hooks.is_none() || it.hooks == succeeded(scene, cluster, "migrate"));
             let situation = match self.restored.remove(cluster).flatten() == Some(version.image) {
                 true => Situation::HookAfterRestore,
-                false if scene.hub.excludes_jobs => Situation::HooksExcluded,
+                false if scene.hub.excludes_jobs() => Situation::HooksExcluded,
                 false => Situation::HookRan,
             };
             verdicts.require_in(Some(situation), Rule::HookSkipped, has_run, || {

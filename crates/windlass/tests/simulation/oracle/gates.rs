@@ -174,7 +174,16 @@ impl Case<'_> {
         self.require(Rule::WrongVersion, assigned.before.is_none(), why);
         let is_right = self.is_last_success(assigned);
         let why = "a new cluster gets another version than the last success";
-        self.require(Rule::WrongVersion, is_right, why);
+        let is_deleted = |(_, it): (Time, &Run)| {
+            it.phase == Phase::Deleted && it.version == Some(assigned.version)
+        };
+        let is_unfinished = self.last_successes().is_empty() && self.past.runs().any(is_deleted);
+        self.require_in(
+            is_unfinished.then_some(Situation::FirstRunDeleted),
+            Rule::WrongVersion,
+            is_right,
+            why,
+        );
         if is_right && !is_replacement {
             self.has_passed_its_stage(assigned);
         }

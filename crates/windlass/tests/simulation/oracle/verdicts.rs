@@ -58,29 +58,29 @@ situations! {
         PassedGateAfterFailure PassedGateAfterNoData PassedGateAfterOutage ChecksOfRollingUpdate WaitedForClass
         WaitedForDependency DependencyChanged ExceptionOutsideWindow GateSkipped FirstVersionWithoutRun
         JoinedPassedStage JoinedNewStage StageTakenOver CanaryFailedOver CanaryNotSelected CanaryUnchanged
-        CanaryLostBeforeApproval CanaryCrashed UpdatedClusterDismissed OperatorLags OperatorDoubts FailedByCluster
-        Superseded Replaced RunDeleted Aborted RetryFailed VersionWithdrawn OvertakenRunResumed Returned
+        CanaryLostBeforeApproval CanaryCrashed CanaryReplacedWithoutOverride UpdatedClusterDismissed OperatorLags
+        OperatorDoubts FailedByCluster Superseded Replaced RunDeleted FirstRunDeleted Aborted RetryFailed
+        VersionWithdrawn OvertakenRunResumed Returned
         // Decisions and edits.
         EditAfterRollback RevertAfterRollback RevertAfterFailure RollbackWithWaitingTime ChangedWhilePaused
         PublishedWhilePaused PublishedWhileStopped SyncedWhilePaused AppliedSlowly ClassDetached
         // Delivery.
         HookRan HookHangs HooksExcluded InstallNeverRecorded VariantDelivered EnvelopesListed DiedInDelivery
-        TakeoverOfRunningApp RunningCopyRebound
-        LeftoverOfReleasedCopy LeftoverOfRollback EnvelopeOfFormerAgent
+        TakeoverOfRunningApp RunningCopyRebound LeftoverOfReleasedCopy LeftoverOfRollback EnvelopeOfFormerAgent
         // Failures and moves.
         AgentSilent NodesLost ClusterFull LockedOutForLong LostClusterFailsOver BrakeEngaged FailoversInLine
         FailoverDuringRollingUpdate FailoverOfMeasuredCluster FailoverOfBrokenVersion MoveAfterFailedRun
         OverrideDuringFailover ReplacementFull NoRoomForReplicas ScaledDownWithDeadReplicas PlacedDuringFailure
-        PolicyEditedDuringFailure Rebalanced ReturnOfDependency RebalanceOfDependency Surged
-        PassesFromBeforeFailover MoveHoldsLastCluster RevertDuringMove
+        PolicyEditedDuringFailure Rebalanced ReturnOfDependency RebalanceOfDependency Surged PassesFromBeforeFailover
+        MoveHoldsLastCluster RevertDuringMove
         // Removals.
         DeselectedCopyRemoved LeavesCordonedCluster ClusterLeft PartlyRemoved ObjectPruned DataRetained RetentionEnded
-        SurplusWithData SurplusWithWorkload ExcludedClaimInherited OrphansDeleted ReselectedAfterRemoval DismissedAfterFailedRun
-        ClaimOfUnusedBinding ProtectedClusterReselected InheritedObjectPruned UnhealthyClusterNamedAgain
+        SurplusWithData SurplusWithWorkload ExcludedClaimInherited OrphansDeleted ReselectedAfterRemoval
+        DismissedAfterFailedRun ClaimOfUnusedBinding ProtectedClusterReselected InheritedObjectPruned
+        UnhealthyClusterNamedAgain
         // Restores.
-        RestoreUnnoticed RestoredBeforeFirstVersion RestoredAfterScaling RebuiltAfterScaling RebuiltWithoutSnapshot RestoredWhileUnbuilt
-        ReadyAfterRestore
-        MemberRestored HookAfterRestore UnhealthyInBackup EvictedAfterBackup;
+        RestoreUnnoticed RestoredBeforeFirstVersion RestoredAfterScaling RebuiltAfterScaling RebuiltWithoutSnapshot
+        RestoredWhileUnbuilt ReadyAfterRestore MemberRestored HookAfterRestore UnhealthyInBackup EvictedAfterBackup;
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

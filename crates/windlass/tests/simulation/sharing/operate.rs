@@ -180,7 +180,7 @@ impl Sharing {
         let rule = json!({ "apiGroups": ["apps"], "apiVersions": ["v1"], "operations": ["CREATE", "UPDATE"],
             "resources": ["deployments"] });
         let check = json!({ "message": "the image is not signed",
-            "expression": "object.spec.template.spec.containers[0].image.startsWith('signed')" });
+            "expression": "!object.spec.template.spec.containers[0].image.startsWith('unsigned')" });
         let policy = json!({ "apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingAdmissionPolicy",
             "spec": { "matchConstraints": { "resourceRules": [rule] }, "validations": [check] } });
         let binding = json!({ "apiVersion": "admissionregistration.k8s.io/v1",

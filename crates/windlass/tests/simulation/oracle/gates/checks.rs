@@ -209,20 +209,32 @@ impl<'a> Case<'a> {
             // The queries of one measurement arrive together.
             BTreeSet::from_iter(good.map(|(entry, _)| entry.at)).len() as u64 >= check.passes
         });
-        let is_unchanged = |canary| {
-            self.past.changes_by(run).all(|(_, it)| {
-                it.cluster != canary || it.version.tuning < run.version.unwrap().tuning
-            })
-        };
-        let unchanged = (!changes_image && run.in_stage(0).all(is_unchanged))
-            .then_some(Situation::CanaryUnchanged);
-        let situation = self.missing_canary(run).or(unchanged);
+        let situation = self
+            .missing_canary(run)
+            .or_else(|| self.unchanged_canary(run).filter(|_| !changes_image));
         self.require_in(
             situation,
             Rule::Unmeasured,
             is_measured,
             "a run succeeds, and a check has not seen its change",
         );
+    }
+
+    /// Why no canary has the overrides of a run, if none has.
+    fn unchanged_canary(&self, run: &Run) -> Option<Situation> {
+        let is_unchanged = |canary| {
+            self.past.changes_by(run).all(|(_, it)| {
+                it.cluster != canary || it.version.tuning < run.version.unwrap().tuning
+            })
+        };
+        let unchanged = run
+            .in_stage(0)
+            .all(is_unchanged)
+            .then_some(Situation::CanaryUnchanged);
+        let lags = |canary| Some(run.clusters[canary].version) != run.version;
+        let is_replaced = self.has_lost_canary() && run.in_stage(0).all(lags);
+        let replaced = is_replaced.then_some(Situation::CanaryReplacedWithoutOverride);
+        replaced.or(unchanged)
     }
 
     /// A version with bad metrics must not reach a second cluster of a stage before the first one was measured.

@@ -117,8 +117,8 @@ impl Case<'_> {
             })
     }
 
-    /// While a placement is paused, a cluster only gets the last success, the version of one that it replaces, or in a
-    /// rolling update the oldest that the others have.
+    /// While a placement is paused, a cluster only gets the last success, the version of one that it replaces, or
+    /// without a success the oldest that the others have.
     pub(super) fn respects_pause(&mut self, assigned: &Assigned) {
         let mut earlier = self.past.all().filter(|it| it.at < self.entry.since);
         if self.pauses().contains(&false) || !earlier.any(|it| it.event == Event::Paused(true)) {
@@ -133,7 +133,7 @@ impl Case<'_> {
             _ => assigned.before.is_none(),
         };
         let is_known = self.is_replacement(assigned)
-            || match self.wish.app.is_staged() {
+            || match self.wish.app.is_staged() && !self.last_successes().is_empty() {
                 true => self.is_last_success(assigned),
                 false => self.is_oldest(assigned),
             };
