@@ -16,8 +16,8 @@
 //! | `charts`, `listed` | each change runs its hooks, each cluster gets its own variant, and versions are whole |
 //! | `conduct` | our agent deletes only what the hub allows |
 //!
-//! `view`, `authored` and `versions` read the servers. `health` knows what has failed. `watched` calls the rules for one
-//! app, and `recorder` turns what it sees into the `history` that `gates` judges.
+//! `view`, `authored` and `versions` read the servers. `health` knows what has failed. `watched` shows a `scene` of one
+//! app to the rules, and `recorder` turns what it sees into the `history` that `gates` judges.
 
 mod authored;
 mod availability;
@@ -39,6 +39,7 @@ mod recorder;
 mod rest;
 mod returns;
 pub mod rules;
+mod scene;
 mod silence;
 mod situations;
 mod status;
@@ -49,26 +50,23 @@ pub mod view;
 mod watched;
 
 use std::collections::BTreeMap;
-use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use windlass_cluster::clock::{self, Instant};
 
-use self::authored::Authored;
-use self::brake::Brake;
 use self::deletions::Deletions;
 use self::deletions::model::Flags;
 use self::gates::Case;
 pub use self::gates::tests::BROKEN_HISTORIES;
-use self::health::{Health, Trouble};
+use self::health::Trouble;
 use self::history::{Cluster, Entry, Event, Past, RACE};
 pub use self::objects::STRANGER;
-use self::outages::Outages;
 use self::rules::Rules;
+use self::scene::{Look, Scene, Surroundings};
 use self::verdicts::{Situation, Verdicts, Violation};
-use self::view::{Bound, Copies};
+use self::view::Bound;
 use self::watched::Watched;
 use crate::fleet::{Fleet, HUB};
 use crate::net::{Net, Observer, Write};
@@ -97,113 +95,6 @@ pub enum Sight {
     Backup,
     /// A user has restored or edited this member.
     Edit(Cluster),
-}
-
-/// One look at the fleet.
-struct Look<'a> {
-    fleet: &'a Fleet,
-    health: &'a Health,
-    brake: &'a Brake,
-    hub: HubSetUp,
-    sight: Sight,
-    /// When the hub or the agent sent the write that led here.
-    sent: Instant,
-    /// The last moment up to then when the hub certainly had a current view of its own objects.
-    clear: Instant,
-}
-
-/// What administrators have done with the hub.
-#[derive(Clone, Copy, Default)]
-struct HubSetUp {
-    /// When it was last restored from etcd, and from objects.
-    restored: Option<Instant>,
-    rebuilt: Option<Instant>,
-    /// When the backup of that restore was taken.
-    restored_from: Option<Instant>,
-    flags: Flags,
-}
-
-impl HubSetUp {
-    fn excludes_jobs(self) -> bool {
-        self.flags == Flags::AllowFewKinds
-    }
-}
-
-/// What the rules see of an app during a look.
-struct Scene<'a> {
-    look: &'a Look<'a>,
-    wish: &'a Wish,
-    authored: &'a Authored,
-    bindings: &'a [Bound],
-    copies: &'a Copies,
-    ready: &'a BTreeMap<Cluster, Instant>,
-}
-
-impl<'a> Deref for Scene<'a> {
-    type Target = Look<'a>;
-
-    fn deref(&self) -> &Self::Target {
-        self.look
-    }
-}
-
-impl Scene<'_> {
-    fn binding(&self, cluster: &str) -> Option<&Bound> {
-        self.bindings.iter().find(|it| it.cluster == cluster)
-    }
-
-    /// Whether a binding from an earlier look still exists.
-    fn has_binding(&self, old: &Bound) -> bool {
-        self.bindings.iter().any(|it| it.uid() == old.uid())
-    }
-
-    fn failure(&self, cluster: &str) -> Option<Failure> {
-        self.health.failing(cluster).map(|it| it.how)
-    }
-
-    /// Whether the hub's view of a server may be outdated.
-    fn is_silent(&self, server: &str) -> bool {
-        !self.health.is_heard(server, clock::monotonic())
-    }
-
-    /// Since when a copy has been ready without interruption.
-    fn ready_since(&self, cluster: &str) -> Option<Instant> {
-        self.ready.get(cluster).copied()
-    }
-}
-
-/// What concerns all apps.
-#[derive(Default)]
-struct Surroundings {
-    health: Health,
-    brake: Brake,
-    outages: Outages,
-    hub: HubSetUp,
-    backed_up: Option<Instant>,
-}
-
-impl Surroundings {
-    /// The hub's report about a cluster is no older than this. After a restore, it may come from the backup.
-    fn last_report(&self, cluster: Cluster, at: Instant) -> Instant {
-        let heard = self.health.last_heard(cluster, at);
-        let backup = self
-            .hub
-            .restored_from
-            .filter(|_| self.hub.restored >= Some(heard));
-        backup.map_or(heard, |it| heard.min(self.health.last_heard(cluster, it)))
-    }
-
-    fn look<'a>(&'a self, fleet: &'a Fleet, sight: Sight, sent: Instant) -> Look<'a> {
-        Look {
-            fleet,
-            health: &self.health,
-            brake: &self.brake,
-            hub: self.hub,
-            sight,
-            sent,
-            clear: self.outages.last_clear(HUB, sent),
-        }
-    }
 }
 
 #[derive(Default)]

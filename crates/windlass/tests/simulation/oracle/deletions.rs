@@ -141,6 +141,12 @@ impl State {
         change(&mut self.model);
         self.model.refresh();
         self.has_excluded_claims |= self.model.flags == Flags::AllowFewKinds;
+        self.note_reselections();
+        self.history
+            .push((clock::monotonic(), self.model.demands()));
+    }
+
+    fn note_reselections(&mut self) {
         for (_, placement) in self.model.live().filter(|(_, it)| it.is_protected()) {
             for (member, target) in placement
                 .targets
@@ -154,8 +160,6 @@ impl State {
                 }
             }
         }
-        self.history
-            .push((clock::monotonic(), self.model.demands()));
     }
 
     /// Marks the objects that each placement has certainly delivered.
@@ -265,10 +269,9 @@ impl State {
                 spot.1, spot.0
             )
         };
-        let class = match self.reselected.get(&(spot.0, Key::namespace(&spot.1.app))) == Some(&true)
-        {
-            true => Class::ReselectedLosesOverrides,
-            false => Class::ProtectedLosesOverrides,
+        let class = match self.reselected.get(&(spot.0, Key::namespace(&spot.1.app))) {
+            Some(true) => Class::ReselectedLosesOverrides,
+            _ => Class::ProtectedLosesOverrides,
         };
         is_lost.then(|| Finding::new(class, text()))
     }

@@ -127,9 +127,9 @@ impl Objects {
 
     pub fn accept(&mut self, member: Cluster) {
         let own = self.seen.iter_mut().filter(|((of, _), _)| *of == member);
-        own.for_each(|(_, it)| {
-            (it.is_accepted, it.is_released, it.is_unknown) = (true, true, true)
-        });
+        for (_, it) in own {
+            (it.is_accepted, it.is_released, it.is_unknown) = (true, true, true);
+        }
     }
 
     pub fn is_accepted(&self, cluster: Cluster) -> bool {

@@ -170,14 +170,7 @@ impl Statuses {
             self.stale.insert(cluster, since);
             let is_due = since + NOTICED + report_lag(scene, cluster) < scene.sent
                 && self.overdue.insert(cluster);
-            let is_new = scene.wish.has(Feature::Claim)
-                && scene.binding(cluster).is_some_and(|it| !it.is_available());
-            let situation = match scene.binding(cluster).is_some_and(view::Bound::is_unbuilt)
-                && asked.may_keep_version(cluster)
-            {
-                true => Some(Situation::RestoredWhileUnbuilt),
-                false => (is_new && there.is_none()).then_some(Situation::ReselectedAfterRemoval),
-            };
+            let situation = why_stale(scene, asked, cluster);
             verdicts.require_in(situation, Rule::StatusStale, !is_due, || {
                 format!("the status says that {cluster} has index {index} with {named:?}, and it has had {there:?} for {:?}", since.elapsed())
             });
@@ -234,6 +227,16 @@ impl Statuses {
         names_all_copies(scene, placement, verdicts);
         names_existing_versions(scene, placement, verdicts);
     }
+}
+
+/// What may keep the hub from seeing that a cluster's workload has changed.
+fn why_stale(scene: &Scene<'_>, asked: &Departures, cluster: Cluster) -> Option<Situation> {
+    let binding = scene.binding(cluster)?;
+    if binding.is_unbuilt() && asked.may_keep_version(cluster) {
+        return Some(Situation::RestoredWhileUnbuilt);
+    }
+    let is_new = scene.wish.has(Feature::Claim) && !binding.is_available();
+    (is_new && !scene.copies.contains_key(cluster)).then_some(Situation::ReselectedAfterRemoval)
 }
 
 /// What tells the versions of an app's object apart.

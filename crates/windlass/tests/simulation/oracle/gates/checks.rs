@@ -102,20 +102,6 @@ impl<'a> Case<'a> {
 
     /// The checks of a stage. If a run changes nothing in the stage that a check names, it measures the first that changes.
     fn checks_in(&self, run: &Run, stage: usize) -> Vec<&'a Check> {
-        let is_changed = |cluster| {
-            let renumbered = Event::Renumbered {
-                cluster,
-                run: run.uid.clone(),
-            };
-            self.past.has(&renumbered)
-                || self
-                    .past
-                    .changes_by(run)
-                    .any(|(_, it)| it.cluster == cluster) || self.past.events_since(self.past.created(run)).any(|it| {
-        // A replacement has the change of the cluster that it replaces.
-        matches!(it, Event::Assigned(it) if it.cluster == cluster && it.replaces.is_some_and(|home| self.past.changes_by(run).any(|(_, it)| it.cluster == home)))
-    })
-        };
         let has_changed = |stage| {
             let mut states = self.past.run(&run.uid);
             // A cluster that is lost before any measurement shows nothing.
@@ -124,7 +110,8 @@ impl<'a> Case<'a> {
                 samples
                     .any(|(entry, it)| it.cluster == cluster && entry.at >= self.past.created(run))
             };
-            let counts = |it| is_changed(it) && (!self.is_lost(run, it) || is_measured(it));
+            let counts =
+                |it| self.has_change(run, it) && (!self.is_lost(run, it) || is_measured(it));
             states.any(|(_, it)| it.in_stage(stage).any(counts))
         };
         let mut changes = self.past.changes_by(run);
@@ -138,6 +125,19 @@ impl<'a> Case<'a> {
                     .is_none_or(|only| only == stage || only < stage && stands_in)
             })
             .collect()
+    }
+
+    /// Whether a run has changed a cluster, or the one that this has replaced since.
+    fn has_change(&self, run: &Run, cluster: Cluster) -> bool {
+        let (created, uid) = (self.past.created(run), run.uid.clone());
+        let is_updated = |of| self.past.changes_by(run).any(|(_, it)| it.cluster == of);
+        let mut own = self
+            .past
+            .assignments()
+            .filter(|(at, it)| *at >= created && it.cluster == cluster);
+        self.past.has(&Event::Renumbered { cluster, run: uid })
+            || is_updated(cluster)
+            || own.any(|(_, it)| it.replaces.is_some_and(is_updated))
     }
 
     /// A failure counts even if the cluster is lost afterwards.

@@ -180,13 +180,13 @@ impl Case<'_> {
 
     /// Whether the entry is about a user's run that has started after the run of a later image.
     pub(super) fn is_overtaken(&self) -> bool {
-        let uid = match &self.entry.event {
-            Event::Run(Run { uid, .. })
-            | Event::Assigned(Assigned {
-                by: Assigner::Run(uid),
-                ..
-            }) => uid,
-            _ => return false,
+        let (Event::Run(Run { uid, .. })
+        | Event::Assigned(Assigned {
+            by: Assigner::Run(uid),
+            ..
+        })) = &self.entry.event
+        else {
+            return false;
         };
         let Some((_, run)) = self
             .past
