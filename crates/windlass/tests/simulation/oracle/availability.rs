@@ -289,7 +289,7 @@ impl Availability {
                 .contains(cluster)
                 .then_some(Situation::RestoredBeforeFirstVersion);
             verdicts.require_in(
-                rebound.or(forgotten).or(self.mismatch).or(situation),
+                forgotten.or(rebound).or(self.mismatch).or(situation),
                 Rule::ReplicasDrop,
                 holds,
                 || {

@@ -8,7 +8,7 @@ use windlass_sim::text;
 use super::Scene;
 use super::brake;
 use super::health::Trouble;
-use super::history::{Event, Origin, Past, Phase, RACE};
+use super::history::{Entry, Event, Origin, Past, Phase, RACE};
 use super::rules::{FAILOVER_AFTER, FAILOVER_INTERVAL};
 use super::verdicts::{Rule, Situation, Verdicts};
 use super::view::{self, Bound, condition, find};
@@ -107,14 +107,13 @@ impl Rest<'_> {
         let (scene, wish) = (self.scene, self.scene.wish);
         // Without a class, a new cluster has no count to keep.
         let has_class =
-            |it: &&Event| matches!(it, Event::Class(state) if *state != ClassState::Detached);
-        let mut detached = past
+            |it: &Entry| matches!(it.event, Event::Class(state) if state != ClassState::Detached);
+        let later = past
             .all()
-            .rev()
-            .map(|it| &it.event)
-            .take_while(|it| !has_class(it));
-        let is_undivided = wish.class == ClassState::Detached
-            && detached.any(|it| matches!(it, Event::Assigned(it) if it.before.is_none()));
+            .skip(past.all().rposition(has_class).unwrap_or(0));
+        let mut detached = later.skip_while(|it| it.event != Event::Class(ClassState::Detached));
+        let is_undivided =
+            detached.any(|it| matches!(&it.event, Event::Assigned(it) if it.before.is_none()));
         if wish.is_divided() && !is_undivided && view::is_ready(self.placement) {
             let copies = scene
                 .bindings

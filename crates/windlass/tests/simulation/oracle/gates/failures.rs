@@ -167,7 +167,11 @@ impl Case<'_> {
                 other.phase == Phase::Succeeded && self.past.changes_by(run).next().is_none()
             }
             // A run may begin before all objects are back.
-            other => [Event::Recreated, Event::Rebuilt].contains(other),
+            Event::Rebuilt => !self
+                .past
+                .events_since(created)
+                .any(|it| *it == Event::Rebuilt),
+            other => *other == Event::Recreated,
         });
         let why = format!("run {} is aborted without a cause", run.name);
         let holds = run.is_told_to_abort || has_cause;
