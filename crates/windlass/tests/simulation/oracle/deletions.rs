@@ -69,7 +69,7 @@ pub struct State {
     pub is_retention_over: bool,
     /// Whether a flag of the hub has ever excluded claims.
     has_excluded_claims: bool,
-    /// For each app's Namespace on a cluster that its protected placement has given up, whether that has selected it again.
+    /// The clusters that a protected placement has deselected, by the app's Namespace. True if it has selected one again.
     reselected: BTreeMap<Spot, bool>,
     pub findings: Vec<Finding>,
     /// The model's requirements over time, each with its start time.

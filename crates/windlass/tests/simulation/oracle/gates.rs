@@ -20,7 +20,7 @@ use super::verdicts::{Rule, Situation, Verdicts};
 use crate::script::{ClassState, Feature, Gate, OnExceeded};
 use crate::wish::{Version, Wish};
 
-/// The gates that a rollback passes.
+/// The rules that an overtaken run breaks, because the hub takes it for a rollback.
 const GATES_OF_A_VERSION: [Rule; 4] = [
     Rule::CheckNotPassed,
     Rule::MeasuredTooLate,

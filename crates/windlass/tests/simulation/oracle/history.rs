@@ -61,7 +61,7 @@ pub enum Event {
     Replaced,
     /// A user has evicted the app from this cluster, has deleted its binding, or lets it leave the fleet.
     Dismissed(Cluster),
-    /// That has ended, and the cluster still has its binding.
+    /// The eviction or the leave has ended, and the cluster still has its binding.
     Stays(Cluster),
     /// A request to this server has hit a fault.
     Trouble(&'static str),
@@ -84,7 +84,7 @@ pub enum Event {
         cluster: Cluster,
         run: String,
     },
-    /// Those snapshots differ in an object that a [`Version`] doesn't show, such as the Secret.
+    /// A renumbered binding has got other content that a [`Version`] doesn't show, such as a new Secret.
     Altered(Cluster),
     /// Other clusters have started or stopped to do the work of this one.
     FailedOver(Cluster, bool),

@@ -36,7 +36,7 @@ pub(super) struct HubSetUp {
     /// When it was last restored from etcd, and from objects.
     pub restored: Option<Instant>,
     pub rebuilt: Option<Instant>,
-    /// When the backup of that restore was taken.
+    /// When the etcd backup that was last restored was taken.
     pub restored_from: Option<Instant>,
     pub flags: Flags,
 }

@@ -6,7 +6,7 @@
 //! |---|---|
 //! | broken or limited the class, cordoned a cluster or declared it lost, or kept a dependency from a cluster | take that back |
 //! | published a broken version or override | publish a good one. If their own run is stuck on an older one, they create another |
-//! | a query that also measures the clusters of a stage that still have a bad version | correct the query |
+//! | written a query that also measures clusters with an earlier, bad version | correct the query |
 //! | let a cluster leave, or started a migration | join the cluster, or follow the migration to its end |
 //!
 //! Beyond that, they only do what a status tells them. They delete nothing that the hub has left behind.

@@ -30,7 +30,7 @@ pub struct Glitch {
 pub struct State {
     pub glitch: Option<Glitch>,
     pub queries: u64,
-    /// Whether users keep a stage's query from the clusters that still have a bad version from before the run.
+    /// Whether a stage's query leaves out the clusters that have a bad version and that the run has not started.
     is_corrected: bool,
 }
 

@@ -127,7 +127,7 @@ impl<'a> Case<'a> {
             .collect()
     }
 
-    /// Whether a run has changed a cluster, or the one that this has replaced since.
+    /// Whether a run has changed a cluster. A replacement counts if the run has changed the cluster that it replaces.
     fn has_change(&self, run: &Run, cluster: Cluster) -> bool {
         let (created, uid) = (self.past.created(run), run.uid.clone());
         let is_updated = |of| self.past.changes_by(run).any(|(_, it)| it.cluster == of);
