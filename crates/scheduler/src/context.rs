@@ -1,6 +1,6 @@
 //! Sorts and indexes the scheduling input, and filters clusters.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use windlass_api::binding::BindingState;
@@ -20,6 +20,8 @@ pub(crate) struct Context<'a> {
     pub(crate) clusters: Vec<&'a ClusterView<'a>>,
     /// The binding that selects each cluster: it is live, Scheduled or Bound, and its cluster is in the fleet.
     selected: BTreeMap<&'a str, &'a ExistingBinding<'a>>,
+    /// The clusters that the placement has given up, and whose removal has not begun.
+    deselected: BTreeSet<&'a str>,
     pub(crate) required: Required<'a>,
     tolerations: &'a [Toleration],
     namespace: Option<&'a str>,
@@ -45,6 +47,7 @@ impl<'a> Context<'a> {
             policy: view.policy,
             clusters,
             selected: BTreeMap::new(),
+            deselected: BTreeSet::new(),
             required: Required::new(view.policy),
             tolerations: view
                 .policy
@@ -53,6 +56,8 @@ impl<'a> Context<'a> {
             namespace: view.namespace,
             now,
         };
+        let deselected = view.existing.iter().filter(|b| !b.deleting && !selects(b));
+        context.deselected.extend(deselected.map(|b| b.cluster));
         for binding in view.existing.iter().filter(|b| selects(b)) {
             if context
                 .cluster(binding.cluster)
@@ -82,6 +87,11 @@ impl<'a> Context<'a> {
     /// The binding that selects a cluster, under the latest policy or an earlier one.
     pub(crate) fn selecting(&self, cluster: &str) -> Option<&'a ExistingBinding<'a>> {
         self.selected.get(cluster).copied()
+    }
+
+    /// Whether a cluster has the placement, even if it is about to lose it.
+    pub(crate) fn is_placed_on(&self, cluster: &str) -> bool {
+        self.selected.contains_key(cluster) || self.deselected.contains(cluster)
     }
 
     /// Bindings that select a cluster under the latest policy, by cluster.

@@ -39,7 +39,7 @@ fn pick_all(context: &Context<'_>) -> Schedule {
         }
         match context.fit(cluster) {
             Fit::Fits(_) => selected.push(reason::picked(cluster.name, reason::score(0, 0))),
-            Fit::Paused(_) if context.is_obsolete(cluster.name) => {
+            Fit::Paused(_) if context.is_placed_on(cluster.name) => {
                 selected.push(reason::picked(cluster.name, reason::score(0, 0)));
             }
             Fit::Paused(why) | Fit::Unfit(why) => {
@@ -71,7 +71,7 @@ fn pick_fixed(context: &Context<'_>) -> Schedule {
         };
         match context.eligibility(cluster) {
             Ok(_) => selected.push(reason::picked_by_name(name)),
-            Err(_) if context.selecting(name).is_some() => {
+            Err(why) if why.is_passing() && context.is_placed_on(name) => {
                 selected.push(reason::picked_by_name(name));
             }
             Err(why) => ineligible.push(reason::not_eligible(name, why)),

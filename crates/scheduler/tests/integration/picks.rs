@@ -87,6 +87,30 @@ fn unscheduled_and_deleting_bindings_select_nothing() {
 }
 
 #[test]
+fn a_silent_cluster_that_still_has_the_placement_is_selected_again() {
+    let silent = || inside("a").silent();
+    // Columns: the policy, the cluster, whether its deselected binding is being deleted, and whether it is selected.
+    let rows = [
+        (all(), silent(), false, true),
+        (all(), silent(), true, false),
+        (all(), silent().taint("k", "v"), false, false),
+        (all(), silent().leaving(), false, false),
+        (all(), cluster("a").silent(), false, false),
+        (fixed(&["a"]), silent(), false, true),
+        (fixed(&["a"]), silent(), true, false),
+        (fixed(&["a"]), silent().leaving(), false, false),
+        (fixed(&["b"]), silent(), false, false),
+        (pick_n(1), silent(), false, false),
+    ];
+    for (row, (policy, cluster, deleting, expected)) in rows.into_iter().enumerate() {
+        let mut deselected = binding("a", Unscheduled);
+        deselected.deleting = deleting;
+        let selected = run(&policy, &[cluster], &[deselected]).selected;
+        assert_eq!(names(&selected) == ["a"], expected, "row {row}");
+    }
+}
+
+#[test]
 fn reason_names_the_selected_cluster_and_its_scores() {
     let result = run(&policy(json!({})), &[cluster("member1")], &[]);
     assert_eq!(

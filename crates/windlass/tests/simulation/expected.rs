@@ -171,11 +171,6 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::OvertakenRunResumed,
     },
     Expected {
-        name: "named-cluster-loses-app",
-        rule: Rule::UnaskedRemoval,
-        situation: Situation::UnhealthyClusterNamedAgain,
-    },
-    Expected {
         name: "deleted-run-counts-as-success",
         rule: Rule::WrongVersion,
         situation: Situation::FirstRunDeleted,

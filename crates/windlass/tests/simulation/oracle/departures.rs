@@ -333,12 +333,7 @@ impl Departures {
             let has_reason = self.reason(cluster, since).is_some();
             let is_cordoned =
                 scene.health.has_had(cluster, Trouble::Cordon, since) && self.edit.has((), since);
-            let is_named = scene.authored.policy.as_ref().is_some_and(|it| it.is_fixed)
-                && !old.is_selected()
-                && scene.health.may_be_unhealthy(cluster, scene.sent);
-            let situation = is_cordoned
-                .then_some(Situation::LeavesCordonedCluster)
-                .or(is_named.then_some(Situation::UnhealthyClusterNamedAgain));
+            let situation = is_cordoned.then_some(Situation::LeavesCordonedCluster);
             verdicts.require_in(situation, Rule::UnaskedRemoval, has_reason, || {
                 format!("it leaves {cluster}, although nobody has asked for that")
             });

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::Scene;
-use super::history::{Cluster, Event, Past, Phase};
+use super::history::{Cluster, Event, Past, Phase, Time};
 use super::verdicts::{Situation, Verdicts};
 use super::view::{self, image_of};
 use crate::script::{Failure, Feature};
@@ -68,6 +68,10 @@ pub(super) fn count_event(wish: &Wish, past: Past<'_>, event: &Event, verdicts: 
                 Situation::RevertDuringMove,
                 all.any(|(_, it)| it.replaces.is_some()),
             );
+        }
+        Event::Reselected(cluster) => {
+            let is_down = past.failures(cluster, Time::MAX) == [Some(Failure::Down)];
+            verdicts.count(Situation::UnhealthyClusterNamedAgain, is_down);
         }
         Event::RestoredUnnoticed => verdicts.count(Situation::RestoreUnnoticed, true),
         Event::Replaced => verdicts.count(Situation::SyncedWhilePaused, is_paused()),
