@@ -166,11 +166,6 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::UpdatedClusterDismissed,
     },
     Expected {
-        name: "overtaken-run-skips-checks",
-        rule: Rule::CheckNotPassed,
-        situation: Situation::OvertakenRunResumed,
-    },
-    Expected {
         name: "deleted-run-counts-as-success",
         rule: Rule::WrongVersion,
         situation: Situation::FirstRunDeleted,

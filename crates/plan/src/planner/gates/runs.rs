@@ -30,10 +30,12 @@ pub fn is_rollback(run: &UpdateRun, bindings: &[Arc<Binding>]) -> bool {
     let Some(index) = index_used(run).filter(|_| !run.annotations().contains_key(RETRY_OF)) else {
         return false;
     };
-    // Without an index, the annotation of `windlass rollback` has no effect.
+    // A run without an index has asked for the latest version. That stays new if a later run overtakes it.
     let named = run.spec.resource_snapshot_index.as_deref();
-    let has_earlier_overrides =
-        run.annotations().contains_key(OVERRIDES_BEFORE) && named.is_some_and(|it| !it.is_empty());
+    if named.is_none_or(str::is_empty) {
+        return false;
+    }
+    let has_earlier_overrides = run.annotations().contains_key(OVERRIDES_BEFORE);
     let specs = selected(bindings).map(|it| (&*it.spec.target_cluster, &it.spec));
     let specs: HashMap<&str, &BindingSpec> = specs.collect();
     let mut goes_back = false;
@@ -138,8 +140,12 @@ mod tests {
             let run = json!({"metadata": {"annotations": annotations},
                 "spec": {"placementName": "p", "stagedRolloutStrategyName": "s", "resourceSnapshotIndex": "1"},
                 "status": {"resourceSnapshotIndexUsed": "1", "stagesStatus": stages}});
-            let run = serde_json::from_value(run).unwrap();
+            let mut run: UpdateRun = serde_json::from_value(run).unwrap();
             assert_eq!(is_rollback(&run, &[]), expected, "{is_annotated} {had:?}");
+            for latest in [None, Some(String::new())] {
+                run.spec.resource_snapshot_index = latest;
+                assert!(!is_rollback(&run, &[]), "{is_annotated} {had:?}");
+            }
         }
     }
 }

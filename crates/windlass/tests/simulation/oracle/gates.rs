@@ -20,14 +20,6 @@ use super::verdicts::{Rule, Situation, Verdicts};
 use crate::script::{ClassState, Feature, Gate, OnExceeded};
 use crate::wish::{Version, Wish};
 
-/// The rules that an overtaken run breaks, because the hub takes it for a rollback.
-const GATES_OF_A_VERSION: [Rule; 4] = [
-    Rule::CheckNotPassed,
-    Rule::MeasuredTooLate,
-    Rule::Unmeasured,
-    Rule::WindowClosed,
-];
-
 /// One entry, and what came before it.
 pub struct Case<'a> {
     pub rules: &'a Rules,
@@ -57,12 +49,6 @@ impl Case<'_> {
         holds: bool,
         otherwise: &str,
     ) {
-        // One mistake is one violation.
-        let (situation, rule) =
-            match !holds && GATES_OF_A_VERSION.contains(&rule) && self.is_overtaken() {
-                true => (Some(Situation::OvertakenRunResumed), Rule::CheckNotPassed),
-                false => (situation, rule),
-            };
         let text = || format!("{otherwise}: {:?}", self.entry.event);
         self.verdicts.require_in(situation, rule, holds, text);
     }

@@ -91,6 +91,8 @@ impl Case<'_> {
             "a run assigns another version than its own",
         );
         let Some(turn) = turn else { return };
+        let is_overtaken = run.origin == Origin::User && assigned.before > Some(assigned.version);
+        self.count(Situation::OvertakenRunResumed, is_overtaken);
         self.gates_are_open(run, Some(turn.stage));
         self.is_measured_in_time(run, assigned);
         self.has_done_tasks(run, turn.stage);
@@ -176,37 +178,6 @@ impl Case<'_> {
         [is_replaced, is_deselected, is_unbound]
             .concat()
             .contains(&true)
-    }
-
-    /// Whether the entry is about a user's run that has started after the run of a later image.
-    pub(super) fn is_overtaken(&self) -> bool {
-        let (Event::Run(Run { uid, .. })
-        | Event::Assigned(Assigned {
-            by: Assigner::Run(uid),
-            ..
-        })) = &self.entry.event
-        else {
-            return false;
-        };
-        let Some((_, run)) = self
-            .past
-            .run(uid)
-            .next_back()
-            .filter(|(_, it)| it.origin == Origin::User)
-        else {
-            return false;
-        };
-        let (created, image) = (self.past.created(run), run.version.map(|it| it.image));
-        let started = self
-            .past
-            .changes_by(run)
-            .next()
-            .map_or(self.entry.at, |(at, _)| at);
-        self.past.assignments().any(|(at, it)| {
-            (created..started).contains(&at)
-                && Some(it.version.image) > image
-                && matches!(it.by, Assigner::Run(_))
-        })
     }
 
     /// Why a run has no cluster in its first stage, if it has none.
