@@ -241,7 +241,9 @@ impl<'a> Case<'a> {
     pub(super) fn is_measured_in_time(&mut self, run: &Run, assigned: &Assigned) {
         let stage = run.clusters[assigned.cluster].stage;
         let is_beside = |it: &Assigned| {
-            run.in_stage(stage).any(|of| of == it.cluster) && self.wish.is_bad(it.version)
+            it.cluster != assigned.cluster
+                && run.in_stage(stage).any(|of| of == it.cluster)
+                && self.wish.is_bad(it.version)
         };
         let mut changes = self.past.changes_by(run);
         let first = changes.find(|(_, it)| is_beside(it) && !self.is_lost(run, it.cluster));

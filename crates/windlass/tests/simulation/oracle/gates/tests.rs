@@ -61,7 +61,7 @@ fn assigned(of: &str, image: &str, earlier: &[Entry]) -> Assigned {
     }
 }
 
-/// The UID says what kind of run it is. The run `canary` has only the first cluster.
+/// The UID says what kind of run it is. The run `canary` has only the first cluster, and `pair` has two canaries.
 fn run(uid: &str, image: &str, phase: &str) -> Run {
     use Phase::{Abandoned, Active, Created, Deleted, Failed, RollingBack, Stuck, Succeeded};
     let all = [
@@ -77,7 +77,7 @@ fn run(uid: &str, image: &str, phase: &str) -> Run {
     let (phase, version) = (named(phase, &all), version(image));
     let turns = MEMBERS
         .into_iter()
-        .zip([0, 1, 1].map(|stage| Turn { stage, version }));
+        .zip([0, usize::from(uid != "pair"), 1].map(|stage| Turn { stage, version }));
     Run {
         uid: uid.to_owned(),
         name: uid.to_owned(),
@@ -417,7 +417,7 @@ pub const BROKEN_HISTORIES: &[Broken] = &[
     broken(Rule::CheckNotPassed, STAGED, &[DONE, NEXT, "34 ready 1 2, 40 Bad 2, 50 Bad 2, 55 unbind 1, 60 bind 2 2 b"]),
     broken(Rule::Unmeasured, STAGED, &[DONE, NEXT, "34 ready 1 2, 40 Good 2, 41 unbind 1, 50 run b 2 Succeeded"]),
     broken(Rule::MeasuredTooLate, STAGED, &[
-        "0 image 8, 1 run a 8 Created, 2 run a 8 Active, 3 bind 1 8 a, 4 bind 1 8 a",
+        "0 image 8, 1 run pair 8 Created, 2 run pair 8 Active, 3 bind 1 8 pair, 4 ready 1 8, 5 bind 2 8 pair",
     ]),
     broken(Rule::MeasuresLostCluster, STAGED, &[DONE, "30 down 1, 40 fail-over 1, 90 NoData 1"]),
     broken(Rule::StageSkipped, "auto-runs approve-before", &[
