@@ -359,13 +359,14 @@ impl Oracle {
                 self.record(state, app, sent, event);
             }
         }
-        if state.verdicts.violations.len() > known {
-            self.note_objects(fleet);
-        }
+        self.note_objects(fleet, &state.verdicts.violations[known..]);
     }
 
     /// A replay shows what the hub says when a rule breaks.
-    fn note_objects(&self, fleet: &Fleet) {
+    fn note_objects(&self, fleet: &Fleet, new: &[Violation]) {
+        if new.is_empty() {
+            return;
+        }
         for resource in ["resourceplacements", "resourcebindings", "stagedupdateruns"] {
             for object in view::of_both_scopes(fleet.server(HUB), resource) {
                 let (name, marks) = (view::name_of(&object), &object["metadata"]["annotations"]);
@@ -403,9 +404,7 @@ impl Oracle {
             watched.judge_rest(&look, &mut verdicts);
             self.include(&mut state.verdicts, verdicts, app);
         }
-        if state.verdicts.violations.len() > known {
-            self.note_objects(fleet);
-        }
+        self.note_objects(fleet, &state.verdicts.violations[known..]);
     }
 
     /// Describes how an app differs from its desired state, if it does.

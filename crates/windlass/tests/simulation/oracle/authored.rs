@@ -3,10 +3,12 @@
 use serde_json::Value;
 use windlass_sim::text;
 
+use super::deletions::model::Flags;
 use super::history::Cluster;
 use super::versions::{Content, Tuned};
 use super::view::{self, items, name_of};
 use crate::fleet::{Fleet, HUB};
+use crate::sharing::objects::Kind;
 use crate::wish::{Version, Wish};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -60,7 +62,8 @@ impl Policy {
 }
 
 impl Authored {
-    pub fn read(fleet: &Fleet, app: &str) -> Self {
+    /// Leaves out what the hub's flags exclude.
+    pub fn read(fleet: &Fleet, app: &str, flags: Flags) -> Self {
         let hub = fleet.server(HUB);
         let resources = [
             "deployments.apps",
@@ -71,6 +74,7 @@ impl Authored {
         ];
         let mut objects = resources.map(|it| hub.objects(it)).concat();
         objects.retain(|it| it["metadata"]["namespace"] == app && !view::is_deleted(it));
+        objects.retain(|it| it["kind"] != "Secret" || !flags.excludes(Kind::Secret));
         let mut overrides = view::of_both_scopes(hub, "resourceoverrides");
         overrides.retain(|it| name_of(it).starts_with(app) && !view::is_deleted(it));
         let placement = view::placement(hub, app).filter(|it| !view::is_deleted(it));

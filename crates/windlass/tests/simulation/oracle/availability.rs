@@ -360,7 +360,7 @@ impl Availability {
             let others = updating.iter().filter(|it| !clusters.contains(*it)).count();
             others < updating.len().min(2)
         };
-        let found = [
+        Situation::first([
             (Situation::RunningCopyRebound, explains(&self.rebound)),
             (Situation::RebuiltWithoutSnapshot, explains(&self.unseen)),
             (
@@ -371,10 +371,7 @@ impl Availability {
                 Situation::RestoredBeforeFirstVersion,
                 explains(&self.forgotten),
             ),
-        ];
-        found
-            .into_iter()
-            .find_map(|(it, is_there)| is_there.then_some(it))
+        ])
     }
 
     fn least_target(&self, scene: &Scene<'_>) -> usize {

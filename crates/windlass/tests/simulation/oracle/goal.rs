@@ -50,13 +50,10 @@ pub(super) fn dead_end(scene: &Scene<'_>, memory: &Memory) -> Option<Situation> 
     let is_everywhere = wish.picks().is_some() && scene.bindings.len() == wish.eligible().len();
     let homes = scene.bindings.iter().filter(|it| !it.stands_in()).count();
     let has_envelope = |binding: &Bound| {
-        let mut works = fleet
-            .server(binding.cluster)
-            .objects(view::APPLIED_WORKS)
-            .into_iter();
+        let mut works = view::applied_works(fleet.server(binding.cluster), wish.name);
         fleet.delivery(binding.cluster) != Delivery::KubeFleet
             && !binding.is_available()
-            && works.any(|it| view::name_of(&it).contains(&format!("{}-work-envelope-", wish.name)))
+            && works.any(|it| view::name_of(&it).contains("-work-envelope-"))
     };
     let has_claim = |cluster: &Cluster| memory.objects.seen.contains_key(&(*cluster, Part::Claim));
     let placement = view::placement(fleet.server(HUB), wish.name);
@@ -65,7 +62,7 @@ pub(super) fn dead_end(scene: &Scene<'_>, memory: &Memory) -> Option<Situation> 
             .or_else(|| misplaced(scene, memory))
             .is_none()
     });
-    let found = [
+    Situation::first([
         (
             Situation::MoveHoldsLastCluster,
             is_everywhere && homes < wish.copies(),
@@ -78,10 +75,7 @@ pub(super) fn dead_end(scene: &Scene<'_>, memory: &Memory) -> Option<Situation> 
             Situation::ClaimOfUnusedBinding,
             is_done && memory.departures.never_delivered().any(|it| has_claim(&it)),
         ),
-    ];
-    found
-        .into_iter()
-        .find_map(|(it, is_there)| is_there.then_some(it))
+    ])
 }
 
 /// An object on a cluster without a binding, unless the hub has forgotten it. Nobody cleans up after the hub.

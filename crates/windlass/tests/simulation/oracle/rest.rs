@@ -71,15 +71,8 @@ pub(super) fn has_latest(scene: &Scene<'_>, cluster: &str) -> bool {
 
 /// A cluster records the digest of a version only after all of it is applied.
 fn records_whole_version(scene: &Scene<'_>, cluster: &str) -> bool {
-    let mut works = scene
-        .fleet
-        .server(cluster)
-        .objects(view::APPLIED_WORKS)
-        .into_iter();
-    !works.any(|it| {
-        view::name_of(&it).starts_with(scene.wish.name)
-            && text(&it, "/status/digest").starts_with('/')
-    })
+    let mut works = view::applied_works(scene.fleet.server(cluster), scene.wish.name);
+    !works.any(|it| text(&it, "/status/digest").starts_with('/'))
 }
 
 /// The image of the last run that succeeded.
@@ -437,7 +430,7 @@ impl Rest<'_> {
         let max = |it: &&Bound| wish.members[it.cluster].max.filter(|_| wish.is_divided());
         let room: Option<u64> = working.iter().map(max).sum();
         let lacks_room = wish.is_divided() && room.is_some_and(|it| it < wish.total);
-        let obstacles = [
+        Situation::first([
             (
                 Situation::NodesLost,
                 struck
@@ -456,9 +449,6 @@ impl Rest<'_> {
                 working.iter().any(|it| scene.failure(it.cluster).is_some()),
             ),
             (Situation::NoRoomForReplicas, lacks_room),
-        ];
-        obstacles
-            .into_iter()
-            .find_map(|(it, is_there)| is_there.then_some(it))
+        ])
     }
 }

@@ -328,9 +328,8 @@ fn names_existing_versions(scene: &Scene<'_>, placement: &Value, verdicts: &mut 
 /// Whether a cluster has completely applied a snapshot that the placement has.
 fn records_known_version(scene: &Scene<'_>, placement: &Value, cluster: &str) -> bool {
     let snapshots = view::of_both_scopes(scene.fleet.server(HUB), "resourcesnapshots");
-    let works = scene.fleet.server(cluster).objects(view::APPLIED_WORKS);
-    works.iter().any(
-        |work| match Vec::from_iter(text(work, "/status/digest").split('/'))[..] {
+    view::applied_works(scene.fleet.server(cluster), scene.wish.name).any(|work| {
+        match Vec::from_iter(text(&work, "/status/digest").split('/'))[..] {
             [digest, uid, index, hash, ..]
                 if !digest.is_empty() && uid == text(placement, "/metadata/uid") =>
             {
@@ -345,8 +344,8 @@ fn records_known_version(scene: &Scene<'_>, placement: &Value, cluster: &str) ->
                     .any(|it| name_of(it) == name && has_hash(it))
             }
             _ => false,
-        },
-    )
+        }
+    })
 }
 
 /// Each selected cluster that answers and has a placed copy has an index, unless it keeps an unknown version.

@@ -83,6 +83,14 @@ situations! {
         RestoredWhileUnbuilt ReadyAfterRestore MemberRestored HookAfterRestore UnhealthyInBackup EvictedAfterBackup;
 }
 
+impl Situation {
+    /// The first situation that occurs.
+    pub fn first(all: impl IntoIterator<Item = (Self, bool)>) -> Option<Self> {
+        all.into_iter()
+            .find_map(|(it, occurs)| occurs.then_some(it))
+    }
+}
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
     pub rule: Rule,

@@ -11,7 +11,7 @@ use crate::fleet::{Delivery, Fleet, HUB};
 use crate::script::ClassState;
 use crate::wish::{Version, Wish};
 
-pub const APPLIED_WORKS: &str = "appliedworks.placement.kubernetes-fleet.io";
+const APPLIED_WORKS: &str = "appliedworks.placement.kubernetes-fleet.io";
 pub const GADGETS: &str = "gadgets.example.com";
 
 pub fn items(list: &Value) -> impl Iterator<Item = &Value> {
@@ -264,6 +264,12 @@ pub fn lacks_kind(fleet: &Fleet, binding: &Bound, kind: &str) -> bool {
 pub fn object(server: &Server, resource: &str, app: &str, name: &str) -> Option<Arc<Value>> {
     let mut all = server.objects(resource).into_iter();
     all.find(|it| name_of(it) == name && it["metadata"]["namespace"] == app)
+}
+
+/// The AppliedWorks of an app on a member.
+pub fn applied_works(member: &Server, app: &str) -> impl Iterator<Item = Arc<Value>> {
+    let all = member.objects(APPLIED_WORKS).into_iter();
+    all.filter(move |it| name_of(it).starts_with(app))
 }
 
 /// The tag of the image that an object belongs to.

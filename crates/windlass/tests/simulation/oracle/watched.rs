@@ -20,7 +20,6 @@ use super::versions::Offers;
 use super::view::{self, Bound, Copies, Role};
 use super::{Look, Replaced, Scene, Sight, listed, rest, situations};
 use crate::fleet::{Fleet, HUB};
-use crate::sharing::objects::Kind;
 use crate::wish::Wish;
 
 pub struct Watched {
@@ -187,10 +186,7 @@ impl Watched {
 
     /// Reads the hub's objects, and gives each binding those of its marks that have a cause.
     fn confirm_roles(&mut self, look: &Look<'_>, verdicts: &mut Verdicts) -> Vec<Event> {
-        self.found.authored = Authored::read(look.fleet, self.wish.name);
-        if look.hub.flags.excludes(Kind::Secret) {
-            self.found.authored.content.secret = None;
-        }
+        self.found.authored = Authored::read(look.fleet, self.wish.name, look.hub.flags);
         self.found.bindings = view::bindings(look.fleet, self.wish.name);
         let (scene, it) = (&self.found.scene(look, &self.wish), &mut self.memory);
         let events = it.departures.look(scene, &it.moves.parties());

@@ -207,10 +207,7 @@ impl World {
             if binding.is_some() && view::placement(self.hub(), wish.name).is_some() {
                 continue;
             }
-            let mut works = fleet
-                .server(member)
-                .objects(view::APPLIED_WORKS)
-                .into_iter();
+            let mut works = view::applied_works(fleet.server(member), wish.name);
             let work = works.find(|it| name_of(it) == work_of(wish));
             if work.is_some() && fleet.delivery(member) != Delivery::KubeFleet {
                 let (name, credentials) = (work_of(wish), self.credentials(member));

@@ -12,11 +12,11 @@ impl Case<'_> {
             _ => false,
         };
         let all = self.past.0;
+        let is_forgotten = |at: usize| matches!(all[at].event, Event::Forgotten(..));
         let asked = all.iter().rposition(|it| gives(it, to)).unwrap_or(0);
         let given = all[..asked].iter().rposition(|it| gives(it, from));
         // Otherwise the hub has lost its record of the later image, and must leave the cluster alone.
         let is_known = given.is_some_and(|at| {
-            let is_forgotten = |at: usize| matches!(all[at].event, Event::Forgotten(..));
             is_forgotten(at) <= is_forgotten(asked) && !Past(&all[at..asked]).has(&Event::Rebuilt)
         });
         let last = all.iter().rposition(|it| gives(it, from)).unwrap_or(0);
@@ -26,14 +26,16 @@ impl Case<'_> {
         let why = "a workload goes back, although nobody has asked for that";
         self.count(Situation::WentBack, true);
         let is_new = matches!(&all[asked].event, Event::Assigned(it) if it.before.is_none() && it.by != Assigner::Backup);
-        let is_lost =
-            |at: usize| matches!(all.get(at).map(|it| &it.event), Some(Event::Forgotten(..)));
-        let situation = if is_new && !is_known && given.is_some_and(is_lost) {
-            Some(Situation::RunningCopyRebound)
-        } else {
-            (is_lost(last) && self.has_lost_binding(cluster))
-                .then_some(Situation::EvictedAfterBackup)
-        };
+        let situation = Situation::first([
+            (
+                Situation::RunningCopyRebound,
+                is_new && !is_known && given.is_some_and(is_forgotten),
+            ),
+            (
+                Situation::EvictedAfterBackup,
+                is_forgotten(last) && self.has_lost_binding(cluster),
+            ),
+        ]);
         self.require_in(situation, Rule::Downgraded, has_cause, why);
     }
 
