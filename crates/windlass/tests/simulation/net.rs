@@ -436,13 +436,8 @@ impl Net {
         }
         let (fate, before, after) = self.fate(is_write, parts.uri.path());
         let sent = clock::monotonic();
-        if (fate != Fate::Arrives || before + after > 2 * LATENCY)
-            && !is_heartbeat(parts.uri.path())
-        {
-            match agent.filter(|_| name == HUB) {
-                Some(member) => observer.out_of_touch(member, before + after),
-                None => observer.disturbed(name, before + after),
-            }
+        if !is_heartbeat(parts.uri.path()) {
+            self.report_fault(observer, name, fate, before + after);
         }
         let again = || Request::from_parts(parts.clone(), Body::from(body.to_vec()));
         let server = fleet.server(name);
@@ -482,20 +477,41 @@ impl Net {
             return self.die(what()).await;
         }
         clock::sleep(after).await;
-        match fate {
-            // No answer outlives its connection, either.
-            _ if fate == Fate::Unanswered || server.epoch() != epoch => {
-                Err("the connection was closed".into())
+        // No answer outlives its connection, either.
+        if fate == Fate::Unanswered || server.epoch() != epoch {
+            return Err("the connection was closed".into());
+        }
+        Ok(response.map(|body| self.cable(name, parts.uri, body)))
+    }
+
+    fn cable(
+        self: &Arc<Self>,
+        name: &'static str,
+        uri: http::Uri,
+        body: Box<DynBody>,
+    ) -> Box<DynBody> {
+        Box::new(Cable {
+            net: Arc::clone(self),
+            name,
+            uri,
+            body,
+            lag: None,
+        })
+    }
+
+    /// Tells the observer if a request fails, or is late.
+    fn report_fault(
+        &self,
+        observer: &dyn Observer,
+        name: &'static str,
+        fate: Fate,
+        delay: Duration,
+    ) {
+        if fate != Fate::Arrives || delay > 2 * LATENCY {
+            match self.agent().filter(|_| name == HUB) {
+                Some(member) => observer.out_of_touch(member, delay),
+                None => observer.disturbed(name, delay),
             }
-            _ => Ok(response.map(|body| {
-                Box::new(Cable {
-                    net: Arc::clone(self),
-                    name,
-                    uri: parts.uri.clone(),
-                    body,
-                    lag: None,
-                }) as Box<DynBody>
-            })),
         }
     }
 

@@ -94,6 +94,22 @@ fn bind(world: &World, member: usize, change: &Value) {
     world.stage.fleet.server(HUB).put(&collection(&copy), &copy);
 }
 
+/// The placement's conditions, with other fields in one of them.
+fn conditions_with(world: &World, type_: &str, fields: &Value) -> Value {
+    let mut conditions =
+        view::placement(world.stage.fleet.server(HUB), "web").unwrap()["status"]["conditions"]
+            .clone();
+    let mut all = conditions.as_array_mut().unwrap().iter_mut();
+    let condition = all
+        .find(|it| it["type"] == type_ || it["type"] == format!("ClusterResourcePlacement{type_}"))
+        .unwrap();
+    condition
+        .as_object_mut()
+        .unwrap()
+        .extend(fields.as_object().unwrap().clone());
+    conditions
+}
+
 fn write(world: &World, deed: &Do) {
     let (fleet, placement) = (
         &world.stage.fleet,
@@ -115,18 +131,7 @@ fn write(world: &World, deed: &Do) {
         Do::Placement(change) => on_hub(&placement, change),
         Do::Status(status) => status_of(&placement, status),
         Do::Condition(type_, fields) => {
-            let mut conditions =
-                view::placement(fleet.server(HUB), "web").unwrap()["status"]["conditions"].clone();
-            let mut all = conditions.as_array_mut().unwrap().iter_mut();
-            let condition = all
-                .find(|it| {
-                    it["type"] == *type_ || it["type"] == format!("ClusterResourcePlacement{type_}")
-                })
-                .unwrap();
-            condition
-                .as_object_mut()
-                .unwrap()
-                .extend(fields.as_object().unwrap().clone());
+            let conditions = conditions_with(world, type_, fields);
             status_of(&placement, &json!({ "conditions": conditions }));
         }
         Do::Binding(member, change) => on_hub(&path(&binding(world, *member).object), change),
