@@ -205,8 +205,11 @@ fn no_seed_breaks_a_rule() {
 /// What is wrong with the result of a script of the folder.
 fn problems(name: &str, script: &Script, played: &Played) -> Vec<String> {
     let verdicts = &played.verdicts;
-    let mut all = Vec::from_iter(unexpected(played).map(Violation::to_string));
     let own = EXPECTED.iter().find(|it| it.name == name);
+    // A regression may look like another known bug.
+    let is_other = |it: &&Violation| !own.is_some_and(|own| own.covers(it));
+    let other = verdicts.violations.iter().find(is_other);
+    let mut all = Vec::from_iter(other.map(Violation::to_string));
     if own.is_some_and(|own| !verdicts.violations.iter().any(|it| own.covers(it))) {
         all.push("it no longer fails; remove its entry from expected.rs, and keep it".to_owned());
     }

@@ -64,7 +64,9 @@ pub struct Availability {
     running_since: BTreeMap<Cluster, Instant>,
     /// The clusters that had no version in the backup that was restored, and have not reported one as available since.
     forgotten: BTreeSet<Cluster>,
-    /// The clusters that have got their binding while they had the app, and have not reported a version as available since.
+    /// The clusters that have ever had a binding.
+    ever_bound: BTreeSet<Cluster>,
+    /// Those that have got another one while they had the app, and have not reported a version as available since.
     rebound: BTreeSet<Cluster>,
     /// The clusters that are being updated, and on which a rebuilt hub has never looked at the app.
     unseen: BTreeSet<Cluster>,

@@ -20,6 +20,7 @@ pub use self::data::RETENTION;
 use self::finding::{Class, Finding};
 use self::model::{Demands, Flags, Model, Reason, Selected, Spot};
 use super::outages::Outages;
+use super::view::{APPLIED_WORKS, items};
 use crate::fleet::{Fleet, HUB};
 use crate::net::{Observer, Write};
 use crate::sharing::objects::{
@@ -41,7 +42,7 @@ pub struct Seen {
     /// Since when the object is a bound claim, or owns one.
     bound: Option<Instant>,
     placed: Placed,
-    /// Whether one placement has handed it to another.
+    /// Whether one placement has handed it to another, which has not delivered it yet.
     is_inherited: bool,
 }
 
@@ -208,9 +209,6 @@ impl State {
                 Some(seen) => {
                     (seen.created, seen.placed) = (before.created, before.placed);
                     seen.bound = seen.bound.map(|now| before.bound.unwrap_or(now));
-                    let (old, new) = (owners_of(&before.object), owners_of(&seen.object));
-                    seen.is_inherited = before.is_inherited
-                        || !old.is_empty() && new.iter().any(|it| !old.contains(it));
                     let lost = self.lost_override(&spot, &before, seen);
                     self.findings.extend(lost);
                 }
@@ -514,6 +512,16 @@ fn objects_on(fleet: &Fleet, member: &'static str) -> BTreeMap<Spot, Seen> {
     let (now, server) = (clock::monotonic(), fleet.server(member));
     let mut claims = server.objects(&Kind::Claim.resource());
     claims.retain(|claim| is_bound(claim));
+    let works = server.objects(APPLIED_WORKS);
+    let entries = works
+        .iter()
+        .flat_map(|it| items(&it["status"]["appliedResources"]));
+    // An object has no position until a version of its new placement has contained it.
+    let inherited = Vec::from_iter(
+        entries
+            .filter(|it| it["ordinal"] == -1)
+            .map(|it| &it["uid"]),
+    );
     let mut found = BTreeMap::new();
     for kind in Kind::PLACED {
         for object in server.objects(&kind.resource()) {
@@ -524,11 +532,11 @@ fn objects_on(fleet: &Fleet, member: &'static str) -> BTreeMap<Spot, Seen> {
                     && claims
                         .any(|it| it["uid"] == *uid || it["ownerReferences"][0]["uid"] == *uid);
                 let seen = Seen {
+                    is_inherited: inherited.contains(&uid),
                     object,
                     created: now,
                     bound: has_data.then_some(now),
                     placed: Placed::at_creation(),
-                    is_inherited: false,
                 };
                 found.insert((member, key), seen);
             }

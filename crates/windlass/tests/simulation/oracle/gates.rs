@@ -160,8 +160,12 @@ impl Case<'_> {
         self.require(Rule::WrongVersion, assigned.before.is_none(), why);
         let is_right = self.is_last_success(assigned);
         let why = "a new cluster gets another version than the last success";
-        let is_deleted = |(_, it): (Time, &Run)| {
-            it.phase == Phase::Deleted && it.version == Some(assigned.version)
+        let is_deleted = |(_, run): (Time, &Run)| {
+            let mut states = self.past.run(&run.uid);
+            run.phase == Phase::Deleted
+                && run.version == Some(assigned.version)
+                && self.has_lost_record(run)
+                && !states.any(|(_, it)| matches!(it.phase, Phase::Failed | Phase::RollingBack))
         };
         let is_unfinished = self.last_successes().is_empty() && self.past.runs().any(is_deleted);
         self.require_in(

@@ -11,7 +11,7 @@ use crate::fleet::{Delivery, Fleet, HUB};
 use crate::script::ClassState;
 use crate::wish::{Version, Wish};
 
-const APPLIED_WORKS: &str = "appliedworks.placement.kubernetes-fleet.io";
+pub const APPLIED_WORKS: &str = "appliedworks.placement.kubernetes-fleet.io";
 pub const GADGETS: &str = "gadgets.example.com";
 
 pub fn items(list: &Value) -> impl Iterator<Item = &Value> {

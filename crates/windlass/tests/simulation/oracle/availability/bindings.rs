@@ -139,8 +139,9 @@ impl Availability {
     ) {
         let (cluster, health) = (binding.cluster, scene.health);
         verdicts.count(Situation::ReplacementAdded, binding.stands_in());
+        let is_first = self.ever_bound.insert(cluster);
         if scene.copies.contains_key(cluster) {
-            self.rebound.insert(cluster);
+            self.rebound.extend((!is_first).then_some(cluster));
             // A binding that a user has deleted comes back on its cluster.
             if asked.is_forgotten(cluster) {
                 return;

@@ -180,6 +180,12 @@ impl Case<'_> {
             .contains(&true)
     }
 
+    /// Whether the placement may have lost its record of a run.
+    pub(super) fn has_lost_record(&self, run: &Run) -> bool {
+        let mut events = self.past.events_since(self.past.created(run));
+        events.any(|it| matches!(it, Event::Replaced | Event::Rebuilt))
+    }
+
     /// Why a run has no cluster in its first stage, if it has none.
     pub(super) fn missing_canary(&self, run: &Run) -> Option<Situation> {
         run.in_stage(0)
@@ -319,11 +325,7 @@ impl Case<'_> {
                 });
             let is_recounted = self.wish.is_divided() && classes.contains(&ClassState::Detached);
             // Neither the run nor the placement's record shows that the version has had its run.
-            let is_forgotten = same.phase == Phase::Deleted
-                && self
-                    .past
-                    .events_since(self.past.created(same))
-                    .any(|it| matches!(it, Event::Replaced | Event::Rebuilt));
+            let is_forgotten = same.phase == Phase::Deleted && self.has_lost_record(same);
             self.require(
                 Rule::UnsoundRun,
                 is_edited && !is_first || is_recounted || is_forgotten,
