@@ -94,9 +94,9 @@ fn serving(copies: &Copies) -> usize {
     copies.values().filter(|it| it.available > 0).count()
 }
 
-/// The copies as the hub may have seen them when it decided about a cluster. It may not know of Pods that have just died.
-fn as_reported(scene: &Scene<'_>, decided: Cluster) -> Copies {
-    let heard = scene.health.last_heard(decided, scene.sent);
+/// The copies as the hub may have seen them when it ordered a write to a server. It may not know of Pods that have just died.
+fn as_reported(scene: &Scene<'_>, server: &str) -> Copies {
+    let heard = scene.health.last_heard(server, scene.sent);
     let mut copies = scene.copies.clone();
     for (cluster, copy) in &mut copies {
         let failing = scene

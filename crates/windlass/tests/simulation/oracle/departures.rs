@@ -58,8 +58,8 @@ pub struct Departures {
     /// In force until the hub has acted on that policy.
     edit: Terms<()>,
     is_edited: bool,
-    /// Whether the hub was rebuilt since users last edited the policy.
-    is_rebuilt: bool,
+    /// The clusters that had a binding when the hub was rebuilt, until users edit the policy.
+    rebuilt: BTreeSet<Cluster>,
     pub purged: Option<Cluster>,
     /// The UIDs of the bindings that users have deleted.
     unbound: BTreeSet<String>,
@@ -155,13 +155,13 @@ impl Departures {
         self.is_edited
     }
 
-    pub const fn note_rebuild(&mut self) {
-        self.is_rebuilt = true;
+    pub fn note_rebuild(&mut self) {
+        self.rebuilt = self.bindings.iter().map(|it| it.cluster).collect();
     }
 
     /// A placement that is restored without its policy snapshots keeps its clusters until the next edit.
-    pub const fn may_ignore_policy(&self) -> bool {
-        self.is_rebuilt
+    pub fn may_ignore_policy(&self, cluster: &str) -> bool {
+        self.rebuilt.contains(cluster)
     }
 
     /// The reason that allows the most, among those that a cluster has had since a time.
@@ -242,7 +242,8 @@ impl Departures {
             .replace(policy.clone())
             .is_some_and(|it| it != *policy)
         {
-            (self.is_edited, self.is_rebuilt) = (true, false);
+            self.is_edited = true;
+            self.rebuilt.clear();
         } else if placement.as_deref().is_some_and(is_scheduled) && !scene.is_silent(HUB) {
             self.is_edited = false;
         }

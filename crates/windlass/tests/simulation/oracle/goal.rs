@@ -154,8 +154,9 @@ fn misplaced(scene: &Scene<'_>, memory: &Memory) -> Option<String> {
         };
         !has_latest(scene, it.cluster) || scene.copies[it.cluster].replicas != replicas
     };
-    let is_eligible =
-        |it: &Bound| memory.departures.may_ignore_policy() || wish.eligible().contains(&it.cluster);
+    let is_eligible = |it: &Bound| {
+        memory.departures.may_ignore_policy(it.cluster) || wish.eligible().contains(&it.cluster)
+    };
     let clusters = Vec::from_iter(bindings.iter().map(|it| it.cluster));
     Some(
         if bindings.len() < wish.copies()

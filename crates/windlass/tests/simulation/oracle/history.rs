@@ -65,8 +65,8 @@ pub enum Event {
     Stays(Cluster),
     /// A request to this server has hit a fault.
     Trouble(&'static str),
-    /// The cluster gets nothing, because it keeps an unknown version.
-    Kept(Cluster),
+    /// The cluster has started or stopped to keep an unknown version. Meanwhile, it gets nothing.
+    Kept(Cluster, bool),
     /// The wall clock has jumped forward by this much.
     Jumped(Duration),
     /// A cluster has failed, or has recovered.

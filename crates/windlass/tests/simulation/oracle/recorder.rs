@@ -320,14 +320,13 @@ fn origin(run: &Value, app: &str) -> Origin {
 fn changes_of_role(old: Option<&Bound>, now: &Bound) -> impl Iterator<Item = Event> {
     let cluster = now.cluster;
     let was_selected = old.is_none_or(|old| old.is_selected);
-    let is_newly_kept =
-        now.is_kept && old.is_none_or(|old| !old.is_kept || old.version != now.version);
     let events = [
         (old.is_some_and(|old| old.is_failed_over) != now.is_failed_over)
             .then_some(Event::FailedOver(cluster, now.is_failed_over)),
         (was_selected && !now.is_selected).then_some(Event::Deselected(cluster)),
         (!was_selected && now.is_selected).then_some(Event::Reselected(cluster)),
-        is_newly_kept.then_some(Event::Kept(cluster)),
+        (old.is_some_and(|old| old.is_kept) != now.is_kept)
+            .then_some(Event::Kept(cluster, now.is_kept)),
     ];
     events.into_iter().flatten()
 }

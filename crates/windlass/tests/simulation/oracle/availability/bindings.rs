@@ -1,6 +1,7 @@
 //! The hub's decisions: the bindings that it adds, changes and deletes.
 
 use super::{Availability, UNNOTICED, as_reported, serves, sum, target};
+use crate::fleet::HUB;
 use crate::oracle::departures::{Departures, Reason};
 use crate::oracle::health::Trouble;
 use crate::oracle::history::RACE;
@@ -189,7 +190,7 @@ impl Availability {
                     && it.since + UNNOTICED < scene.sent
             })
         };
-        let reported = as_reported(scene, binding.cluster);
+        let reported = as_reported(scene, HUB);
         let others = scene.bindings.iter().filter(|it| serves(&reported, it));
         let holds = match reason {
             Some(Reason::Moved) | None => {

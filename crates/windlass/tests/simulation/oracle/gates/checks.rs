@@ -107,8 +107,11 @@ impl<'a> Case<'a> {
             // A cluster that is lost before any measurement shows nothing.
             let is_measured = |cluster| {
                 let mut samples = self.past.samples();
-                samples
-                    .any(|(entry, it)| it.cluster == cluster && entry.at >= self.past.created(run))
+                samples.any(|(entry, it)| {
+                    it.cluster == cluster
+                        && entry.at >= self.past.created(run)
+                        && matches!(it.verdict, Verdict::Good | Verdict::Bad)
+                })
             };
             let counts =
                 |it| self.has_change(run, it) && (!self.is_lost(run, it) || is_measured(it));

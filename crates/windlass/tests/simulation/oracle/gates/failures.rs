@@ -47,7 +47,17 @@ impl Case<'_> {
     /// Whether somebody has taken a cluster's binding from the run.
     fn has_left(&self, cluster: Cluster, created: Time) -> bool {
         let mut events = self.past.events_since(created);
-        events.any(|it| [Event::Unbound(cluster), Event::Dismissed(cluster)].contains(it))
+        let is_dismissed = self
+            .past
+            .values_since(self.entry.since, |event| match event {
+                Event::Dismissed(of) if *of == cluster => Some(true),
+                Event::Stays(of) if *of == cluster => Some(false),
+                _ => None,
+            });
+        events.any(|it| {
+            *it == Event::Unbound(cluster)
+                || *it == Event::Dismissed(cluster) && is_dismissed.contains(&true)
+        })
     }
 
     /// The hub may take longer than `unavailableAfter` to notice that an agent is silent.
@@ -80,7 +90,7 @@ impl Case<'_> {
                     is_ready = *is_so && *has == version;
                 }
                 // What has changed doesn't show in the workload.
-                Event::Renumbered { cluster: of, .. } | Event::Kept(of) if *of == cluster => {
+                Event::Renumbered { cluster: of, .. } | Event::Kept(of, _) if *of == cluster => {
                     last = Some((since.unwrap_or(entry.at), entry.at));
                 }
                 _ => continue,
@@ -91,14 +101,17 @@ impl Case<'_> {
             }
         }
         let heard = (self.heard)(cluster).saturating_sub(REPORTED);
-        let mut kept = self.past.events_since(self.past.created(run));
-        let is_kept = kept.any(|it| *it == Event::Kept(cluster));
+        let is_kept = self.past.values_since(heard, |event| match event {
+            Event::Kept(of, is_so) if *of == cluster => Some(*is_so),
+            Event::Unbound(of) if *of == cluster => Some(false),
+            _ => None,
+        });
         let periods = since
             .map(|from| (from, self.entry.at))
             .into_iter()
             .chain(last);
         let mut periods = periods.filter(|(_, until)| *until >= heard);
-        is_kept
+        is_kept.contains(&true)
             || periods.any(|(from, _)| {
                 from + UNAVAILABLE_AFTER <= self.entry.at + self.past.skipped_since(from) + REPORTED
             })

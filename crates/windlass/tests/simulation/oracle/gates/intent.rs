@@ -198,10 +198,21 @@ impl Case<'_> {
 
     /// Whether a user lets this image pass a gate.
     pub(super) fn passes(&self, gate: Gate, assigned: &Assigned) -> bool {
-        let images = [None, Some(assigned.version.image)];
-        images
-            .into_iter()
-            .any(|image| self.past.has(&Event::Passes { gate, image }))
+        let own = assigned.version.image;
+        // The hub gives a skip without an image to the version that it sees when it is back.
+        let is_published = |by: Time| {
+            own == 0
+                || self
+                    .past
+                    .all()
+                    .any(|it| it.event == Event::Published(own) && it.since <= by)
+        };
+        self.past.all().any(|entry| match entry.event {
+            Event::Passes { gate: it, image } if it == gate => {
+                image.map_or_else(|| is_published(entry.at + SETTLING), |it| it == own)
+            }
+            _ => false,
+        })
     }
 
     /// An automatic run may skip the gates only for an image that clusters have run, and that nobody has taken back since
@@ -292,7 +303,7 @@ impl Case<'_> {
         let is_calm = self.past.all().all(|it| {
             !matches!(
                 it.event,
-                Event::Failure(..) | Event::Trouble(_) | Event::Kept(_) | Event::HubDied
+                Event::Failure(..) | Event::Trouble(_) | Event::Kept(..) | Event::HubDied
             )
         }) && self
             .past

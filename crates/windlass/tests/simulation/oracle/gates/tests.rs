@@ -9,7 +9,7 @@ use crate::oracle::history::{
 };
 use crate::oracle::rules::{Check, ERRORS, Rules};
 use crate::oracle::verdicts::{Rule, Verdicts};
-use crate::script::{ClassState, Failure, Name};
+use crate::script::{ClassState, Failure, Gate, Name};
 use crate::wish::{Version, Wish};
 
 /// The first cluster is measured every 10 s. It needs two passes, and may fail once. No update starts from 500 to 600.
@@ -100,38 +100,53 @@ fn run(uid: &str, image: &str, phase: &str) -> Run {
     }
 }
 
-fn event(words: &[&str], earlier: &[Entry]) -> Event {
-    use Verdict::{Bad, Error, Good, NoData};
-    match *words {
+fn step_of_user(words: &[&str]) -> Option<Event> {
+    Some(match *words {
         ["class", "exists"] => Event::Class(ClassState::Sound),
         ["class", "goes"] => Event::Class(ClassState::Deleted),
         ["approve", run] => Event::Approved {
             run: run.to_owned(),
             stage: 0,
         },
+        ["pause"] => Event::Paused(true),
+        ["hurry"] => Event::Hurried,
+        ["rebuild"] => Event::Rebuilt,
+        ["skip"] => Event::Passes {
+            gate: Gate::Windows,
+            image: None,
+        },
+        ["revert", image, newest] => Event::Reverted {
+            image: version(image).image,
+            newest: version(newest).image,
+        },
+        ["image", image] => Event::Published(version(image).image),
+        _ => return None,
+    })
+}
+
+fn event(words: &[&str], earlier: &[Entry]) -> Event {
+    use Verdict::{Bad, Error, Good, NoData};
+    if let Some(event) = step_of_user(words) {
+        return event;
+    }
+    match *words {
         ["hub", "dies"] => Event::HubDied,
         ["hub", "trouble"] => Event::Trouble(HUB),
-        ["image", image] => Event::Published(version(image).image),
         ["renumber", of, run] => Event::Renumbered {
             cluster: cluster(of),
             run: run.to_owned(),
         },
-        ["pause"] => Event::Paused(true),
-        ["hurry"] => Event::Hurried,
-        ["rebuild"] => Event::Rebuilt,
         ["trouble", of] => Event::Trouble(cluster(of)),
         ["down", of] => Event::Failure(cluster(of), Some(Failure::Down)),
         ["fail-over", of] => Event::FailedOver(cluster(of), true),
         ["return", of] => Event::FailedOver(cluster(of), false),
         ["evict", of] => Event::Dismissed(cluster(of)),
+        ["stay", of] => Event::Stays(cluster(of)),
+        ["keep", of, is_so] => Event::Kept(cluster(of), is_so.parse().unwrap()),
         ["back", of, from, to] => Event::WentBack {
             cluster: cluster(of),
             from: version(from).image,
             to: version(to).image,
-        },
-        ["revert", image, newest] => Event::Reverted {
-            image: version(image).image,
-            newest: version(newest).image,
         },
         ["move", from, of, image] => Event::Assigned(Assigned {
             by: Assigner::Move,
@@ -435,6 +450,10 @@ pub const BROKEN_HISTORIES: &[Broken] = &[
     broken(Rule::FailsWithoutCause, STAGED, &[DONE, NEXT, "34 hub trouble, 35 trouble 1, 36 ready 1 2, 200 run b 2 Failed"]),
     broken(Rule::FailsWithoutCause, STAGED, &[DONE, NEXT, "60 run b 2 Failed"]),
     broken(Rule::FailsWithoutCause, STAGED, &[DONE, "90 run aborted 2 Created, 91 run aborted 2 Active, 92 rebuild, 99 run aborted 2 Failed"]),
+    broken(Rule::FailsWithoutCause, STAGED, &[DONE, NEXT, "34 ready 1 2, 35 evict 1, 36 stay 1, 60 run b 2 Failed"]),
+    broken(Rule::FailsWithoutCause, STAGED, &[DONE, NEXT, "34 keep 1 true, 40 keep 1 false, 41 ready 1 2, 200 run b 2 Failed"]),
+    broken(Rule::CheckNotPassed, STAGED, &[DONE, NEXT, "40 NoData 2, 41 unbind 1, 50 bind 2 2 b, 60 run b 2 Succeeded"]),
+    broken(Rule::WindowClosed, "", &[HALF, "11 skip, 540 image 3, 550 bind 1 3"]),
     broken(Rule::NotRolledBack, STAGED, &[DONE, "26 rebuild", NEXT, "34 ready 1 2, 40 Bad 2, 50 Bad 2, 51 run b 2 Failed"]),
     broken(Rule::WindowClosed, "pick=2", &[HALF, "20 evict 2, 21 unbind 2, 550 bind 3 2"]),
     broken(Rule::WindowClosed, "pick=2", &[HALF, "20 evict 1, 21 unbind 1, 22 bind 1 2, 550 bind 3 2"]),
