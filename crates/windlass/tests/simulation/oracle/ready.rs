@@ -11,6 +11,7 @@ use windlass_cluster::clock::{self, Instant};
 use windlass_sim::text;
 
 use super::authored::Authored;
+use super::departures::Departures;
 use super::history::{Cluster, RACE};
 use super::verdicts::{Rule, Situation, Verdicts};
 use super::versions::serial_of;
@@ -80,7 +81,7 @@ impl Readiness {
         }
     }
 
-    pub(super) fn judge(&mut self, scene: &Scene<'_>, verdicts: &mut Verdicts) {
+    pub(super) fn judge(&mut self, scene: &Scene<'_>, asked: &Departures, verdicts: &mut Verdicts) {
         self.note(scene);
         let placement = view::placement(scene.fleet.server(HUB), scene.wish.name);
         let placement = placement.filter(|it| view::is_ready(it) && !view::is_deleted(it));
@@ -111,7 +112,7 @@ impl Readiness {
             }
         }
         if turns {
-            is_complete(scene, &clusters, verdicts);
+            is_complete(scene, asked, &clusters, verdicts);
         }
     }
 
@@ -154,19 +155,25 @@ impl Readiness {
     }
 }
 
-/// The status has as many clusters as the policy asks for. PickAll may leave out one that has some trouble.
-fn is_complete(scene: &Scene<'_>, clusters: &[Cluster], verdicts: &mut Verdicts) {
+/// The status has the clusters that the policy asks for. PickAll may leave out one that has some trouble.
+fn is_complete(
+    scene: &Scene<'_>,
+    asked: &Departures,
+    clusters: &[Cluster],
+    verdicts: &mut Verdicts,
+) {
     let Some(policy) = &scene.authored.policy else {
         return;
     };
     let is_owed = |it: &&Cluster| scene.health.is_calm(it, scene.sent) && !scene.is_silent(it);
+    let is_allowed = |it: &&Cluster| policy.eligible.contains(it) || asked.may_ignore_policy(it);
     let is_complete = match policy.picks_all() {
         true => policy
             .eligible
             .iter()
             .filter(is_owed)
             .all(|it| clusters.contains(it)),
-        false => clusters.len() >= policy.best().len(),
+        false => clusters.iter().filter(is_allowed).count() >= policy.best().len(),
     };
     verdicts.require(Rule::FalseReady, is_complete, || {
         format!("it is Ready on {clusters:?}, with {policy:?}")

@@ -168,7 +168,7 @@ impl Watched {
             .judge_dependents(scene, &before, &it.departures, needed, verdicts);
         it.statuses
             .judge(scene, &it.departures, &it.objects, verdicts);
-        it.readiness.judge(scene, verdicts);
+        it.readiness.judge(scene, &it.departures, verdicts);
         situations::count(scene, verdicts);
         for event in &mut events {
             match event {

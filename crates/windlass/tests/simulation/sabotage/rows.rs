@@ -77,11 +77,12 @@ fn statuses() -> Vec<Row> {
         row(Leftover, 1, "", [Stop, Patch(1, WORKLOAD, tuned), Steps("fleet rest")]),
         row(UnsoundCondition, 1, "", [Stop, Condition("Available", json!({ "lastTransitionTime": TIME }))]),
         row(UnsoundCondition, 1, "", [Stop, Condition("Available", json!({ "observedGeneration": 9 }))]),
-        // For a moment, for an old version, for a dead cluster, and for too few clusters.
+        // For a moment, for an old version, for a dead cluster, for too few clusters, and for the wrong one.
         row(FalseReady, 1, "", [held(), Stop, ready()]),
         row(FalseReady, 1, "", [Stop, Steps("web publish quality=good, fleet wait seconds=25")]),
         row(FalseReady, 1, "", [Stop, Steps("member-2 fail how=down seconds=900, fleet wait seconds=120")]),
         row(FalseReady, 1, "", [Stop, Condition("Ready", json!({ "status": "False" })), Status(entry("0")), ready()]),
+        row(FalseReady, 1, "fixed pick=1", [Stop, Steps("web exclude member=1"), Status(json!({ "observedGeneration": 2 }))]),
     ]
 }
 

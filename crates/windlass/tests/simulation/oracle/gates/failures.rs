@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::Case;
 use super::intent::SETTLING;
 use crate::fleet::Delivery;
-use crate::oracle::history::{Assigned, Cluster, Event, Origin, Phase, Run, Time};
+use crate::oracle::history::{Assigned, Assigner, Cluster, Event, Origin, Phase, Run, Time};
 use crate::oracle::rules::{STAGES, UNAVAILABLE_AFTER};
 use crate::oracle::verdicts::{Rule, Situation};
 use crate::script::{Failure, Feature, OnExceeded};
@@ -125,15 +125,41 @@ impl Case<'_> {
         self.wish.app.has_checks() && (0..STAGES.len()).any(is_lost)
     }
 
+    fn can_go_back(&self, change: &Assigned) -> bool {
+        let has_run = |old| self.past.was_ready(change.cluster, old);
+        change.is_reversible && change.before.is_some_and(has_run)
+    }
+
+    /// A rollback ends only after each cluster that can go back has done so.
+    pub(super) fn has_rolled_back(&mut self, run: &Run) {
+        let stays = |cluster: &&Cluster| {
+            let last = self
+                .past
+                .assignments()
+                .rfind(|(_, it)| it.cluster == **cluster);
+            last.is_some_and(|(_, it)| {
+                it.by == Assigner::Run(run.uid.clone())
+                    && it.version == run.clusters[*cluster].version
+                    && self.can_go_back(it)
+                    && !self.is_last_success(it)
+            }) && !self.is_lost(run, cluster)
+                && !self.has_left(cluster, self.past.created(run))
+        };
+        let staying = Vec::from_iter(run.clusters.keys().filter(stays));
+        let why = format!("a rollback ends, and leaves the version on {staying:?}");
+        self.require(
+            Rule::NotRolledBack,
+            staying.is_empty() || !self.wish.is_placed,
+            &why,
+        );
+    }
+
     /// The class's threshold promises a rollback after a failed check.
     fn rolls_back(&mut self, run: &Run) {
-        let can_go_back = |it: &Assigned| {
-            let has_run = it
-                .before
-                .is_some_and(|old| self.past.was_ready(it.cluster, old));
-            has_run && it.is_reversible
-        };
-        if self.past.changes_by(run).any(|(_, it)| can_go_back(it))
+        if self
+            .past
+            .changes_by(run)
+            .any(|(_, it)| self.can_go_back(it))
             && self.wish.app.on_exceeded == Some(OnExceeded::Rollback)
             && self.wish.has(Feature::AutoRuns)
             && (run.origin == Origin::NewVersion || self.has_usable_class())
@@ -143,7 +169,10 @@ impl Case<'_> {
                     .events_since(at)
                     .any(|event| *event == Event::Unbound(it.cluster))
             };
-            let mut reversible = self.past.changes_by(run).filter(|(_, it)| can_go_back(it));
+            let mut reversible = self
+                .past
+                .changes_by(run)
+                .filter(|(_, it)| self.can_go_back(it));
             let situation = match reversible.all(is_unbound) {
                 true => Some(Situation::UpdatedClusterDismissed),
                 false => matches!(run.origin, Origin::User | Origin::Retry)

@@ -30,6 +30,9 @@ impl Case<'_> {
             may_change,
             "a run continues after its end",
         );
+        if (before.phase, run.phase) == (Phase::RollingBack, Phase::Failed) {
+            self.has_rolled_back(run);
+        }
         match run.phase {
             Phase::Deleted => self.count(Situation::RunDeleted, !before.phase.is_over()),
             Phase::Abandoned => {
