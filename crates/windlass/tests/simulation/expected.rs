@@ -175,4 +175,9 @@ pub const EXPECTED: &[Expected] = &[
         rule: Rule::Unmeasured,
         situation: Situation::CanaryReplacedWithoutOverride,
     },
+    Expected {
+        name: "rejoined-clusters-update-all-at-once",
+        rule: Rule::TooManyUnavailable,
+        situation: Situation::RunningCopyRebound,
+    },
 ];

@@ -329,7 +329,7 @@ impl Departures {
             let begins = now.is_none_or(|it| it.says_it_leaves() && !old.says_it_leaves());
             begins && scene.sight != Sight::Backup && !self.is_given_up(scene, old)
         });
-        for old @ Bound { cluster, .. } in &before {
+        for Bound { cluster, .. } in &before {
             let since = scene.clear - RACE;
             let has_reason = self.reason(cluster, since).is_some();
             let is_cordoned =
