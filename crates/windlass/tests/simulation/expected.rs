@@ -180,4 +180,9 @@ pub const EXPECTED: &[Expected] = &[
         rule: Rule::TooManyUnavailable,
         situation: Situation::RunningCopyRebound,
     },
+    Expected {
+        name: "restored-report-passes-check",
+        rule: Rule::CheckNotPassed,
+        situation: Situation::ForgottenVersionMeasured,
+    },
 ];

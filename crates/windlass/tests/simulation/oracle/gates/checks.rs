@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::Case;
-use crate::fleet::HUB;
+use crate::fleet::{Delivery, HUB};
 use crate::oracle::history::{
     Assigned, Assigner, Cluster, Entry, Event, Origin, RACE, Run, Sample, Time, Verdict,
 };
@@ -79,25 +79,51 @@ impl<'a> Case<'a> {
         });
         let judged = judged.reduce(if needs_each { Result::and } else { Result::or });
         let why = judged.and_then(Result::err);
-        let has_failed_over = |it: &Event| matches!(it, Event::FailedOver(of, _) if self.wish.members[of].stage == stage);
-        let is_changed = self
-            .past
-            .events_since(self.past.created(run))
-            .any(has_failed_over);
         let lacks_passes = why.as_ref().is_some_and(|it| it.contains(TOO_FEW));
-        let has_pass = |it| {
-            self.series(run, check, it, Time::ZERO)
-                .last()
-                .is_some_and(|it| it.1 == Verdict::Good)
-        };
-        let is_short =
-            is_changed && lacks_passes && self.remaining(run, stage).into_iter().all(has_pass);
+        let situation = lacks_passes.then(|| self.why_too_few(run, check, stage));
         self.require_in(
-            is_short.then_some(Situation::PassesFromBeforeFailover),
+            situation.flatten(),
             Rule::CheckNotPassed,
             why.is_none(),
             why.as_deref().unwrap_or_default(),
         );
+    }
+
+    /// Which passes the hub may have counted by mistake.
+    fn why_too_few(&self, run: &Run, check: &Check, stage: usize) -> Option<Situation> {
+        let (events, remaining) = (
+            || self.past.events_since(self.past.created(run)),
+            self.remaining(run, stage),
+        );
+        let has_failed_over = |it: &Event| matches!(it, Event::FailedOver(of, _) if self.wish.members[of].stage == stage);
+        let has_pass = |it: &Cluster| {
+            let series = self.series(run, check, it, Time::ZERO);
+            series.last().is_some_and(|it| it.1 == Verdict::Good)
+        };
+        let is_forgotten = |event: &Event| match *event {
+            Event::Sample(Sample {
+                cluster,
+                version: Some(version),
+                verdict: Verdict::Good,
+                ..
+            }) => {
+                remaining.contains(&cluster)
+                    && self.wish.members[cluster].delivery != Delivery::Push
+                    && version != run.clusters[cluster].version
+                    && self.past.has(&Event::Forgotten(cluster, version))
+            }
+            _ => false,
+        };
+        Situation::first([
+            (
+                Situation::PassesFromBeforeFailover,
+                events().any(has_failed_over) && remaining.iter().all(has_pass),
+            ),
+            (
+                Situation::ForgottenVersionMeasured,
+                events().any(is_forgotten),
+            ),
+        ])
     }
 
     /// The checks of a stage. If a run changes nothing in the stage that a check names, it measures the first that changes.
