@@ -185,4 +185,9 @@ pub const EXPECTED: &[Expected] = &[
         rule: Rule::CheckNotPassed,
         situation: Situation::ForgottenVersionMeasured,
     },
+    Expected {
+        name: "rebuilt-hub-ignores-policy-edit",
+        rule: Rule::FalseReady,
+        situation: Situation::EditedDuringRebuild,
+    },
 ];

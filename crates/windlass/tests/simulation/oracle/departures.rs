@@ -58,8 +58,10 @@ pub struct Departures {
     /// In force until the hub has acted on that policy.
     edit: Terms<()>,
     is_edited: bool,
-    /// The clusters that had a binding when the hub was rebuilt, until users edit the policy.
+    /// The clusters that had a binding when the hub was rebuilt, until it sees an edit of the policy.
     rebuilt: BTreeSet<Cluster>,
+    /// Whether users have last edited the policy before a rebuilt hub has seen the placement.
+    pub is_edited_early: bool,
     pub purged: Option<Cluster>,
     /// The UIDs of the bindings that users have deleted.
     unbound: BTreeSet<String>,
@@ -156,6 +158,7 @@ impl Departures {
     }
 
     pub fn note_rebuild(&mut self) {
+        self.is_edited_early = false;
         self.rebuilt = self.bindings.iter().map(|it| it.cluster).collect();
     }
 
@@ -243,7 +246,10 @@ impl Departures {
             .is_some_and(|it| it != *policy)
         {
             self.is_edited = true;
-            self.rebuilt.clear();
+            self.is_edited_early =
+                scene.hub.rebuilt >= Some(scene.health.last_heard(HUB, scene.sent));
+            // One mistake is one violation: `ready` judges an early edit.
+            self.rebuilt.retain(|_| self.is_edited_early);
         } else if placement.as_deref().is_some_and(is_scheduled) && !scene.is_silent(HUB) {
             self.is_edited = false;
         }

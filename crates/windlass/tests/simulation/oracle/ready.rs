@@ -175,7 +175,19 @@ fn is_complete(
             .all(|it| clusters.contains(it)),
         false => clusters.iter().filter(is_allowed).count() >= policy.best().len(),
     };
-    verdicts.require(Rule::FalseReady, is_complete, || {
-        format!("it is Ready on {clusters:?}, with {policy:?}")
-    });
+    let text = || format!("it is Ready on {clusters:?}, with {policy:?}");
+    verdicts.require(Rule::FalseReady, is_complete, text);
+    if asked.is_edited_early {
+        let is_kept = |it: &Cluster| {
+            !policy.eligible.contains(it)
+                && asked.may_ignore_policy(it)
+                && scene.binding(it).is_some_and(view::Bound::is_selected)
+        };
+        verdicts.require_in(
+            Some(Situation::EditedDuringRebuild),
+            Rule::FalseReady,
+            !clusters.iter().any(is_kept),
+            text,
+        );
+    }
 }

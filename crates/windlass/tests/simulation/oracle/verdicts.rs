@@ -81,7 +81,7 @@ situations! {
         // Restores.
         RestoreUnnoticed RestoredBeforeFirstVersion RestoredAfterScaling RebuiltAfterScaling RebuiltWithoutSnapshot
         RestoredWhileUnbuilt ReadyAfterRestore MemberRestored HookAfterRestore UnhealthyInBackup EvictedAfterBackup
-        ForgottenVersionMeasured;
+        ForgottenVersionMeasured EditedDuringRebuild;
 }
 
 impl Situation {
