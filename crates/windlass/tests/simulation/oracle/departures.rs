@@ -184,10 +184,15 @@ impl Departures {
         reason.filter(|_| self.removals.has(cluster, since))
     }
 
+    /// Whether a cluster has had a binding that users have deleted, at some moment since a time.
+    pub fn was_unbound(&self, cluster: Cluster, since: Instant) -> bool {
+        self.unbinding.has(cluster, since)
+    }
+
     /// Whether users have hurried a removal, by deleting the binding of a cluster that the app was about to leave.
     pub(super) fn is_hurried(&self, scene: &Scene<'_>, cluster: Cluster) -> bool {
         let since = scene.health.last_heard(cluster, scene.sent) - RACE;
-        self.unbinding.has(cluster, since) && self.removal(scene, cluster).is_some()
+        self.was_unbound(cluster, since) && self.removal(scene, cluster).is_some()
     }
 
     /// Reads what users ask for. `moving` are the clusters with a copy of a move.

@@ -141,12 +141,14 @@ impl Availability {
         let (cluster, health) = (binding.cluster, scene.health);
         verdicts.count(Situation::ReplacementAdded, binding.stands_in());
         let is_first = self.ever_bound.insert(cluster);
-        if scene.copies.contains_key(cluster) {
-            self.rebound.extend((!is_first).then_some(cluster));
-            // A binding that a user has deleted comes back on its cluster.
-            if asked.is_forgotten(cluster) {
-                return;
-            }
+        let has_copy = scene.copies.contains_key(cluster);
+        self.rebound
+            .extend((has_copy && !is_first).then_some(cluster));
+        // A binding that a user has deleted comes back on its cluster. The hub can't know whether a silent one has the app.
+        if has_copy && asked.is_forgotten(cluster)
+            || scene.is_silent(cluster) && asked.was_unbound(cluster, scene.clear - RACE)
+        {
+            return;
         }
         let is_cordoned = health.has_lasted(cluster, Trouble::Cordon, scene.clear - RACE);
         verdicts.require(
