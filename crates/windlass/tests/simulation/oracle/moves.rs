@@ -241,6 +241,8 @@ impl Moves {
                 binding.is_some_and(Bound::says_it_failed_over) && loss.is_failed_over;
             // Without divided replicas, the mark alone changes nothing on a cluster.
             let has_ended = is_given_up || is_back || is_cleared && scene.wish.is_divided();
+            // A replacement that has failed goes when the failover of the cluster that it has replaced ends.
+            let has_ended = has_ended && !(is_given_up && self.stand_ins.contains_key(home));
             let Some(recovered) = loss.taken_over().filter(|_| has_ended) else {
                 continue;
             };
