@@ -190,4 +190,34 @@ pub const EXPECTED: &[Expected] = &[
         rule: Rule::FalseReady,
         situation: Situation::EditedDuringRebuild,
     },
+    Expected {
+        name: "deselected-run-succeeds-unmeasured",
+        rule: Rule::Unmeasured,
+        situation: Situation::UpdatedClustersDeselected,
+    },
+    Expected {
+        name: "rollback-to-half-restored-version",
+        rule: Rule::ObjectLost,
+        situation: Situation::RolledBackAfterRebuild,
+    },
+    Expected {
+        name: "restored-member-passes-check",
+        rule: Rule::CheckNotPassed,
+        situation: Situation::RestoredMemberMeasured,
+    },
+    Expected {
+        name: "deleted-binding-stops-scaling",
+        rule: Rule::NoOverflow,
+        situation: Situation::RunningCopyRebound,
+    },
+    Expected {
+        name: "restored-hub-makes-agent-poll",
+        rule: Rule::AgentMisbehaves,
+        situation: Situation::RetainedAfterRestore,
+    },
+    Expected {
+        name: "rollback-deletes-workload",
+        rule: Rule::CopiesDrop,
+        situation: Situation::RunWithoutWorkload,
+    },
 ];

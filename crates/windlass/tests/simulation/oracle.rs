@@ -295,6 +295,10 @@ impl Oracle {
             .any(|it| health.is_recovering(it, now))
     }
 
+    pub fn was_restored(&self) -> bool {
+        self.state.lock().around.hub.restored.is_some()
+    }
+
     pub fn backed_up(&self) {
         let mut state = self.state.lock();
         state.around.backed_up = Some(clock::monotonic());
@@ -328,6 +332,7 @@ impl Oracle {
             watched.memory.availability.excuse(member);
         }
         self.count(Situation::MemberRestored);
+        self.add_to_all(&Event::MemberRestored(member));
         self.look(fleet, Sight::Edit(member));
     }
 

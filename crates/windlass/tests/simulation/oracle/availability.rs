@@ -28,7 +28,7 @@ use super::returns::Returns;
 use super::silence::Silence;
 use super::terms::Terms;
 use super::verdicts::{Rule, Situation, Verdicts};
-use super::view::{Bound, Copies};
+use super::view::{self, Bound, Copies};
 use super::{Replaced, Scene, Sight};
 use crate::fleet::Delivery;
 use crate::script::{Failure, Feature};
@@ -305,7 +305,13 @@ impl Availability {
         } else {
             let least = self.least_copies(scene, reason);
             let holds = serving(now) >= serving(before).min(least);
-            verdicts.require(Rule::CopiesDrop, holds, || {
+            let is_half =
+                |it: &Bound| it.run().is_some() && view::lacks_kind(scene.fleet, it, "Deployment");
+            let situation = scene
+                .binding(cluster)
+                .is_some_and(is_half)
+                .then_some(Situation::RunWithoutWorkload);
+            verdicts.require_in(situation, Rule::CopiesDrop, holds, || {
                 format!("fewer than {least} copies are available: {}", change())
             });
         }

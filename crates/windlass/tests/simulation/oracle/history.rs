@@ -72,6 +72,8 @@ pub enum Event {
     /// A cluster has failed, or has recovered.
     Failure(Cluster, Option<Failure>),
     HubDied,
+    /// The cluster's API server was restored from a backup.
+    MemberRestored(Cluster),
     /// The hub's API server was restored under a hub process that goes on.
     RestoredUnnoticed,
     /// The hub's objects were restored one by one, without their statuses.

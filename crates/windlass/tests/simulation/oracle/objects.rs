@@ -24,7 +24,7 @@ use super::verdicts::{Rule, Situation, Verdicts};
 use super::versions::{Content, Offers};
 use super::view::{self, Bound, image_of, is_deleted, items, name_of};
 use super::{Scene, Sight};
-use crate::fleet::Delivery;
+use crate::fleet::{Delivery, HUB};
 use crate::script::Feature;
 
 /// The name of somebody else's objects.
@@ -239,7 +239,11 @@ impl Objects {
                 Some(_) => Rule::DataLost,
                 None => Rule::ObjectLost,
             };
-            verdicts.require(rule, false, || format!("its {part:?} on {cluster} {what}"));
+            let is_half = is_offered(None) && is_rolled_back_after_rebuild(scene, cluster);
+            let situation = is_half.then_some(Situation::RolledBackAfterRebuild);
+            verdicts.require_in(situation, rule, false, || {
+                format!("its {part:?} on {cluster} {what}")
+            });
         }
         self.seen = found;
         self.judge_strangers(scene, verdicts);
@@ -366,6 +370,15 @@ impl Objects {
             );
         }
     }
+}
+
+/// Whether a rebuilt hub has last changed a cluster in a user's rollback.
+fn is_rolled_back_after_rebuild(scene: &Scene<'_>, cluster: Cluster) -> bool {
+    let uid = scene.binding(cluster).and_then(Bound::run);
+    let mut runs = view::runs_of(scene.fleet.server(HUB), scene.wish.name).into_iter();
+    scene.hub.rebuilt.is_some()
+        && runs
+            .any(|it| it["metadata"]["uid"].as_str() == uid && name_of(&it).contains("-rollback-"))
 }
 
 /// Whether the hub has delivered a version with an object and with all of its fields.

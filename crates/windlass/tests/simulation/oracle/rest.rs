@@ -356,8 +356,12 @@ impl Rest<'_> {
             && scene.bindings.iter().any(has_room)
         {
             let serving: u64 = scene.copies.values().map(|it| it.available).sum();
+            let situation = match scene.bindings.iter().any(|it| it.snapshot().is_empty()) {
+                true => Situation::RunningCopyRebound,
+                false => Situation::ClusterFull,
+            };
             self.verdicts.require_in(
-                Some(Situation::ClusterFull),
+                Some(situation),
                 Rule::NoOverflow,
                 serving >= wish.total,
                 || {

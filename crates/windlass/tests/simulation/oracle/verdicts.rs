@@ -60,7 +60,7 @@ situations! {
         JoinedPassedStage JoinedNewStage StageTakenOver CanaryFailedOver CanaryNotSelected CanaryUnchanged
         CanaryLostBeforeApproval CanaryCrashed CanaryReplacedWithoutOverride UpdatedClusterDismissed OperatorLags
         OperatorDoubts FailedByCluster Superseded Replaced RunDeleted FirstRunDeleted Aborted RetryFailed
-        VersionWithdrawn OvertakenRunResumed Returned
+        VersionWithdrawn OvertakenRunResumed Returned UpdatedClustersDeselected RunWithoutWorkload
         // Decisions and edits.
         EditAfterRollback RevertAfterRollback RevertAfterFailure RollbackWithWaitingTime ChangedWhilePaused
         PublishedWhilePaused PublishedWhileStopped SyncedWhilePaused AppliedSlowly ClassDetached
@@ -81,7 +81,8 @@ situations! {
         // Restores.
         RestoreUnnoticed RestoredBeforeFirstVersion RestoredAfterScaling RebuiltAfterScaling RebuiltWithoutSnapshot
         RestoredWhileUnbuilt ReadyAfterRestore MemberRestored HookAfterRestore UnhealthyInBackup EvictedAfterBackup
-        ForgottenVersionMeasured EditedDuringRebuild;
+        ForgottenVersionMeasured EditedDuringRebuild RestoredMemberMeasured RolledBackAfterRebuild
+        RetainedAfterRestore;
 }
 
 impl Situation {

@@ -41,7 +41,7 @@ use crate::fleet::delete;
 use crate::oracle::Sight;
 use crate::oracle::history::{Event, Phase};
 use crate::oracle::rules::OPEN_FROM;
-use crate::oracle::verdicts::{Rule, Violation};
+use crate::oracle::verdicts::{Rule, Situation, Violation};
 use crate::oracle::view::{self, condition, find, name_of};
 use crate::script::{Act, ClassState, Feature, Name, Quality, Tuning};
 use crate::wish::Wish;
@@ -177,9 +177,25 @@ impl World {
             self.stage.oracle.judge_rest(&self.stage.fleet);
         }
         let of_agent = |why| Violation::new(Rule::AgentMisbehaves, why);
-        self.crew.rest().await.map_err(of_agent)?;
+        self.crew.rest().await.map_err(|why| Violation {
+            situation: self.why_agent_polls(&why),
+            ..of_agent(why)
+        })?;
         self.stage.oracle.retire();
         self.crew.repair_without_hub().await.map_err(of_agent)
+    }
+
+    /// Recognizes a request for the Namespace of a retained claim, after a restore of the hub.
+    fn why_agent_polls(&self, request: &str) -> Option<Situation> {
+        let is_about = |wish: &Wish| {
+            let mut retaining = view::being_unbound(&self.stage.fleet, wish.name).into_iter();
+            wish.has(Feature::Claim)
+                && request.contains(&format!("/namespaces/{}/", wish.name))
+                && retaining.any(|it| request.contains(&format!("{it} GET ")))
+        };
+        let oracle = &self.stage.oracle;
+        (oracle.was_restored() && oracle.wishes().iter().any(is_about))
+            .then_some(Situation::RetainedAfterRestore)
     }
 
     async fn correct_mistakes(&mut self, name: Name) -> Option<()> {

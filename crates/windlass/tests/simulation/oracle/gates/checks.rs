@@ -100,29 +100,28 @@ impl<'a> Case<'a> {
             let series = self.series(run, check, it, Time::ZERO);
             series.last().is_some_and(|it| it.1 == Verdict::Good)
         };
-        let is_forgotten = |event: &Event| match *event {
-            Event::Sample(Sample {
-                cluster,
-                version: Some(version),
-                verdict: Verdict::Good,
-                ..
-            }) => {
-                remaining.contains(&cluster)
-                    && self.wish.members[cluster].delivery != Delivery::Push
-                    && version != run.clusters[cluster].version
-                    && self.past.has(&Event::Forgotten(cluster, version))
+        let others = events().filter_map(|event| match event {
+            Event::Sample(it) if it.verdict == Verdict::Good && remaining.contains(&it.cluster) => {
+                Some((it.cluster, it.version?))
             }
-            _ => false,
-        };
+            _ => None,
+        });
+        let others =
+            Vec::from_iter(others.filter(|(cluster, it)| *it != run.clusters[cluster].version));
+        let is_forgotten = others.iter().any(|(cluster, it)| {
+            self.wish.members[cluster].delivery != Delivery::Push
+                && self.past.has(&Event::Forgotten(cluster, *it))
+        });
+        let is_restored = others
+            .iter()
+            .any(|(cluster, _)| events().any(|it| *it == Event::MemberRestored(cluster)));
         Situation::first([
             (
                 Situation::PassesFromBeforeFailover,
                 events().any(has_failed_over) && remaining.iter().all(has_pass),
             ),
-            (
-                Situation::ForgottenVersionMeasured,
-                events().any(is_forgotten),
-            ),
+            (Situation::ForgottenVersionMeasured, is_forgotten),
+            (Situation::RestoredMemberMeasured, is_restored),
         ])
     }
 
@@ -239,7 +238,7 @@ impl<'a> Case<'a> {
             BTreeSet::from_iter(good.map(|(entry, _)| entry.at)).len() as u64 >= check.passes
         });
         let situation = self
-            .missing_canary(run)
+            .why_unmeasured(run)
             .or_else(|| self.unchanged_canary(run).filter(|_| !changes_image));
         self.require_in(
             situation,
@@ -247,6 +246,24 @@ impl<'a> Case<'a> {
             is_measured,
             "a run succeeds, and a check has not seen its change",
         );
+    }
+
+    /// Why a run has no cluster to measure, if it has none.
+    fn why_unmeasured(&self, run: &Run) -> Option<Situation> {
+        let created = self.past.created(run);
+        let is_deselected = |cluster| {
+            self.past
+                .events_since(created)
+                .any(|it| *it == Event::Deselected(cluster))
+                && self.is_lost(run, cluster)
+        };
+        let is_emptied = self
+            .past
+            .changes_by(run)
+            .all(|(_, it)| is_deselected(it.cluster));
+        is_emptied
+            .then_some(Situation::UpdatedClustersDeselected)
+            .or_else(|| self.missing_canary(run))
     }
 
     /// Why no canary has the overrides of a run, if none has.

@@ -56,7 +56,14 @@ impl Case<'_> {
                 if run.origin != Origin::CatchUp {
                     self.has_waited(run);
                 }
-                self.was_measured(run);
+                // One mistake is one violation.
+                if !self
+                    .verdicts
+                    .counts
+                    .contains_key(&Situation::RestoredMemberMeasured)
+                {
+                    self.was_measured(run);
+                }
             }
             _ => {}
         }
