@@ -146,7 +146,7 @@ fn each_failing_seed_is_saved_as_a_known_or_a_new_script() {
     let (folder, entry) = (crate::fleet::new_folder(), &crate::expected::EXPECTED[0]);
     let known = Violation {
         situation: Some(entry.situation),
-        ..Violation::new(entry.rule, String::new())
+        ..Violation::new(entry.rules[0], String::new())
     };
     let new = Violation::new(Rule::Panic, "two\nlines".to_owned());
     let script: Script = "given member\ngiven web claim\nweb remove".parse().unwrap();

@@ -114,7 +114,7 @@ impl<'a> Case<'a> {
         });
         let is_restored = others
             .iter()
-            .any(|(cluster, _)| events().any(|it| *it == Event::MemberRestored(cluster)));
+            .any(|(cluster, _)| self.is_restored_during(run, cluster));
         Situation::first([
             (
                 Situation::PassesFromBeforeFailover,
@@ -123,6 +123,11 @@ impl<'a> Case<'a> {
             (Situation::ForgottenVersionMeasured, is_forgotten),
             (Situation::RestoredMemberMeasured, is_restored),
         ])
+    }
+
+    fn is_restored_during(&self, run: &Run, cluster: Cluster) -> bool {
+        let mut events = self.past.events_since(self.past.created(run));
+        events.any(|it| *it == Event::MemberRestored(cluster))
     }
 
     /// The checks of a stage. If a run changes nothing in the stage that a check names, it measures the first that changes.
@@ -237,8 +242,14 @@ impl<'a> Case<'a> {
             // The queries of one measurement arrive together.
             BTreeSet::from_iter(good.map(|(entry, _)| entry.at)).len() as u64 >= check.passes
         });
-        let situation = self
-            .why_unmeasured(run)
+        let is_restored = samples().any(|(_, it)| {
+            it.verdict == Verdict::Good
+                && !shows_change(it)
+                && self.is_restored_during(run, it.cluster)
+        });
+        let situation = is_restored
+            .then_some(Situation::RestoredMemberMeasured)
+            .or_else(|| self.why_unmeasured(run))
             .or_else(|| self.unchanged_canary(run).filter(|_| !changes_image));
         self.require_in(
             situation,

@@ -56,14 +56,7 @@ impl Case<'_> {
                 if run.origin != Origin::CatchUp {
                     self.has_waited(run);
                 }
-                // One mistake is one violation.
-                if !self
-                    .verdicts
-                    .counts
-                    .contains_key(&Situation::RestoredMemberMeasured)
-                {
-                    self.was_measured(run);
-                }
+                self.was_measured(run);
             }
             _ => {}
         }
