@@ -14,7 +14,7 @@ use crate::eligibility::after;
 use crate::pool::{Candidate, Pool, Rank};
 use crate::reason;
 use crate::spread::{Signature, Spread};
-use crate::view::ExistingBinding;
+use crate::view::{ClusterView, ExistingBinding};
 
 /// Keeps the clusters that this policy has selected. If N has decreased, drops some of them; otherwise adds the best
 /// others.
@@ -42,7 +42,7 @@ pub(crate) fn pick_n(context: &Context<'_>) -> Schedule {
     }
     let taken: BTreeSet<&str> = present.iter().map(|b| b.cluster).collect();
     let preferred = Preferred::new(context.policy, &context.clusters);
-    let (candidates, mut filtered) = candidates(context, &spread, &preferred, &taken);
+    let (candidates, mut filtered) = candidates(context, &spread, &preferred, &taken, wanted);
     let mut pool = Pool::new(candidates, &spread);
     while selected.len() < wanted {
         let Some((candidate, score)) = pool.take_best(&mut spread) else {
@@ -129,27 +129,44 @@ fn trim<'a>(context: &Context<'a>, present: &mut Vec<&'a ExistingBinding<'a>>, w
     present.retain(|b| kept.contains(b.cluster));
 }
 
+fn fit(context: &Context<'_>, cluster: &ClusterView<'_>) -> Fit {
+    let is_unhealthy = cluster.membership.health.is_some_and(|it| !it.healthy);
+    match context.fit(cluster) {
+        // Another cluster can run the placement now.
+        Fit::Fits(_) if is_unhealthy => Fit::Paused(reason::UNHEALTHY.to_owned()),
+        fit => fit,
+    }
+}
+
 /// Divides the remaining clusters into candidates and those that a filter rejects.
 fn candidates<'a>(
     context: &Context<'a>,
     spread: &Spread<'a>,
     preferred: &Preferred<'_>,
     taken: &BTreeSet<&str>,
+    wanted: usize,
 ) -> (Vec<(Signature, Candidate<'a>)>, Vec<ClusterDecision>) {
     let mut candidates = Vec::new();
     let mut filtered = Vec::new();
-    for cluster in context.clusters.iter().filter(|c| !taken.contains(c.name)) {
+    let others = context.clusters.iter().filter(|c| !taken.contains(c.name));
+    let others: Vec<_> = others.map(|c| (c, fit(context, c))).collect();
+    let competing = others.iter().filter(|(cluster, fit)| match fit {
+        Fit::Fits(_) => true,
+        Fit::Paused(_) => context.is_obsolete(cluster.name),
+        Fit::Unfit(_) => false,
+    });
+    let mut missing = wanted.saturating_sub(taken.len() + competing.count());
+    for (cluster, fit) in others {
         let obsolete = context.is_obsolete(cluster.name);
-        let is_unhealthy = cluster.membership.health.is_some_and(|it| !it.healthy);
-        let fit = match context.fit(cluster) {
-            // Another cluster can run the placement now.
-            Fit::Fits(_) if is_unhealthy => Fit::Paused(reason::UNHEALTHY.to_owned()),
-            fit => fit,
-        };
         let (until, ineligible_reason) = match fit {
             Fit::Fits(until) => (until, None),
             // It competes as if it were healthy. Only a failover replaces it, because that has rules for data.
             Fit::Paused(why) if obsolete => (Timestamp::MAX, Some(why)),
+            // It still has the placement, and no other cluster can take its place.
+            Fit::Paused(why) if missing > 0 && context.is_placed_on(cluster.name) => {
+                missing -= 1;
+                (Timestamp::MAX, Some(why))
+            }
             Fit::Paused(why) | Fit::Unfit(why) => {
                 filtered.push(reason::filtered(cluster.name, &why));
                 continue;

@@ -100,13 +100,26 @@ fn a_silent_cluster_that_still_has_the_placement_is_selected_again() {
         (fixed(&["a"]), silent(), true, false),
         (fixed(&["a"]), silent().leaving(), false, false),
         (fixed(&["b"]), silent(), false, false),
-        (pick_n(1), silent(), false, false),
+        (pick_n(1), silent(), false, true),
+        (pick_n(1), silent(), true, false),
+        (pick_n(1), silent().leaving(), false, false),
     ];
     for (row, (policy, cluster, deleting, expected)) in rows.into_iter().enumerate() {
         let mut deselected = binding("a", Unscheduled);
         deselected.deleting = deleting;
         let selected = run(&policy, &[cluster], &[deselected]).selected;
         assert_eq!(names(&selected) == ["a"], expected, "row {row}");
+    }
+}
+
+#[test]
+fn pick_n_takes_a_silent_cluster_back_only_if_too_few_others_answer() {
+    let clusters = [inside("a"), inside("b").silent()];
+    for (number, expected) in [(1, 1), (2, 2), (3, 2)] {
+        let selected = run(&pick_n(number), &clusters, &[binding("b", Unscheduled)]).selected;
+        let mut selected = names(&selected);
+        selected.sort_unstable();
+        assert_eq!(selected, ["a", "b"][..expected]);
     }
 }
 

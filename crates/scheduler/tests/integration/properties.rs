@@ -160,8 +160,7 @@ proptest! {
                 b.cluster == name && !b.deleting && b.state != BindingState::Unscheduled
             });
             let ok = eligibility::check(&target.view(), NOW).is_ok();
-            let is_taken_back = policy.placement_type != Some(PlacementType::PickN)
-                && existing.iter().any(|b| b.cluster == name && !b.deleting);
+            let is_taken_back = existing.iter().any(|b| b.cluster == name && !b.deleting);
             prop_assert!(held || ok || is_taken_back, "{name} is new and not eligible");
             if !held && policy.placement_type != Some(PlacementType::PickFixed) {
                 prop_assert!(target.taints.is_empty());
@@ -220,10 +219,7 @@ proptest! {
                 topology_spread_constraints: None,
                 ..policy.clone()
             };
-            // Unlike PickAll, PickN takes no silent cluster back that it has given up.
-            let mut selecting = existing.clone();
-            selecting.retain(|b| b.state != BindingState::Unscheduled);
-            let feasible = run(&everything, &fleet, &selecting).selected.len();
+            let feasible = run(&everything, &fleet, &existing).selected.len();
             prop_assert_eq!(result.selected.len(), wanted.min(feasible));
         }
     }

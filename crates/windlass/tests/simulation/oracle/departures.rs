@@ -162,7 +162,7 @@ impl Departures {
         self.rebuilt = self.bindings.iter().map(|it| it.cluster).collect();
     }
 
-    /// A placement that is restored without its policy snapshots keeps its clusters until the next edit.
+    /// A placement that is restored before its policy snapshots keeps its clusters until the next edit.
     pub fn may_ignore_policy(&self, cluster: &str) -> bool {
         self.rebuilt.contains(cluster)
     }
@@ -206,12 +206,12 @@ impl Departures {
             asked.extend(&self.saved);
         }
         let deleting = view::being_unbound(scene.fleet, scene.wish.name);
-        let picks = scene
+        let has_choice = scene
             .authored
             .policy
             .as_ref()
-            .is_none_or(|it| it.picks.is_some());
-        // Only PickN may stay away from a cluster that its policy allows again, unless that is cordoned.
+            .is_none_or(|it| it.best().len() < it.eligible.len());
+        // Only PickN with a choice may stay away from a cluster that its policy allows again, unless that is cordoned.
         let is_under_way = |Departure(cluster, reason): &Departure| {
             let binding = scene.binding(cluster);
             deleting.contains(cluster)
@@ -219,7 +219,7 @@ impl Departures {
                     Reason::Moved => it.says_it_leaves(),
                     Reason::Deselected => {
                         !it.is_selected()
-                            && (picks
+                            && (has_choice
                                 || self.is_edited
                                 || scene.health.has(cluster, Trouble::Cordon))
                     }
