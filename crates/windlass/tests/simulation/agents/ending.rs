@@ -10,7 +10,7 @@ use windlass_sim::text;
 use super::Crew;
 use crate::fleet::{HUB, ask};
 use crate::net::once_in;
-use crate::oracle::conduct::{WORKS, has_task, objects_in};
+use crate::oracle::conduct::{Request, WORKS, has_task, objects_in};
 use crate::oracle::view::condition;
 
 /// An idle agent must send only heartbeats and watches for this long.
@@ -36,15 +36,15 @@ impl Crew {
         self.net.conduct().broken.clone().map_or(Ok(()), Err)
     }
 
-    /// Waits until agents send only heartbeats and watches.
-    pub async fn rest(&self) -> Result<(), String> {
+    /// Waits until agents send only heartbeats and watches. The error is the last request of one that goes on.
+    pub async fn rest(&self) -> Result<(), Box<Request>> {
         let end = clock::monotonic() + PATIENCE;
         loop {
             let last = self.net.conduct().last_request.clone();
-            match last.filter(|(at, _)| at.elapsed() < REST) {
-                None => return self.conduct(),
-                Some((at, what)) if at > end => return Err(format!("at rest, {what}")),
-                Some((at, _)) => clock::sleep_until(at + REST).await,
+            match last.filter(|it| it.at.elapsed() < REST) {
+                None => return Ok(()),
+                Some(it) if it.at > end => return Err(Box::new(it)),
+                Some(it) => clock::sleep_until(it.at + REST).await,
             }
         }
     }

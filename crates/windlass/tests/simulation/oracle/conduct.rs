@@ -26,6 +26,27 @@ const ANSWER_LASTS: Duration = Duration::from_secs(160);
 /// A member, and the resource, namespace and name of an object on it.
 type Spot = (String, String, String, String);
 
+/// A request of a member's agent.
+#[derive(Clone)]
+pub struct Request {
+    pub at: Instant,
+    pub member: String,
+    pub server: String,
+    pub method: Method,
+    pub uri: Uri,
+}
+
+impl Request {
+    pub fn reads_in(&self, server: &str, namespace: &str) -> bool {
+        self.server == server
+            && self.method == Method::GET
+            && self
+                .uri
+                .path()
+                .contains(&format!("/namespaces/{namespace}/"))
+    }
+}
+
 #[derive(Default)]
 pub struct Conduct {
     /// When the hub last answered that no placement wants each object.
@@ -35,7 +56,7 @@ pub struct Conduct {
     /// AppliedWorks whose removal the hub has ordered.
     removed: BTreeSet<Spot>,
     /// The last request of an agent that is neither a heartbeat nor a watch.
-    pub last_request: Option<(Instant, String)>,
+    pub last_request: Option<Request>,
     /// The members whose agent got 401 for its last request to the hub.
     pub locked_out: BTreeSet<&'static str>,
     /// The first violation.
@@ -174,7 +195,13 @@ impl Conduct {
     pub fn agent_sends(&mut self, member: &str, server: &str, method: &Method, uri: &Uri) {
         let (now, what) = (clock::monotonic(), || format!("{server} {method} {uri}"));
         if !is_periodic(uri) {
-            self.last_request = Some((now, format!("the agent of {member} sends {}", what())));
+            self.last_request = Some(Request {
+                at: now,
+                member: member.to_owned(),
+                server: server.to_owned(),
+                method: method.clone(),
+                uri: uri.clone(),
+            });
         }
         if method != Method::DELETE {
             return;
