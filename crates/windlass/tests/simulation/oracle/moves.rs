@@ -36,6 +36,8 @@ struct Loss {
     /// Since when it has answered again.
     recovered: Option<Instant>,
     is_failed_over: bool,
+    /// Whether it is a replacement that never served.
+    is_failed_attempt: bool,
 }
 
 impl Loss {
@@ -120,8 +122,9 @@ impl Moves {
     }
 
     fn fail_over(&mut self, scene: &Scene<'_>, cluster: Cluster, verdicts: &mut Verdicts) {
+        let is_failed_attempt = self.is_failed_attempt(scene, cluster);
         if scene.sight != Sight::Backup
-            && !self.is_failed_attempt(scene, cluster)
+            && !is_failed_attempt
             && !has_cause(scene, cluster, verdicts)
         {
             return;
@@ -134,6 +137,7 @@ impl Moves {
             covered: None,
             recovered: None,
             is_failed_over: true,
+            is_failed_attempt,
         };
         self.losses.insert(cluster, loss);
     }
@@ -241,8 +245,8 @@ impl Moves {
                 binding.is_some_and(Bound::says_it_failed_over) && loss.is_failed_over;
             // Without divided replicas, the mark alone changes nothing on a cluster.
             let has_ended = is_given_up || is_back || is_cleared && scene.wish.is_divided();
-            // A replacement that has failed goes when the failover of the cluster that it has replaced ends.
-            let has_ended = has_ended && !(is_given_up && self.stand_ins.contains_key(home));
+            // A replacement that never served goes when the failover of the cluster that it has replaced ends.
+            let has_ended = has_ended && !(is_given_up && loss.is_failed_attempt);
             let Some(recovered) = loss.taken_over().filter(|_| has_ended) else {
                 continue;
             };
