@@ -1,7 +1,7 @@
 //! The known bugs. A violation that an entry covers fails no seed. Each entry has a script of the same name, which must
 //! still fail in that way, so a fix forces the removal of its entry. The script then stays as a test.
 
-use crate::oracle::verdicts::{Rule, Situation, Violation};
+use crate::oracle::verdicts::{GATES_OF_A_VERSION, Rule, Situation, Violation};
 
 pub struct Expected {
     /// The name of its script, whose comment says what goes wrong.
@@ -218,6 +218,11 @@ pub const EXPECTED: &[Expected] = &[
     Expected {
         name: "rollback-deletes-workload",
         rules: &[Rule::CopiesDrop],
-        situation: Situation::RunWithoutWorkload,
+        situation: Situation::RollbackWithoutWorkload,
+    },
+    Expected {
+        name: "overtaken-index-skips-checks",
+        rules: GATES_OF_A_VERSION,
+        situation: Situation::OvertakenIndexResumed,
     },
 ];

@@ -325,6 +325,10 @@ impl Oracle {
         self.look(fleet, Sight::Backup);
     }
 
+    pub fn hub_is_refilled(&self) {
+        self.state.lock().around.hub.refilled = Some(clock::now());
+    }
+
     /// Notes that a member's API server has just been restored.
     pub fn member_is_restored(&self, fleet: &Fleet, member: Cluster) {
         for watched in self.state.lock().apps.values_mut() {

@@ -260,6 +260,8 @@ pub enum Act {
     },
     /// Creates a run for the latest version.
     Run,
+    /// Creates a run that names the latest index.
+    RunIndex,
     Rollback,
     RollbackNow,
     Pause,

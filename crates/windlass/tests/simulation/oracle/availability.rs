@@ -175,6 +175,10 @@ impl Availability {
         self.silence.forget();
     }
 
+    pub const fn rebound(&self) -> &BTreeSet<Cluster> {
+        &self.rebound
+    }
+
     pub fn homes(&self) -> &[Cluster] {
         self.homes.as_deref().unwrap_or_default()
     }
@@ -305,12 +309,11 @@ impl Availability {
         } else {
             let least = self.least_copies(scene, reason);
             let holds = serving(now) >= serving(before).min(least);
-            let is_half =
-                |it: &Bound| it.run().is_some() && view::lacks_kind(scene.fleet, it, "Deployment");
             let situation = scene
                 .binding(cluster)
-                .is_some_and(is_half)
-                .then_some(Situation::RunWithoutWorkload);
+                .filter(|it| view::is_rolled_back(scene.fleet, it))
+                .is_some_and(|it| view::lacks_kind(scene.fleet, it, "Deployment"))
+                .then_some(Situation::RollbackWithoutWorkload);
             verdicts.require_in(situation, Rule::CopiesDrop, holds, || {
                 format!("fewer than {least} copies are available: {}", change())
             });

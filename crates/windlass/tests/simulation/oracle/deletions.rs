@@ -42,8 +42,10 @@ pub struct Seen {
     /// Since when the object is a bound claim, or owns one.
     bound: Option<Instant>,
     placed: Placed,
-    /// Whether one placement has handed it to another, which has not delivered it yet.
+    /// Whether one placement has handed it to another.
     is_inherited: bool,
+    /// Whether its placement has recorded it, but has not delivered it yet.
+    is_undelivered: bool,
 }
 
 /// A write to a cluster that the oracle has not judged yet.
@@ -209,6 +211,9 @@ impl State {
                 Some(seen) => {
                     (seen.created, seen.placed) = (before.created, before.placed);
                     seen.bound = seen.bound.map(|now| before.bound.unwrap_or(now));
+                    let (old, new) = (owners_of(&before.object), owners_of(&seen.object));
+                    seen.is_inherited = before.is_inherited
+                        || !old.is_empty() && new.iter().any(|it| !old.contains(it));
                     let lost = self.lost_override(&spot, &before, seen);
                     self.findings.extend(lost);
                 }
@@ -474,7 +479,7 @@ impl State {
                     .is_some_and(|object| object.is_unsigned);
                 let is_refused =
                     seen.is_none() && is_unsigned && self.model.clusters[member].refuses;
-                let class = if before.is_inherited && seen.is_none() {
+                let class = if before.is_inherited && before.is_undelivered && seen.is_none() {
                     Class::InheritedPrunedFirst
                 } else if is_refused {
                     Class::PruneAfterRefusal
@@ -517,7 +522,7 @@ fn objects_on(fleet: &Fleet, member: &'static str) -> BTreeMap<Spot, Seen> {
         .iter()
         .flat_map(|it| items(&it["status"]["appliedResources"]));
     // An object has no position until a version of its new placement has contained it.
-    let inherited = Vec::from_iter(
+    let undelivered = Vec::from_iter(
         entries
             .filter(|it| it["ordinal"] == -1)
             .map(|it| &it["uid"]),
@@ -532,7 +537,8 @@ fn objects_on(fleet: &Fleet, member: &'static str) -> BTreeMap<Spot, Seen> {
                     && claims
                         .any(|it| it["uid"] == *uid || it["ownerReferences"][0]["uid"] == *uid);
                 let seen = Seen {
-                    is_inherited: inherited.contains(&uid),
+                    is_inherited: false,
+                    is_undelivered: undelivered.contains(&uid),
                     object,
                     created: now,
                     bound: has_data.then_some(now),

@@ -16,7 +16,7 @@ use super::history::{
 };
 use super::rules::Rules;
 use super::situations;
-use super::verdicts::{Rule, Situation, Verdicts};
+use super::verdicts::{GATES_OF_A_VERSION, Rule, Situation, Verdicts};
 use crate::script::{ClassState, Feature, Gate, OnExceeded};
 use crate::wish::{Version, Wish};
 
@@ -49,6 +49,10 @@ impl Case<'_> {
         holds: bool,
         otherwise: &str,
     ) {
+        let situation = match !holds && GATES_OF_A_VERSION.contains(&rule) && self.is_overtaken() {
+            true => Some(Situation::OvertakenIndexResumed),
+            false => situation,
+        };
         let text = || format!("{otherwise}: {:?}", self.entry.event);
         self.verdicts.require_in(situation, rule, holds, text);
     }

@@ -162,6 +162,7 @@ pub struct Run {
     pub is_told_to_abort: bool,
     /// Whether it says that a user or a revert has ended it.
     pub is_aborted: bool,
+    pub names_index: bool,
     /// Whether the run's conditions say that a check has failed.
     pub blames_check: bool,
 }

@@ -24,7 +24,7 @@ use super::verdicts::{Rule, Situation, Verdicts};
 use super::versions::{Content, Offers};
 use super::view::{self, Bound, image_of, is_deleted, items, name_of};
 use super::{Scene, Sight};
-use crate::fleet::{Delivery, HUB};
+use crate::fleet::Delivery;
 use crate::script::Feature;
 
 /// The name of somebody else's objects.
@@ -372,13 +372,20 @@ impl Objects {
     }
 }
 
-/// Whether a rebuilt hub has last changed a cluster in a user's rollback.
+/// Whether a rollback has given a cluster a snapshot from the time when users refilled a rebuilt hub.
 fn is_rolled_back_after_rebuild(scene: &Scene<'_>, cluster: Cluster) -> bool {
-    let uid = scene.binding(cluster).and_then(Bound::run);
-    let mut runs = view::runs_of(scene.fleet.server(HUB), scene.wish.name).into_iter();
-    scene.hub.rebuilt.is_some()
-        && runs
-            .any(|it| it["metadata"]["uid"].as_str() == uid && name_of(&it).contains("-rollback-"))
+    let snapshot = scene
+        .binding(cluster)
+        .filter(|it| view::is_rolled_back(scene.fleet, it))
+        .and_then(|it| view::snapshot_of(scene.fleet, it));
+    let made = snapshot.and_then(|it| {
+        it["metadata"]["creationTimestamp"]
+            .as_str()?
+            .parse::<Timestamp>()
+            .ok()
+    });
+    made.zip(scene.hub.refilled)
+        .is_some_and(|(made, refilled)| made <= refilled + RACE)
 }
 
 /// Whether the hub has delivered a version with an object and with all of its fields.

@@ -271,7 +271,7 @@ impl Recorder {
         Run {
             uid: text(object, "/metadata/uid").to_owned(),
             name: name_of(object).to_owned(),
-            origin: origin(object, app),
+            origin: view::origin(object, app),
             clusters,
             misplaced: Vec::new(),
             is_flawed,
@@ -281,6 +281,7 @@ impl Recorder {
             phase: view::phase(status),
             is_stuck: view::find(status, "Progressing")["reason"] == "UpdateRunStuck",
             is_stopped: object["spec"]["state"] == "Stop",
+            names_index: !text(object, "/spec/resourceSnapshotIndex").is_empty(),
             is_aborted: condition(status, "Aborted") == "True",
             blames_check: items(&status["conditions"]).any(|it| {
                 let message = text(it, "/message");
@@ -298,23 +299,6 @@ fn is_hurried(scene: &Scene<'_>, run: &str) -> bool {
             && it["spec"]["targetStage"] == "now"
             && condition(&it["status"], "Approved") == "True"
     })
-}
-
-fn origin(run: &Value, app: &str) -> Origin {
-    match run["metadata"]["labels"]["windlass.dev/auto-run"].as_str() {
-        Some(_)
-            if run["metadata"]["annotations"]
-                .to_string()
-                .contains("isReturn") =>
-        {
-            Origin::Return
-        }
-        Some("version") => Origin::NewVersion,
-        Some(_) => Origin::CatchUp,
-        None if name_of(run).starts_with(&format!("{app}-run-")) => Origin::User,
-        None if name_of(run).starts_with(&format!("{app}-retry-")) => Origin::Retry,
-        None => Origin::Rollback,
-    }
 }
 
 fn changes_of_role(old: Option<&Bound>, now: &Bound) -> impl Iterator<Item = Event> {

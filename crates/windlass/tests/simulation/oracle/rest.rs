@@ -43,7 +43,7 @@ pub(super) fn judge(
     };
     rest.checks_apply();
     rest.failover_works();
-    rest.replicas_overflow();
+    rest.replicas_overflow(memory);
     if scene.health.failures().next().is_none() {
         rest.sum_is_right(past);
         rest.content_decides(past);
@@ -324,7 +324,7 @@ impl Rest<'_> {
     }
 
     /// At rest, the replicas that a full cluster can't run are on the others, as far as those have room.
-    fn replicas_overflow(&mut self) {
+    fn replicas_overflow(&mut self, memory: &Memory) {
         let (scene, wish) = (self.scene, self.scene.wish);
         let is_plain = |it: &Bound| {
             let is_full = matches!(
@@ -356,7 +356,10 @@ impl Rest<'_> {
             && scene.bindings.iter().any(has_room)
         {
             let serving: u64 = scene.copies.values().map(|it| it.available).sum();
-            let situation = match scene.bindings.iter().any(|it| it.snapshot().is_empty()) {
+            let is_rebound = |it: &Bound| {
+                it.snapshot().is_empty() && memory.availability.rebound().contains(it.cluster)
+            };
+            let situation = match scene.bindings.iter().any(is_rebound) {
                 true => Situation::RunningCopyRebound,
                 false => Situation::ClusterFull,
             };

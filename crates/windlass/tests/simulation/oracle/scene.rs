@@ -36,6 +36,8 @@ pub(super) struct HubSetUp {
     /// When it was last restored from etcd, and from objects.
     pub restored: Option<Instant>,
     pub rebuilt: Option<Instant>,
+    /// When users had put all objects back into the rebuilt hub.
+    pub refilled: Option<jiff::Timestamp>,
     /// When the etcd backup that was last restored was taken.
     pub restored_from: Option<Instant>,
     pub flags: Flags,

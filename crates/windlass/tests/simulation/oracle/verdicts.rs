@@ -60,7 +60,7 @@ situations! {
         JoinedPassedStage JoinedNewStage StageTakenOver CanaryFailedOver CanaryNotSelected CanaryUnchanged
         CanaryLostBeforeApproval CanaryCrashed CanaryReplacedWithoutOverride UpdatedClusterDismissed OperatorLags
         OperatorDoubts FailedByCluster Superseded Replaced RunDeleted FirstRunDeleted Aborted RetryFailed
-        VersionWithdrawn OvertakenRunResumed Returned UpdatedClustersDeselected RunWithoutWorkload
+        VersionWithdrawn OvertakenRunResumed OvertakenIndexResumed Returned UpdatedClustersDeselected RollbackWithoutWorkload
         // Decisions and edits.
         EditAfterRollback RevertAfterRollback RevertAfterFailure RollbackWithWaitingTime ChangedWhilePaused
         PublishedWhilePaused PublishedWhileStopped SyncedWhilePaused AppliedSlowly ClassDetached
@@ -84,6 +84,14 @@ situations! {
         ForgottenVersionMeasured EditedDuringRebuild RestoredMemberMeasured RolledBackAfterRebuild
         RetainedAfterRestore;
 }
+
+/// The rules that a run breaks if the hub takes it for a rollback.
+pub const GATES_OF_A_VERSION: &[Rule] = &[
+    Rule::CheckNotPassed,
+    Rule::MeasuredTooLate,
+    Rule::Unmeasured,
+    Rule::WindowClosed,
+];
 
 impl Situation {
     /// The first situation that occurs.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde_json::Value;
 use windlass_sim::{Server, text};
 
-use super::history::{Cluster, Phase};
+use super::history::{Cluster, Origin, Phase};
 use crate::fleet::{Delivery, Fleet, HUB};
 use crate::script::ClassState;
 use crate::wish::{Version, Wish};
@@ -90,6 +90,23 @@ pub fn latest_snapshots(hub: &Server, app: &str) -> Vec<String> {
 pub fn open_run(hub: &Server, app: &str) -> Option<Arc<Value>> {
     let mut runs = runs_of(hub, app).into_iter();
     runs.rfind(|it| !phase(&it["status"]).is_over())
+}
+
+pub fn origin(run: &Value, app: &str) -> Origin {
+    match run["metadata"]["labels"]["windlass.dev/auto-run"].as_str() {
+        Some(_)
+            if run["metadata"]["annotations"]
+                .to_string()
+                .contains("isReturn") =>
+        {
+            Origin::Return
+        }
+        Some("version") => Origin::NewVersion,
+        Some(_) => Origin::CatchUp,
+        None if name_of(run).starts_with(&format!("{app}-run-")) => Origin::User,
+        None if name_of(run).starts_with(&format!("{app}-retry-")) => Origin::Retry,
+        None => Origin::Rollback,
+    }
 }
 
 pub fn phase(status: &Value) -> Phase {
@@ -253,11 +270,23 @@ pub fn being_unbound(fleet: &Fleet, app: &str) -> Vec<Cluster> {
     deleted.map(|it| it.cluster).collect()
 }
 
+/// Whether a rollback has changed a binding last.
+pub fn is_rolled_back(fleet: &Fleet, binding: &Bound) -> bool {
+    let app = parent_of(&binding.object);
+    let mut runs = runs_of(fleet.server(HUB), app).into_iter();
+    let run = runs.find(|it| it["metadata"]["uid"].as_str() == binding.run());
+    run.is_some_and(|it| origin(&it, app).goes_back() || it["status"]["rollbackStatus"].is_array())
+}
+
+pub fn snapshot_of(fleet: &Fleet, binding: &Bound) -> Option<Arc<Value>> {
+    let mut snapshots = of_both_scopes(fleet.server(HUB), "resourcesnapshots").into_iter();
+    snapshots.find(|it| name_of(it) == binding.snapshot())
+}
+
 /// Whether a binding names a snapshot without any object of a kind.
 pub fn lacks_kind(fleet: &Fleet, binding: &Bound, kind: &str) -> bool {
-    let mut snapshots = of_both_scopes(fleet.server(HUB), "resourcesnapshots").into_iter();
-    let own = snapshots.find(|it| name_of(it) == binding.snapshot());
-    own.is_some_and(|it| items(&it["spec"]["selectedResources"]).all(|it| it["kind"] != kind))
+    snapshot_of(fleet, binding)
+        .is_some_and(|it| items(&it["spec"]["selectedResources"]).all(|it| it["kind"] != kind))
 }
 
 /// The object of an app with this name.

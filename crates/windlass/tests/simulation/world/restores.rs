@@ -150,6 +150,7 @@ impl World {
             }
         }
         self.apply_again().await;
+        self.stage.oracle.hub_is_refilled();
         Some(())
     }
 

@@ -165,6 +165,7 @@ impl World {
             }
             Act::Stranger { member } => self.add_stranger(&wish, self.member(member)?)?,
             Act::Run => self.run(&wish)?,
+            Act::RunIndex => self.run_index(&wish)?,
             Act::StopRun | Act::ResumeRun | Act::DeleteRun => self.steer(&wish, act).await?,
             Act::Rollback
             | Act::RollbackNow
@@ -340,11 +341,24 @@ impl World {
 
     /// Creates a run for the latest version.
     pub(super) fn run(&mut self, wish: &Wish) -> Option<()> {
+        self.create_run(wish, None)
+    }
+
+    /// Creates a run that names the latest index.
+    fn run_index(&mut self, wish: &Wish) -> Option<()> {
+        let latest = view::latest_snapshots(self.hub(), wish.name).pop()?;
+        self.create_run(wish, latest.rsplit('-').nth(1))
+    }
+
+    fn create_run(&mut self, wish: &Wish, index: Option<&str>) -> Option<()> {
         let name = wish
             .app
             .is_staged()
             .then(|| format!("{}-run-{}", wish.name, self.next_number()))?;
-        let spec = json!({ "placementName": wish.name, "stagedRolloutStrategyName": wish.name, "state": "Run" });
+        let mut spec = json!({ "placementName": wish.name, "stagedRolloutStrategyName": wish.name, "state": "Run" });
+        if let Some(index) = index {
+            spec["resourceSnapshotIndex"] = index.into();
+        }
         let run = wish.scoped("StagedUpdateRun", &name, &spec);
         self.note(|| format!("USER creates {name}"));
         self.stage.fleet.apply(&path(&run), &run);

@@ -189,6 +189,37 @@ impl Case<'_> {
         events.any(|it| matches!(it, Event::Replaced | Event::Rebuilt))
     }
 
+    /// Whether the entry is about a user's run that names its index, and has started after the run of a later image.
+    pub(super) fn is_overtaken(&self) -> bool {
+        let (Event::Run(Run { uid, .. })
+        | Event::Assigned(Assigned {
+            by: Assigner::Run(uid),
+            ..
+        })) = &self.entry.event
+        else {
+            return false;
+        };
+        let Some((_, run)) = self
+            .past
+            .run(uid)
+            .next_back()
+            .filter(|(_, it)| it.origin == Origin::User && it.names_index)
+        else {
+            return false;
+        };
+        let (created, image) = (self.past.created(run), run.version.map(|it| it.image));
+        let started = self
+            .past
+            .changes_by(run)
+            .next()
+            .map_or(self.entry.at, |(at, _)| at);
+        self.past.assignments().any(|(at, it)| {
+            (created..started).contains(&at)
+                && Some(it.version.image) > image
+                && matches!(it.by, Assigner::Run(_))
+        })
+    }
+
     /// Why a run has no cluster in its first stage, if it has none.
     pub(super) fn missing_canary(&self, run: &Run) -> Option<Situation> {
         run.in_stage(0)

@@ -95,6 +95,7 @@ fn run(uid: &str, image: &str, phase: &str) -> Run {
         is_told_to_abort: false,
         is_stuck: false,
         is_stopped: false,
+        names_index: false,
         is_aborted: uid == "aborted" && phase == Failed,
         blames_check: false,
     }

@@ -156,7 +156,7 @@ impl Draw {
             22..=24 => Act::Class {
                 edit: self.one_of(&[Frozen, Frozen, Deleted, Invalid, Misnamed, Detached]),
             },
-            25 if app.is_staged() => Act::Run,
+            25 if app.is_staged() => self.one_of(&[Act::Run, Act::RunIndex]),
             26 | 27 => self.one_of(&[Act::Rollback, Act::RollbackNow]),
             28 if app.is_staged() => Act::StopRun,
             29 if app.is_staged() => Act::DeleteRun,
