@@ -8,7 +8,7 @@
 //! | member cluster | those that it can affect ([`ClusterChange`]); its own, if it becomes unreachable or comes back | those for it, if delivery depends on the change | itself |
 //! | the brake on failovers, or the health of any cluster; a cluster's permission to fail over; a contact with it | those that can move; those of them that are on it; those whose move waits for it | | the clusters that wait for the brake |
 //! | credentials of a cluster; objects of the hub in its namespace; its agent's report; its Nodes, claim and ClusterProfile | | | the cluster |
-//! | Work | | the one that it belongs to | the cluster, if the Work was deleted |
+//! | Work | | those of its placement and cluster | the cluster, if the Work was deleted |
 //! | update run, approval request, eviction, disruption budget | the one that it refers to | | overrides that a run no longer needs |
 //! | class; update strategy; metric check | those that name the class; those with a class; the one of its run | those of the placements that name the class | the status and the metric checks of the class; the metric check, if its spec has changed |
 //! | a binding of a dependency; which placements exist, or their dependencies | those that depend on it; all with dependencies | | |

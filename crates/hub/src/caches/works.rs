@@ -66,6 +66,16 @@ impl PullCaches {
     /// Starts the watches.
     #[must_use]
     pub fn start(client: &Client, caches: &CacheSet, triggers: &impl Triggers) -> Self {
+        Self::start_with(client, caches, triggers, triggers.work())
+    }
+
+    /// Starts the watches, with another handler for changes of Works.
+    pub(crate) fn start_with(
+        client: &Client,
+        caches: &CacheSet,
+        triggers: &impl Triggers,
+        on_work: OnChange<WorkMeta>,
+    ) -> Self {
         let all = watcher::Config::default;
         let ours = || all().labels(&format!("{}=true", labels::IS_FLEET_RESOURCE));
         let last_heartbeat = Arc::default();
@@ -91,7 +101,7 @@ impl PullCaches {
                         },
                     }],
                     trim: Some(trim),
-                    on_change: triggers.work(),
+                    on_change: on_work,
                 },
             ),
             internal: caches.start(
@@ -175,6 +185,12 @@ pub(crate) fn is_equivalent(old: &WorkMeta, new: &WorkMeta) -> bool {
         && old.metadata.uid == new.metadata.uid
         && old.is_marked_as(new)
         && old.has_messages_of(new)
+}
+
+/// The placement and the cluster of a Work, as a value of the bindings' index.
+pub(crate) fn target_of(work: &WorkMeta) -> Option<String> {
+    let cluster = names::cluster_of_namespace(work.metadata.namespace.as_deref()?)?;
+    Some(super::target(&parent_of(work), cluster))
 }
 
 /// Key of the binding that a Work belongs to.

@@ -8,18 +8,31 @@ use k8s_openapi::api::rbac::v1::ClusterRole;
 use kube::core::PartialObjectMeta;
 use kube::{Resource, ResourceExt};
 use windlass_api::pull::InternalMemberCluster;
+use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::Cache;
 use windlass_cluster::cache::OnChange;
 use windlass_plan::works::meta::WorkMeta;
 
 use super::Triggers;
-use crate::caches;
-use crate::caches::works::{binding_of, is_equivalent};
+use crate::caches::scoped::ScopedCache;
+use crate::caches::works::{binding_of, is_equivalent, target_of};
+use crate::caches::{self, BY_TARGET};
 use crate::queues::enqueue;
 
-impl caches::works::Triggers for Triggers {
-    fn work(&self) -> OnChange<WorkMeta> {
+impl Triggers {
+    /// Handles changes of Works. A Work's label may name an earlier binding than the one that waits for it.
+    pub(crate) fn work_of(&self, bindings: ScopedCache<Binding>) -> OnChange<WorkMeta> {
+        self.work_with(move |work| {
+            let current = target_of(work).map(|it| bindings.keys_by_index(BY_TARGET, &it));
+            current.into_iter().flatten().chain(binding_of(work))
+        })
+    }
+
+    fn work_with<Keys: IntoIterator<Item = ObjectKey>>(
+        &self,
+        bindings_of: impl Fn(&WorkMeta) -> Keys + Send + Sync + 'static,
+    ) -> OnChange<WorkMeta> {
         let queues = self.queues.clone();
         Arc::new(move |change| {
             if let (Some(old), Some(new)) = (&change.old, &change.new)
@@ -29,7 +42,7 @@ impl caches::works::Triggers for Triggers {
             }
             // Works that exist at the start are read when their binding is reconciled.
             let both = [&change.new, &change.old].into_iter().flatten();
-            let bindings: BTreeSet<ObjectKey> = both.filter_map(|work| binding_of(work)).collect();
+            let bindings: BTreeSet<ObjectKey> = both.flat_map(|work| bindings_of(work)).collect();
             for binding in bindings.into_iter().filter(|_| !change.initial) {
                 queues.bindings.add(binding);
             }
@@ -40,6 +53,12 @@ impl caches::works::Triggers for Triggers {
                 queues.clusters.add(cluster.to_owned());
             }
         })
+    }
+}
+
+impl caches::works::Triggers for Triggers {
+    fn work(&self) -> OnChange<WorkMeta> {
+        self.work_with(binding_of)
     }
 
     fn agent(&self) -> OnChange<InternalMemberCluster> {
