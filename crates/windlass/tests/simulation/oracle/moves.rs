@@ -54,6 +54,8 @@ pub struct Moves {
     /// The cluster for which each other one stands in.
     stand_ins: BTreeMap<Cluster, Cluster>,
     requests: Terms<Rebalance>,
+    /// The clusters whose copy moves because users have asked for it.
+    rebalanced: BTreeSet<Cluster>,
     /// The stages that each binding has got from the clusters that it has replaced, by its name.
     stages: BTreeMap<String, BTreeSet<usize>>,
     bindings: Vec<Bound>,
@@ -105,9 +107,18 @@ impl Moves {
             let is_known = self.stand_ins.contains_key(binding.cluster);
             if is_known || self.may_stand_in(scene, asked, binding, verdicts) {
                 stand_ins.insert(binding.cluster, home);
+                let request = Rebalance {
+                    from: home,
+                    to: binding.cluster,
+                };
+                if !is_known && self.requests.has(request, scene.clear - RACE) {
+                    self.rebalanced.insert(home);
+                }
                 self.inherit_stages(scene, binding, home);
             }
         }
+        self.rebalanced
+            .retain(|it| stand_ins.values().any(|home| home == it));
         self.stand_ins = stand_ins;
         self.bindings = scene.bindings.to_vec();
     }
@@ -225,6 +236,7 @@ impl Moves {
             && others.clone().all(works)
             && wish.has_class()
             && scene.authored.rebalance.is_none()
+            && !self.rebalanced.contains(cluster)
             && !scene.is_silent(HUB)
             && !scene.bindings.iter().any(is_asked)
     }

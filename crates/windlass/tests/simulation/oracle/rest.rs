@@ -42,7 +42,7 @@ pub(super) fn judge(
         verdicts,
     };
     rest.checks_apply();
-    rest.failover_works();
+    rest.failover_works(past);
     rest.replicas_overflow(memory);
     if scene.health.failures().next().is_none() {
         rest.sum_is_right(past);
@@ -112,7 +112,7 @@ impl Rest<'_> {
                 .bindings
                 .iter()
                 // A cluster that is declared lost keeps its replicas, although it may answer.
-                .filter(|it| !it.is_failed_over())
+                .filter(|it| !it.is_failed_over() && !scene.health.has(it.cluster, Trouble::Lost))
                 .filter_map(|it| scene.copies.get(it.cluster));
             let sum: u64 = copies.map(|it| it.replicas).sum();
             let situation =
@@ -234,7 +234,7 @@ impl Rest<'_> {
         copy.is_some() && (is_due || binding.is_failed_over() && scene.failure(cluster).is_some())
     }
 
-    fn failover_works(&mut self) {
+    fn failover_works(&mut self, past: Past<'_>) {
         let (scene, wish) = (self.scene, self.scene.wish);
         let (struck, working): (Vec<_>, Vec<_>) =
             scene.bindings.iter().partition(|it| self.is_struck(it));
@@ -245,7 +245,14 @@ impl Rest<'_> {
         self.is_replaced(&struck, &working);
         let copies = working.iter().filter_map(|it| scene.copies.get(it.cluster));
         let serving: u64 = copies.map(|it| it.available).sum();
-        let needed = if wish.is_divided() && failover["reason"] == "FailedOver" {
+        // The first run keeps the shares of the clusters free that it has not reached.
+        let is_first_rollout = wish.app.is_staged()
+            && last_success(past).is_none()
+            && working
+                .iter()
+                .any(|it| it.snapshot().is_empty() && !it.stands_in());
+        let needed = if wish.is_divided() && failover["reason"] == "FailedOver" && !is_first_rollout
+        {
             wish.total
         } else {
             wish.total.min(1)

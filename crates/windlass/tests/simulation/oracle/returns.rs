@@ -57,8 +57,9 @@ impl Returns {
         let heard = working.filter(|it| !scene.failure(it.cluster).is_some_and(Failure::is_silent));
         let others = Vec::from_iter(heard.clone().filter_map(|it| scene.copies.get(it.cluster)));
         let is_even = wish.tuning.is_none_or(|(_, kind)| kind == Tuning::All);
-        let is_behind =
-            !others.is_empty() && others.iter().all(|it| it.version > own.version && it.runs);
+        let is_behind = heard.clone().any(|it| !scene.is_silent(it.cluster))
+            && !others.is_empty()
+            && others.iter().all(|it| it.version > own.version && it.runs);
         if !(is_even && is_behind && wish.has_class() && wish.is_divided()) {
             return;
         }

@@ -149,6 +149,8 @@ impl World {
                 clock::sleep(Duration::from_millis(self.random.below(2000))).await;
             }
         }
+        // The server establishes its CRDs in a task of its own.
+        tokio::task::yield_now().await;
         self.apply_again().await;
         self.stage.oracle.hub_is_refilled();
         Some(())

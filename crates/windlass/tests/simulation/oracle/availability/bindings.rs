@@ -42,8 +42,11 @@ impl Availability {
         self.twins
             .retain(|copy, home| [copy, &*home].iter().all(|it| scene.binding(it).is_some()));
         self.judge_each(scene, asked, &before, verdicts);
-        self.rebound
-            .retain(|it| scene.binding(it).is_some_and(|it| !it.is_available()));
+        self.rebound.retain(|it| {
+            scene
+                .binding(it)
+                .map_or(scene.copies.contains_key(it), |it| !it.is_available())
+        });
         for clusters in [&mut self.forgotten, &mut self.unseen] {
             clusters.retain(|it| scene.binding(it).is_none_or(|it| !it.is_available()));
         }

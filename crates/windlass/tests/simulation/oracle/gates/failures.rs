@@ -81,7 +81,11 @@ impl Case<'_> {
         let (mut is_asked, mut is_ready, mut since, mut last) = (false, false, None, None);
         for entry in self.past.all() {
             match &entry.event {
-                Event::Assigned(it) if it.cluster == cluster => is_asked = it.version == version,
+                Event::Assigned(it) if it.cluster == cluster => {
+                    is_asked = it.version == version;
+                    // The run's clock starts with its decision, and a fault may delay the write.
+                    since = since.or((is_asked && !is_ready).then_some(entry.since));
+                }
                 Event::Deployed {
                     cluster: of,
                     version: has,
