@@ -208,7 +208,10 @@ impl Conduct {
         }
         let spot = spot_of_path(server, uri.path());
         let answered = self.answered.get(&spot);
-        let has_cause = spot.2 == HUB_NAMESPACE
+        // After a migration, the agent merges a placement's AppliedWorks into one. Other rules watch their objects.
+        let is_merged = spot.1 == "appliedworks" && spot.3.contains("-work-envelope-");
+        let has_cause = is_merged
+            || spot.2 == HUB_NAMESPACE
             || self.removed.contains(&spot)
             || self.replaced.contains(&spot)
             || answered.is_some_and(|at| now <= *at + ANSWER_LASTS);
