@@ -225,4 +225,49 @@ pub const EXPECTED: &[Expected] = &[
         rules: GATES_OF_A_VERSION,
         situation: Situation::OvertakenIndexResumed,
     },
+    Expected {
+        name: "replaced-run-goes-on",
+        rules: &[Rule::WithdrawnVersionSpreads],
+        situation: Situation::SuccessorUninitialized,
+    },
+    Expected {
+        name: "second-replacement-gets-broken-version",
+        rules: &[Rule::BrokenVersionCopied],
+        situation: Situation::ReplacementReplaced,
+    },
+    Expected {
+        name: "run-waits-for-cluster-that-it-lacks",
+        rules: &[Rule::NoWayOut],
+        situation: Situation::RunLacksNewCluster,
+    },
+    Expected {
+        name: "kept-version-stops-rollback",
+        rules: &[Rule::NotRolledBack],
+        situation: Situation::RollbackMeetsKeptVersion,
+    },
+    Expected {
+        name: "cluster-replaces-itself",
+        rules: &[Rule::FailoverWithoutCause],
+        situation: Situation::ClusterReplacesItself,
+    },
+    Expected {
+        name: "unnoticed-restore-turns-ready",
+        rules: &[Rule::FalseReady],
+        situation: Situation::RestoreUnnoticed,
+    },
+    Expected {
+        name: "kept-version-prevents-failover",
+        rules: &[Rule::FailoverServesNothing],
+        situation: Situation::KeptVersionLosesNodes,
+    },
+    Expected {
+        name: "dead-replicas-exceed-surge",
+        rules: &[Rule::TooManyCopies],
+        situation: Situation::DeadReplicasDeselected,
+    },
+    Expected {
+        name: "recovered-cluster-goes-back",
+        rules: &[Rule::WrongVersion, Rule::Downgraded],
+        situation: Situation::RecoveredDuringRun,
+    },
 ];

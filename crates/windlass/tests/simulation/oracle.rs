@@ -319,6 +319,7 @@ impl Oracle {
             self.record_for_all(&mut state, &Event::Rebuilt);
         } else {
             state.around.hub.restored = now;
+            state.around.hub.is_unnoticed = replaced == Replaced::Unnoticed;
             state.around.hub.restored_from = state.around.backed_up;
         }
         drop(state);

@@ -63,6 +63,7 @@ pub(super) fn dead_end(scene: &Scene<'_>, memory: &Memory) -> Option<Situation> 
             .is_none()
     });
     Situation::first([
+        (Situation::RunLacksNewCluster, run_lacks_new_cluster(scene)),
         (
             Situation::MoveHoldsLastCluster,
             is_everywhere && homes < wish.copies(),
@@ -76,6 +77,23 @@ pub(super) fn dead_end(scene: &Scene<'_>, memory: &Memory) -> Option<Situation> 
             is_done && memory.departures.never_delivered().any(|it| has_claim(&it)),
         ),
     ])
+}
+
+/// Whether a user's run must move replicas to a cluster that was selected after its start.
+fn run_lacks_new_cluster(scene: &Scene<'_>) -> bool {
+    let wish = scene.wish;
+    let Some(run) = view::open_run(scene.fleet.server(HUB), wish.name) else {
+        return false;
+    };
+    let is_new = |binding: &Bound| {
+        let mut clusters =
+            items(&run["status"]["stagesStatus"]).flat_map(|it| items(&it["clusters"]));
+        binding.snapshot().is_empty() && clusters.all(|it| it["clusterName"] != binding.cluster)
+    };
+    wish.is_divided()
+        && wish.has(Feature::ManualRuns)
+        && scene.bindings.iter().any(|it| !it.is_selected())
+        && scene.bindings.iter().any(is_new)
 }
 
 /// An object on a cluster without a binding, unless the hub has forgotten it. Nobody cleans up after the hub.

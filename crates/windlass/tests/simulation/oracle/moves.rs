@@ -305,7 +305,11 @@ fn has_cause(scene: &Scene<'_>, cluster: Cluster, verdicts: &mut Verdicts) -> bo
         .restored_from
         .is_some_and(|it| health.may_be_unhealthy(cluster, it));
     let is_restored = scene.hub.restored.is_some_and(|it| it >= heard);
-    let situation = (is_restored && was_unhealthy).then_some(Situation::UnhealthyInBackup);
+    let replaced = scene.binding(cluster).and_then(Bound::says_it_replaces);
+    let situation = Situation::first([
+        (Situation::UnhealthyInBackup, is_restored && was_unhealthy),
+        (Situation::ClusterReplacesItself, replaced == Some(cluster)),
+    ]);
     verdicts.require_in(situation.filter(|_| !has_cause), rule, has_cause, || {
         format!("{cluster} fails over, although it has not been unhealthy for `after`")
     });

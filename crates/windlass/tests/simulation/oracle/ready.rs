@@ -147,7 +147,10 @@ impl Readiness {
             // Until the threshold is over, the hub has nothing but the report from the backup.
             return;
         }
-        let situation = is_restored.then_some(Situation::ReadyAfterRestore);
+        let situation = is_restored.then_some(match scene.hub.is_unnoticed && !is_right {
+            true => Situation::RestoreUnnoticed,
+            false => Situation::ReadyAfterRestore,
+        });
         verdicts.require_in(situation, Rule::FalseReady, is_right, || {
             let (there, wanted) = (scene.copies.get(cluster), scene.authored);
             format!("it is Ready, and {cluster} has {there:?} instead of {wanted:?}")

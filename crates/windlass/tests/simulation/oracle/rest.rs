@@ -321,8 +321,13 @@ impl Rest<'_> {
             .iter()
             .any(|it| it.is_failed_over() && it.annotation("last-available").is_some());
         let dead = working.iter().copied().find(is_dead).filter(|_| has_served);
+        let is_second = scene
+            .bindings
+            .iter()
+            .any(|it| it.stands_in() && it.is_failed_over());
+        let situation = is_second.then_some(Situation::ReplacementReplaced);
         self.verdicts
-            .require(Rule::BrokenVersionCopied, dead.is_none(), || {
+            .require_in(situation, Rule::BrokenVersionCopied, dead.is_none(), || {
                 format!(
                     "{:?} has got a version that has never been available",
                     dead.map(|it| it.cluster)
@@ -444,13 +449,15 @@ impl Rest<'_> {
         let max = |it: &&Bound| wish.members[it.cluster].max.filter(|_| wish.is_divided());
         let room: Option<u64> = working.iter().map(max).sum();
         let lacks_room = wish.is_divided() && room.is_some_and(|it| it < wish.total);
+        let lacks_nodes = |it: &&Bound| scene.failure(it.cluster) == Some(Failure::Nodes);
         Situation::first([
             (
-                Situation::NodesLost,
+                Situation::KeptVersionLosesNodes,
                 struck
                     .iter()
-                    .any(|it| scene.failure(it.cluster) == Some(Failure::Nodes)),
+                    .all(|it| lacks_nodes(it) && it.keeps_version()),
             ),
+            (Situation::NodesLost, struck.iter().any(lacks_nodes)),
             (
                 Situation::FailoverOfBrokenVersion,
                 scene

@@ -60,7 +60,8 @@ situations! {
         JoinedPassedStage JoinedNewStage StageTakenOver CanaryFailedOver CanaryNotSelected CanaryUnchanged
         CanaryLostBeforeApproval CanaryCrashed CanaryReplacedWithoutOverride UpdatedClusterDismissed OperatorLags
         OperatorDoubts FailedByCluster Superseded Replaced RunDeleted FirstRunDeleted Aborted RetryFailed
-        VersionWithdrawn OvertakenRunResumed OvertakenIndexResumed Returned UpdatedClustersDeselected RollbackWithoutWorkload
+        VersionWithdrawn OvertakenRunResumed OvertakenIndexResumed Returned UpdatedClustersDeselected
+        RollbackWithoutWorkload SuccessorUninitialized RunLacksNewCluster
         // Decisions and edits.
         EditAfterRollback RevertAfterRollback RevertAfterFailure RollbackWithWaitingTime ChangedWhilePaused
         PublishedWhilePaused PublishedWhileStopped SyncedWhilePaused AppliedSlowly ClassDetached
@@ -72,7 +73,8 @@ situations! {
         FailoverDuringRollingUpdate FailoverOfMeasuredCluster FailoverOfBrokenVersion MoveAfterFailedRun
         OverrideDuringFailover ReplacementFull NoRoomForReplicas ScaledDownWithDeadReplicas PlacedDuringFailure
         PolicyEditedDuringFailure Rebalanced ReturnOfDependency RebalanceOfDependency Surged PassesFromBeforeFailover
-        MoveHoldsLastCluster RevertDuringMove
+        MoveHoldsLastCluster RevertDuringMove ClusterReplacesItself ReplacementReplaced DeadReplicasDeselected
+        RecoveredDuringRun
         // Removals.
         DeselectedCopyRemoved LeavesCordonedCluster ClusterLeft PartlyRemoved ObjectPruned DataRetained RetentionEnded
         SurplusWithData SurplusWithWorkload ExcludedClaimInherited OrphansDeleted ReselectedAfterRemoval
@@ -82,7 +84,7 @@ situations! {
         RestoreUnnoticed RestoredBeforeFirstVersion RestoredAfterScaling RebuiltAfterScaling RebuiltWithoutSnapshot
         RestoredWhileUnbuilt ReadyAfterRestore MemberRestored HookAfterRestore UnhealthyInBackup EvictedAfterBackup
         ForgottenVersionMeasured EditedDuringRebuild RestoredMemberMeasured RolledBackAfterRebuild
-        RetainedAfterRestore;
+        RetainedAfterRestore KeptVersionLosesNodes RollbackMeetsKeptVersion;
 }
 
 /// The rules that a run breaks if the hub takes it for a rollback.

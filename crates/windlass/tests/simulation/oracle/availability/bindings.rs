@@ -245,13 +245,28 @@ impl Availability {
         };
         let copies = scene.bindings.iter().filter(has_app).count();
         let target = self.targets.since(scene.clear - RACE).max().unwrap_or(0);
-        let situation = (copies > target).then_some(Situation::Surged);
-        verdicts.require_in(
-            situation,
-            Rule::TooManyCopies,
-            copies <= target + target.div_ceil(4),
-            || format!("{copies} clusters have it, and the target is {target}"),
-        );
+        let is_dead = |it: &&Bound| {
+            asked.has(it.cluster, Reason::Deselected, scene.sent)
+                && it.count() > 0
+                && !super::serves(scene.copies, it)
+        };
+        let dead = scene
+            .bindings
+            .iter()
+            .filter(has_app)
+            .filter(is_dead)
+            .count();
+        let most = target + target.div_ceil(4);
+        let situation = Situation::first([
+            (
+                Situation::DeadReplicasDeselected,
+                copies > most && copies - dead <= most,
+            ),
+            (Situation::Surged, copies > target),
+        ]);
+        verdicts.require_in(situation, Rule::TooManyCopies, copies <= most, || {
+            format!("{copies} clusters have it, and the target is {target}")
+        });
     }
 
     fn changed(&mut self, scene: &Scene<'_>, old: &Bound, now: &Bound, verdicts: &mut Verdicts) {

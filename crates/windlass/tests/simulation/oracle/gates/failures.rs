@@ -105,20 +105,25 @@ impl Case<'_> {
             }
         }
         let heard = (self.heard)(cluster).saturating_sub(REPORTED);
-        let is_kept = self.past.values_since(heard, |event| match event {
-            Event::Kept(of, is_so) if *of == cluster => Some(*is_so),
-            Event::Unbound(of) if *of == cluster => Some(false),
-            _ => None,
-        });
         let periods = since
             .map(|from| (from, self.entry.at))
             .into_iter()
             .chain(last);
         let mut periods = periods.filter(|(_, until)| *until >= heard);
-        is_kept.contains(&true)
+        self.was_kept(cluster, heard)
             || periods.any(|(from, _)| {
                 from + UNAVAILABLE_AFTER <= self.entry.at + self.past.skipped_since(from) + REPORTED
             })
+    }
+
+    /// Whether a cluster has kept an unknown version at some moment since a time.
+    fn was_kept(&self, cluster: Cluster, since: Time) -> bool {
+        let is_kept = self.past.values_since(since, |event| match event {
+            Event::Kept(of, is_so) if *of == cluster => Some(*is_so),
+            Event::Unbound(of) if *of == cluster => Some(false),
+            _ => None,
+        });
+        is_kept.contains(&true)
     }
 
     /// A cluster that leaves before its first version has no binding in the history.
@@ -151,7 +156,12 @@ impl Case<'_> {
         };
         let staying = Vec::from_iter(run.clusters.keys().filter(stays));
         let why = format!("a rollback ends, and leaves the version on {staying:?}");
-        self.require(
+        let is_kept = run
+            .clusters
+            .keys()
+            .any(|it| self.was_kept(it, self.entry.since));
+        self.require_in(
+            is_kept.then_some(Situation::RollbackMeetsKeptVersion),
             Rule::NotRolledBack,
             staying.is_empty() || !self.wish.is_placed,
             &why,
