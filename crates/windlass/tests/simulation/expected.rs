@@ -261,13 +261,23 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::KeptVersionLosesNodes,
     },
     Expected {
-        name: "dead-replicas-exceed-surge",
+        name: "divided-app-exceeds-surge",
         rules: &[Rule::TooManyCopies],
-        situation: Situation::DeadReplicasDeselected,
+        situation: Situation::DeselectedReplicasWait,
     },
     Expected {
         name: "recovered-cluster-goes-back",
         rules: &[Rule::WrongVersion, Rule::Downgraded],
         situation: Situation::RecoveredDuringRun,
+    },
+    Expected {
+        name: "waiting-run-blocks-recovery",
+        rules: &[Rule::NoWayOut],
+        situation: Situation::AcceptedBesideOpenRuns,
+    },
+    Expected {
+        name: "restored-hub-hides-retention",
+        rules: &[Rule::WrongRetention],
+        situation: Situation::RetainedAfterRestore,
     },
 ];

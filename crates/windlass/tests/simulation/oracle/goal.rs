@@ -63,6 +63,10 @@ pub(super) fn dead_end(scene: &Scene<'_>, memory: &Memory) -> Option<Situation> 
             .is_none()
     });
     Situation::first([
+        (
+            Situation::AcceptedBesideOpenRuns,
+            is_accepted_beside_runs(scene),
+        ),
         (Situation::RunLacksNewCluster, run_lacks_new_cluster(scene)),
         (
             Situation::MoveHoldsLastCluster,
@@ -77,6 +81,14 @@ pub(super) fn dead_end(scene: &Scene<'_>, memory: &Memory) -> Option<Situation> 
             is_done && memory.departures.never_delivered().any(|it| has_claim(&it)),
         ),
     ])
+}
+
+/// Whether a cluster keeps its version against a user's decision, while several runs are open.
+fn is_accepted_beside_runs(scene: &Scene<'_>) -> bool {
+    let mut runs = view::runs_of(scene.fleet.server(HUB), scene.wish.name);
+    runs.retain(|it| !view::phase(&it["status"]).is_over());
+    let is_accepted = |it: &Bound| it.keeps_version() && it.annotation("replace-version").is_some();
+    runs.len() > 1 && scene.bindings.iter().any(is_accepted)
 }
 
 /// Whether a user's run must move replicas to a cluster that was selected after its start.

@@ -356,9 +356,16 @@ impl Objects {
                 continue;
             }
             let is_over = since + RETENTION + Duration::from_secs(30) < clock::now();
-            let situation = Some(Situation::DataRetained);
+            let is_forgotten = !is_named
+                && !is_over
+                && scene.hub.restored.is_some()
+                && scene.fleet.delivery(cluster) == Delivery::Agent;
+            let situation = match is_forgotten {
+                true => Situation::RetainedAfterRestore,
+                false => Situation::DataRetained,
+            };
             verdicts.require_in(
-                situation,
+                Some(situation),
                 Rule::WrongRetention,
                 is_named && !is_over,
                 || {

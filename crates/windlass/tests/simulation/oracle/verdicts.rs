@@ -73,7 +73,7 @@ situations! {
         FailoverDuringRollingUpdate FailoverOfMeasuredCluster FailoverOfBrokenVersion MoveAfterFailedRun
         OverrideDuringFailover ReplacementFull NoRoomForReplicas ScaledDownWithDeadReplicas PlacedDuringFailure
         PolicyEditedDuringFailure Rebalanced ReturnOfDependency RebalanceOfDependency Surged PassesFromBeforeFailover
-        MoveHoldsLastCluster RevertDuringMove ClusterReplacesItself ReplacementReplaced DeadReplicasDeselected
+        MoveHoldsLastCluster RevertDuringMove ClusterReplacesItself ReplacementReplaced DeselectedReplicasWait
         RecoveredDuringRun
         // Removals.
         DeselectedCopyRemoved LeavesCordonedCluster ClusterLeft PartlyRemoved ObjectPruned DataRetained RetentionEnded
@@ -84,7 +84,7 @@ situations! {
         RestoreUnnoticed RestoredBeforeFirstVersion RestoredAfterScaling RebuiltAfterScaling RebuiltWithoutSnapshot
         RestoredWhileUnbuilt ReadyAfterRestore MemberRestored HookAfterRestore UnhealthyInBackup EvictedAfterBackup
         ForgottenVersionMeasured EditedDuringRebuild RestoredMemberMeasured RolledBackAfterRebuild
-        RetainedAfterRestore KeptVersionLosesNodes RollbackMeetsKeptVersion;
+        RetainedAfterRestore KeptVersionLosesNodes RollbackMeetsKeptVersion AcceptedBesideOpenRuns;
 }
 
 /// The rules that a run breaks if the hub takes it for a rollback.

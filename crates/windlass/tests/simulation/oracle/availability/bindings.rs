@@ -245,22 +245,19 @@ impl Availability {
         };
         let copies = scene.bindings.iter().filter(has_app).count();
         let target = self.targets.since(scene.clear - RACE).max().unwrap_or(0);
-        let is_dead = |it: &&Bound| {
-            asked.has(it.cluster, Reason::Deselected, scene.sent)
-                && it.count() > 0
-                && !super::serves(scene.copies, it)
-        };
-        let dead = scene
+        let hands_over =
+            |it: &&Bound| asked.has(it.cluster, Reason::Deselected, scene.sent) && it.count() > 0;
+        let leaving = scene
             .bindings
             .iter()
             .filter(has_app)
-            .filter(is_dead)
+            .filter(hands_over)
             .count();
         let most = target + target.div_ceil(4);
         let situation = Situation::first([
             (
-                Situation::DeadReplicasDeselected,
-                copies > most && copies - dead <= most,
+                Situation::DeselectedReplicasWait,
+                copies > most && copies - leaving <= most,
             ),
             (Situation::Surged, copies > target),
         ]);
