@@ -245,7 +245,7 @@ impl Rest<'_> {
         self.is_replaced(&struck, &working);
         let copies = working.iter().filter_map(|it| scene.copies.get(it.cluster));
         let serving: u64 = copies.map(|it| it.available).sum();
-        // The first run keeps the shares of the clusters free that it has not reached.
+        // The first run reserves replicas for the clusters that it has not reached.
         let is_first_rollout = wish.app.is_staged()
             && last_success(past).is_none()
             && working
