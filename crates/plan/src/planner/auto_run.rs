@@ -214,7 +214,7 @@ impl Auto<'_> {
             catch_up,
         };
         let active = self.progress.active();
-        let is_held = is_new && self.context.gates.decided.is_paused();
+        let is_held = is_new && !self.context.gates.may(Change::NewTarget);
         let next = match &self.succeeded {
             _ if is_new && !is_held => Some(intent(latest, None)),
             Some(succeeded)

@@ -21,6 +21,7 @@ use super::cluster::{ClusterPlan, Role};
 use super::context::Context;
 use super::draft::Draft;
 use super::gates::auto_run_record::{Intent, is_automatic};
+use super::gates::hold::Change;
 use super::gates::is_rollback;
 use super::holds::confirm_selection;
 
@@ -133,7 +134,7 @@ pub(super) fn needs_pause(context: &Context<'_>, run: &UpdateRun) -> bool {
     };
     is_about_to_begin
         && rolls_forward
-        && !gates.decided.is_paused()
+        && gates.may(Change::NewTarget)
         && !is_automatic(run)
         && is_rollback(run, &context.picture.bindings)
         && clusters(run).any(differs)

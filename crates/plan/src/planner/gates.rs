@@ -31,7 +31,7 @@ use windlass_status::ready::{Facts, Readiness, classify};
 
 use self::auto_run_record::{AutoRunRecord, RecordedVersion, key_of};
 use self::decided::Decided;
-use self::hold::{Hold, Upgrade};
+use self::hold::{Change, Hold, Upgrade};
 use self::lag::Lag;
 use self::report::Report;
 pub use self::runs::{check_name, dry_check_name, has_verdict, is_rollback};
@@ -277,7 +277,7 @@ impl Gates {
     #[doc(hidden)]
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.class.is_none() && self.dependencies.is_none() && !self.decided.is_paused()
+        self.class.is_none() && self.dependencies.is_none() && self.holds().next().is_none()
     }
 
     fn has_failover(&self) -> bool {
@@ -327,6 +327,21 @@ impl Gates {
         })
     }
 
+    /// The gates that are closed for the whole placement.
+    fn holds(&self) -> impl Iterator<Item = Hold> {
+        let holds = [
+            self.class_problem().map(|_| Hold::ClassProblem),
+            self.dependency_problem().map(|_| Hold::DependencyProblem),
+            self.decided.is_paused().then_some(Hold::Paused),
+        ];
+        holds.into_iter().flatten()
+    }
+
+    /// Whether no hold on the whole placement stops a change.
+    pub(super) fn may(&self, change: Change) -> bool {
+        !self.holds().any(|hold| hold.stops(change))
+    }
+
     /// The gates that are closed for a cluster, given the state of its windows. A problem of the class hides the others.
     pub(super) fn holds_on(
         &self,
@@ -338,15 +353,13 @@ impl Gates {
             return vec![Hold::ClassProblem];
         }
         let holds = [
-            self.dependency_problem().map(|_| Hold::DependencyProblem),
-            self.decided.is_paused().then_some(Hold::Paused),
             window,
             self.upgrade(cluster)
                 .filter(|_| has_version)
                 .map(Hold::Upgrade),
             self.dependency(cluster).map(Hold::Dependency),
         ];
-        holds.into_iter().flatten().collect()
+        self.holds().chain(holds.into_iter().flatten()).collect()
     }
 }
 

@@ -124,9 +124,9 @@ impl Target {
 }
 
 impl<'a> Paused<'a> {
-    /// None unless the placement is paused.
+    /// None if the rolling update may head for the latest version.
     pub fn of(context: &'a Context<'a>) -> Option<Self> {
-        if !context.gates.decided.is_paused() {
+        if context.gates.may(Change::NewTarget) {
             return None;
         }
         let index =

@@ -22,6 +22,7 @@ use windlass_status::runs::{clusters, is_changed, is_going_back};
 
 use super::context::Context;
 use super::gates::auto_run_record::{Intent, RecordedVersion, is_automatic, is_catch_up};
+use super::gates::hold::Change;
 use super::gates::is_rollback;
 
 /// What becomes of a run.
@@ -69,7 +70,7 @@ pub(super) fn fate(context: &Context<'_>, run: &UpdateRun) -> Fate {
     else {
         return Fate::Finishes;
     };
-    if is_catch_up(run) && context.gates.decided.is_paused() {
+    if is_catch_up(run) && !context.gates.may(Change::NewTarget) {
         return Fate::Finishes;
     }
     let is_replaceable =

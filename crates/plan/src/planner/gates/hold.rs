@@ -9,6 +9,9 @@ use windlass_gates::windows::Closed;
 /// A change on a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change {
+    /// The version on the hub becomes its target, as for all other clusters: an automatic run is created for that
+    /// version, or the rolling update heads for it. See [`super::Gates::may`].
+    NewTarget,
     /// It gets a new version.
     Update,
     /// It gets a version that has succeeded on other clusters.
@@ -78,17 +81,20 @@ impl Upgrade {
 
 impl Hold {
     pub const fn stops(&self, change: Change) -> bool {
-        use Change::{CatchUp, Follow, Removal, Replacement, Rollback, Settings, Update};
+        use Change::{
+            CatchUp, Follow, NewTarget, Removal, Replacement, Rollback, Settings, Update,
+        };
         let is_forward = matches!(change, Update | CatchUp | Follow);
         match self {
-            Self::ClassProblem => !matches!(change, Rollback | Settings),
+            Self::ClassProblem => !matches!(change, NewTarget | Rollback | Settings),
             Self::DependencyProblem => is_forward || matches!(change, Replacement | Removal),
-            Self::Paused | Self::Settling => matches!(change, Update),
+            Self::Paused => matches!(change, NewTarget | Update),
+            Self::Settling => matches!(change, Update),
             Self::Window(_) | Self::TimeZone(_) => is_forward || matches!(change, Removal),
             Self::Dependency(_) => is_forward || matches!(change, Replacement),
             Self::Upgrade(_) => matches!(change, Update | CatchUp),
             Self::Overrides | Self::Move | Self::FirstTry | Self::Turn | Self::Count => {
-                !matches!(change, Removal)
+                !matches!(change, NewTarget | Removal)
             }
         }
     }
