@@ -237,7 +237,7 @@ impl Auto<'_> {
             (Some(run), None) if !is_held => in_progress(run, ""),
             (Some(run), _) if is_held || !yields(run) => {
                 let index = latest.index;
-                plan.report.newer = Some(format!("A newer version waits: index {index}"));
+                plan.report.newer = Some(wanted::newer_version_message(self.context));
                 in_progress(
                     run,
                     &format!("; index {index} with the current overrides is next"),

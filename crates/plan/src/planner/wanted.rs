@@ -43,6 +43,11 @@ pub(super) fn is_new(context: &Context<'_>) -> bool {
         && context.auto_runs.started.as_ref() != Some(&context.latest_version().digest)
 }
 
+/// What a run and its placement report while the version on the hub waits for that run.
+pub(super) fn newer_version_message(context: &Context<'_>) -> String {
+    format!("A newer version waits: index {}", context.latest.index)
+}
+
 /// Whether the version on the hub has succeeded last, or before that. Its run is then a rollback.
 pub(super) fn is_return(context: &Context<'_>) -> bool {
     let record = &context.auto_runs;

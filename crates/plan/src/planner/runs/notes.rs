@@ -133,7 +133,7 @@ pub(super) fn newer_version(context: &Context<'_>, run: &UpdateRun, status: &mut
         }),
     };
     if waits && status.rollback_status.is_none() && !is_rollback(run, &picture.bindings) {
-        let message = format!("A newer version waits: index {}", latest.index);
+        let message = wanted::newer_version_message(context);
         Stamp::of(run, picture.now).note(status, NEWER_VERSION, "Waiting", &message);
     } else if let Some(list) = &mut status.conditions {
         conditions::remove(list, NEWER_VERSION);
