@@ -62,15 +62,18 @@ fn earlier_versions<'a>(
     let previous = source.record.previous_version.as_ref();
     let previous = previous.and_then(|it| Assignment::from_record(it, &apply));
     let previous = previous.map(|it| versions.on(cluster, it));
-    let succeeded = Succeeded::of(context).map(|it| it.on(spec)).or_else(|| {
-        let runs = context.gates.runs.iter().filter(|run| has_succeeded(run));
-        let own = runs.filter_map(|run| {
-            let entry = clusters(run).find(|it| it.cluster_name == cluster)?;
-            Some((run.creation_timestamp(), context.version_in(run, entry)?))
-        });
-        own.max_by_key(|(at, _)| at.clone()).map(|(_, it)| it)
+    // This reads all runs, so it waits until no other version is fit.
+    let succeeded = std::iter::once_with(move || {
+        Succeeded::of(context).map(|it| it.on(spec)).or_else(|| {
+            let runs = context.gates.runs.iter().filter(|run| has_succeeded(run));
+            let own = runs.filter_map(|run| {
+                let entry = clusters(run).find(|it| it.cluster_name == cluster)?;
+                Some((run.creation_timestamp(), context.version_in(run, entry)?))
+            });
+            own.max_by_key(|(at, _)| at.clone()).map(|(_, it)| it)
+        })
     });
-    [available, previous, succeeded].into_iter().flatten()
+    [available, previous].into_iter().chain(succeeded).flatten()
 }
 
 /// The snapshots of earlier overrides may have expired. The resources then come with the copy's overrides.
