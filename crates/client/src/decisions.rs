@@ -19,6 +19,7 @@ use windlass_api::{ObjectKey, PLACEMENT_GROUP, labels};
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_hub::caches::addons::name_of;
 use windlass_hub::caches::scoped::api_in;
+use windlass_plan::snapshots::policy_index;
 use windlass_status::decisions::reported_pause;
 use windlass_views::run::has_ended;
 
@@ -133,8 +134,12 @@ async fn copy_pause(hub: &Writer, key: &ObjectKey) -> Option<()> {
     let values = Vec::from_iter(values);
     let own = ListParams::default().labels(&format!("{}={}", labels::PARENT_PLACEMENT, key.name));
     let api = api_in::<PolicySnapshot>(hub.client().clone(), &key.namespace);
-    let index = |it: &PolicySnapshot| it.labels().get(labels::POLICY_INDEX)?.parse::<u64>().ok();
-    let latest = api.list(&own).await.ok()?.into_iter().max_by_key(index)?;
+    let latest = api
+        .list(&own)
+        .await
+        .ok()?
+        .into_iter()
+        .max_by_key(policy_index)?;
     let lacks =
         |(key, value): &(&str, &str)| latest.annotations().get(*key).is_none_or(|it| it != value);
     if !values.iter().any(lacks) {

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use kube_core::ResourceExt;
 use windlass_api::collections::CollectMap;
 use windlass_api::labels;
-use windlass_api::scoped::{Snapshot, SnapshotMeta};
+use windlass_api::scoped::{PolicySnapshot, Snapshot, SnapshotMeta};
 
 /// One version of a placement's resources.
 #[derive(Clone, Debug, Default)]
@@ -177,4 +177,11 @@ pub(crate) fn annotation<'a>(snapshot: &'a SnapshotMeta, key: &str) -> Option<&'
 pub fn meta_of(metadata: kube_core::ObjectMeta) -> SnapshotMeta {
     use kube_core::metadata::PartialObjectMetaExt;
     metadata.into_response_partial::<Snapshot>()
+}
+
+/// The index of a policy snapshot. The latest one has the highest.
+#[doc(hidden)]
+#[must_use]
+pub fn policy_index(snapshot: &PolicySnapshot) -> Option<u64> {
+    snapshot.labels().get(labels::POLICY_INDEX)?.parse().ok()
 }

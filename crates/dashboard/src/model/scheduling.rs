@@ -10,10 +10,11 @@ use kube::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::snapshot::ClusterDecision;
-use windlass_api::{labels, text};
+use windlass_api::text;
 use windlass_hub::preview::with_assumed_heartbeats;
 use windlass_plan::planner::picture::Picture;
 use windlass_plan::planner::scheduling;
+use windlass_plan::snapshots::policy_index;
 
 pub struct Scheduling {
     /// The scheduler's message about how many clusters match the policy.
@@ -24,10 +25,7 @@ pub struct Scheduling {
 
 /// Explains the scheduling. `picture` must contain the clusters, the bindings and the policy snapshots.
 pub fn of(mut picture: Picture, search: &str) -> Scheduling {
-    let latest = picture.policies.iter().max_by_key(|policy| {
-        let index = policy.labels().get(labels::POLICY_INDEX)?;
-        index.parse::<u64>().ok()
-    });
+    let latest = picture.policies.iter().max_by_key(|it| policy_index(it));
     let (name, status) = latest
         .map(|policy| (policy.name_any(), policy.status.clone()))
         .unwrap_or_default();

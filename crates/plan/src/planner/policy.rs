@@ -17,6 +17,7 @@ use windlass_status::kubefleet::policy_hash;
 
 use super::gates::decided::Decided;
 use super::picture::Picture;
+use crate::snapshots::policy_index;
 
 /// The writes of policy snapshots, in order.
 #[derive(Debug, Default)]
@@ -48,7 +49,7 @@ pub fn plan(picture: &Picture) -> PolicyPlan {
     let mut known: Vec<(u64, &Arc<PolicySnapshot>)> = picture
         .policies
         .iter()
-        .filter_map(|snapshot| Some((index_of(snapshot)?, snapshot)))
+        .filter_map(|snapshot| Some((policy_index(snapshot)?, snapshot)))
         .collect();
     known.stable_sort_by_key(|(index, _)| *index);
     let mut plan = PolicyPlan::default();
@@ -152,7 +153,7 @@ pub fn verdict(schedule: &Schedule) -> (Status, Reason) {
 pub fn decided_generation(snapshots: &[Arc<PolicySnapshot>]) -> Option<i64> {
     let known = snapshots
         .iter()
-        .filter_map(|snapshot| Some((index_of(snapshot)?, snapshot.status.as_ref()?)));
+        .filter_map(|snapshot| Some((policy_index(snapshot)?, snapshot.status.as_ref()?)));
     let (_, latest) = known.max_by_key(|(index, _)| *index)?;
     Some(latest.observed_crp_generation)
 }
@@ -162,7 +163,7 @@ pub fn decided_generation(snapshots: &[Arc<PolicySnapshot>]) -> Option<i64> {
 pub fn latest_index(snapshots: &[Arc<PolicySnapshot>]) -> Option<u64> {
     snapshots
         .iter()
-        .filter_map(|snapshot| index_of(snapshot))
+        .filter_map(|snapshot| policy_index(snapshot))
         .max()
 }
 
@@ -220,8 +221,4 @@ fn holds(snapshot: &PolicySnapshot, policy: Option<&PlacementPolicy>) -> bool {
 /// Hex SHA-256 text of the policy; the API shows it in base64.
 fn hash(policy: Option<&PlacementPolicy>) -> ByteString {
     ByteString(policy_hash(policy).to_string().into_bytes())
-}
-
-fn index_of(snapshot: &PolicySnapshot) -> Option<u64> {
-    snapshot.labels().get(labels::POLICY_INDEX)?.parse().ok()
 }

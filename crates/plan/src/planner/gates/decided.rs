@@ -9,9 +9,10 @@ use kube_core::ResourceExt;
 use windlass_api::decisions::{
     Gate, OF_PLACEMENT, PAUSE, PAUSE_BY, PAUSE_REASON, ROLLBACK_TO, RollbackTarget, by, pauses,
 };
-use windlass_api::{labels, text};
+use windlass_api::text;
 
 use crate::planner::picture::Picture;
+use crate::snapshots::policy_index;
 
 /// Maximum length of the reason for a pause, in characters.
 const LONGEST_REASON: usize = 200;
@@ -29,8 +30,7 @@ impl Decided {
                 .policies
                 .iter()
                 .filter(|it| has_it(it.annotations()));
-            let copy =
-                copies.max_by_key(|it| it.labels().get(labels::POLICY_INDEX)?.parse::<u64>().ok());
+            let copy = copies.max_by_key(|it| policy_index(it));
             let own = Some(picture.placement.annotations()).filter(|it| has_it(it));
             let source = own.or(copy.map(|it| it.annotations()));
             let values = keys
