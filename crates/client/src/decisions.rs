@@ -122,12 +122,15 @@ pub async fn pause(
 #[doc(hidden)]
 pub async fn confirm_pause(hub: &Writer, key: &ObjectKey, is_paused: bool) -> Option<Placement> {
     let confirmed = placement_when(hub, key, |it| reported_pause(it).is_some() == is_paused).await;
-    copy_pause(hub, key).await;
+    copy_pause(hub, key, confirmed.clone()).await;
     confirmed
 }
 
-async fn copy_pause(hub: &Writer, key: &ObjectKey) -> Option<()> {
-    let placement: Placement = objects::existing(hub.client(), key).await.ok()??;
+async fn copy_pause(hub: &Writer, key: &ObjectKey, confirmed: Option<Placement>) -> Option<()> {
+    let placement: Placement = match confirmed {
+        Some(placement) => placement,
+        None => objects::existing(hub.client(), key).await.ok()??,
+    };
     let values = [PAUSE, PAUSE_BY, PAUSE_REASON, ROLLBACK_TO]
         .into_iter()
         .filter_map(|key| Some((key, placement.annotations().get(key)?.as_str())));
