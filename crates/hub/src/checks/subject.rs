@@ -171,21 +171,38 @@ impl<'a> Subject<'a> {
                 self.placement
             ));
         }
-        let cluster = world.cluster(&binding.spec.target_cluster)?;
-        (is_inherited && is_push(&cluster) && !world.confirmed.has(binding)).then(|| {
+        (is_inherited && VersionProof::of(world, binding) == VersionProof::Awaited).then(|| {
             "it has not answered since this hub started, so its version is unknown; bring it back, or skip the check \
              with windlass run skip RUN CHECK"
                 .to_owned()
         })
     }
 
-    /// Whether all clusters have told this process which version they run. An agent only reports changes, so its
-    /// silence proves nothing.
+    /// Whether all clusters have told this process which version they run.
     pub fn is_confirmed(&self, world: &World) -> bool {
-        self.clusters.iter().all(|(binding, _)| {
-            let cluster = world.cluster(&binding.spec.target_cluster);
-            cluster.is_none_or(|cluster| is_push(&cluster) && world.confirmed.has(binding))
-        })
+        self.clusters
+            .iter()
+            .all(|(binding, _)| VersionProof::of(world, binding) == VersionProof::Settled)
+    }
+}
+
+/// Whether a cluster has told this process which version it runs.
+#[derive(PartialEq, Eq)]
+enum VersionProof {
+    /// It has, or it has left the fleet.
+    Settled,
+    Awaited,
+    /// Its agent only reports changes, so its silence proves nothing.
+    Unobtainable,
+}
+
+impl VersionProof {
+    fn of(world: &World, binding: &Binding) -> Self {
+        match world.cluster(&binding.spec.target_cluster) {
+            Some(cluster) if !is_push(&cluster) => Self::Unobtainable,
+            Some(_) if !world.confirmed.has(binding) => Self::Awaited,
+            _ => Self::Settled,
+        }
     }
 }
 
