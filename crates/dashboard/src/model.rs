@@ -10,7 +10,6 @@ pub mod object;
 pub mod placement;
 pub mod run;
 pub mod scheduling;
-mod selector;
 #[cfg(test)]
 pub mod testing;
 pub mod versions;

@@ -14,9 +14,12 @@
 //!
 //! Without a Pod template, only the message of the new workload can tell ([`blames`]).
 
+use serde::Deserialize;
 use serde_json::Value;
+use windlass_api::LabelSelector;
 use windlass_api::cause::Cause;
 use windlass_api::quantity::nanos;
+use windlass_scheduler::selector::selects;
 
 use crate::cause::Finding;
 use crate::manifest::ManifestId;
@@ -205,21 +208,10 @@ impl<'a> Pods<'a> {
         let rules = &self.spec["affinity"]["podAntiAffinity"];
         items(&rules["requiredDuringSchedulingIgnoredDuringExecution"]).any(|term| {
             let selector = &term["labelSelector"];
-            let mut wanted = selector["matchLabels"].as_object().into_iter().flatten();
-            wanted.all(|(key, value)| labels[key] == *value)
-                && items(&selector["matchExpressions"]).all(|it| matches(it, labels))
+            selector.is_null()
+                || LabelSelector::deserialize(selector)
+                    .is_ok_and(|it| selects(&it, |key| labels[key].as_str()))
         })
-    }
-}
-
-fn matches(expression: &Value, labels: &Value) -> bool {
-    let value = labels.get(expression["key"].as_str().unwrap_or_default());
-    let is_listed = items(&expression["values"]).any(|listed| Some(listed) == value);
-    match expression["operator"].as_str() {
-        Some("In") => is_listed,
-        Some("NotIn") => !is_listed,
-        Some("Exists") => value.is_some(),
-        _ => value.is_none(),
     }
 }
 

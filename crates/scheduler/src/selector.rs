@@ -2,6 +2,9 @@
 //!
 //! The scheduler uses them for clusters, and the hub for resources.
 
+#[doc(hidden)]
+pub mod syntax;
+
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -90,9 +93,9 @@ impl<'a> Selector<'a> {
     /// Whether `labels` match every requirement.
     #[must_use]
     pub fn matches(&self, labels: &BTreeMap<String, String>) -> bool {
-        let equal = |(key, value): (&String, &String)| labels.get(key) == Some(value);
-        self.labels.is_none_or(|wanted| wanted.iter().all(equal))
-            && self.requirements.iter().all(|r| r.holds(labels))
+        let label = |key: &str| labels.get(key).map(String::as_str);
+        self.labels.is_none_or(|wanted| has_labels(wanted, label))
+            && self.requirements.iter().all(|r| r.holds(label))
     }
 }
 
@@ -118,13 +121,16 @@ impl<'a> Requirement<'a> {
         }
     }
 
-    fn holds(&self, labels: &BTreeMap<String, String>) -> bool {
-        match self {
-            Self::In(key, values) => labels.get(*key).is_some_and(|v| values.contains(v)),
+    fn holds<'l>(&self, label: impl Fn(&str) -> Option<&'l str>) -> bool {
+        let is_in = |key, values: &[String]| {
+            label(key).is_some_and(|value| values.iter().any(|it| it == value))
+        };
+        match *self {
+            Self::In(key, values) => is_in(key, values),
             // A missing label has no value, so it is in no list.
-            Self::NotIn(key, values) => labels.get(*key).is_none_or(|v| !values.contains(v)),
-            Self::Exists(key) => labels.contains_key(*key),
-            Self::DoesNotExist(key) => !labels.contains_key(*key),
+            Self::NotIn(key, values) => !is_in(key, values),
+            Self::Exists(key) => label(key).is_some(),
+            Self::DoesNotExist(key) => label(key).is_none(),
         }
     }
 }
@@ -139,4 +145,26 @@ pub fn matches(
     labels: &BTreeMap<String, String>,
 ) -> Result<bool, SelectorError> {
     Ok(Selector::new(selector)?.matches(labels))
+}
+
+/// Whether `selector` is valid and matches an object in any form. `label` returns the value of one of its labels.
+#[doc(hidden)]
+pub fn selects<'l>(selector: &LabelSelector, label: impl Fn(&str) -> Option<&'l str>) -> bool {
+    let mut expressions = selector.match_expressions.iter().flatten();
+    selector
+        .match_labels
+        .iter()
+        .all(|wanted| has_labels(wanted, &label))
+        && expressions.all(|it| Requirement::new(it).is_ok_and(|it| it.holds(&label)))
+}
+
+/// As [`selects`], for `matchLabels` or the selector of a Service.
+#[doc(hidden)]
+pub fn has_labels<'l>(
+    wanted: &BTreeMap<String, String>,
+    label: impl Fn(&str) -> Option<&'l str>,
+) -> bool {
+    wanted
+        .iter()
+        .all(|(key, value)| label(key) == Some(value.as_str()))
 }

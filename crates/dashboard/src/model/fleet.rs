@@ -12,13 +12,13 @@ use windlass_api::quantity::Quantity;
 use windlass_api::{ObjectKey, labels, text};
 use windlass_hub::members::status::{NODE_COUNT, VERSION};
 use windlass_plan::cluster::is_push;
-use windlass_scheduler::selector::Selector;
+use windlass_scheduler::selector::{Selector, syntax};
 use windlass_status::processing::reachable_since;
 use windlass_views::table::by_key;
 use windlass_views::tone::Tone;
 
+use super::Badge;
 use super::placement::{ClusterContext, CopyState, Placed, unhealthy};
-use super::{Badge, selector};
 use crate::route::{Route, Sort};
 
 pub struct Fleet {
@@ -82,7 +82,11 @@ pub fn of(clusters: &[Arc<MemberCluster>], placed: Option<&[Placed]>, route: &Ro
     for cluster in clusters {
         *counts.entry(health(cluster)).or_default() += 1;
     }
-    let parsed = selector::parse(&route.selector);
+    let parsed = syntax::parse(&route.selector).map_err(|term| {
+        format!(
+            "{term:?} is not a label selector. Use env=prod, env!=dev, env in (a,b), env or !env."
+        )
+    });
     let selector = parsed
         .as_ref()
         .ok()

@@ -21,6 +21,7 @@ use std::sync::Arc;
 use kube::core::DynamicObject;
 use serde_json::{Value, json};
 use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_scheduler::selector::has_labels;
 use windlass_status::digest::Digest;
 use windlass_status::health::is_custom;
 
@@ -83,7 +84,7 @@ fn runs_pods(Manifest { id, object, .. }: &Manifest, selector: &BTreeMap<String,
 }
 
 fn matches(selector: &BTreeMap<String, String>, labels: &Value) -> bool {
-    selector.iter().all(|(key, value)| labels[key] == *value)
+    has_labels(selector, |key| labels[key].as_str())
 }
 
 fn has_pod_labels(value: &Value, selector: &BTreeMap<String, String>) -> bool {

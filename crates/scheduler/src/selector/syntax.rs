@@ -2,23 +2,25 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelectorRequirement};
 
-pub fn parse(text: &str) -> Result<LabelSelector, String> {
+/// The parts between the commas that are outside of parentheses.
+pub fn terms(text: &str) -> impl Iterator<Item = &str> {
     let mut is_in_list = false;
-    let is_separator = |c: char| {
+    let is_separator = move |c: char| {
         is_in_list = c == '(' || (is_in_list && c != ')');
         c == ',' && !is_in_list
     };
-    let terms = text
-        .split(is_separator)
-        .map(str::trim)
-        .filter(|term| !term.is_empty());
-    let read = |term: &str| {
-        requirement(term).ok_or_else(|| {
-            format!("{term:?} is not a label selector. Use env=prod, env!=dev, env in (a,b), env or !env.")
-        })
-    };
+    text.split(is_separator).map(str::trim)
+}
+
+/// A valid selector with one expression for each term that isn't empty.
+///
+/// # Errors
+/// The first term that is malformed.
+pub fn parse(text: &str) -> Result<LabelSelector, &str> {
+    let terms = terms(text).filter(|term| !term.is_empty());
+    let expressions = terms.map(|term| requirement(term).ok_or(term));
     Ok(LabelSelector {
-        match_expressions: Some(terms.map(read).collect::<Result<_, _>>()?),
+        match_expressions: Some(expressions.collect::<Result<_, _>>()?),
         match_labels: None,
     })
 }
@@ -60,7 +62,7 @@ fn requirement(term: &str) -> Option<LabelSelectorRequirement> {
 mod tests {
     use std::collections::BTreeMap;
 
-    use windlass_scheduler::selector::matches;
+    use crate::selector::matches;
 
     #[test]
     fn label_selectors_match_as_in_kubectl() {
