@@ -207,10 +207,9 @@ impl<'a> Pods<'a> {
         let labels = &template.unwrap_or(other.object)["metadata"]["labels"];
         let rules = &self.spec["affinity"]["podAntiAffinity"];
         items(&rules["requiredDuringSchedulingIgnoredDuringExecution"]).any(|term| {
-            let selector = &term["labelSelector"];
-            selector.is_null()
-                || LabelSelector::deserialize(selector)
-                    .is_ok_and(|it| selects(&it, |key| labels[key].as_str()))
+            // A term without a selector matches no Pod.
+            LabelSelector::deserialize(&term["labelSelector"])
+                .is_ok_and(|it| selects(&it, |key| labels[key].as_str()))
         })
     }
 }
@@ -289,6 +288,8 @@ mod tests {
             "1 node(s) didn't have free ports for the requested pod ports",
             || json!({}),
         );
+        let no_selector = json!({"affinity": {"podAntiAffinity": {
+            "requiredDuringSchedulingIgnoredDuringExecution": [{"topologyKey": "zone"}]}}});
         let lacks = "0/2 nodes are available: 2 Insufficient example.com/gpu";
         #[rustfmt::skip]
         let rows = [
@@ -311,6 +312,7 @@ mod tests {
             (none(), gpus(1), Unschedulable, lacks, false),
             (none(), avoid("web"), Unschedulable, "didn't match pod anti-affinity rules", true),
             (none(), avoid("db"), Unschedulable, "didn't match pod anti-affinity rules", false),
+            (none(), no_selector, Unschedulable, "didn't match pod anti-affinity rules", false),
             (none(), none(), PodRejected, "exceeded quota: q, requested: pods=1, limited: pods=2", true),
             (none(), none(), PodRejected, "exceeded quota: q, requested: cpu=10,pods=1, limited: cpu=2,pods=2", false),
             (none(), none(), PodRejected, "violates PodSecurity", false),
