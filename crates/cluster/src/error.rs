@@ -199,6 +199,14 @@ pub(crate) fn chain(error: &dyn std::error::Error) -> String {
     text
 }
 
+/// Whether a server's message says that an applied object doesn't match its schema. The status code is 500, so only
+/// the text tells this from an outage.
+#[doc(hidden)]
+#[must_use]
+pub fn is_schema_mismatch(message: &str) -> bool {
+    message.contains("typed patch object")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -11,6 +11,7 @@ use kube::core::{ApiResource, DynamicObject};
 use serde_json::{Value, json};
 use windlass_api::labels::KUBECTL_LAST_APPLIED;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, crd, text};
+use windlass_cluster::error::is_schema_mismatch;
 use windlass_cluster::{ApiError, Discovery, Writer};
 use windlass_member::compare::first_difference;
 use windlass_member::extract::applied_by_tools;
@@ -214,8 +215,7 @@ fn after_dry_run(
         Err(ApiError::Rejected(why)) if why.contains(" is forbidden: User ") => Ok(otherwise()),
         Err(ApiError::NotFound(_) | ApiError::Conflict(_)) => Ok(otherwise()),
         Err(error)
-            if matches!(error, ApiError::Rejected(_))
-                || error.message().contains("typed patch object") =>
+            if matches!(error, ApiError::Rejected(_)) || is_schema_mismatch(error.message()) =>
         {
             let why = if id.kind == "Secret" {
                 "it is not a valid Secret"

@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use kube::core::{ApiResource, DynamicObject};
 use serde_json::Value;
 use windlass_api::labels;
+use windlass_cluster::error::is_schema_mismatch;
 use windlass_cluster::{ApiError, Writer};
 use windlass_render::manifest::ManifestId;
 
@@ -207,7 +208,7 @@ impl Applier {
 /// quotes the value.
 #[must_use]
 pub fn quotes_a_secret(id: &ManifestId, message: &str) -> bool {
-    id.group.is_empty() && id.kind == "Secret" && message.contains("typed patch object")
+    id.group.is_empty() && id.kind == "Secret" && is_schema_mismatch(message)
 }
 
 fn sendable(object: Value) -> Result<DynamicObject, ApiError> {

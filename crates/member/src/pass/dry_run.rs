@@ -17,6 +17,7 @@ use serde_json::{Value, json};
 use windlass_api::conditions::ManifestReason;
 use windlass_api::placement::ComparisonOption;
 use windlass_cluster::ApiError;
+use windlass_cluster::error::is_schema_mismatch;
 use windlass_render::deletion::is_definition;
 use windlass_render::differences::DiffKind;
 use windlass_render::manifest::Manifest;
@@ -297,5 +298,5 @@ async fn without_stamps(
 /// Whether the cluster would reject the same dry run again. A manifest that does not match the schema gets a 500.
 fn is_rejection(error: &ApiError) -> bool {
     matches!(error, ApiError::Rejected(_) | ApiError::Conflict(_))
-        || error.message().contains("typed patch object")
+        || is_schema_mismatch(error.message())
 }

@@ -16,6 +16,7 @@ use serde_json::Value;
 use windlass_api::text;
 use windlass_api::work::AppliedWork;
 use windlass_cluster::ApiError;
+use windlass_cluster::error::is_schema_mismatch;
 
 use crate::client::applier::{Refusal, needs_last_version, repeats_a_key};
 use crate::client::writer::MemberWriter;
@@ -212,9 +213,7 @@ impl<'a> Update<'a> {
         match self.writer.check_apply_dyn(self.kind, object, true).await {
             // The apply works around these two.
             Err(error) if needs_last_version(&error) || repeats_a_key(&error) => Ok(None),
-            Err(error) if error.is_outage() && !error.message().contains("typed patch object") => {
-                Err(error)
-            }
+            Err(error) if error.is_outage() && !is_schema_mismatch(error.message()) => Err(error),
             answer => Ok(answer.ok()),
         }
     }
