@@ -18,6 +18,7 @@ use windlass_api::backoff;
 use windlass_api::health::REPORT_NAMESPACES;
 use windlass_api::pull::{InternalMemberCluster, InternalMemberClusterStatus, MembershipState};
 use windlass_cluster::clock::{self, Instant};
+use windlass_cluster::error::if_permitted;
 use windlass_cluster::signal::Signal;
 use windlass_cluster::{ApiError, Writer};
 use windlass_member::properties::Collector;
@@ -176,16 +177,8 @@ impl Membership {
     /// Reads the cluster's UID. An account without that right must still work.
     async fn identify(&mut self) -> Result<(), ApiError> {
         if self.uid.is_none() {
-            match self
-                .parts
-                .member
-                .get::<Namespace>(None, "kube-system")
-                .await
-            {
-                Ok(namespace) => self.uid = namespace.and_then(|it| it.metadata.uid),
-                Err(ApiError::Rejected(_)) => {}
-                Err(error) => return Err(error),
-            }
+            let read = self.parts.member.get::<Namespace>(None, "kube-system");
+            self.uid = if_permitted(read.await)?.and_then(|it| it?.metadata.uid);
         }
         Ok(())
     }

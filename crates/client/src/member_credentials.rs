@@ -13,6 +13,7 @@ use windlass_api::work::AppliedWork;
 use windlass_api::{labels, text};
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once;
+use windlass_cluster::error::if_readable;
 
 use crate::objects;
 
@@ -87,7 +88,7 @@ impl Identity {
     /// Reads only the UID.
     pub async fn read(client: &Client) -> Result<Self, ApiError> {
         let api = Api::<Namespace>::all(client.clone());
-        let found = permitted(objects::get(&api, "kube-system").await)?;
+        let found = if_readable(objects::get(&api, "kube-system").await)?.flatten();
         Ok(Self {
             uid: found.and_then(|namespace| namespace.metadata.uid),
             ..Self::default()
@@ -97,7 +98,7 @@ impl Identity {
     /// Adds the AppliedWorks, for a cluster that the UID does not identify.
     pub async fn read_works(&mut self, client: &Client) -> Result<(), ApiError> {
         let found = once::list::<AppliedWork>(&Api::all(client.clone()), None).await;
-        let works = permitted(found)?.objects.into_iter();
+        let works = if_readable(found)?.unwrap_or_default().objects.into_iter();
         let namespaces = works.map(|work| work.spec.work_namespace);
         self.namespaces
             .extend(namespaces.filter(|namespace| !namespace.is_empty()));
@@ -146,14 +147,6 @@ impl Identity {
             let namespaces = text::some_of(&self.namespaces, 3);
             format!("a cluster whose AppliedWorks come from {namespaces}")
         })
-    }
-}
-
-/// Treats what the user may not read, and a kind that the cluster lacks, as absent.
-fn permitted<T: Default>(found: Result<T, ApiError>) -> Result<T, ApiError> {
-    match found {
-        Err(ApiError::Rejected(_) | ApiError::NotFound(_)) => Ok(T::default()),
-        other => other,
     }
 }
 

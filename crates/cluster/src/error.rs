@@ -207,6 +207,30 @@ pub fn is_schema_mismatch(message: &str) -> bool {
     message.contains("typed patch object")
 }
 
+/// The result of a read; none if the server refuses it.
+///
+/// # Errors
+/// Any other error, because it says nothing about the object.
+#[doc(hidden)]
+pub fn if_permitted<T>(read: Result<T, ApiError>) -> Result<Option<T>, ApiError> {
+    match read {
+        Err(ApiError::Rejected(_)) => Ok(None),
+        other => other.map(Some),
+    }
+}
+
+/// As [`if_permitted`]; also none if the object or its kind does not exist.
+///
+/// # Errors
+/// Any other error.
+#[doc(hidden)]
+pub fn if_readable<T>(read: Result<T, ApiError>) -> Result<Option<T>, ApiError> {
+    match read {
+        Err(ApiError::NotFound(_)) => Ok(None),
+        other => if_permitted(other),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -346,5 +370,19 @@ mod tests {
             "{denied}"
         );
         assert!(denied.len() <= LONGEST_MESSAGE);
+    }
+
+    #[test]
+    fn only_a_refused_or_missing_read_counts_as_none() {
+        for (error, expected) in [
+            (ApiError::Rejected("m".into()), [true, true]),
+            (ApiError::NotFound("m".into()), [false, true]),
+            (ApiError::Unauthorized("m".into()), [false, false]),
+            (ApiError::transient("m"), [false, false]),
+        ] {
+            let read = || Err::<(), _>(error.clone());
+            let results = [if_permitted(read()), if_readable(read())];
+            assert_eq!(results.map(|it| it == Ok(None)), expected, "{error}");
+        }
     }
 }

@@ -19,6 +19,7 @@ use serde_json::{Value, json};
 use tokio::sync::Notify;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION, backoff};
+use windlass_cluster::error::{if_permitted, if_readable};
 use windlass_cluster::{ApiError, Cache, CacheOptions, Writer, clock};
 use windlass_plan::selection::authors::{Authors, CHECKED, CODE, EARLIER, NAME, entry};
 use windlass_render::Confinement;
@@ -104,9 +105,8 @@ impl AuthorCheck {
                 Ok(_) => None,
             };
             failures = pause.map_or(0, |_| failures + 1);
-            self.resources.set_authors(match found {
-                Ok(authors) => authors,
-                Err(ApiError::Rejected(_) | ApiError::NotFound(_)) => Authors::Unchecked,
+            self.resources.set_authors(match if_readable(found) {
+                Ok(authors) => authors.unwrap_or(Authors::Unchecked),
                 Err(_) => Authors::Unknown,
             });
             match pause {
@@ -174,10 +174,10 @@ impl AuthorCheck {
 
     /// What identifies the policy and its binding; none unless they deny in all namespaces.
     async fn policy(&self) -> Result<Option<Value>, ApiError> {
-        let get = async |kind| match self.writer.find_dyn(&admission(kind), None, NAME).await {
-            // An installation without the guard rails may lack the right to read them.
-            Err(ApiError::Rejected(_)) => Ok(None),
-            other => other,
+        // An installation without the guard rails may lack the right to read them.
+        let get = async |kind| {
+            if_permitted(self.writer.find_dyn(&admission(kind), None, NAME).await)
+                .map(Option::flatten)
         };
         let Some(policy) = get("ValidatingAdmissionPolicy").await? else {
             return Ok(None);

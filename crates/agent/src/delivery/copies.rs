@@ -24,6 +24,7 @@ use serde_json::json;
 use windlass_api::ObjectKey;
 use windlass_api::labels::WORK_COPY;
 use windlass_api::names::{AGENT, HUB_NAMESPACE};
+use windlass_cluster::error::if_permitted;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change, Propagation, Queue, Writer, clock};
 use windlass_status::digest::Digest;
 
@@ -198,10 +199,7 @@ impl Copies {
 
     /// Deletes all copies, including those from when the cluster had another name.
     pub async fn delete_all(&self) -> Result<(), ApiError> {
-        let secrets = match self.list(WORK_COPY).await {
-            Err(ApiError::Rejected(_)) => Vec::new(),
-            secrets => secrets?,
-        };
+        let secrets = if_permitted(self.list(WORK_COPY).await)?.unwrap_or_default();
         for secret in secrets {
             self.delete_secret(&secret.name_any()).await?;
         }

@@ -15,6 +15,7 @@ use windlass_api::moves::MoveState;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::text::{count, list, part_are};
 use windlass_cluster::cache::once;
+use windlass_cluster::error::{if_permitted, if_readable};
 use windlass_cluster::{ApiError, clock};
 use windlass_hub::ApiFilter;
 use windlass_hub::preview::dependents::may_place;
@@ -298,10 +299,8 @@ impl Survey<'_> {
     /// If the user may not list classes, each placement's own read reports that.
     async fn classes_without_failover(&self) -> Result<BTreeSet<String>, Failure> {
         let found = once::list::<PlacementClass>(&Api::all(self.client.clone()), None).await;
-        let classes = match found {
-            Err(ApiError::Rejected(_) | ApiError::NotFound(_)) => Vec::new(),
-            other => other.map_err(|error| failed(&error))?.objects,
-        };
+        let found = if_readable(found).map_err(|error| failed(&error))?;
+        let classes = found.unwrap_or_default().objects;
         let plain = classes.iter().filter(|class| class.spec.failover.is_none());
         let names = plain.map(ResourceExt::name_any);
         Ok(names
@@ -343,14 +342,12 @@ impl Survey<'_> {
                 .map(|it| Placement::clone(it)),
         );
         if let Some(namespace) = &placement.metadata.namespace {
-            let list = async || match once::list(
-                &Api::all_with(self.client.clone(), &Scope::Cluster),
-                None,
-            )
-            .await
-            {
-                Err(ApiError::Rejected(_)) => Ok(Vec::new()),
-                listed => listed.map(|it| it.objects).map_err(|error| failed(&error)),
+            let list = async || {
+                let api = Api::all_with(self.client.clone(), &Scope::Cluster);
+                let listed = if_permitted(once::list(&api, None).await);
+                listed
+                    .map(|it| it.unwrap_or_default().objects)
+                    .map_err(|error| failed(&error))
             };
             let all = self.cluster_scoped.get_or_try_init(list).await?;
             needed.extend(all.iter().filter(|it| may_place(it, namespace)).cloned());

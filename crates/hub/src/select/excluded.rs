@@ -6,6 +6,7 @@ use kube::core::{DynamicObject, GroupVersionKind};
 use kube::{Api, ResourceExt};
 use windlass_api::{CLUSTER_GROUP, ObjectKey, PLACEMENT_GROUP};
 use windlass_cluster::ApiError;
+use windlass_cluster::error::if_readable;
 use windlass_plan::selection::left_out::{LeftOut, Reason};
 use windlass_plan::selection::written::is_created_for;
 
@@ -37,10 +38,8 @@ impl Resources {
                 let api: Api<DynamicObject> =
                     Api::namespaced_with(client, namespace, &known.resource);
                 let listed = api.list_metadata(&ListParams::default()).await;
-                let metas = match listed.map_err(ApiError::from_kube) {
-                    Ok(listed) => listed.items,
-                    Err(ApiError::Rejected(_) | ApiError::NotFound(_)) => continue,
-                    Err(error) => return Err(error),
+                let Some(metas) = if_readable(listed.map_err(ApiError::from_kube))? else {
+                    continue;
                 };
                 let own = metas
                     .iter()

@@ -13,6 +13,7 @@ use kube::{Api, ResourceExt};
 use parking_lot::Mutex;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::{Placement, Snapshot};
+use windlass_cluster::error::if_readable;
 use windlass_cluster::{ApiError, Cache};
 use windlass_plan::content::sources_of;
 use windlass_plan::planner::protection::{Protected, is_protected, missing};
@@ -355,11 +356,12 @@ impl Resources {
         let crds = ApiResource::from_gvk(&crd_kind());
         let crds: Api<DynamicObject> = Api::all_with(client.clone(), &crds);
         let crd = crds.get_metadata(&definition_name(resource)).await;
-        match crd.map_err(ApiError::from_kube) {
-            Ok(crd) => return Ok(Definition::Found(Arc::new(crd))),
-            Err(ApiError::NotFound(_)) if had_one => return Ok(Definition::Gone),
-            Err(ApiError::NotFound(_) | ApiError::Rejected(_)) => {}
-            Err(error) => return Err(error),
+        let crd = crd.map_err(ApiError::from_kube);
+        if had_one && matches!(crd, Err(ApiError::NotFound(_))) {
+            return Ok(Definition::Gone);
+        }
+        if let Some(crd) = if_readable(crd)? {
+            return Ok(Definition::Found(Arc::new(crd)));
         }
         let objects: Api<DynamicObject> = match &id.namespace {
             Some(namespace) => Api::namespaced_with(client.clone(), namespace, resource),

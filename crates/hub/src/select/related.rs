@@ -8,6 +8,7 @@ use kube::{Api, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::ObjectKey;
 use windlass_cluster::ApiError;
+use windlass_cluster::error::if_readable;
 use windlass_cluster::writer::escape_name;
 use windlass_plan::related::{App, cluster_role_of};
 use windlass_plan::selection::outcome::Selection;
@@ -40,11 +41,11 @@ impl Resources {
             ("ClusterRoleBinding", None),
             ("RoleBinding", Some("kube-system")),
         ] {
-            let listed = readable(
-                self.rbac(kind, namespace)
-                    .list(&ListParams::default())
-                    .await,
-            )?;
+            let listed = self
+                .rbac(kind, namespace)
+                .list(&ListParams::default())
+                .await;
+            let listed = if_readable(listed.map_err(ApiError::from_kube))?;
             let proposed =
                 proposed(kind).filter(|it| it.metadata.namespace.as_deref() == namespace);
             let bindings = listed.into_iter().flatten().chain(proposed);
@@ -58,7 +59,10 @@ impl Resources {
             BTreeSet::from_iter(on_hub.iter().filter_map(cluster_role_of).map(str::to_owned));
         for name in roles.iter().take(MOST_ROLES) {
             let role = match proposed("ClusterRole").find(|it| it.name_any() == *name) {
-                None => readable(self.rbac("ClusterRole", None).get(&escape_name(name)).await)?,
+                None => {
+                    let role = self.rbac("ClusterRole", None).get(&escape_name(name)).await;
+                    if_readable(role.map_err(ApiError::from_kube))?
+                }
                 role => role,
             };
             on_hub.extend(role.map(|it| typed(it, "ClusterRole")));
@@ -77,13 +81,6 @@ impl Resources {
             Some(namespace) => Api::namespaced_with(client, namespace, &resource),
             None => Api::all_with(client, &resource),
         }
-    }
-}
-
-fn readable<T>(answer: kube::Result<T>) -> Result<Option<T>, ApiError> {
-    match answer.map_err(ApiError::from_kube) {
-        Err(ApiError::Rejected(_) | ApiError::NotFound(_)) => Ok(None),
-        other => other.map(Some),
     }
 }
 

@@ -16,6 +16,7 @@ use windlass_api::collections::StableSort;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
+use windlass_cluster::error::if_readable;
 use windlass_plan::selection::authors::{self, Authors};
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::outcome::{Selection, hash_of};
@@ -153,10 +154,7 @@ impl Resources {
         let kind = ApiResource::from_gvk(&GroupVersionKind::gvk("", "v1", "ConfigMap"));
         let api: Api<DynamicObject> =
             Api::namespaced_with(self.inner.watches.client().clone(), HUB_NAMESPACE, &kind);
-        match api.get(authors::NAME).await.map_err(ApiError::from_kube) {
-            Ok(record) => Ok(Authors::of(&record.data["data"])),
-            Err(ApiError::NotFound(_) | ApiError::Rejected(_)) => Ok(Authors::Unchecked),
-            Err(error) => Err(error),
-        }
+        let record = if_readable(api.get(authors::NAME).await.map_err(ApiError::from_kube))?;
+        Ok(record.map_or(Authors::Unchecked, |it| Authors::of(&it.data["data"])))
     }
 }

@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 use tokio::sync::OnceCell;
 use windlass_api::names::SERVICE_ACCOUNT;
 use windlass_api::work::AppliedWork;
+use windlass_cluster::error::if_permitted;
 use windlass_cluster::gate::NOT_LEADER;
 use windlass_cluster::{ApiError, clock, version};
 use windlass_render::manifest::ManifestId;
@@ -101,11 +102,8 @@ impl Claimant {
             let namespace = writer.get::<Namespace>(None, "kube-system").await?;
             Ok(namespace.and_then(|namespace| namespace.metadata.uid))
         };
-        match self.cluster_uid.get_or_try_init(read).await {
-            Ok(uid) => Ok(uid.as_deref()),
-            Err(ApiError::Rejected(_)) => Ok(None),
-            Err(error) => Err(error),
-        }
+        let uid = if_permitted(self.cluster_uid.get_or_try_init(read).await)?;
+        Ok(uid.and_then(Option::as_deref))
     }
 
     /// Reads the claim, and signs or contests it if the intended step requires that.
@@ -188,11 +186,8 @@ impl Claimant {
     /// or no right to read it.
     async fn account(&self) -> Result<Option<OwnerReference>, ApiError> {
         let writer = &self.connection.writer;
-        match writer.get::<ClusterRole>(None, SERVICE_ACCOUNT).await {
-            Ok(role) => Ok(role.and_then(|role| role.uid()).as_deref().map(account)),
-            Err(ApiError::Rejected(_)) => Ok(None),
-            Err(error) => Err(error),
-        }
+        let role = if_permitted(writer.get::<ClusterRole>(None, SERVICE_ACCOUNT).await)?;
+        Ok(role.and_then(|role| role?.uid()).as_deref().map(account))
     }
 
     /// Removes the hub's account and claim, unless another hub manages the cluster.

@@ -8,6 +8,7 @@ use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use kube::{Api, Client};
 use serde_json::Value;
 use windlass_cluster::ApiError;
+use windlass_cluster::error::if_readable;
 use windlass_render::manifest::ManifestId;
 use windlass_render::replicas::{scaled_by_keda, target_of};
 
@@ -79,9 +80,8 @@ pub(crate) async fn scaled_in(
     for (kind, target) in [(kind(), target_of as Target), (keda, scaled_by_keda)] {
         let api: Api<DynamicObject> = Api::namespaced_with(client.clone(), namespace, &kind);
         let found = api.list(&ListParams::default()).await;
-        let found = match found.map_err(ApiError::from_kube) {
-            Err(ApiError::NotFound(_) | ApiError::Rejected(_)) => continue,
-            found => found?,
+        let Some(found) = if_readable(found.map_err(ApiError::from_kube))? else {
+            continue;
         };
         targets.extend(
             found

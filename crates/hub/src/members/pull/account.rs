@@ -6,6 +6,7 @@ use kube::ResourceExt;
 use windlass_api::member::{Identity, MemberCluster};
 use windlass_api::names::AGENTS_NAMESPACE;
 use windlass_cluster::ApiError;
+use windlass_cluster::error::if_permitted;
 
 use super::super::Members;
 use crate::installed::{crd_of, is_kind_deleted};
@@ -51,12 +52,9 @@ impl Members {
         if !is_identity_of(cluster) {
             return Ok(());
         }
-        let account = match self.writer.get(Some(AGENTS_NAMESPACE), &name).await {
-            // The hub's right to read the account is deleted with it.
-            Err(ApiError::Rejected(_)) => None,
-            found => found?.filter(is_made_by_join),
-        };
-        let Some(account) = account else {
+        // The hub's right to read the account is deleted with it.
+        let account = if_permitted(self.writer.get(Some(AGENTS_NAMESPACE), &name).await)?;
+        let Some(account) = account.flatten().filter(is_made_by_join) else {
             return Ok(());
         };
         // Nobody has asked such a cluster to leave, and its agent must be able to join again.

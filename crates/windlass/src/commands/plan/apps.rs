@@ -12,6 +12,7 @@ use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION};
 use windlass_client::plan::review::is_of_an_app;
 use windlass_client::{Failure, api_failure};
 use windlass_cluster::ApiError;
+use windlass_cluster::error::if_readable;
 use windlass_render::ObjectId;
 
 /// Whether a value is an object that `windlass place` would put into an envelope.
@@ -50,15 +51,10 @@ pub async fn having(
         }
         None => Api::all_with(client.clone(), &kind("ClusterResourceEnvelope")),
     };
-    let envelopes = match api
-        .list(&ListParams::default().labels(APP))
-        .await
-        .map_err(ApiError::from_kube)
-    {
-        Err(ApiError::Rejected(_) | ApiError::NotFound(_)) => return Ok(BTreeSet::new()),
-        other => other.map_err(|error| api_failure("listing the envelopes", &error))?,
-    };
-    let found = envelopes.iter().filter(|it| {
+    let listed = api.list(&ListParams::default().labels(APP)).await;
+    let envelopes = if_readable(listed.map_err(ApiError::from_kube))
+        .map_err(|error| api_failure("listing the envelopes", &error))?;
+    let found = envelopes.iter().flatten().filter(|it| {
         it.data["data"]
             .as_object()
             .is_some_and(|it| it.values().any(has))

@@ -8,8 +8,8 @@ use windlass_api::overrides::{ClusterResourceOverride, ResourceOverride};
 use windlass_api::scoped::Placement;
 use windlass_client::objects::{self, list_metadata};
 use windlass_client::{Failure, api_failure};
-use windlass_cluster::ApiError;
 use windlass_cluster::cache::once;
+use windlass_cluster::error::if_readable;
 use windlass_hub::caches::overrides::without_effect::{Labels, idle, placed};
 use windlass_plan::overrides::kind::Kind;
 use windlass_render::Placed;
@@ -69,12 +69,9 @@ async fn list<K>(client: &Client) -> Result<Vec<K>, Failure>
 where
     K: Resource<DynamicType = ()> + Clone + DeserializeOwned + Send + Sync + 'static,
 {
-    match once::list(&Api::<K>::all(client.clone()), None).await {
-        Ok(found) => {
-            objects::warn_unreadable(&found.unreadable);
-            Ok(found.objects)
-        }
-        Err(ApiError::NotFound(_) | ApiError::Rejected(_)) => Ok(Vec::new()),
-        Err(error) => Err(api_failure("reading the overrides", &error)),
-    }
+    let found = if_readable(once::list(&Api::<K>::all(client.clone()), None).await)
+        .map_err(|error| api_failure("reading the overrides", &error))?
+        .unwrap_or_default();
+    objects::warn_unreadable(&found.unreadable);
+    Ok(found.objects)
 }

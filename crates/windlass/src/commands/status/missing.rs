@@ -7,8 +7,8 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, text};
 use windlass_client::objects::list_metadata;
 use windlass_client::{Failure, api_failure};
-use windlass_cluster::ApiError;
 use windlass_cluster::cache::once::Found;
+use windlass_cluster::error::if_readable;
 use windlass_plan::owner::placement_of;
 
 use crate::kubernetes::scoped_apis;
@@ -45,15 +45,11 @@ fn without(
 async fn bound(client: &Client, namespace: &str) -> Result<BTreeMap<ObjectKey, usize>, Failure> {
     let mut bound = BTreeMap::new();
     for (_, api) in scoped_apis::<Binding>(client, namespace) {
-        match list_metadata(&api).await {
-            Ok(bindings) => {
-                for placement in bindings.iter().filter_map(placement_of) {
-                    *bound.entry(placement).or_default() += 1;
-                }
-            }
-            // Users who may read only placements still get their list.
-            Err(ApiError::NotFound(_) | ApiError::Rejected(_)) => {}
-            Err(error) => return Err(api_failure("reading the bindings", &error)),
+        // Users who may read only placements still get their list.
+        let bindings = if_readable(list_metadata(&api).await)
+            .map_err(|error| api_failure("reading the bindings", &error))?;
+        for placement in bindings.iter().flatten().filter_map(placement_of) {
+            *bound.entry(placement).or_default() += 1;
         }
     }
     Ok(bound)
