@@ -8,15 +8,13 @@ use windlass_api::class::{PlacementClass, class_of};
 use windlass_api::labels;
 use windlass_api::scoped::{MetricCheck, Placement, Scope, UpdateRun};
 use windlass_cluster::cache::once;
+use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, Writer};
 use windlass_hub::caches::scoped::api_in;
 use windlass_views::run::skip::Request;
 use windlass_views::run::view;
 
 use crate::{Failure, api_failure, objects};
-
-/// The number of attempts to skip a check. Each measurement changes its object.
-const TRIES: usize = 5;
 
 /// The API and the label selector for the checks of all runs with this run's name.
 pub fn of_run(client: &Client, run: &UpdateRun) -> (Api<MetricCheck>, String) {
@@ -65,7 +63,9 @@ pub async fn skip(
 ) -> Result<Skipped, Failure> {
     let kind = ApiResource::erase::<MetricCheck>(&Scope::of(run));
     let user = user_name(hub).await?;
-    for _ in 0..TRIES {
+    // Each measurement changes the object of a check.
+    let mut retry = ConflictRetry::immediate();
+    loop {
         let objects = list(hub.client(), run).await;
         let objects = objects.map_err(|error| api_failure("reading the metric checks", &error))?;
         let view = view::with_checks(run, &objects);
@@ -88,7 +88,8 @@ pub async fn skip(
         let namespace = run.metadata.namespace.as_deref();
         match hub.json_patch_dyn(&kind, namespace, name, &patch).await {
             Ok(_) => return Ok(skipped),
-            Err(ApiError::Conflict(_)) => {}
+            Err(ApiError::Conflict(_)) if retry.again().await => {}
+            Err(ApiError::Conflict(_)) => break,
             Err(error) => return Err(api_failure("skipping the check", &error)),
         }
     }

@@ -8,6 +8,7 @@ use windlass_api::run::RunState;
 use windlass_api::scoped::{ApprovalRequest, Scope, UpdateRun};
 use windlass_api::{Condition, ObjectKey};
 use windlass_cluster::cache::once;
+use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_hub::caches::scoped::api_in;
 use windlass_status::conditions;
@@ -43,9 +44,6 @@ pub fn refused(doing: &str, error: &ApiError, namespace: &str) -> Failure {
         _ => why,
     }
 }
-
-/// The number of attempts for a write that conflicts.
-const TRIES: usize = 5;
 
 /// The other runs of the same placement that are in progress. Empty if the runs can't be listed.
 pub async fn others(hub: &Writer, run: &UpdateRun) -> Vec<String> {
@@ -102,7 +100,8 @@ pub async fn approve_request(
     tool: &str,
 ) -> Result<Approved, Failure> {
     let key = ObjectKey::of(run);
-    for _ in 0..TRIES {
+    let mut retry = ConflictRetry::immediate();
+    loop {
         let live = read_request(hub, &key.namespace, request).await?;
         if live.spec.parent_stage_rollout != key.name {
             return Err(format!(
@@ -134,7 +133,8 @@ pub async fn approve_request(
                 let by = by.and_then(Value::as_str).map(str::to_owned);
                 return Ok(Approved { is_new: true, by });
             }
-            Err(ApiError::Conflict(_)) => {}
+            Err(ApiError::Conflict(_)) if retry.again().await => {}
+            Err(ApiError::Conflict(_)) => break,
             Err(error) => return Err(api_failure("approving", &error)),
         }
     }

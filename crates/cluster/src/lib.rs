@@ -51,6 +51,8 @@ pub mod proxy;
 pub mod queue;
 mod rate;
 pub mod requests;
+#[doc(hidden)]
+pub mod retry;
 pub mod signal;
 pub mod signals;
 mod sim_state;

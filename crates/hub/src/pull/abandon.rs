@@ -2,6 +2,7 @@
 
 use kube::ResourceExt;
 use windlass_api::pull::Work;
+use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::works::meta::WorkMeta;
 
@@ -20,9 +21,11 @@ pub async fn abandon(
     caches: &PullCaches,
     work: &WorkMeta,
 ) -> Result<(), ApiError> {
-    for _ in 0..ATTEMPTS {
+    let mut retry = ConflictRetry::immediate().attempts(ATTEMPTS);
+    loop {
         match abandon_once(writer, caches, work).await {
-            Err(ApiError::Conflict(_)) => {}
+            Err(ApiError::Conflict(_)) if retry.again().await => {}
+            Err(ApiError::Conflict(_)) => break,
             Err(ApiError::NotFound(_)) => {
                 caches.works.observe_deleted(work);
                 return Ok(());

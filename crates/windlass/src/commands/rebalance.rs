@@ -14,6 +14,7 @@ use windlass_api::scoped::Placement;
 use windlass_api::{Condition, ObjectKey, text};
 use windlass_client::rebalance::{Move, State, progress, routes};
 use windlass_client::{Failure, api_failure, objects};
+use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, Cache, Writer, clock};
 use windlass_hub::caches::scoped::api_in;
 use windlass_status::conditions::{find, status};
@@ -274,11 +275,13 @@ async fn write(
     }
     let (key, json) = (ObjectKey::of(seen), serde_json::to_string(request)?);
     let mut live = seen.clone();
-    for _ in 0..update::TRIES {
+    let mut retry = ConflictRetry::with_jitter();
+    loop {
         update::annotate(&mut live, REBALANCE, &json);
         match hub.replace(&live).await {
             Ok(written) => return Ok(condition(&written).cloned()),
-            Err(ApiError::Conflict(_)) => update::conflict_delay().await,
+            Err(ApiError::Conflict(_)) if retry.again().await => {}
+            Err(ApiError::Conflict(_)) => break,
             Err(error) => return Err(api_failure("requesting the rebalance", &error)),
         }
         live = staying(objects::existing(hub.client(), &key).await?, &key)?;

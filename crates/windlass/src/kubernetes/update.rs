@@ -1,19 +1,10 @@
 //! Updates objects, and retries on conflicts.
 
-use std::time::Duration;
-
 use kube::{Resource, ResourceExt};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use windlass_cluster::{ApiError, Writer, clock};
-
-/// The maximum number of attempts if writes conflict.
-pub const TRIES: usize = 5;
-
-/// Waits a short, random time before the next attempt.
-pub async fn conflict_delay() {
-    clock::sleep(clock::jitter(Duration::from_millis(100), 0.5)).await;
-}
+use windlass_cluster::retry::ConflictRetry;
+use windlass_cluster::{ApiError, Writer};
 
 /// Reads, edits and replaces an object, and retries after a conflict. `edit` returns whether it changed anything.
 /// Returns `None` if the object does not exist.
@@ -26,8 +17,8 @@ pub async fn change<K>(
 where
     K: Resource<DynamicType = ()> + Serialize + DeserializeOwned,
 {
-    let mut conflict = ApiError::transient("it keeps changing");
-    for _ in 0..TRIES {
+    let mut retry = ConflictRetry::with_jitter();
+    loop {
         let Some(mut live) = writer.get::<K>(namespace, name).await? else {
             return Ok(None);
         };
@@ -35,12 +26,10 @@ where
             return Ok(Some(live));
         }
         match writer.replace(&live).await {
-            Err(error @ ApiError::Conflict(_)) => conflict = error,
-            other => return other.map(Some),
+            Ok(written) => return Ok(Some(written)),
+            Err(error) => retry.after(error).await?,
         }
-        conflict_delay().await;
     }
-    Err(conflict)
 }
 
 /// Sets an annotation, and returns whether it changed.

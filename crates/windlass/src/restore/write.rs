@@ -6,13 +6,14 @@ use kube::core::DynamicObject;
 use serde_json::Value;
 use windlass_client::Failure;
 use windlass_cluster::discovery::KnownKind;
+use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, Discovery, Writer, clock};
 use windlass_plan::selection::authored;
 use windlass_plan::selection::sanitise::sanitise;
 use windlass_plan::selection::written::Written;
 
 use super::Object;
-use crate::kubernetes::{Context, update, wait};
+use crate::kubernetes::{Context, wait};
 use crate::terminal::stdio::print_line;
 
 /// How long to wait for a new CustomResourceDefinition to be established.
@@ -93,8 +94,8 @@ async fn kind_of(
 async fn put(hub: &Writer, kind: &KnownKind, object: &Object) -> Result<Restored, ApiError> {
     let id = &object.id;
     let unreadable = |_| ApiError::Rejected("its metadata is malformed".to_owned());
-    let mut conflict = ApiError::transient("it keeps changing");
-    for _ in 0..update::TRIES {
+    let mut retry = ConflictRetry::with_jitter();
+    loop {
         let live = hub
             .get_dyn(&kind.resource, id.namespace.as_deref(), &id.name)
             .await?;
@@ -117,12 +118,10 @@ async fn put(hub: &Writer, kind: &KnownKind, object: &Object) -> Result<Restored
             },
         };
         match result {
-            Err(error @ (ApiError::Conflict(_) | ApiError::AlreadyExists(_))) => conflict = error,
-            other => return other,
+            Ok(restored) => return Ok(restored),
+            Err(error) => retry.after(error).await?,
         }
-        update::conflict_delay().await;
     }
-    Err(conflict)
 }
 
 /// The live object with the manifest's content, or `None` if it already has that content.

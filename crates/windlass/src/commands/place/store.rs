@@ -19,12 +19,12 @@ use windlass_api::marks::{APP, RESERVED_NAMESPACES};
 use windlass_api::scoped::Placement;
 use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION};
 use windlass_client::{Failure, api_failure, objects};
+use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, Propagation, Writer};
 use windlass_hub::caches::scoped::api_in;
 use windlass_views::naming::placement_text;
 
 use crate::app::version::Version;
-use crate::kubernetes::update::{TRIES, conflict_delay};
 
 /// Envelopes that are written at the same time.
 const AT_ONCE: usize = 4;
@@ -186,12 +186,9 @@ impl Stored {
 async fn replace(hub: &Writer, read: &Placement, mut wanted: Placement) -> Result<(), ApiError> {
     let mut changed = wanted.annotations().clone();
     changed.retain(|key, value| read.annotations().get(key) != Some(value));
-    let mut result = hub.replace(&wanted).await.map(drop);
-    for _ in 0..TRIES {
-        if !matches!(result, Err(ApiError::Conflict(_))) {
-            break;
-        }
-        conflict_delay().await;
+    let mut retry = ConflictRetry::with_jitter().attempts(6);
+    while let Err(error) = hub.replace(&wanted).await {
+        retry.after(error.clone()).await?;
         let api: Api<Placement> =
             api_in(hub.client().clone(), &read.namespace().unwrap_or_default());
         let live = api
@@ -199,11 +196,10 @@ async fn replace(hub: &Writer, read: &Placement, mut wanted: Placement) -> Resul
             .await
             .map_err(ApiError::from_kube)?;
         let Some(live) = live.filter(|it| it.uid() == read.uid() && it.spec == read.spec) else {
-            break;
+            return Err(error);
         };
         wanted.metadata = live.metadata;
         wanted.annotations_mut().extend(changed.clone());
-        result = hub.replace(&wanted).await.map(drop);
     }
-    result
+    Ok(())
 }

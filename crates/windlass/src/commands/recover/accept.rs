@@ -14,6 +14,7 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_client::member_clusters::{Members, Use};
 use windlass_client::{Failure, suggest};
 use windlass_cluster::clock::{self, Instant};
+use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, Writer};
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
@@ -28,7 +29,7 @@ use super::differences::work_of;
 use super::source::{self, VersionSource};
 use super::wanted::index_of;
 use super::{Selection, agent, bindings, earlier, totals};
-use crate::kubernetes::{Context, update};
+use crate::kubernetes::Context;
 use crate::restore::kept::{Kept, choose};
 use crate::restore::settle::{
     BindingWatch, ClusterState, KeptRecord, mark, settle, timeout_message,
@@ -60,7 +61,8 @@ pub async fn hub_version(
         // The rollout passes over a cluster that is deselected or has failed over, so the others must not wait for it.
         kept.stable_sort_by_key(|kept| is_deselected(kept) || FAILED_OVER.is_set(&kept.binding));
         let mut rest = &kept[..];
-        let mut tries = 0;
+        let new_retry = || ConflictRetry::with_jitter().attempts(6);
+        let mut retry = new_retry();
         while !rest.is_empty() {
             let free = if chosen {
                 rest.len()
@@ -68,13 +70,11 @@ pub async fn hub_version(
                 free(&bindings, rest, &settings, timeout).await?
             };
             let marked = mark(hub, rest.get(..free).unwrap_or(rest)).await?;
-            if marked == 0 && free > 0 && tries < update::TRIES {
+            if marked == 0 && free > 0 && retry.again().await {
                 // Retry after a conflict. The hub may have given another cluster a new version meanwhile.
-                tries += 1;
-                update::conflict_delay().await;
                 continue;
             }
-            tries = 0;
+            retry = new_retry();
             let (now, later) = rest.split_at(marked);
             let until = clock::monotonic() + timeout;
             let states = available(&bindings, now, &settings, until).await?;
