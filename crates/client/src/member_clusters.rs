@@ -19,7 +19,7 @@ use windlass_hub::members::claims::is_the_hub;
 use windlass_member::claim::Elsewhere;
 use windlass_member::credentials::{self, KUBECONFIG_KEY};
 use windlass_plan::cluster::is_push;
-use windlass_plan::works::agent::AgentKind;
+use windlass_plan::works::agent::DeliveryKind;
 
 use crate::member_credentials::{Credentials, Identity, flag_for};
 use crate::{Failure, api_failure, suggest};
@@ -128,8 +128,8 @@ impl Members {
 
     /// Whether the Windlass agent delivers to the named cluster.
     pub fn has_windlass_agent(&self, name: &str) -> bool {
-        let kind = self.get(name).and_then(|it| AgentKind::of_cluster(it));
-        kind == Some(AgentKind::Windlass)
+        let kind = self.get(name).map(|it| DeliveryKind::of(it));
+        kind == Some(DeliveryKind::WindlassAgent)
     }
 
     /// Whether the user has given credentials for the named cluster.
@@ -206,8 +206,7 @@ impl Members {
                 "your credentials for cluster {name} lead to {server}, which is {other}; {CHECK_FLAGS}"
             );
             // KubeFleet's agent records no UID, and commands only compare such a cluster.
-            if is_decided(&identity) || AgentKind::of_cluster(cluster) != Some(AgentKind::KubeFleet)
-            {
+            if is_decided(&identity) || DeliveryKind::of(cluster) != DeliveryKind::KubeFleetAgent {
                 return Err(wrong);
             }
             eprintln!("windlass: warning: {wrong}");

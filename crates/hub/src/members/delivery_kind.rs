@@ -4,21 +4,10 @@ use kube::ResourceExt;
 use windlass_api::member::{AgentStatus, MemberCluster};
 use windlass_api::names;
 use windlass_plan::cluster::is_push;
-use windlass_plan::works::agent::{AgentKind, reads_packs};
+use windlass_plan::works::agent::{AgentKind, DeliveryKind, reads_packs};
 use windlass_plan::works::meta::WorkMeta;
 
 use super::Members;
-
-/// How objects reach a cluster.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum DeliveryKind {
-    /// The hub applies them.
-    Push,
-    /// Our agent applies them, on the hub's orders.
-    WindlassAgent,
-    /// An agent that follows KubeFleet's contract applies the Works.
-    KubeFleetAgent,
-}
 
 impl Members {
     /// How objects reach a cluster now. During a migration, that changes together with the cluster's annotation.

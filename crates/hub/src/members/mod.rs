@@ -48,9 +48,9 @@ use windlass_member::claim::Elsewhere;
 use windlass_member::lifetime::Lifetime;
 use windlass_member::properties::Collector;
 use windlass_plan::cluster::is_push;
+pub(crate) use windlass_plan::works::agent::DeliveryKind;
 use windlass_status::digest::Digest;
 
-pub(crate) use self::delivery_kind::DeliveryKind;
 use self::former::Former;
 use self::migrate::Mode;
 use self::probe::Liveness;

@@ -99,15 +99,51 @@ impl AgentKind {
     /// account decides.
     #[must_use]
     pub fn of_cluster(cluster: &MemberCluster) -> Option<Self> {
-        let agents = cluster.status.as_ref();
-        let reported = Self::of(agents.and_then(|status| status.agent_status.as_deref()));
+        match DeliveryKind::of(cluster) {
+            DeliveryKind::Push => None,
+            DeliveryKind::WindlassAgent => Some(Self::Windlass),
+            DeliveryKind::KubeFleetAgent => Some(Self::KubeFleet),
+        }
+    }
+}
+
+/// How objects reach a cluster.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DeliveryKind {
+    /// The hub applies them.
+    Push,
+    /// Our agent applies them, on the hub's orders.
+    WindlassAgent,
+    /// An agent that follows KubeFleet's contract applies the Works.
+    KubeFleetAgent,
+}
+
+impl DeliveryKind {
+    /// What a MemberCluster says; none until its agent has reported.
+    #[must_use]
+    pub fn reported(cluster: &MemberCluster) -> Option<Self> {
+        // In push mode, the hub itself writes the agent's status.
+        if is_push(cluster) {
+            return Some(Self::Push);
+        }
+        let agents = cluster.status.as_ref()?.agent_status.as_deref();
+        Some(match AgentKind::of(agents)? {
+            AgentKind::Windlass => Self::WindlassAgent,
+            AgentKind::KubeFleet => Self::KubeFleetAgent,
+        })
+    }
+
+    /// As [`Self::reported`]. A restored MemberCluster may have no report, and then the agent's account decides.
+    #[must_use]
+    pub fn of(cluster: &MemberCluster) -> Self {
         // Users put accounts for KubeFleet's agent there, too, but only the commands record a UID.
         let is_identified = cluster.annotations().contains_key(CLUSTER_UID);
         let by_account = match cluster.spec.identity.namespace.as_deref() {
-            Some(AGENTS_NAMESPACE) if is_identified => Self::Windlass,
-            _ => Self::KubeFleet,
+            Some(AGENTS_NAMESPACE) if is_identified => Self::WindlassAgent,
+            _ => Self::KubeFleetAgent,
         };
-        (!is_push(cluster)).then(|| reported.unwrap_or(by_account))
+        Self::reported(cluster).unwrap_or(by_account)
     }
 }
 

@@ -16,8 +16,7 @@ use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{Cache, Change, Writer, clock};
 use windlass_hub::members::claims::{CLAIMED, RELEASED, is_the_hub};
 use windlass_hub::members::pull::account;
-use windlass_plan::cluster::is_push;
-use windlass_plan::works::agent::AgentKind;
+use windlass_plan::works::agent::DeliveryKind;
 
 use crate::flags::connection::{self, HubConnection};
 use crate::flags::values;
@@ -101,13 +100,8 @@ pub async fn run(args: Args) -> Result<(), Failure> {
 
 /// Whether the Windlass agent delivers to a cluster, or was installed to do so.
 async fn has_windlass_agent(hub: &Writer, cluster: &MemberCluster) -> bool {
-    let agents = cluster
-        .status
-        .as_ref()
-        .and_then(|it| it.agent_status.as_deref());
-    match AgentKind::of(agents) {
-        _ if is_push(cluster) => false,
-        Some(kind) => kind == AgentKind::Windlass,
+    match DeliveryKind::reported(cluster) {
+        Some(kind) => kind == DeliveryKind::WindlassAgent,
         None => {
             let found = agent_account(hub, &cluster.name_any()).await;
             found.is_some_and(|it| account::is_made_by_join(&it))

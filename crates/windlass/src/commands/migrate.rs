@@ -11,6 +11,7 @@ use windlass_client::{Failure, suggest};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{Writer, clock};
 use windlass_hub::members::pull::account;
+use windlass_plan::cluster::is_push;
 
 use crate::flags::connection::{HubConnection, MemberConnection};
 use crate::flags::values;
@@ -103,9 +104,10 @@ impl Mode {
     }
 
     fn of(cluster: &MemberCluster) -> Self {
-        match cluster.annotations().get(labels::DELIVERY) {
-            Some(mode) if mode == labels::DELIVERY_PUSH => Self::Push,
-            _ => Self::Pull,
+        if is_push(cluster) {
+            Self::Push
+        } else {
+            Self::Pull
         }
     }
 }

@@ -27,6 +27,7 @@ use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_member::install;
+use windlass_plan::cluster::is_push;
 
 use self::address::AddressFlags;
 use self::claim::{Joining, Verbosity};
@@ -224,7 +225,7 @@ async fn join_push(
 fn refuse_agent(cluster: &MemberCluster, replace: bool) -> Result<(), Failure> {
     let (name, flags) = (cluster.name_any(), suggest::flags());
     let annotation = |key: &str| cluster.annotations().get(key).map(String::as_str);
-    let state = if annotation(labels::DELIVERY) != Some(labels::DELIVERY_PUSH) {
+    let state = if !is_push(cluster) {
         "is already in the fleet and has an agent; to install or renew the Windlass agent, add --pull"
     } else if replace && annotation(labels::MIGRATE_TO) == Some(labels::DELIVERY_PULL) {
         "is about to get an agent"

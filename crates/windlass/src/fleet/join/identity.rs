@@ -15,8 +15,7 @@ use windlass_cluster::{ApiError, Writer, parse_stored_kubeconfig};
 use windlass_hub::members::status::Endpoint as Stored;
 use windlass_member::claim::{self, Claim};
 use windlass_member::credentials::{Endpoint, KUBECONFIG_KEY};
-use windlass_plan::cluster::is_push;
-use windlass_plan::works::agent::AgentKind;
+use windlass_plan::works::agent::DeliveryKind;
 
 use super::{FIELD_MANAGER, endpoint};
 use crate::fleet::hub_uid;
@@ -112,14 +111,10 @@ impl Candidate {
         known: &MemberCluster,
         replace: bool,
     ) -> Result<(), Failure> {
-        let agents = known
-            .status
-            .as_ref()
-            .and_then(|it| it.agent_status.as_deref());
-        let Some(agent) = AgentKind::of(agents) else {
+        let Some(kind) = DeliveryKind::reported(known) else {
             return Ok(());
         };
-        if is_push(known) || known_uid(known).is_some() {
+        if kind == DeliveryKind::Push || known_uid(known).is_some() {
             return Ok(());
         }
         let name = known.name_any();
@@ -139,7 +134,7 @@ impl Candidate {
         // KubeFleet's agent may run anywhere, and leaves no trace before its first Work.
         let works: Api<Work> = Api::namespaced(hub.client().clone(), &namespace);
         let works = works.list_metadata(&ListParams::default().limit(1)).await;
-        if agent == AgentKind::Windlass || !works.is_ok_and(|works| works.items.is_empty()) {
+        if kind == DeliveryKind::WindlassAgent || !works.is_ok_and(|works| works.items.is_empty()) {
             self.replaces = Some("the one that has its agent".to_owned());
         }
         self.refuse_replacement(&name, replace)

@@ -34,6 +34,7 @@ use windlass_client::{Failure, suggest};
 use windlass_cluster::Writer;
 use windlass_cluster::kubeconfig::Files;
 use windlass_hub::members::pull::account;
+use windlass_plan::cluster::is_push;
 
 use self::arrival::Arrival;
 pub use self::arrival::pod_trouble;
@@ -548,13 +549,10 @@ pub(super) async fn join(args: &Args, request: Request<'_>) -> Result<(), Failur
 
 /// Rejects a cluster in push mode, so that `join` never changes the mode by accident.
 fn refuse_other_mode(cluster: &MemberCluster) -> Result<(), Failure> {
-    let is_push = |key: &str| {
-        let annotation = cluster.annotations().get(key);
-        annotation.is_some_and(|mode| mode == labels::DELIVERY_PUSH)
-    };
-    let state = if is_push(labels::DELIVERY) {
+    let target = cluster.annotations().get(labels::MIGRATE_TO);
+    let state = if is_push(cluster) {
         "is already in the fleet, and the hub delivers to it"
-    } else if is_push(labels::MIGRATE_TO) {
+    } else if target.is_some_and(|mode| mode == labels::DELIVERY_PUSH) {
         "is changing to push mode"
     } else {
         return Ok(());

@@ -10,7 +10,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_client::Failure;
 use windlass_cluster::{ApiError, Writer};
-use windlass_plan::works::agent::AgentKind;
+use windlass_plan::works::agent::DeliveryKind;
 
 use super::super::identity::second_name;
 use super::Request;
@@ -142,12 +142,7 @@ pub(super) fn explain_stop(request: &Request<'_>) {
 }
 
 fn has_kubefleet_agent(cluster: &MemberCluster) -> bool {
-    let agents = cluster
-        .status
-        .as_ref()
-        .and_then(|it| it.agent_status.as_deref());
-    // In push mode, the hub itself writes this status.
-    !windlass_plan::cluster::is_push(cluster) && AgentKind::of(agents) == Some(AgentKind::KubeFleet)
+    DeliveryKind::reported(cluster) == Some(DeliveryKind::KubeFleetAgent)
 }
 
 fn kind() -> ApiResource {
