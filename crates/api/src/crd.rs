@@ -14,6 +14,8 @@ mod normalise;
 mod rules;
 mod runs;
 mod status_copy;
+#[doc(hidden)]
+pub mod structural;
 mod twin;
 
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;

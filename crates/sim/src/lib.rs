@@ -13,7 +13,7 @@
 //! | `store`, `state`, `events` | store objects and their history |
 //! | [`builtin`], `types`, `decode`, `defaults`, `checks` | decode, default and validate built-in kinds |
 //! | `roles`, `admission` | enforce RBAC and admission policies |
-//! | `custom`, `structural` | prune, default and validate custom resources |
+//! | `custom`, `structural` | serve and validate custom resources |
 //! | `fields`, `typed`, `managed` | track managedFields, and implement server-side apply |
 //! | `control`, `workloads`, `pods`, `accounts` | simulate the cluster's controllers |
 //! | `service`, `listen`, `served` | accept requests in-process and over TLS, and count them |

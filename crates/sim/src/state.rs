@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
+use windlass_api::crd::structural;
 use windlass_api::raw::stored_size;
 use windlass_cluster::clock::{self, Instant};
 use windlass_member::manifest::ManifestId;
@@ -17,7 +18,7 @@ use crate::refusal::Refusal;
 use crate::registry::Kinds;
 use crate::served::Served;
 use crate::store::{Place, Signals, Store, Stored, key};
-use crate::{defaults, events, structural};
+use crate::{defaults, events};
 
 /// Built-in kinds that have `metadata.generation`.
 const WITH_GENERATION: [&str; 26] = [

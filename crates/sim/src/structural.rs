@@ -1,109 +1,16 @@
-//! Prunes, defaults and validates custom resources according to their CRD's schema.
+//! Validates custom resources according to their CRD's schema.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use regex::Regex;
 use serde_json::{Map, Value};
+use windlass_api::crd::structural::{is_enabled, join};
 use windlass_api::text::agree;
 
 use crate::jsonpath;
 use crate::kinds::Lookup;
 use crate::refusal::Cause;
-
-/// Fields that every object may have, even if its schema omits them.
-const META: [&str; 3] = ["apiVersion", "kind", "metadata"];
-
-fn is(schema: &Value, key: &str) -> bool {
-    schema.get(key) == Some(&Value::Bool(true))
-}
-
-fn join(path: &str, key: &str) -> String {
-    if path.is_empty() {
-        key.to_owned()
-    } else {
-        format!("{path}.{key}")
-    }
-}
-
-/// Removes fields that are not in the schema, and adds their paths to `unknown`.
-pub(crate) fn prune(
-    schema: &Value,
-    value: &mut Value,
-    path: &str,
-    is_root: bool,
-    unknown: &mut Vec<String>,
-) {
-    let keeps = is(schema, "x-kubernetes-preserve-unknown-fields");
-    let embedded = is_root || is(schema, "x-kubernetes-embedded-resource");
-    let others = schema.get("additionalProperties");
-    match value {
-        Value::Object(map) => map.retain(|key, value| {
-            if embedded && META.contains(&&**key) {
-                return true;
-            }
-            let path = join(path, key);
-            match schema["properties"].get(key).or(others) {
-                Some(Value::Bool(allowed)) => *allowed,
-                Some(schema) => {
-                    prune(schema, value, &path, false, unknown);
-                    true
-                }
-                None if keeps => true,
-                None => {
-                    unknown.push(path);
-                    false
-                }
-            }
-        }),
-        Value::Array(items) => {
-            if let Some(schema) = schema.get("items") {
-                for (place, item) in items.iter_mut().enumerate() {
-                    prune(schema, item, &format!("{path}[{place}]"), false, unknown);
-                }
-            }
-        }
-        _ => {}
-    }
-}
-
-/// Applies the schema's defaults, and drops nulls from fields that are not nullable.
-pub(crate) fn default(schema: &Value, value: &mut Value) {
-    match value {
-        Value::Object(map) => {
-            let others = Some(&schema["additionalProperties"]).filter(|others| others.is_object());
-            let known = schema.get("properties").and_then(Value::as_object);
-            let of = |key: &str| known.and_then(|known| known.get(key)).or(others);
-            map.retain(|key, value| {
-                let drops =
-                    |schema: &Value| !is(schema, "nullable") && schema.get("default").is_none();
-                !value.is_null() || of(key).is_none_or(|schema| !drops(schema))
-            });
-            for (key, schema) in known.into_iter().flatten() {
-                let Some(default) = schema.get("default") else {
-                    continue;
-                };
-                let nothing = |value: &Value| value.is_null() && !is(schema, "nullable");
-                if map.get(key).is_none_or(nothing) {
-                    map.insert(key.clone(), default.clone());
-                }
-            }
-            for (key, value) in map.iter_mut() {
-                if let Some(schema) = of(key) {
-                    self::default(schema, value);
-                }
-            }
-        }
-        Value::Array(items) => {
-            if let Some(schema) = schema.get("items") {
-                items
-                    .iter_mut()
-                    .for_each(|item| self::default(schema, item));
-            }
-        }
-        _ => {}
-    }
-}
 
 /// Adds schema violations to `causes`. Values that are unchanged from `old` are not validated (ratcheting).
 pub(crate) fn validate(
@@ -113,7 +20,7 @@ pub(crate) fn validate(
     path: &str,
     causes: &mut Vec<Cause>,
 ) {
-    if old == Some(value) || value.is_null() && is(schema, "nullable") {
+    if old == Some(value) || value.is_null() && is_enabled(schema, "nullable") {
         return;
     }
     let before = causes.len();
@@ -147,7 +54,7 @@ fn type_name(value: &Value) -> &'static str {
 fn check_type(schema: &Value, value: &Value, path: &str, causes: &mut Vec<Cause>) {
     let found = type_name(value);
     let whole = || value.as_f64().is_some_and(|number| number.fract() == 0.0);
-    if is(schema, "x-kubernetes-int-or-string") {
+    if is_enabled(schema, "x-kubernetes-int-or-string") {
         if !["integer", "string"].contains(&found) && !whole() {
             wrong_type(path, "integer,string", found, causes);
         }
@@ -345,14 +252,14 @@ fn check_number(schema: &Value, value: &Value, path: &str, causes: &mut Vec<Caus
     let limit = |key: &str| schema[key].as_f64();
     let or_equal = |exclusive| if exclusive { "" } else { " or equal to" };
     if let Some(least) = limit("minimum") {
-        let exclusive = is(schema, "exclusiveMinimum");
+        let exclusive = is_enabled(schema, "exclusiveMinimum");
         if number < least || exclusive && number <= least {
             let why = format!("should be greater than{} {least}", or_equal(exclusive));
             body(path, value, &why, causes);
         }
     }
     if let Some(most) = limit("maximum") {
-        let exclusive = is(schema, "exclusiveMaximum");
+        let exclusive = is_enabled(schema, "exclusiveMaximum");
         if number > most || exclusive && number >= most {
             let why = format!("should be less than{} {most}", or_equal(exclusive));
             body(path, value, &why, causes);
