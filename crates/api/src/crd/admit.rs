@@ -1,6 +1,8 @@
 //! Defaults, prunes and validates a manifest against a CRD's schema, without an API server.
 
-use serde_json::{Map, Value};
+use serde_json::Value;
+
+use super::structural;
 
 /// The problems that [`admit`] found.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -25,20 +27,13 @@ pub fn admit(crds: &[Value], manifest: &mut Value) -> Option<Admitted> {
             continue;
         }
         if let Some(value) = manifest.get_mut(name) {
-            walk(schema, value, name, &mut admitted);
+            structural::default(schema, value);
+            validate(schema, value, name, &mut admitted.refused);
         } else if required(root).any(|known| known == name) {
             admitted.refused.push(format!("{name}: it is required"));
         }
     }
-    if let Some(object) = manifest.as_object_mut() {
-        object.retain(|name, _| {
-            let known = properties.contains_key(name);
-            if !known {
-                admitted.unknown.push(name.clone());
-            }
-            known
-        });
-    }
+    structural::prune(root, manifest, "", true, &mut admitted.unknown);
     Some(admitted)
 }
 
@@ -64,60 +59,29 @@ fn required(schema: &Value) -> impl Iterator<Item = &str> {
     names.into_iter().flatten().filter_map(Value::as_str)
 }
 
-fn walk(schema: &Value, value: &mut Value, path: &str, admitted: &mut Admitted) {
+fn validate(schema: &Value, value: &Value, path: &str, refused: &mut Vec<String>) {
     if let Some(wrong) = wrong(schema, value) {
-        admitted.refused.push(format!("{path}: {wrong}"));
+        refused.push(format!("{path}: {wrong}"));
         return;
     }
     match value {
-        Value::Object(object) => members(schema, object, path, admitted),
-        Value::Array(items) => {
-            if let Some(schema) = schema.get("items") {
-                for (index, item) in items.iter_mut().enumerate() {
-                    walk(schema, item, &format!("{path}[{index}]"), admitted);
+        Value::Object(object) => {
+            let missing = required(schema).filter(|name| !object.contains_key(*name));
+            refused.extend(missing.map(|name| format!("{path}.{name}: it is required")));
+            let others = schema.get("additionalProperties");
+            // Defaulting has dropped the nulls that the schema doesn't allow.
+            for (name, value) in object.iter().filter(|(_, value)| !value.is_null()) {
+                if let Some(schema) = schema["properties"].get(name).or(others) {
+                    validate(schema, value, &format!("{path}.{name}"), refused);
                 }
             }
         }
+        Value::Array(items) => {
+            for (index, item) in items.iter().enumerate() {
+                validate(&schema["items"], item, &format!("{path}[{index}]"), refused);
+            }
+        }
         _ => {}
-    }
-}
-
-fn members(schema: &Value, object: &mut Map<String, Value>, path: &str, admitted: &mut Admitted) {
-    let none = Map::new();
-    let properties = schema
-        .get("properties")
-        .and_then(Value::as_object)
-        .unwrap_or(&none);
-    let others = schema
-        .get("additionalProperties")
-        .filter(|others| others.is_object());
-    let keeps = schema.get("x-kubernetes-preserve-unknown-fields") == Some(&Value::Bool(true));
-    // A null counts as an unset field.
-    object.retain(|_, value| !value.is_null());
-    for (name, schema) in properties {
-        if !object.contains_key(name)
-            && let Some(default) = schema.get("default")
-        {
-            object.insert(name.clone(), default.clone());
-        }
-    }
-    for name in required(schema).filter(|name| !object.contains_key(*name)) {
-        admitted
-            .refused
-            .push(format!("{path}.{name}: it is required"));
-    }
-    let mut unknown = Vec::new();
-    for (name, value) in object.iter_mut() {
-        let inner = format!("{path}.{name}");
-        match properties.get(name).or(others) {
-            Some(schema) => walk(schema, value, &inner, admitted),
-            None if keeps || properties.is_empty() => {}
-            None => unknown.push(name.clone()),
-        }
-    }
-    for name in unknown {
-        object.remove(&name);
-        admitted.unknown.push(format!("{path}.{name}"));
     }
 }
 
@@ -214,7 +178,7 @@ mod tests {
     fn unknown_fields_are_dropped_and_reported() {
         let (stored, found) = admitted(&json!({"resourceSelectors": selector(),
             "polcy": {}, "policy": {"placmentType": "PickAll"}}));
-        assert_eq!(found.unknown, ["spec.policy.placmentType", "spec.polcy"]);
+        assert_eq!(found.unknown, ["spec.polcy", "spec.policy.placmentType"]);
         assert_eq!(stored["spec"].get("polcy"), None);
         assert_eq!(
             stored["spec"]["policy"],
@@ -261,5 +225,17 @@ mod tests {
     fn kind_without_a_crd_is_not_checked() {
         let mut other = json!({"apiVersion": "v1", "kind": "Pod"});
         assert_eq!(admit(&super::super::hub_crds().unwrap(), &mut other), None);
+    }
+
+    #[test]
+    fn null_stays_only_in_a_free_form_field() {
+        let object = json!({"apiVersion": "v1", "kind": "ConfigMap", "data": null});
+        let mut envelope = json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1",
+            "kind": "ResourceEnvelope", "data": {"a": object}});
+        admit(&super::super::hub_crds().unwrap(), &mut envelope).unwrap();
+        assert_eq!(envelope["data"]["a"], object);
+
+        let (stored, _) = admitted(&json!({"resourceSelectors": selector(), "policy": null}));
+        assert_eq!(stored["spec"].get("policy"), None);
     }
 }
