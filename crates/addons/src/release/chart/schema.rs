@@ -25,14 +25,16 @@ pub(super) fn confine(schema: &mut Value) -> Vec<String> {
         root.retain(|key, _| !BASES.contains(&key.as_str()));
     }
     let mut removed = Vec::new();
-    visit(schema, Base::Root, &mut removed);
+    // Try it on a copy first, because `loosen` must still see the references.
+    visit(&mut schema.clone(), Base::Root, &mut removed);
     if !removed.is_empty() {
         loosen(schema);
     }
+    visit(schema, Base::Root, &mut Vec::new());
     removed
 }
 
-/// Removes the keywords that may reject valid values because of a reference that is gone from another place.
+/// Removes the keywords that may reject valid values once a reference is gone, from them or from another place.
 fn loosen(value: &mut Value) {
     match value {
         Value::Array(items) => items.iter_mut().for_each(loosen),
@@ -86,9 +88,8 @@ fn visit(value: &mut Value, mut base: Base, removed: &mut Vec<String>) {
                 }
                 Some(draft) if key == "$schema" => is_built_in(draft),
                 _ => {
-                    let before = removed.len();
                     visit(field, base, removed);
-                    removed.len() == before || !INVERTING.contains(&key.as_str())
+                    true
                 }
             });
         }
@@ -146,6 +147,11 @@ mod tests {
                 json!({"$ref": "file:///a", "$dynamicRef": "b.json#c"}),
                 json!({}),
                 2,
+            ),
+            (
+                json!({"properties": {"if": away}}),
+                json!({"properties": {"if": {}}}),
+                1,
             ),
             (json!({"enum": [away]}), json!({"enum": [{}]}), 1),
             (
