@@ -157,6 +157,16 @@ fn item_name<'a>(object: &'a Value, pointer: &str) -> Option<&'a Value> {
 }
 
 impl Marked {
+    /// A manifest with generated fields, still without the cluster's object.
+    #[must_use]
+    pub fn of(manifest: &Manifest) -> Option<Self> {
+        Some(Self {
+            generated: Generated::of(&manifest.object)?,
+            object: manifest.object.clone(),
+            live: None,
+        })
+    }
+
     fn field(&self, pointer: &str) -> String {
         format!("{pointer} of {}", ObjectId::of(&self.object))
     }
@@ -267,23 +277,15 @@ pub fn adapt(all: &mut [Marked]) -> Result<(), String> {
     Ok(())
 }
 
-/// The manifests after [`adapt`]. `live` returns the cluster's object for a manifest with generated fields.
+/// The manifests after [`adapt`]. `marked` has those with generated fields, by their position.
 ///
 /// # Errors
 /// See [`adapt`].
 pub fn adapted(
     manifests: &[Arc<Manifest>],
-    mut live: impl FnMut(&Manifest) -> Option<Live>,
+    marked: BTreeMap<usize, Marked>,
 ) -> Result<Vec<Arc<Manifest>>, String> {
-    let found = manifests.iter().enumerate().filter_map(|(at, manifest)| {
-        let marked = Marked {
-            generated: Generated::of(&manifest.object)?,
-            object: manifest.object.clone(),
-            live: live(manifest),
-        };
-        Some((at, marked))
-    });
-    let (positions, mut marked): (Vec<_>, Vec<_>) = found.unzip();
+    let (positions, mut marked): (Vec<_>, Vec<_>) = marked.into_iter().unzip();
     adapt(&mut marked)?;
     let mut adapted = manifests.to_vec();
     for (at, marked) in positions.into_iter().zip(marked) {

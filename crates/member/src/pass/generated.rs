@@ -1,12 +1,12 @@
 //! Reads the generated values that a cluster keeps, and puts them into the manifests ([`windlass_render::generated`]).
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kube::ResourceExt;
 use windlass_api::work::AppliedWork;
 use windlass_cluster::ApiError;
-use windlass_render::generated::{self, Generated, Live};
+use windlass_render::generated::{self, Live, Marked};
 use windlass_render::manifest::{Manifest, ManifestId};
 
 use crate::client::connection::Connection;
@@ -27,15 +27,21 @@ pub(crate) async fn with_own_values(
     if !generated::any(manifests) {
         return Ok(Ok(Arc::clone(manifests)));
     }
-    let mut found = HashMap::new();
-    for manifest in manifests.iter().filter(|it| it.problem.is_none()) {
-        if Generated::of(&manifest.object).is_some_and(|it| it.needs_live()) {
-            let live = read(connection, watches, work, &manifest.id).await?;
-            found.insert(&manifest.id, live);
+    let mut all = BTreeMap::<usize, Marked>::new();
+    for (at, manifest) in manifests.iter().enumerate() {
+        let Some(mut marked) = Marked::of(manifest) else {
+            continue;
+        };
+        if manifest.problem.is_some() {
+            // A refused duplicate must not look like an object that the cluster lacks.
+            let first = all.iter().find(|(it, _)| manifests[**it].id == manifest.id);
+            marked.live = first.and_then(|(_, it)| it.live.clone());
+        } else if marked.generated.needs_live() {
+            marked.live = read(connection, watches, work, &manifest.id).await?;
         }
+        all.insert(at, marked);
     }
-    let live = |it: &Manifest| found.get(&it.id).cloned().flatten();
-    Ok(generated::adapted(manifests, live).map(Arc::from))
+    Ok(generated::adapted(manifests, all).map(Arc::from))
 }
 
 async fn read(

@@ -3,11 +3,12 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use windlass_api::collections::CollectMap;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::pull::Work;
 use windlass_render::ObjectId;
 use windlass_render::fields::store_strings;
-use windlass_render::generated::{Live, adapted};
+use windlass_render::generated::{Live, Marked, adapted};
 use windlass_render::manifest::Manifest;
 
 /// Whether a manifest is withheld from the agent. If an object is also in another Work, the agent reports that
@@ -60,5 +61,10 @@ pub fn keep_generated(
             is_ours: true,
         })
     };
-    adapted(manifests, placed)
+    let marked = manifests.iter().enumerate().filter_map(|(at, manifest)| {
+        let mut marked = Marked::of(manifest)?;
+        marked.live = placed(manifest);
+        Some((at, marked))
+    });
+    adapted(manifests, marked.collect_map())
 }
