@@ -205,6 +205,15 @@ pub fn pack_app(
     filled(&format!("{base}-part"), namespace, items, LARGEST_OF_APP)
 }
 
+/// Checks one object for [`pack_app`].
+///
+/// # Errors
+/// It is too large for an envelope.
+#[doc(hidden)]
+pub fn check_size(object: &Value) -> Result<(), RenderError> {
+    Item::of(object, &ObjectId::of(object), true).map(drop)
+}
+
 fn filled(
     prefix: &str,
     namespace: Option<&str>,

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 use windlass_addons::manifests::{KindScope, defined_kinds, identify, settle};
-use windlass_addons::pack::pack_app;
+use windlass_addons::pack::check_size;
 use windlass_api::division::DIVIDE_REPLICAS;
 use windlass_api::names::{is_hub_namespace, is_name};
 use windlass_api::placement::EnvelopeIdentifier;
@@ -386,7 +386,7 @@ impl Rules<'_> {
                  hub, and add a selector for it to the placement"
             ));
         }
-        if let Err(error) = pack_app(&self.key.name, None, vec![object.clone()]) {
+        if let Err(error) = check_size(object) {
             return Some(error.to_string());
         }
         if !self.key.namespace.is_empty() {
