@@ -10,8 +10,7 @@
 
 use windlass_plan::works::agent::order::Place;
 use windlass_plan::works::layout::{layout, packed};
-use windlass_plan::works::meta::is_current;
-use windlass_plan::works::plan::{Act, DesiredWorks};
+use windlass_plan::works::plan::DesiredWorks;
 
 use super::{Delivery, Sending};
 
@@ -21,17 +20,9 @@ impl Delivery {
         let (cluster, manifests) = (&sending.binding.spec.target_cluster, &sending.manifests);
         let mut places;
         (desired.groups, places) = layout(manifests);
-        let is_written = |desired: &DesiredWorks| {
-            let items = self.pull.plan(cluster, desired).items;
-            items.iter().all(|item| match &item.act {
-                Act::Keep => true,
-                Act::Replace(live) => is_current(live, item.digest),
-                Act::Create | Act::Wait => false,
-            })
-        };
         if self.members.reads_packs(cluster)
             && let Some(packs) = packed::layout(manifests, |it| self.sizes.of(it))
-            && !is_written(desired)
+            && !self.pull.plan(cluster, desired).is_written()
         {
             (desired.groups, places) = packs;
         }

@@ -117,6 +117,16 @@ pub struct Item {
     pub act: Act,
 }
 
+impl Item {
+    fn changes_content(&self) -> bool {
+        match &self.act {
+            Act::Create => true,
+            Act::Replace(live) => !is_current(live, self.digest),
+            Act::Keep | Act::Wait => false,
+        }
+    }
+}
+
 /// The writes that give a binding its Works.
 #[derive(Clone, Debug, Default)]
 pub struct Plan {
@@ -132,12 +142,15 @@ pub struct Plan {
 impl Plan {
     /// Whether the agent gets new content.
     fn changes_content(&self) -> bool {
-        let changes = |item: &Item| match &item.act {
-            Act::Create => true,
-            Act::Replace(live) => !is_current(live, item.digest),
-            Act::Keep | Act::Wait => false,
-        };
-        !self.delete.is_empty() || self.items.iter().any(changes)
+        !self.delete.is_empty() || self.items.iter().any(Item::changes_content)
+    }
+
+    /// Whether all desired Works exist with their content.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_written(&self) -> bool {
+        let is_due = |item: &Item| item.changes_content() || matches!(item.act, Act::Wait);
+        !self.items.iter().any(is_due)
     }
 
     /// Whether there is nothing to write.
