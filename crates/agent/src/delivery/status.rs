@@ -16,7 +16,7 @@ use windlass_api::raw::RawObject;
 use windlass_api::{Condition, Time};
 use windlass_plan::works::agent::order::Version;
 use windlass_plan::works::agent::report::{AgentReport, State};
-use windlass_plan::works::meta::needs_reporting;
+use windlass_plan::works::meta::{has_details, needs_reporting};
 use windlass_render::availability::Availability;
 use windlass_render::differences::{DiffKind, ObjectDiff};
 use windlass_render::manifest::ManifestId;
@@ -79,10 +79,7 @@ fn only_waits(entry: &ManifestCondition) -> bool {
         ManifestReason::ManifestNotAvailableYet,
     ];
     let is_wait = |it: &Condition| waits.iter().any(|reason| it.reason == reason.as_str());
-    entry.conditions.iter().any(is_wait)
-        && entry.drift_details.is_none()
-        && entry.diff_details.is_none()
-        && entry.back_reported_status.is_none()
+    entry.conditions.iter().any(is_wait) && !has_details(entry)
 }
 
 /// Shortens a status until it has at most `room` bytes.

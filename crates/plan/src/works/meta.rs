@@ -215,13 +215,20 @@ fn trim_marks(work: &mut WorkMeta) {
 #[doc(hidden)]
 #[must_use]
 pub fn needs_reporting(manifest: &ManifestCondition) -> bool {
-    manifest.drift_details.is_some()
-        || manifest.diff_details.is_some()
-        || manifest.back_reported_status.is_some()
+    has_details(manifest)
         || manifest
             .conditions
             .iter()
             .any(|c| status(c) != Status::True)
+}
+
+/// Whether an entry reports anything besides its conditions.
+#[doc(hidden)]
+#[must_use]
+pub const fn has_details(manifest: &ManifestCondition) -> bool {
+    manifest.drift_details.is_some()
+        || manifest.diff_details.is_some()
+        || manifest.back_reported_status.is_some()
 }
 
 /// The placement that a Work belongs to.
