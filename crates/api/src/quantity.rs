@@ -148,3 +148,10 @@ fn shift(amount: i128, exponent: i64) -> Result<(i128, bool), QuantityError> {
         (None, false) => Ok((1, false)),
     }
 }
+
+/// A size such as `2Gi`, in whole bytes.
+#[doc(hidden)]
+#[must_use]
+pub fn bytes(text: &str) -> Option<u64> {
+    u64::try_from(nanos(text)? / 1_000_000_000).ok()
+}

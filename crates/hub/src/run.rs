@@ -11,6 +11,7 @@ use windlass_addons::render::{self, Renderer};
 use windlass_aggregator::StatusForm;
 use windlass_api::ObjectKey;
 use windlass_api::names::HUB_NAMESPACE;
+use windlass_api::quantity;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::lease::step::Timing;
 use windlass_cluster::lease::unused;
@@ -34,7 +35,7 @@ use crate::override_snapshots::OverrideActor;
 use crate::placement::actor::Actor;
 use crate::queues::Queues;
 use crate::select::Resources;
-use crate::storage::{self, Storage};
+use crate::storage::Storage;
 use crate::world::World;
 
 /// Field manager of every write on the hub, and name of the lease.
@@ -157,6 +158,10 @@ pub async fn run_in_context(
     run_with(options, settings, shutdown).await
 }
 
+/// The default of etcd's `--quota-backend-bytes`, and of the hub's `--etcd-quota`.
+#[doc(hidden)]
+pub const DEFAULT_ETCD_QUOTA: &str = "2Gi";
+
 /// The options that [`HubOptions`] can't get without breaking its users.
 #[doc(hidden)]
 #[derive(Clone, Debug)]
@@ -176,7 +181,7 @@ impl Default for Settings {
             context: None,
             data_retention: DEFAULT_RETENTION,
             providers: Providers::default(),
-            etcd_quota: storage::DEFAULT_QUOTA,
+            etcd_quota: quantity::bytes(DEFAULT_ETCD_QUOTA).unwrap_or_default(),
         }
     }
 }

@@ -19,9 +19,6 @@ use crate::members::{DeliveryKind, Members};
 use crate::pull::packs::COMPRESSION;
 use crate::world::World;
 
-/// The default of etcd's `--quota-backend-bytes`, and of the hub's `--etcd-quota`.
-pub(crate) const DEFAULT_QUOTA: u64 = 2 << 30;
-
 /// A smaller app fills etcd so slowly that its stored Works warn early enough. Scrapes skip its bindings.
 const LARGE: usize = 64 << 10;
 

@@ -8,6 +8,7 @@ use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::quantity;
 use windlass_client::Failure;
 use windlass_cluster::Rate;
+use windlass_hub::run::DEFAULT_ETCD_QUOTA;
 use windlass_hub::{ExternalUnset, HubOptions, StatusForm};
 
 use super::kubefleet_flags::{self, WithoutEffect};
@@ -59,7 +60,7 @@ pub struct Args {
     #[arg(long, env = "WINDLASS_DATA_RETENTION", default_value = "24h", value_parser = retention)]
     pub data_retention: Duration,
     /// How much the etcd of the hub's cluster may hold. The alert WindlassEtcdFilling compares the hub's objects with it.
-    #[arg(long, env = "WINDLASS_ETCD_QUOTA", default_value = "2Gi", value_parser = bytes)]
+    #[arg(long, env = "WINDLASS_ETCD_QUOTA", default_value = DEFAULT_ETCD_QUOTA, value_parser = bytes)]
     pub etcd_quota: u64,
     /// Create a ClusterProfile (multicluster.x-k8s.io) for each member cluster, if that kind is installed.
     #[arg(long, env = "WINDLASS_ENABLE_CLUSTER_INVENTORY_APIS", default_value = "true", action = clap::ArgAction::Set,
@@ -124,8 +125,7 @@ fn retention(text: &str) -> Result<Duration, String> {
 }
 
 fn bytes(text: &str) -> Result<u64, String> {
-    let bytes = quantity::nanos(text).and_then(|nanos| u64::try_from(nanos / 1_000_000_000).ok());
-    let bytes = bytes.filter(|bytes| *bytes > 0);
+    let bytes = quantity::bytes(text).filter(|bytes| *bytes > 0);
     bytes.ok_or_else(|| "use a size such as 2Gi or 8Gi".to_owned())
 }
 
