@@ -16,12 +16,12 @@
 //! waiting for the watch. Deletions are remembered for a while, so that a late answer can't restore an object.
 
 mod content;
+mod delta;
 mod feed;
 mod field;
 mod object;
 pub mod once;
 mod outage;
-mod packed;
 mod set;
 mod sizes;
 mod slot;
@@ -45,9 +45,9 @@ use serde::de::DeserializeOwned;
 use crate::error::ApiError;
 use crate::managed_fields::decode_without;
 use content::SharedStore;
-use object::{Object, ObjectCodec, trim_metadata, typed};
 #[doc(hidden)]
-pub use packed::Packed;
+pub use delta::DeltaText;
+use object::{Object, ObjectCodec, trim_metadata, typed};
 pub use set::CacheSet;
 pub use slot::Similar;
 use slot::{Codec, Slot};
@@ -198,8 +198,8 @@ where
         Self::detached(name, options).watch(name, api, config)
     }
 
-    /// As [`Self::start`], for very many similar objects. Those that were not used for a while take about a tenth of
-    /// the memory, and reading them takes longer.
+    /// As [`Self::start`], for very many similar objects. Those that were not used for a while are delta-encoded: they
+    /// take about a tenth of the memory, and reading them takes longer.
     #[must_use]
     pub fn start_packed(
         name: &'static str,
@@ -245,7 +245,7 @@ where
         typed(slot.object())
     }
 
-    /// Whether there is an object with that key. This does not decode a packed object.
+    /// Whether there is an object with that key. This does not decode a delta-encoded object.
     #[doc(hidden)]
     #[must_use]
     pub fn contains(&self, key: &ObjectKey) -> bool {
@@ -275,7 +275,7 @@ where
         )
     }
 
-    /// The keys of the objects that have `value` in an index. This does not decode packed objects.
+    /// The keys of the objects that have `value` in an index. This does not decode delta-encoded objects.
     #[must_use]
     pub fn keys_by_index(&self, index: &'static str, value: &str) -> Vec<ObjectKey> {
         self.content.by_index(index, value, |key, _| key.clone())

@@ -123,10 +123,10 @@ impl SharedStore {
         (key, (!is_known).then(|| store.slot(object)))
     }
 
-    /// As [`Self::row`], for a page that others follow. The first list of a packed cache is stored and reported at
-    /// once, because its objects would be packed before the list ends, and be unpacked again only for the report.
+    /// As [`Self::row`], for a page that others follow. The first list of a cache of deltas is stored and reported at
+    /// once, because its objects would be encoded before the list ends, and be decoded again only for the report.
     pub(super) fn early_row(&self, object: Arc<dyn Object>) -> Listed {
-        if self.synced.get() || !self.store.read().packs() {
+        if self.synced.get() || !self.store.read().has_deltas() {
             return self.row(object);
         }
         let (key, slot) = self.row(object);

@@ -1,7 +1,7 @@
 //! One state of an object in a cache.
 //!
 //! A decoded object takes several KiB. In caches that grow with placements times clusters, only the objects that were
-//! used recently stay decoded. The others are [`Packed`], and are decoded again when somebody reads them.
+//! used recently stay decoded. The others become a [`DeltaText`], and are decoded again when somebody reads them.
 
 use std::any::{Any, TypeId};
 use std::collections::VecDeque;
@@ -15,11 +15,11 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use super::delta::DeltaText;
 use super::object::{Object, trim_metadata};
-use super::packed::Packed;
 use crate::testing;
 
-/// How many objects that can be packed stay decoded, in the whole process. A large one counts as several.
+/// How many objects that can be delta-encoded stay decoded, in the whole process. A large one counts as several.
 static DECODED: LazyLock<usize> = LazyLock::new(|| {
     let given = testing::setting("WINDLASS_DECODED_OBJECTS");
     given
@@ -36,7 +36,7 @@ static RECENT: Mutex<Recent> = Mutex::new(Recent {
     weight: 0,
 });
 
-/// The decoded objects that can be packed, oldest first, each with its weight.
+/// The decoded objects that can be delta-encoded, oldest first, each with its weight.
 struct Recent {
     slots: VecDeque<(Weak<Slot>, usize)>,
     weight: usize,
@@ -76,7 +76,7 @@ fn memory_of(value: &Value) -> usize {
     }
 }
 
-/// Which objects of a kind are similar, and so are packed together.
+/// Which objects of a kind are similar, and so share a template.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub enum Similar {
@@ -86,7 +86,7 @@ pub enum Similar {
     ByLabel(&'static str),
 }
 
-/// Packs and unpacks the objects of a cache.
+/// Encodes and decodes the objects of a cache.
 pub(super) struct Codec {
     similar: Similar,
     type_: TypeId,
@@ -111,14 +111,14 @@ impl Codec {
         }
     }
 
-    fn pack(&self, object: &dyn Object) -> Option<Packed> {
+    fn encode_delta(&self, object: &dyn Object) -> Option<DeltaText> {
         let metadata = object.metadata();
         let name = match self.similar {
             Similar::ByKey => metadata.name.as_ref(),
             Similar::ByLabel(key) => metadata.labels.as_ref().and_then(|all| all.get(key)),
         };
         let family = (self.type_, &metadata.namespace, name);
-        Some(Packed::new(&(self.encode)(object)?, family))
+        Some(DeltaText::new(&(self.encode)(object)?, family))
     }
 }
 
@@ -143,7 +143,7 @@ impl<'a> Revision<'a> {
     }
 }
 
-/// One state of an object, decoded or packed. Everything that the store needs is available without decoding.
+/// One state of an object, decoded or delta-encoded. Everything that the store needs is available without decoding.
 pub(super) struct Slot {
     uid: Option<Box<str>>,
     resource_version: Option<Box<str>>,
@@ -154,11 +154,11 @@ pub(super) struct Slot {
     forms: Mutex<Forms>,
 }
 
-/// The decoded and the packed form of an object. At least one of them exists.
+/// The decoded and the delta-encoded form of an object. At least one of them exists.
 struct Forms {
     decoded: Option<Arc<dyn Object>>,
-    packed: Option<Packed>,
-    /// Whether somebody has read the object since it was last considered for packing.
+    delta: Option<DeltaText>,
+    /// Whether somebody has read the object since it was last considered for encoding.
     is_used: bool,
 }
 
@@ -177,7 +177,7 @@ impl Slot {
             codec,
             forms: Mutex::new(Forms {
                 decoded: Some(object),
-                packed: None,
+                delta: None,
                 is_used: false,
             }),
         });
@@ -200,19 +200,19 @@ impl Slot {
             forms.is_used = true;
             return object;
         }
-        let packed = self.codec.as_ref().zip(forms.packed.as_ref());
-        let object = packed
-            .and_then(|(codec, packed)| (codec.decode)(str::from_utf8(&packed.text()).ok()?).ok());
+        let delta = self.codec.as_ref().zip(forms.delta.as_ref());
+        let object = delta
+            .and_then(|(codec, delta)| (codec.decode)(str::from_utf8(&delta.text()).ok()?).ok());
         // Panic instead of returning nothing: a caller could treat a missing object as deleted.
         #[allow(clippy::expect_used, reason = "the text was encoded from this type")]
-        let object = object.expect("a packed object can be decoded");
+        let object = object.expect("a delta-encoded object can be decoded");
         forms.decoded = Some(Arc::clone(&object));
         drop(forms);
         self.note_decoded();
         object
     }
 
-    /// Makes room by packing the oldest objects that are not in use.
+    /// Makes room by encoding the oldest objects that are not in use.
     fn note_decoded(self: &Arc<Self>) {
         RECENT.lock().push(self);
         let surplus = std::iter::from_fn(|| RECENT.lock().pop_surplus());
@@ -223,16 +223,16 @@ impl Slot {
                 spared += 1;
                 RECENT.lock().push(&oldest);
             } else {
-                oldest.pack(&mut forms);
+                oldest.encode_delta(&mut forms);
             }
         }
     }
 
-    fn pack(&self, forms: &mut Forms) {
-        if let (None, Some(codec), Some(object)) = (&forms.packed, &self.codec, &forms.decoded) {
-            forms.packed = codec.pack(&**object);
+    fn encode_delta(&self, forms: &mut Forms) {
+        if let (None, Some(codec), Some(object)) = (&forms.delta, &self.codec, &forms.decoded) {
+            forms.delta = codec.encode_delta(&**object);
         }
-        if forms.packed.is_some() {
+        if forms.delta.is_some() {
             forms.decoded = None;
         }
     }
@@ -246,7 +246,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn old_objects_are_packed_and_read_back_unchanged() {
+    fn old_objects_are_delta_encoded_and_read_back_unchanged() {
         let object = |number: usize| -> DynamicObject {
             let object = json!({"apiVersion": "v1", "kind": "ConfigMap",
                 "metadata": {"name": "a", "uid": number.to_string(), "creationTimestamp": "2026-01-01T00:00:00Z"},

@@ -128,7 +128,7 @@ impl Store {
         }
     }
 
-    pub(super) const fn packs(&self) -> bool {
+    pub(super) const fn has_deltas(&self) -> bool {
         self.codec.is_some()
     }
 

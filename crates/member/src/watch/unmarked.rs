@@ -16,7 +16,7 @@ use kube::runtime::watcher;
 use parking_lot::Mutex;
 use serde_json::json;
 use windlass_api::ObjectKey;
-use windlass_cluster::cache::Packed;
+use windlass_cluster::cache::DeltaText;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{Cache, CacheOptions, Change};
 use windlass_render::manifest::ManifestId;
@@ -57,7 +57,7 @@ struct Stored {
     version: Option<String>,
     fingerprint: String,
     /// The object as JSON. Its copies on other clusters share most of that memory.
-    json: Packed,
+    json: DeltaText,
 }
 
 impl Stored {
@@ -66,7 +66,7 @@ impl Stored {
         Self {
             version: live.metadata.resource_version.clone(),
             fingerprint: fingerprint(&live.metadata, counts_generations(&id.kind)),
-            json: Packed::new(&json, id),
+            json: DeltaText::new(&json, id),
         }
     }
 }

@@ -33,13 +33,13 @@ impl Drop for Template {
 /// A text, stored as edits of a template. Each edit is three numbers and some bytes: how many bytes of the template to
 /// keep, how many to skip, and how many follow.
 #[doc(hidden)]
-pub struct Packed {
+pub struct DeltaText {
     template: Arc<Template>,
     edits: Box<[u8]>,
 }
 
-impl Packed {
-    /// Packs a text. Texts of one `family` are expected to be similar.
+impl DeltaText {
+    /// Encodes a text. Texts of one `family` are expected to be similar.
     #[must_use]
     pub fn new(text: &[u8], family: impl Hash) -> Self {
         let mut hasher = DefaultHasher::new();
@@ -126,7 +126,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn packed_text_round_trips_with_any_template() {
+    fn delta_round_trips_with_any_template() {
         let letters = |number: usize| {
             (0..number % 5).map(move |at| b"ab\""[number / 5 / 3_usize.pow(at as u32) % 3])
         };
@@ -139,7 +139,7 @@ mod tests {
             for text in &texts {
                 let edits = edits(&template.text, text).unwrap().into();
                 let template = Arc::clone(&template);
-                assert_eq!(Packed { template, edits }.text(), *text);
+                assert_eq!(DeltaText { template, edits }.text(), *text);
             }
         }
     }
@@ -149,10 +149,10 @@ mod tests {
         let text = |uid: &str, data: &str| {
             format!(r#"{{"uid":"{uid}","data":"{}"}}"#, data.repeat(1000)).into_bytes()
         };
-        let first = Packed::new(&text("1", "a"), 7);
-        let second = Packed::new(&text("22", "a"), 7);
+        let first = DeltaText::new(&text("1", "a"), 7);
+        let second = DeltaText::new(&text("22", "a"), 7);
         assert_eq!((second.edits.len(), second.text()), (15, text("22", "a")));
-        let other = Packed::new(&text("3", "b"), 7);
+        let other = DeltaText::new(&text("3", "b"), 7);
         assert!(!Arc::ptr_eq(&other.template, &first.template));
         let key = first.template.key;
         drop((first, second));
