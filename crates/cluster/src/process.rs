@@ -44,7 +44,7 @@ pub enum ProcessError {
     #[error("metrics can't be served on {0}: {1}")]
     Serve(SocketAddr, std::io::Error),
     /// Another process is the leader, or may be.
-    #[error("this process is no longer the leader: {0}; it exits and must be restarted")]
+    #[error("this process can't continue: {0}; it exits and must be restarted")]
     LeadershipLost(String),
 }
 
