@@ -1,6 +1,7 @@
 //! Checks the command line, and the texts that name its commands.
 
 mod manual;
+mod repository;
 mod suggestions;
 
 use clap::CommandFactory;

@@ -2,6 +2,7 @@
 
 mod command_pages;
 mod commands;
+mod field_reference;
 mod links;
 mod page;
 

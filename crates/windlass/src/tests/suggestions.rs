@@ -4,29 +4,21 @@
 //! A suggestion starts with `windlass` and a command. It ends with its text, at punctuation, or at two spaces. So write
 //! "to see why: windlass plan NAME", and not "windlass plan NAME says why".
 
-use std::path::{Path, PathBuf};
-
 use clap::{Parser, Subcommand};
 
+use super::repository::{files, root};
 use crate::Cli;
 use crate::commands::Command;
 
 /// Texts that name a command without suggesting it.
 const MENTIONS: [&str; 2] = ["windlass run approve", r"windlass dashboard form\0"];
 
-fn sources(folder: &Path, found: &mut Vec<PathBuf>) {
-    for entry in std::fs::read_dir(folder).unwrap() {
-        let path = entry.unwrap().path();
-        let name = path.file_name().unwrap().to_str().unwrap();
-        if ["tests", "tests.rs"].contains(&name) || name.ends_with("_test.rs") {
-            continue;
-        }
-        if path.is_dir() {
-            sources(&path, found);
-        } else if name.ends_with(".rs") {
-            found.push(path);
-        }
-    }
+fn is_product_source(path: &str) -> bool {
+    let parts = Vec::from_iter(path.split('/'));
+    let is_test = |name: &&str| ["tests", "tests.rs"].contains(name) || name.ends_with("_test.rs");
+    matches!(parts[..], ["crates", _, "src", ..])
+        && path.ends_with(".rs")
+        && !parts.iter().any(is_test)
 }
 
 /// The string literals of a source before its tests, with continued lines joined.
@@ -106,19 +98,15 @@ fn problem(words: &[String]) -> Option<String> {
 
 #[test]
 fn every_suggested_command_is_complete() {
-    let mut files = Vec::new();
-    for folder in std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("..")).unwrap() {
-        sources(&folder.unwrap().path().join("src"), &mut files);
-    }
     let (mut checked, mut problems) = (0, Vec::new());
-    for file in files {
-        let texts = literals(&std::fs::read_to_string(&file).unwrap());
+    for file in files().iter().filter(|it| is_product_source(it)) {
+        let texts = literals(&std::fs::read_to_string(root().join(file)).unwrap());
         let texts = texts
             .iter()
             .filter(|text| !MENTIONS.contains(&text.as_str()));
         for words in texts.flat_map(|text| suggestions(text)) {
             checked += 1;
-            let place = format!("{}: {}", file.display(), words.join(" "));
+            let place = format!("{file}: {}", words.join(" "));
             problems.extend(
                 problem(&words).map(|why| format!("{place}\n  {}", why.lines().next().unwrap())),
             );

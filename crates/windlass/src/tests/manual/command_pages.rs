@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use clap::builder::StyledStr;
 use clap::{Arg, Command, CommandFactory};
 
-use super::page::root;
 use crate::Cli;
+use crate::tests::repository::assert_generated;
 
 const FOLDER: &str = "docs/reference/commands";
 const UPDATE: &str = "WINDLASS_RECORD=1 hack/test command_pages";
@@ -127,24 +127,7 @@ fn pages() -> BTreeMap<String, String> {
 
 #[test]
 fn command_pages_match_the_help() {
-    let (folder, pages) = (root().join(FOLDER), pages());
-    if std::env::var_os("WINDLASS_RECORD").is_some() {
-        drop(std::fs::remove_dir_all(&folder));
-        std::fs::create_dir(&folder).unwrap();
-        for (file, page) in &pages {
-            std::fs::write(folder.join(file), page).unwrap();
-        }
-    }
-    for (file, page) in &pages {
-        let found = std::fs::read_to_string(folder.join(file)).unwrap_or_default();
-        assert!(found == *page, "{FOLDER}/{file} is outdated; run: {UPDATE}");
-    }
-    let files = std::fs::read_dir(&folder).unwrap().count();
-    assert_eq!(
-        files,
-        pages.len(),
-        "{FOLDER} has other files; run: {UPDATE}"
-    );
+    assert_generated(FOLDER, &pages(), UPDATE);
 }
 
 #[test]

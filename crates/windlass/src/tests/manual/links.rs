@@ -1,6 +1,7 @@
 //! Each link, and each path that a page, a message or an alert names, leads somewhere.
 
-use super::page::{Page, Target, files, pages, root};
+use super::page::{Page, Target, pages};
+use crate::tests::repository::{files, root};
 
 /// The pages that released binaries and charts name. Their paths must keep leading to the content.
 const PRINTED_BY_RELEASES: [&str; 15] = [

@@ -1,12 +1,11 @@
 //! Reads the Markdown files of the repository.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::LazyLock;
 
 use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd};
 
-/// The folders that have pages, sources or manifests.
-const FOLDERS: [&str; 7] = ["crates", "crds", "deploy", "docs", "e2e", "hack", "tests"];
+use crate::tests::repository::{files, root};
 
 #[derive(Default)]
 pub struct Page {
@@ -28,30 +27,6 @@ pub struct Page {
 pub struct Target {
     pub path: String,
     pub anchor: Option<String>,
-}
-
-pub fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
-}
-
-/// The paths of the repository's files.
-pub fn files() -> Vec<String> {
-    let (mut files, mut folders) = (Vec::new(), vec![String::new()]);
-    while let Some(folder) = folders.pop() {
-        for entry in std::fs::read_dir(root().join(&folder))
-            .unwrap()
-            .map(Result::unwrap)
-        {
-            let path = format!("{folder}{}", entry.file_name().display());
-            if entry.path().is_file() {
-                files.push(path);
-            } else if !folder.is_empty() || FOLDERS.contains(&path.as_str()) {
-                folders.push(path + "/");
-            }
-        }
-    }
-    files.sort();
-    files
 }
 
 pub fn pages() -> &'static [Page] {

@@ -1,11 +1,11 @@
 //! Generates `docs/reference/fields` from the CRDs.
-#![allow(clippy::unwrap_used, reason = "a test that can't continue fails")]
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
 use serde_json::{Value, json};
 use windlass_api::crd::all_crds;
+
+use crate::tests::repository::assert_generated;
 
 const COMMAND: &str = "WINDLASS_RECORD=1 hack/test field_reference";
 
@@ -217,30 +217,7 @@ fn pages() -> BTreeMap<String, String> {
 
 #[test]
 fn field_pages_match_the_crds() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/fields");
-    let pages = pages();
-    if std::env::var_os("WINDLASS_RECORD").is_some() {
-        if folder.exists() {
-            std::fs::remove_dir_all(&folder).unwrap();
-        }
-        std::fs::create_dir(&folder).unwrap();
-        for (file, page) in &pages {
-            std::fs::write(folder.join(file), page).unwrap();
-        }
-    }
-    for (file, page) in &pages {
-        let found = std::fs::read_to_string(folder.join(file)).unwrap_or_default();
-        assert!(
-            found == *page,
-            "docs/reference/fields/{file} is outdated; run: {COMMAND}"
-        );
-    }
-    let files = std::fs::read_dir(&folder).unwrap().count();
-    assert_eq!(
-        files,
-        pages.len(),
-        "docs/reference/fields has other files; run: {COMMAND}"
-    );
+    assert_generated("docs/reference/fields", &pages(), COMMAND);
 }
 
 #[test]
