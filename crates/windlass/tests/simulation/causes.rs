@@ -14,8 +14,8 @@ use crate::alone;
 use crate::apps::rolling;
 use crate::fleet::options;
 use crate::fleet::{Fleet, HUB, Template, address, apply, ask, epoch};
+use crate::oracle::view::BINDINGS;
 
-const BINDINGS: &str = "clusterresourcebindings.placement.kubernetes-fleet.io";
 const MEMBER: &str = "member-1";
 const PULL: &str = "can't pull image \"missing:1\" (ImagePullBackOff)";
 

@@ -16,11 +16,10 @@ use windlass_sim::{Server, text};
 
 use crate::apps::{placement, rolling};
 use crate::fleet::{HUB, apply, ask, merge};
-use crate::oracle::view::condition;
+use crate::oracle::view::{BINDINGS, condition};
 use crate::scale::{PLACEMENTS, is_available, joined, start, write};
 use crate::{alone, reconciles};
 
-const BINDINGS: &str = "clusterresourcebindings.placement.kubernetes-fleet.io";
 /// Each request to a member takes this long.
 const DELAY: Duration = Duration::from_millis(100);
 /// The answer to a write on a member takes this much longer.

@@ -9,11 +9,9 @@ use super::crowd::Crowd;
 use crate::apps::large::{self, CONFIGS, NAME};
 use crate::apps::{path, path_of};
 use crate::fleet::{HUB, delete, merge};
-use crate::oracle::view::condition;
+use crate::oracle::conduct::WORKS;
+use crate::oracle::view::{BINDINGS, condition};
 use crate::scale::{PLACEMENTS, is_available, start, write};
-
-const WORKS: &str = "works.placement.kubernetes-fleet.io";
-const BINDINGS: &str = "clusterresourcebindings.placement.kubernetes-fleet.io";
 
 /// The bytes that etcd stores for Works and bindings in the next minute. Each write stores its whole object.
 async fn written(crowd: &Crowd) -> usize {

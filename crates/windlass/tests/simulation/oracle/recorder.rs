@@ -242,10 +242,7 @@ impl Recorder {
 
     fn run(&self, scene: &Scene<'_>, object: &Value) -> Run {
         let (status, app) = (&object["status"], scene.wish.name);
-        let snapshot = format!(
-            "{app}-{}-snapshot",
-            text(status, "/resourceSnapshotIndexUsed")
-        );
+        let snapshot = view::snapshot_name(app, text(status, "/resourceSnapshotIndexUsed"));
         let content = self.contents.get(&snapshot).copied().unwrap_or_default();
         let mut is_flawed = content.has_invalid_envelope
             || content.hooks.is_some_and(|it| scene.wish.is_missing(it));

@@ -63,12 +63,12 @@ impl Statuses {
                 text(entry, "/clusterName"),
                 text(entry, "/observedResourceIndex"),
             );
-            let name = format!("{}-{index}-snapshot", scene.wish.name);
-            let snapshot = snapshots.iter().find(|it| name_of(it) == name)?;
+            let snapshot = view::snapshot_at(&snapshots, scene.wish.name, index)?;
             let content = Content::of_snapshot(snapshot);
             let pieces = [Part::Workload, Part::Config].into_iter();
             let pieces = pieces.filter_map(|part| Some((part, part.within(&content)?)));
             // The entry of a cluster that has refused an object names the version, and says that it is not applied.
+            let name = name_of(snapshot).to_owned();
             let is_partial = self.partial.contains(&(cluster.to_owned(), name));
             let cluster = scene.fleet.member(cluster)?;
             (!is_partial || condition(entry, "Applied") == "True").then(|| Claim {
@@ -313,8 +313,7 @@ fn names_existing_versions(scene: &Scene<'_>, placement: &Value, verdicts: &mut 
             text(entry, "/clusterName"),
             text(entry, "/observedResourceIndex"),
         );
-        let name = format!("{}-{index}-snapshot", scene.wish.name);
-        let exists = snapshots.iter().any(|it| name_of(it) == name);
+        let exists = view::snapshot_at(&snapshots, scene.wish.name, index).is_some();
         let holds = index.is_empty()
             || exists
             || scene.fleet.member(cluster).is_none()
@@ -333,15 +332,12 @@ fn records_known_version(scene: &Scene<'_>, placement: &Value, cluster: &str) ->
             [digest, uid, index, hash, ..]
                 if !digest.is_empty() && uid == text(placement, "/metadata/uid") =>
             {
-                let name = format!("{}-{index}-snapshot", scene.wish.name);
                 let has_hash = |it: &Value| {
                     let own =
                         it["metadata"]["annotations"]["kubernetes-fleet.io/resource-hash"].as_str();
                     own.is_some_and(|it| it.starts_with(hash))
                 };
-                snapshots
-                    .iter()
-                    .any(|it| name_of(it) == name && has_hash(it))
+                view::snapshot_at(&snapshots, scene.wish.name, index).is_some_and(|it| has_hash(it))
             }
             _ => false,
         }

@@ -12,6 +12,7 @@ use crate::script::ClassState;
 use crate::wish::{Version, Wish};
 
 pub const APPLIED_WORKS: &str = "appliedworks.placement.kubernetes-fleet.io";
+pub const BINDINGS: &str = "clusterresourcebindings.placement.kubernetes-fleet.io";
 pub const GADGETS: &str = "gadgets.example.com";
 
 pub fn items(list: &Value) -> impl Iterator<Item = &Value> {
@@ -276,6 +277,19 @@ pub fn is_rolled_back(fleet: &Fleet, binding: &Bound) -> bool {
     let mut runs = runs_of(fleet.server(HUB), app).into_iter();
     let run = runs.find(|it| it["metadata"]["uid"].as_str() == binding.run());
     run.is_some_and(|it| origin(&it, app).goes_back() || it["status"]["rollbackStatus"].is_array())
+}
+
+pub fn snapshot_name(app: &str, index: &str) -> String {
+    format!("{app}-{index}-snapshot")
+}
+
+pub fn snapshot_at<'a>(
+    snapshots: &'a [Arc<Value>],
+    app: &str,
+    index: &str,
+) -> Option<&'a Arc<Value>> {
+    let name = snapshot_name(app, index);
+    snapshots.iter().find(|it| name_of(it) == name)
 }
 
 pub fn snapshot_of(fleet: &Fleet, binding: &Bound) -> Option<Arc<Value>> {

@@ -399,11 +399,7 @@ impl World {
     }
 
     fn is_stuck_and_outdated(&self, wish: &Wish, run: &Value) -> bool {
-        let used = format!(
-            "{}-{}-snapshot",
-            wish.name,
-            text(run, "/status/resourceSnapshotIndexUsed")
-        );
+        let used = view::snapshot_name(wish.name, text(run, "/status/resourceSnapshotIndexUsed"));
         let is_outdated = !view::latest_snapshots(self.hub(), wish.name).contains(&used);
         view::phase(&run["status"]) == Phase::Stuck && is_outdated
     }
