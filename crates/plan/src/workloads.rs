@@ -25,6 +25,7 @@ use windlass_api::labels::IGNORE_FIELDS;
 use windlass_api::placement::IgnoredDifferences;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::pointer;
 use windlass_render::replicas::autoscaled;
 use windlass_render::{ObjectId, envelopes, ignore_rules, replicas};
 use windlass_status::digest::Digest;
@@ -104,7 +105,7 @@ impl Scale {
             .flatten();
         let found = versions.find(|it| it["name"] == version);
         let path = found.and_then(|it| it["subresources"]["scale"]["specReplicasPath"].as_str());
-        let pointer = |path: &str| path.replace('~', "~0").replace('/', "~1").replace('.', "/");
+        let pointer = |path: &str| pointer::escape(path).replace('.', "/");
         path.map_or(Self::Absent, |path| Self::At(pointer(path)))
     }
 }

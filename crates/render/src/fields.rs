@@ -7,6 +7,8 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::{Map, Value};
 use windlass_api::labels;
 
+use crate::pointer;
+
 /// The value of an annotation.
 #[must_use]
 pub fn annotation<'a>(object: &'a Value, key: &str) -> Option<&'a str> {
@@ -122,8 +124,7 @@ fn collect<'a>(value: &'a Value, pointer: String, found: &mut BTreeMap<String, &
     match value {
         Value::Object(fields) => {
             for (key, field) in fields {
-                let key = key.replace('~', "~0").replace('/', "~1");
-                collect(field, format!("{pointer}/{key}"), found);
+                collect(field, pointer::child(&pointer, key), found);
             }
         }
         Value::Array(items) => {

@@ -5,6 +5,7 @@ use windlass_api::placement::IgnoredDifferences;
 
 use crate::envelope::envelopes;
 use crate::object::ObjectId;
+use crate::pointer;
 
 /// The maximum number of ineffective rules to report.
 const NAMED: usize = 5;
@@ -88,10 +89,9 @@ fn pointer_advice(names: &[&str], value: &Value) -> Option<&'static str> {
             Ok(index) => pointer_advice(rest, items.get(index)?),
             Err(_) => Some("name an item of a list by its index, or all items by *"),
         },
-        ([name, rest @ ..], Value::Object(fields)) => pointer_advice(
-            rest,
-            fields.get(&name.replace("~1", "/").replace("~0", "~"))?,
-        ),
+        ([name, rest @ ..], Value::Object(fields)) => {
+            pointer_advice(rest, fields.get(&pointer::unescape(name))?)
+        }
         _ => Some("it continues below a single value"),
     }
 }

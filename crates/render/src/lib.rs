@@ -38,6 +38,8 @@ pub mod parent;
 mod patch;
 #[doc(hidden)]
 pub mod pods;
+#[doc(hidden)]
+pub mod pointer;
 pub mod replicas;
 pub mod report;
 pub mod revision;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use json_patch::jsonptr::PointerBuf;
 use kube::core::{ApiResource, DynamicObject, GroupVersion};
 use kube::{Api, ResourceExt};
 use serde_json::json;
@@ -191,7 +192,6 @@ impl Engine {
 
     /// Builds a patch that removes our ownership marks.
     fn release(&self, live: &DynamicObject) -> Result<json_patch::Patch, Error> {
-        let escaped = |key: String| key.replace('~', "~0").replace('/', "~1");
         let owner = Owner::key(self.reconciler);
         let digest = digest::key(self.reconciler);
         let mut steps = vec![json!({"op": "test", "path": "/metadata/resourceVersion",
@@ -203,7 +203,7 @@ impl Engine {
         for (field, map) in maps {
             for key in [&owner, &digest] {
                 if map.as_ref().is_some_and(|map| map.contains_key(key)) {
-                    let path = format!("/metadata/{field}/{}", escaped(key.clone()));
+                    let path = PointerBuf::from_tokens(["metadata", field, key.as_str()]);
                     steps.push(json!({"op": "remove", "path": path}));
                 }
             }

@@ -7,6 +7,7 @@ use windlass_api::scoped::{Scope, Snapshot, SnapshotMeta};
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::snapshots::meta_of;
 use windlass_render::manifest::Manifest;
+use windlass_render::pointer;
 
 /// Names the largest object in the API server's rejection of a snapshot, so that the user can fix it.
 #[must_use]
@@ -72,7 +73,7 @@ async fn mark(
     value: bool,
 ) -> Result<SnapshotMeta, ApiError> {
     let kind = kube::core::ApiResource::erase::<Snapshot>(&Scope::of(snapshot));
-    let path = format!("/metadata/{field}/{}", key.replace('/', "~1"));
+    let path = format!("/metadata/{field}/{}", pointer::escape(key));
     let patch = serde_json::from_value(serde_json::json!([
         {"op": "test", "path": "/metadata/resourceVersion", "value": snapshot.resource_version()},
         {"op": "add", "path": path, "value": value.to_string()},

@@ -19,6 +19,7 @@ use windlass_plan::works::agent::question::Answer;
 use windlass_plan::works::agent::report::State;
 use windlass_plan::works::meta::{WorkMeta, is_current, written};
 use windlass_plan::works::plan::{Act, DesiredWorks, Item, Plan, build_with};
+use windlass_render::pointer;
 
 use super::abandon::abandon;
 use super::packs::Packs;
@@ -184,7 +185,7 @@ fn set(map: &str, key: &str, value: &str) -> Value {
 }
 
 fn path(map: &str, key: &str) -> String {
-    format!("/metadata/{map}/{}", key.replace('/', "~1"))
+    format!("/metadata/{map}/{}", pointer::escape(key))
 }
 
 /// Works are sent as dynamic objects, because the type [`Work`] would drop the report from the response.

@@ -21,6 +21,7 @@ use windlass_api::placement::PatchDetail;
 use windlass_api::text::cut_counted;
 use windlass_render::differences::{FieldDiffs, redact};
 use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::pointer;
 use windlass_status::kubefleet::is_reserved;
 
 use crate::rules::marks::{as_json, as_stored, is_unsent};
@@ -106,7 +107,7 @@ impl Differ<'_> {
             (Value::Object(ours), Value::Object(theirs)) => {
                 for key in ours.keys().chain(theirs.keys()).collect::<BTreeSet<_>>() {
                     let is_amount = is_amount || Schema::of(self.id).is_quantity(key);
-                    let path = format!("{path}/{}", key.replace('~', "~0").replace('/', "~1"));
+                    let path = pointer::child(path, key);
                     self.value(&path, &hub[key], &member[key], is_amount);
                 }
             }

@@ -9,6 +9,7 @@ use kube::core::DynamicObject;
 use serde_json::{Value, json};
 use windlass_api::marks::{ALLOW_NO_PODS, HAD_PODS};
 use windlass_render::manifest::ManifestId;
+use windlass_render::pointer;
 
 use crate::rules::marks::annotation;
 use crate::rules::schema::is_empty;
@@ -49,7 +50,7 @@ pub(crate) fn unmarking(id: &ManifestId, live: &DynamicObject) -> Option<json_pa
     if live.data["status"]["observedGeneration"].as_i64() != live.metadata.generation {
         return None;
     }
-    let path = format!("/metadata/annotations/{}", HAD_PODS.replace('/', "~1"));
+    let path = pointer::child("/metadata/annotations", HAD_PODS);
     let unchanged =
         json!({"op": "test", "path": "/metadata/generation", "value": live.metadata.generation});
     serde_json::from_value(json!([unchanged, {"op": "remove", "path": path}])).ok()

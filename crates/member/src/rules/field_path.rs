@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 use windlass_api::collections::StableSort;
+use windlass_render::pointer;
 use windlass_status::managed_fields::{Fields, lookup};
 
 use crate::rules::schema::{Schema, identity};
@@ -22,7 +23,7 @@ pub(crate) enum PathSegment {
 pub(crate) fn of_pointer(pointer: &str) -> Vec<PathSegment> {
     let names = pointer.split('/').skip(1);
     names
-        .map(|name| PathSegment::Name(name.replace("~1", "/").replace("~0", "~")))
+        .map(|name| PathSegment::Name(pointer::unescape(name)))
         .collect()
 }
 
@@ -46,7 +47,7 @@ pub(crate) fn expand(pointer: &str, manifest: &Value, live: &Value) -> Vec<Strin
             let keys = maps.filter_map(Value::as_object).flat_map(|map| map.keys());
             // A key named `*` would be expanded again.
             keys.filter(|key| *key != "*")
-                .map(|key| key.replace('~', "~0").replace('/', "~1"))
+                .map(|key| pointer::escape(key))
                 .collect()
         }
     };

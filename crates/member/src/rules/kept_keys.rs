@@ -19,6 +19,7 @@ use windlass_api::marks::KEPT_KEYS;
 use windlass_api::text;
 use windlass_render::fields::annotate;
 use windlass_render::manifest::Manifest;
+use windlass_render::pointer;
 use windlass_render::replicas::copy;
 use windlass_status::managed_fields::is_tool;
 
@@ -114,23 +115,19 @@ impl Map<'_> {
         let pointer = self
             .path
             .iter()
-            .fold(String::new(), |it, name| below(&it, name));
+            .fold(String::new(), |it, name| pointer::child(&it, name));
         let mut added = BTreeSet::new();
         collect_added(&pointer, self.wanted, self.found, &mut added);
         added
     }
 }
 
-fn below(pointer: &str, name: &str) -> String {
-    format!("{pointer}/{}", name.replace('~', "~0").replace('/', "~1"))
-}
-
 fn collect_added(pointer: &str, wanted: &Value, found: &Value, added: &mut BTreeSet<String>) {
     for (name, value) in found.as_object().into_iter().flatten() {
         if value.is_object() {
-            collect_added(&below(pointer, name), &wanted[name], value, added);
+            collect_added(&pointer::child(pointer, name), &wanted[name], value, added);
         } else if wanted[name].is_null() && !is_empty(value) {
-            added.insert(below(pointer, name));
+            added.insert(pointer::child(pointer, name));
         }
     }
 }

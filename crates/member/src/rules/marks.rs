@@ -11,6 +11,7 @@ use windlass_api::labels;
 use windlass_api::work::AppliedWork;
 use windlass_render::deletion::CoOwner;
 use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::pointer;
 use windlass_status::digest::Digest;
 
 /// Field manager of every write on a member. KubeFleet's agents use the same one, so the hub still owns what they
@@ -139,7 +140,7 @@ pub(crate) fn with_owner(
 /// The patch that records when the retention of an object began, or that ends it.
 pub(crate) fn with_retention(live: &DynamicObject, since: Option<Timestamp>) -> json_patch::Patch {
     let (all, key) = ("/metadata/annotations", labels::RETAINED_SINCE);
-    let path = format!("{all}/{}", key.replace('/', "~1"));
+    let path = pointer::child(all, key);
     let same = json!({"op": "test", "path": "/metadata/uid", "value": live.metadata.uid});
     let steps = match since.map(|since| since.to_string()) {
         // A cached object may still have the annotation, and removing a missing one would fail.

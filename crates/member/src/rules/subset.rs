@@ -22,6 +22,7 @@ use kube::core::DynamicObject;
 use serde_json::{Map, Value};
 use windlass_api::{labels, quantity};
 use windlass_render::manifest::Manifest;
+use windlass_render::pointer;
 
 use crate::rules::schema::{Schema, identities, identity, is_empty};
 
@@ -159,14 +160,7 @@ impl<'a> Walk<'a> {
             return;
         }
         let length = self.path.len();
-        self.path.push('/');
-        for character in key.chars() {
-            match character {
-                '~' => self.path.push_str("~0"),
-                '/' => self.path.push_str("~1"),
-                other => self.path.push(other),
-            }
-        }
+        pointer::push(&mut self.path, key);
         visit(self);
         self.path.truncate(length);
     }
