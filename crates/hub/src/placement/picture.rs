@@ -145,12 +145,9 @@ impl Actor {
         loop {
             let mut gates = self.read_gates(&state.picture, state.class.as_ref());
             gates.workloads.clone_from(&state.workloads);
-            let planned = planner::plan(Input {
-                picture: &state.picture,
-                gates: &gates,
-                others: state.clusters.others(),
-                is_edit_held: state.is_edit_held,
-            });
+            let mut input = Input::new(&state.picture, &gates).with_others(state.clusters.others());
+            input.is_edit_held = state.is_edit_held;
+            let planned = planner::plan(input);
             let mut plan = planned.placement;
             state.gated = planned.gates;
             let Some(missing) = &plan.missing else {

@@ -12,7 +12,6 @@ use windlass_plan::cluster::is_push;
 use windlass_plan::planner::picture::Picture;
 use windlass_plan::record::{REPLACES, REPLICAS};
 use windlass_plan::selection::error::SelectError;
-use windlass_render::data::only_retains;
 
 use super::actor::Actor;
 
@@ -53,7 +52,7 @@ impl Actor {
             |binding: &Arc<Binding>| binding.spec.state == BindingState::Unscheduled;
         let may_move =
             |binding: &Arc<Binding>| REPLICAS.is_set(binding) || REPLACES.is_set(binding);
-        let mut active = picture.bindings.iter().filter(|it| !only_retains(it));
+        let mut active = picture.active_bindings();
         !held.is_empty()
             || active.any(|binding| is_unscheduled(binding) || may_move(binding))
             || !picture.runs.is_empty()

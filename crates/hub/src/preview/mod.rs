@@ -319,13 +319,12 @@ pub fn targets(live: &HubState) -> Result<BTreeMap<String, Target>, &SelectError
     let picture = &live.picture;
     let goal = Goal::of(picture);
     let content = variants::content(live, &goal.latest, selection);
-    let current = picture.bindings.iter().filter(|binding| {
+    let current = picture.active_bindings().filter(|binding| {
         let mut latest = binding.spec.clone();
         latest.resource_snapshot_name.clone_from(&goal.latest.name);
         picture.overrides.lists(&binding.spec).set(&mut latest);
         latest == binding.spec
             && lag(binding) == 0
-            && !windlass_render::data::only_retains(binding)
             && !picture.unreachable.contains(&latest.target_cluster)
     });
     let current: BTreeMap<_, _> = current

@@ -39,7 +39,7 @@ pub mod forecast {
     /// As [`super::plan::rollout`], with the placement's gates.
     #[must_use]
     pub fn rollout(picture: &Picture, gates: &Gates) -> PlacementPlan {
-        let mut plan = decide(Input::new(&super::selected(picture), gates), ROLLOUT).placement;
+        let mut plan = decide(&Input::new(&super::selected(picture), gates), ROLLOUT).placement;
         plan.policy.status = None;
         plan
     }

@@ -30,14 +30,14 @@ use crate::record::Labels;
 use crate::removal::is_selected;
 use crate::snapshots::LatestSnapshot;
 
-/// The input of a plan.
-#[derive(Clone, Copy)]
+/// The input of a plan. It sets the bindings that only retain objects aside, so that no step has to.
 pub struct Input<'a> {
-    pub picture: &'a Picture,
+    /// The picture without those bindings, as if their removal had ended.
+    pub(super) picture: Cow<'a, Picture>,
+    pub(super) whole: &'a Picture,
     /// The class and the dependencies. If they lack a class that the placement names, no count changes and nothing moves.
-    pub gates: &'a Gates,
-    /// With these, the picture needs only the clusters that have bindings.
-    pub others: Option<&'a OtherClusters>,
+    pub(super) gates: &'a Gates,
+    others: Option<&'a OtherClusters>,
     /// Whether the selection counts as unknown because an edit is held ([`crate::selection::emptied`]).
     pub is_edit_held: bool,
 }
@@ -45,13 +45,20 @@ pub struct Input<'a> {
 impl<'a> Input<'a> {
     /// The input for a picture that has the whole fleet.
     #[must_use]
-    pub const fn new(picture: &'a Picture, gates: &'a Gates) -> Self {
+    pub fn new(whole: &'a Picture, gates: &'a Gates) -> Self {
         Self {
-            picture,
+            picture: whole.active(),
+            whole,
             gates,
             others: None,
             is_edit_held: false,
         }
+    }
+
+    /// With `others`, the picture needs only the clusters that have bindings.
+    #[must_use]
+    pub fn with_others(self, others: Option<&'a OtherClusters>) -> Self {
+        Self { others, ..self }
     }
 }
 
@@ -80,9 +87,13 @@ pub(crate) struct Context<'a> {
 }
 
 impl<'a> Context<'a> {
-    /// `active` is the result of [`super::retention::active`].
-    pub fn new(
-        input: Input<'a>,
+    pub fn new(input: &'a Input<'a>, latest: &'a LatestSnapshot, policy_snapshot: &'a str) -> Self {
+        Self::with_picture(input, &input.picture, latest, policy_snapshot)
+    }
+
+    /// A context whose steps see `active`. It can outlive the input.
+    pub fn with_picture(
+        input: &Input<'a>,
         active: &'a Picture,
         latest: &'a LatestSnapshot,
         policy_snapshot: &'a str,
@@ -91,7 +102,7 @@ impl<'a> Context<'a> {
         let read = |binding| StoredBinding::of(active, &versions, binding);
         let named = |it: &'a Arc<MemberCluster>| Some((it.metadata.name.as_deref()?, &**it));
         let mut ending: HashMap<&str, Vec<&Binding>> = HashMap::new();
-        for binding in &input.picture.bindings {
+        for binding in &input.whole.bindings {
             if binding.metadata.deletion_timestamp.is_some() {
                 let cluster = &*binding.spec.target_cluster;
                 ending.entry(cluster).or_default().push(binding);
@@ -99,7 +110,7 @@ impl<'a> Context<'a> {
         }
         Self {
             picture: active,
-            whole: input.picture,
+            whole: input.whole,
             gates: input.gates,
             others: input.others,
             latest,

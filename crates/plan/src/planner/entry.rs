@@ -37,16 +37,15 @@ pub struct Plan {
 /// Plans all writes for a placement.
 #[must_use]
 pub fn plan(input: Input<'_>) -> Plan {
-    let mut plan = decide(input, STEPS);
+    let mut plan = decide(&input, STEPS);
     // During a large rollout most reconciles end here, so they don't copy the picture.
     if input.picture.status_waits && input.picture.evictions.all.is_empty() {
         return plan;
     }
     let (placement, report) = (&mut plan.placement, &mut plan.gates.report);
     report.is_edit_held = input.is_edit_held;
-    report.retained = retention::message(&input.picture.bindings);
-    let active = retention::active(input.picture);
-    let after = after(&active, &placement.bindings);
+    report.retained = retention::message(&input.whole.bindings);
+    let after = after(input.picture, &placement.bindings);
     placement.evictions = evictions::plan(&after, input.gates, &placement.latest);
     if !after.status_waits
         && let Some(draft) = status_of(&after, placement, report)
@@ -59,15 +58,14 @@ pub fn plan(input: Input<'_>) -> Plan {
 }
 
 /// Takes the steps. The result has neither the status nor the verdicts on evictions.
-pub(crate) fn decide(input: Input<'_>, steps: &[&[Step]]) -> Plan {
-    let (snapshots, latest) = next_snapshot(input.picture);
+pub(crate) fn decide(input: &Input<'_>, steps: &[&[Step]]) -> Plan {
+    let (snapshots, latest) = next_snapshot(input.whole);
     let is_decided = input.picture.unselected.is_none();
     let mut policy = match is_decided {
-        true => policy::plan(input.picture),
+        true => policy::plan(input.whole),
         false => PolicyPlan::default(),
     };
-    let active = retention::active(input.picture);
-    let context = Context::new(input, &active, &latest, &policy.latest);
+    let context = Context::new(input, &latest, &policy.latest);
     let mut draft = Draft::of(&context);
     for step in steps.iter().copied().flatten() {
         step(&context, &mut draft);
@@ -81,7 +79,7 @@ pub(crate) fn decide(input: Input<'_>, steps: &[&[Step]]) -> Plan {
         missing,
         ..
     } = draft;
-    policy.status = is_decided.then(|| policy::decisions(&active, &policy, &schedule));
+    policy.status = is_decided.then(|| policy::decisions(&input.picture, &policy, &schedule));
     let placement = PlacementPlan {
         snapshots,
         latest,
@@ -138,7 +136,7 @@ fn next_snapshot(picture: &Picture) -> (Option<SnapshotPlan>, LatestSnapshot) {
 /// The summary of the rollout after the writes of a plan.
 #[must_use]
 pub fn summary_after(picture: &Picture, plan: &PlacementPlan) -> Summary {
-    let after = after(picture, &plan.bindings);
+    let after = after(Cow::Borrowed(picture), &plan.bindings);
     let outdated = summary::outdated(&after, &plan.latest, &plan.bindings.held);
     summary::of(&after, &plan.latest, &outdated)
 }
@@ -148,18 +146,20 @@ pub fn summary_after(picture: &Picture, plan: &PlacementPlan) -> Summary {
 pub fn readiness_after(picture: &Picture, plan: &PlacementPlan, gates: &GatePlan) -> Readiness {
     let none = PlacementStatus::default();
     let status = plan.status.as_ref().unwrap_or(&none);
-    readiness::of_plan(&after(picture, &plan.bindings), plan, &gates.report, status)
+    readiness::of_plan(
+        &after(Cow::Borrowed(picture), &plan.bindings),
+        plan,
+        &gates.report,
+        status,
+    )
 }
 
 /// The picture after the writes of bindings.
-fn after<'a>(picture: &'a Picture, plan: &BindingPlan) -> Cow<'a, Picture> {
-    if plan.is_empty() || picture.writes != Writes::Expected {
-        return Cow::Borrowed(picture);
+fn after<'a>(mut picture: Cow<'a, Picture>, plan: &BindingPlan) -> Cow<'a, Picture> {
+    if !plan.is_empty() && picture.writes == Writes::Expected {
+        picture.to_mut().bindings = plan.after(&picture.bindings, picture.now);
     }
-    Cow::Owned(Picture {
-        bindings: plan.after(&picture.bindings, picture.now),
-        ..picture.clone()
-    })
+    picture
 }
 
 /// The status after the writes; none if there is nothing to report yet.

@@ -24,7 +24,7 @@ use super::draft::Draft;
 use super::gates::Gates;
 use super::open::OpenEvictions;
 use super::picture::Picture;
-use super::{replicas, retention};
+use super::replicas;
 use crate::record::{EVICTING, shares_of};
 use crate::removal::is_selected;
 use crate::snapshots::LatestSnapshot;
@@ -107,15 +107,13 @@ pub fn verdicts(picture: &Picture, latest: &LatestSnapshot) -> EvictionPlan {
     if picture.placement.metadata.deletion_timestamp.is_some() {
         return decide(EvictionTarget::Deleting, &[], open, picture.now);
     }
-    let picture = &*retention::active(picture);
-    let uids: Vec<String> = picture
-        .bindings
+    let bindings = Vec::from_iter(picture.active_bindings());
+    let uids: Vec<String> = bindings
         .iter()
         .map(|binding| binding.uid().unwrap_or_default())
         .collect();
     let mut digests = Digests::default();
-    let views: Vec<EvictionBinding<'_>> = picture
-        .bindings
+    let views: Vec<EvictionBinding<'_>> = bindings
         .iter()
         .zip(&uids)
         .map(|(binding, uid)| view(picture, latest, &mut digests, binding, uid))

@@ -29,7 +29,6 @@ use super::gates::windows::WindowStates;
 use super::gates::{GatePlan, Gates, Source};
 use super::output::PlacementPlan;
 use super::picture::Picture;
-use super::retention;
 use super::steps::ROLLOUT;
 use crate::brake::Brake;
 use crate::record::{FAILED_OVER, MOVES_TO, REPLACES, REPLICAS};
@@ -183,7 +182,7 @@ pub fn add_snapshots(picture: &mut Picture, plan: &PlacementPlan) {
 pub fn settle(mut picture: Picture, source: &dyn Source) -> Settled {
     // Only an automatic run waits for these writes, and under another strategy they would be the rollout itself.
     if picture.is_external() {
-        let first = decide(Input::new(&picture, &gates(&picture, source)), ROLLOUT).placement;
+        let first = decide(&Input::new(&picture, &gates(&picture, source)), ROLLOUT).placement;
         add_snapshots(&mut picture, &first);
         picture.bindings = first.bindings.after(&picture.bindings, picture.now);
     }
@@ -223,9 +222,9 @@ impl Settled {
     /// What the gates do in this plan.
     #[must_use]
     pub fn forecast(&self) -> Forecast {
-        let (active, plan) = (retention::active(&self.picture), &self.plan);
+        let plan = &self.plan;
         let input = Input::new(&self.picture, &self.gates);
-        let context = &Context::new(input, &active, &plan.latest, &plan.policy.latest);
+        let context = &Context::new(&input, &plan.latest, &plan.policy.latest);
         let run = self.gated.run.as_ref();
         let run = run.and_then(|run| Run::of(run, context, &plan.schedule));
         let new_clusters = self.new_clusters();

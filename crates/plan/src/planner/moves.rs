@@ -51,7 +51,7 @@ use super::gates::hold::Hold;
 use super::gates::move_report::MoveReport;
 use super::output::sooner;
 use super::picture::Picture;
-use super::{retention, slots};
+use super::slots;
 use crate::move_plan::{MovePlan, Step};
 
 /// How long a rollout lets a new copy try the version that it started with, without failover settings.
@@ -99,11 +99,9 @@ pub fn rebalance(
     gates: &Gates,
     allow_volumes: bool,
 ) -> Result<Vec<Route>, String> {
-    let (active, latest) = (
-        retention::active(picture),
-        picture.groups.newest().unwrap_or_default(),
-    );
-    let context = &Context::new(Input::new(picture, gates), &active, &latest, "");
+    let input = Input::new(picture, gates);
+    let latest = picture.groups.newest().unwrap_or_default();
+    let context = &Context::new(&input, &latest, "");
     if !slots::is_pick_n(picture) {
         return Err(rebalance::ONLY_PICK_N.to_owned());
     } else if let Some(obstacle) = obstacle(context) {

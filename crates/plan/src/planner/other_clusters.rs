@@ -14,7 +14,6 @@ use windlass_api::health::unhealthy;
 use windlass_api::moves::REBALANCE;
 use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
-use windlass_render::data::only_retains;
 use windlass_rollout::run::is_initialized;
 use windlass_scheduler::Schedule;
 use windlass_status::runs::stages;
@@ -46,7 +45,7 @@ impl OtherClusters {
         ineligible: &BTreeSet<String>,
     ) -> Option<Self> {
         let schedule = &plan.schedule;
-        let is_current = active(picture).all(|binding| {
+        let is_current = picture.active_bindings().all(|binding| {
             is_selected(binding)
                 && binding.spec.scheduling_policy_snapshot_name == plan.policy.latest
         });
@@ -54,7 +53,7 @@ impl OtherClusters {
         let is_settled = picture.unselected.is_none()
             && is_current
             && !may_need_cluster(picture)
-            && active(picture).count() == schedule.selected.len()
+            && picture.active_bindings().count() == schedule.selected.len()
             && bound(picture).into_iter().eq(selected);
         is_settled.then(|| Self {
             inputs: inputs(picture),
@@ -83,7 +82,8 @@ impl OtherClusters {
                 && stages.all(|stage| stage.clusters.iter().all(|one| is_bound(&one.cluster_name)))
         });
         // A run needs the labels of a cluster that another one has replaced for good.
-        let needs_home = !picture.runs.is_empty() && active(picture).any(|it| STAGE_OF.is_set(it));
+        let needs_home =
+            !picture.runs.is_empty() && picture.active_bindings().any(|it| STAGE_OF.is_set(it));
         (has_runs_clusters && !needs_home).then_some(bound)
     }
 
@@ -119,14 +119,10 @@ fn may_need_cluster(picture: &Picture) -> bool {
         .any(|copies| copies.iter().all(|it| may_fail(it)))
 }
 
-/// A retention lasts a day, and must not make each plan in that time read the whole fleet.
-fn active(picture: &Picture) -> impl Iterator<Item = &Binding> {
-    let bindings = picture.bindings.iter().map(|binding| &**binding);
-    bindings.filter(|binding| !only_retains(binding))
-}
-
+/// A cluster that only retains objects is not among these, or each plan would read the whole fleet for a day.
 fn bound(picture: &Picture) -> BTreeSet<&str> {
-    active(picture)
+    picture
+        .active_bindings()
         .map(|one| &*one.spec.target_cluster)
         .collect()
 }
@@ -141,7 +137,7 @@ fn inputs(picture: &Picture) -> u64 {
     for policy in &picture.policies {
         (policy.name_any(), &policy.metadata.uid).hash(&mut hasher);
     }
-    for binding in active(picture) {
+    for binding in picture.active_bindings() {
         let spec = &binding.spec;
         (&spec.target_cluster, &spec.scheduling_policy_snapshot_name).hash(&mut hasher);
         let is_deleting = binding.metadata.deletion_timestamp.is_some();

@@ -1,5 +1,6 @@
 //! Everything that is known about a placement at one moment.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -12,6 +13,7 @@ use windlass_api::placement::{
     ApplyStrategy, PlacementPolicy, RolloutStrategy, RolloutStrategyType,
 };
 use windlass_api::scoped::{Binding, Placement, PolicySnapshot};
+use windlass_render::data::only_retains;
 use windlass_render::manifest::Manifest;
 use windlass_status::defaults::{EffectiveRolling, rollout_type};
 use windlass_status::digest::Digest;
@@ -149,6 +151,21 @@ impl Picture {
             status_form: StatusForm::default(),
             now,
         }
+    }
+
+    /// The bindings that decisions count: all but those that only retain objects.
+    #[doc(hidden)]
+    pub fn active_bindings(&self) -> impl Iterator<Item = &Arc<Binding>> {
+        self.bindings.iter().filter(|it| !only_retains(it))
+    }
+
+    /// The picture with only those bindings.
+    pub(super) fn active(&self) -> Cow<'_, Self> {
+        let mut active = Cow::Borrowed(self);
+        if self.bindings.iter().any(|it| only_retains(it)) {
+            active.to_mut().bindings.retain(|it| !only_retains(it));
+        }
+        active
     }
 
     /// Key of the placement.

@@ -1,6 +1,5 @@
 //! Objects that clusters retain because they hold data. The status reports them, and no decision waits for them.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -9,26 +8,14 @@ use windlass_api::collections::StableSort;
 use windlass_api::conditions::{DELETION_SCHEDULED, Status, placement_data_retained};
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::{Condition, text};
-use windlass_render::data::{DataRecord, Retained, advice, only_retains};
+use windlass_render::data::{DataRecord, Retained, advice};
 use windlass_render::manifest::ManifestId;
 use windlass_status::conditions::{NewCondition, remove, set};
-
-use super::picture::Picture;
 
 /// How many objects the condition names.
 const OBJECTS: usize = 10;
 /// How many clusters the condition names for each object.
 const CLUSTERS: usize = 5;
-
-/// The picture that decisions use: without the bindings that only retain objects, as if their removal had ended.
-pub(crate) fn active(picture: &Picture) -> Cow<'_, Picture> {
-    if !picture.bindings.iter().any(|it| only_retains(it)) {
-        return Cow::Borrowed(picture);
-    }
-    let mut active = picture.clone();
-    active.bindings.retain(|it| !only_retains(it));
-    Cow::Owned(active)
-}
 
 /// An object that a cluster retains.
 #[derive(Clone, Debug, PartialEq, Eq)]

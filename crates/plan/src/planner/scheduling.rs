@@ -17,14 +17,14 @@ use super::cluster::{ClusterPlan, Clusters, Role};
 use super::context::Context;
 use super::draft::Draft;
 use super::picture::Picture;
-use super::{homecoming, retention, slots};
+use super::{homecoming, slots};
 use crate::record::{FAILED_OVER, replacement_of};
 
 /// If it is unknown what the placement selects, its clusters keep what they run. Only the bindings of leaving clusters
 /// are deleted. Otherwise anybody who can edit the placement could stop a cluster from leaving.
 pub(super) fn assign_roles<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
     if context.picture.unselected.is_none() {
-        draft.schedule = select(context.whole, context.policy_snapshot);
+        draft.schedule = select_with(context.picture, context.whole, context.policy_snapshot);
         if let Some(others) = context.others {
             others.complete(&mut draft.schedule);
         }
@@ -154,7 +154,11 @@ pub(super) fn schedule_with(
 /// Selects the clusters. `policy_snapshot` names the latest policy snapshot.
 #[must_use]
 pub fn select(whole: &Picture, policy_snapshot: &str) -> Schedule {
-    let picture = &*retention::active(whole);
+    select_with(&whole.active(), whole, policy_snapshot)
+}
+
+/// Only `whole` has the bindings that only retain objects. They break ties.
+fn select_with(picture: &Picture, whole: &Picture, policy_snapshot: &str) -> Schedule {
     // A binding may refer to a policy snapshot that does not exist, for example after a restore. That alone is no
     // reason to select another cluster. In normal operation the hub keeps every policy snapshot that a binding refers
     // to.

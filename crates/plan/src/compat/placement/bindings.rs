@@ -9,7 +9,7 @@ use crate::planner::context::Context;
 use crate::planner::draft::Draft;
 use crate::planner::gates::Gates;
 use crate::planner::picture::Picture;
-use crate::planner::{Input, holds, retention, rolling, scheduling, writes};
+use crate::planner::{Input, holds, rolling, scheduling, writes};
 use crate::snapshots::LatestSnapshot;
 
 /// The former name of [`Desired`].
@@ -30,9 +30,9 @@ pub struct Desired<'a> {
 #[must_use]
 pub fn plan(picture: &Picture, desired: &Desired<'_>) -> BindingPlan {
     let picture = &*super::selected(picture);
-    let (gates, active) = (Gates::default(), retention::active(picture));
+    let gates = Gates::default();
     let input = Input::new(picture, &gates);
-    let context = &Context::new(input, &active, desired.latest, desired.policy_snapshot);
+    let context = &Context::new(&input, desired.latest, desired.policy_snapshot);
     let mut draft = Draft::of(context);
     scheduling::follow_schedule(context, desired.selected, &mut draft.clusters);
     holds::note(context, &mut draft);

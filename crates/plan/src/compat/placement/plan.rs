@@ -29,10 +29,7 @@ pub fn plan_gated(
     others: Option<&OtherClusters>,
     gates: &Gates,
 ) -> (PlacementPlan, GatePlan) {
-    let plan = planner::plan(Input {
-        others,
-        ..Input::new(picture, gates)
-    });
+    let plan = planner::plan(Input::new(picture, gates).with_others(others));
     (plan.placement, plan.gates)
 }
 

@@ -25,7 +25,12 @@ use crate::record::{OVERRIDES_MAY, UPDATE_RUN};
 fn in_context<'a, T>(facts: &RunFacts<'a>, what: impl FnOnce(&Context<'a>) -> T) -> T {
     static NONE: std::sync::LazyLock<Gates> = std::sync::LazyLock::new(Gates::default);
     let input = Input::new(facts.picture, &NONE);
-    what(&Context::new(input, facts.picture, facts.latest, ""))
+    what(&Context::with_picture(
+        &input,
+        facts.picture,
+        facts.latest,
+        "",
+    ))
 }
 
 /// The next step of every run of a placement.

@@ -33,7 +33,7 @@ fn a_step_that_adds_a_hold_keeps_every_rollout_from_the_cluster() {
         }
         let updated = |steps: &[&[Step]]| {
             let gates = Gates::default();
-            let plan = decide(Input::new(&world.picture, &gates), steps);
+            let plan = decide(&Input::new(&world.picture, &gates), steps);
             plan.placement.bindings.replace.len()
         };
         assert_eq!(
