@@ -9,8 +9,8 @@ use crate::placement::{
     ApplyStrategy, DiffedResourcePlacement, DriftedResourcePlacement, FailedResourcePlacement,
     LeftoverResourcePlacement, NamespacedName,
 };
-use crate::schema;
 use crate::snapshot::ClusterDecision;
+use crate::{extension, schema};
 
 /// ClusterResourceBinding records which snapshot of a placement one cluster runs, and its status there.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
@@ -118,8 +118,9 @@ impl From<BindingState> for String {
 }
 
 /// Status of the placement on the cluster. Only the delivery controller writes it.
-#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
+#[derive(Serialize, Deserialize, Clone, Debug, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
+#[schemars(transform = extension::add_to_schema::<extension::binding::BindingExtension>)]
 pub struct BindingStatus {
     /// Objects that failed to apply or to become available.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -139,7 +140,9 @@ pub struct BindingStatus {
     pub leftover_placements: Option<Vec<LeftoverResourcePlacement>>,
     /// RolloutStarted, Overridden, WorkSynchronized, Applied, Available, DiffReported.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "Option<Vec<schema::Condition>>")]
+    #[serde(flatten, serialize_with = "extension::serialize::<BindingStatus, _>")]
+    #[serde(deserialize_with = "extension::deserialize::<BindingStatus, _>")]
+    #[schemars(!flatten, with = "Option<Vec<schema::Condition>>")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
     /// Extension: digest (hex SHA-256) of the desired state that this status describes.

@@ -31,6 +31,8 @@ pub mod crd;
 pub mod decisions;
 pub mod division;
 pub mod eviction;
+#[doc(hidden)]
+pub mod extension;
 pub mod finalizers;
 #[doc(hidden)]
 pub mod gzip;

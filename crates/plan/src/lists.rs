@@ -4,6 +4,7 @@
 use serde::Serialize;
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::STATUS_REPORTED_BACK;
+use windlass_api::extension::is_carrier;
 use windlass_api::placement::{
     DiffedResourcePlacement, DriftedResourcePlacement, FailedResourcePlacement,
     LeftoverResourcePlacement, PatchDetail,
@@ -162,8 +163,9 @@ pub fn bare(mut status: BindingStatus, why: &str) -> Option<BindingStatus> {
     if !lists.contains(&true) {
         return None;
     }
-    let mut list = status.conditions.iter_mut().flatten().rev();
+    let list = status.conditions.iter_mut().flatten().rev();
     let last = list
+        .filter(|condition| !is_carrier(condition))
         .find(|condition| ![STATUS_REPORTED_BACK, DIFF_INCOMPLETE].contains(&&*condition.type_));
     if let Some(last) = last {
         let why = shortened(why, MESSAGE);

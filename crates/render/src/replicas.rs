@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use windlass_api::division::DIVIDED_FIELD;
+#[doc(hidden)]
+pub use windlass_api::extension::binding::Rival;
 
 use crate::manifest::ManifestId;
 use crate::object::ObjectId;
@@ -36,18 +38,6 @@ pub struct Running {
     /// All replicas are available, but containers have crashed a moment ago.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_between_crashes: bool,
-}
-
-/// What competes with a cluster's share.
-#[doc(hidden)]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Rival {
-    /// The workload ran with more replicas before it was divided. It stays as it is until its share includes them.
-    Earlier,
-    /// An autoscaler on the cluster sets the count.
-    Autoscaler,
-    /// An override sets the count, and the share replaces that.
-    Override,
 }
 
 /// JSON pointer to the count in a cluster's copy of a divided workload. None for any other object.

@@ -4,11 +4,12 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::schema;
+use crate::{extension, schema};
 
 /// The selected resources and their state, overall and per cluster.
-#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
+#[derive(Serialize, Deserialize, Clone, Debug, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
+#[schemars(transform = extension::add_to_schema::<extension::placement::PlacementExtension>)]
 pub struct PlacementStatus {
     /// The resources of the snapshot that this status describes.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -24,7 +25,9 @@ pub struct PlacementStatus {
     pub observed_generation: Option<i64>,
     /// Conditions of the placement as a whole.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "Option<Vec<schema::Condition>>")]
+    #[serde(flatten, serialize_with = "extension::serialize::<PlacementStatus, _>")]
+    #[serde(deserialize_with = "extension::deserialize::<PlacementStatus, _>")]
+    #[schemars(!flatten, with = "Option<Vec<schema::Condition>>")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
 }

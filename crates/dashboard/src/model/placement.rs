@@ -11,6 +11,7 @@ use windlass_aggregator::{is_change_pending, omitted_clusters};
 use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{ManifestReason, SCHEDULED, Stage};
+use windlass_api::extension::without_carrier;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::PerClusterPlacementStatus as Entry;
 use windlass_api::scoped::{Binding, Placement, UpdateRun};
@@ -371,7 +372,7 @@ fn entry_of(placement: &str, binding: &Binding, has_status: bool) -> Entry {
     Entry {
         cluster_name: Some(binding.spec.target_cluster.clone()),
         observed_resource_index: index.map(|index| index.to_string()),
-        conditions: status.conditions,
+        conditions: status.conditions.map(without_carrier),
         failed_placements: status.failed_placements,
         drifted_placements: status.drifted_placements,
         diffed_placements: status.diffed_placements,

@@ -5,6 +5,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingStatus;
+use windlass_api::extension::ExtendedStatus;
 use windlass_api::scoped::{Binding, Scope};
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::binding_status::clock::{About, Terms, after_transient_error, timeout_of};
@@ -149,7 +150,7 @@ impl Delivery {
                 Ok(live)
             }
         };
-        let written = match status == *previous {
+        let written = match status.is_stored_as(previous) {
             true => None,
             false => send(status, previous, write).await?,
         };

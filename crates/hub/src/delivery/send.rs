@@ -3,6 +3,7 @@
 use std::future::Future;
 
 use windlass_api::binding::BindingStatus;
+use windlass_api::extension::ExtendedStatus;
 use windlass_cluster::ApiError;
 use windlass_plan::lists::bare;
 
@@ -23,7 +24,7 @@ pub async fn send<T, F: Future<Output = Result<T, ApiError>>>(
             let Some(bare) = bare(status, error.message()) else {
                 return Err(error);
             };
-            if bare == *previous {
+            if bare.is_stored_as(previous) {
                 return Ok(None);
             }
             write(bare).await.map(Some)

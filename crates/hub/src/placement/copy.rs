@@ -10,6 +10,7 @@ use std::time::Duration;
 use kube::ResourceExt;
 use kube::core::ObjectMeta;
 use windlass_api::conditions::{Reason, STATUS_SYNCED, Status};
+use windlass_api::extension::ExtendedStatus;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::scoped::Placement;
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
@@ -90,7 +91,7 @@ impl Actor {
             return true;
         };
         let copy = self.world.copies.get(&key);
-        copy.is_some_and(|copy| copy.source_status == content(status))
+        copy.is_some_and(|copy| content(status).is_stored_as(&copy.source_status))
     }
 
     /// Updates the copy, and reports the result in the status. A failure does not stop anything else. Returns when to

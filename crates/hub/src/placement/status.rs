@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use windlass_api::ObjectKey;
 use windlass_api::conditions::{Stage, placement_scheduled};
+use windlass_api::extension::ExtendedStatus;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_cluster::{ApiError, clock};
@@ -31,6 +32,10 @@ fn is_rolling(placement: &Placement) -> bool {
             .all(|stage| !is_true(list, stage.placement_type(scope)))
 }
 
+fn has_status(placement: &Placement, status: &PlacementStatus) -> bool {
+    placement.status.iter().any(|it| status.is_stored_as(it))
+}
+
 impl Actor {
     /// Writes a status that does not have to wait ([`Self::status_held`]), if it differs. Returns when to continue if
     /// the report is incomplete.
@@ -39,7 +44,7 @@ impl Actor {
         placement: &Placement,
         status: PlacementStatus,
     ) -> Result<Option<Duration>, ApiError> {
-        if placement.status.as_ref() == Some(&status) && self.is_copied(placement, &status) {
+        if has_status(placement, &status) && self.is_copied(placement, &status) {
             skipped(Skipped::Placement(Scope::of(placement)));
             return Ok(None);
         }
@@ -113,7 +118,7 @@ impl Actor {
     ) -> Result<(usize, Option<Duration>), ApiError> {
         let again = self.copy_status(placement, &mut status).await;
         let size = serde_json::to_vec(&status).map_or(0, |text| text.len());
-        if placement.status.as_ref() != Some(&status) {
+        if !has_status(placement, &status) {
             let _own = self.world.queues.own.write(placement, &status);
             let changed = Placement {
                 metadata: placement.metadata.clone(),

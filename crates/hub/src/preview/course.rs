@@ -1,6 +1,7 @@
 //! How a change would proceed: the rollout, the next steps of update runs, the gates, and the status at the end.
 
 use windlass_api::Condition;
+use windlass_api::extension::without_carrier;
 use windlass_plan::planner::forecast::{self, Forecast};
 use windlass_plan::planner::output::PlacementPlan;
 use windlass_plan::planner::picture::Picture;
@@ -67,5 +68,5 @@ fn without_runs(mut picture: Picture) -> Picture {
 
 fn conditions(plan: &PlacementPlan) -> Vec<Condition> {
     let conditions = plan.status.as_ref().and_then(|it| it.conditions.clone());
-    conditions.unwrap_or_default()
+    without_carrier(conditions.unwrap_or_default())
 }

@@ -3,6 +3,7 @@
 use jiff::Timestamp;
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{Stage, Status};
+use windlass_api::extension::is_carrier;
 use windlass_api::scoped::Binding;
 use windlass_api::{Condition, ObjectKey};
 use windlass_render::revision::{Counts, Kept, Record, Unknown};
@@ -77,6 +78,7 @@ pub fn reported(binding: &Binding) -> Option<Timestamp> {
     let conditions = status.conditions.iter().flatten();
     status.observed_digest.as_ref()?;
     conditions
+        .filter(|condition| !is_carrier(condition))
         .map(|condition| condition.last_transition_time.0)
         .min()
 }

@@ -1,0 +1,95 @@
+//! The further fields of a binding's status.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{ExtendedStatus, has_same_conditions, packed};
+use crate::Condition;
+use crate::binding::BindingStatus;
+
+/// Maximum number of divided workloads in a status. Their keys also fit into an annotation of the binding, so the list
+/// stays below 400 KiB.
+pub const MAX_WORKLOADS: usize = 1000;
+
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct BindingExtension {
+    /// Extension: the replicas on the cluster. The condition ReplicasAvailable summarizes them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub observed_replicas: Option<ObservedReplicas>,
+}
+
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ObservedReplicas {
+    /// The divided workloads. Those with a problem come first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = MAX_WORKLOADS))]
+    pub divided: Vec<ObservedWorkload>,
+    /// Whether any undivided workload has an available Pod. Unset if all of them are available.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub undivided_serving: Option<bool>,
+}
+
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ObservedWorkload {
+    /// The workload, as KIND.GROUP/NAMESPACE/NAME.
+    pub key: String,
+    /// The count in the cluster's object.
+    pub replicas: u32,
+    /// How many replicas are available. Unset if that is unknown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub available: Option<u32>,
+    /// While containers keep restarting: the fewest replicas that were available since they began.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub steady: Option<u32>,
+    /// A Pod has found no node since all replicas were last available.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unschedulable: bool,
+    /// What competes with the cluster's share: the count from before the division, an autoscaler or an override.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub conflict: Option<Rival>,
+}
+
+/// What competes with a cluster's share.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum Rival {
+    /// The workload ran with more replicas before it was divided. It stays as it is until its share includes them.
+    Earlier,
+    /// An autoscaler on the cluster sets the count.
+    Autoscaler,
+    /// An override sets the count, and the share replaces that.
+    Override,
+}
+
+impl ExtendedStatus for BindingStatus {
+    type Extension = BindingExtension;
+
+    fn entries(&self) -> &[Condition] {
+        self.conditions.as_deref().unwrap_or_default()
+    }
+
+    fn entries_mut(&mut self) -> &mut Option<Vec<Condition>> {
+        &mut self.conditions
+    }
+
+    fn eq_without_extension(&self, other: &Self) -> bool {
+        has_same_conditions(self.conditions.as_deref(), other.conditions.as_deref())
+            && self.failed_placements == other.failed_placements
+            && self.drifted_placements == other.drifted_placements
+            && self.diffed_placements == other.diffed_placements
+            && self.leftover_placements == other.leftover_placements
+            && self.observed_digest == other.observed_digest
+            && self.observed_resource_snapshot_name == other.observed_resource_snapshot_name
+            && self.processing_since == other.processing_since
+            && self.processing_digest == other.processing_digest
+            && self.kept_version == other.kept_version
+    }
+}
+
+impl PartialEq for BindingStatus {
+    fn eq(&self, other: &Self) -> bool {
+        self.eq_without_extension(other) && packed(self.entries()) == packed(other.entries())
+    }
+}

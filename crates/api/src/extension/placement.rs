@@ -1,0 +1,60 @@
+//! The further fields of a placement's status.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{ExtendedStatus, has_same_conditions, packed};
+use crate::Condition;
+use crate::placement::PlacementStatus;
+
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PlacementExtension {
+    /// Extension: what this status has no entries for, while the condition StatusTruncated is True.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub omitted: Option<OmittedEntries>,
+    /// Extension: index of the snapshot that the condition AutoRun reports as not rolled out.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failed_resource_index: Option<u64>,
+}
+
+#[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Default, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct OmittedEntries {
+    /// Number of selected clusters without an entry.
+    #[schemars(with = "u64")]
+    pub clusters: usize,
+    /// How many of those clusters are available. Unset if the placement is complete or only reports differences.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<u64>")]
+    pub available: Option<usize>,
+    /// Number of selected resources without an entry.
+    #[schemars(with = "u64")]
+    pub resources: usize,
+}
+
+impl ExtendedStatus for PlacementStatus {
+    type Extension = PlacementExtension;
+
+    fn entries(&self) -> &[Condition] {
+        self.conditions.as_deref().unwrap_or_default()
+    }
+
+    fn entries_mut(&mut self) -> &mut Option<Vec<Condition>> {
+        &mut self.conditions
+    }
+
+    fn eq_without_extension(&self, other: &Self) -> bool {
+        has_same_conditions(self.conditions.as_deref(), other.conditions.as_deref())
+            && self.observed_generation == other.observed_generation
+            && self.observed_resource_index == other.observed_resource_index
+            && self.placement_statuses == other.placement_statuses
+            && self.selected_resources == other.selected_resources
+    }
+}
+
+impl PartialEq for PlacementStatus {
+    fn eq(&self, other: &Self) -> bool {
+        self.eq_without_extension(other) && packed(self.entries()) == packed(other.entries())
+    }
+}
