@@ -6,6 +6,7 @@ use jiff::Timestamp;
 use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Reason, Stage, Status, placement_scheduled};
+use windlass_api::extension::placement::OmittedEntries;
 use windlass_api::placement::{
     PerClusterPlacementStatus, PlacementPolicy, PlacementStatus, PlacementType, ResourceIdentifier,
     RolloutStrategyType,
@@ -14,7 +15,7 @@ use windlass_api::raw::stored_size;
 use windlass_api::scoped::Scope;
 use windlass_api::snapshot::ClusterDecision;
 use windlass_api::{Condition, text};
-use windlass_status::omissions::{Omitted, STATUS_TRUNCATED, available_note, omitted_note};
+use windlass_status::omissions::{self, available_note, omitted_note};
 use windlass_status::transitions::failing_entry;
 use windlass_status::{NewCondition, conditions};
 
@@ -26,7 +27,7 @@ use crate::short;
 use crate::summary::Report;
 use crate::view::{AggregateView, Mode, Scheduling, StatusForm, unfilled_slots};
 
-/// Bytes reserved for the condition and the notes about omissions, and for field names.
+/// Bytes reserved for the field, the condition and the notes about omissions, and for field names.
 const RESERVE: usize = 512;
 
 /// The result of the roll-up.
@@ -418,9 +419,7 @@ impl Aggregate {
         entries: &[Ranked],
     ) {
         // The previous record of omissions must not take up room.
-        if let Some(all) = &mut self.status.conditions {
-            conditions::remove(all, STATUS_TRUNCATED);
-        }
+        omissions::clear(&mut self.status);
         let list = list.unwrap_or_default();
         let kept = &list[..budget::prefix(list, budget::for_resources(entries, self.room(view)))];
         self.omitted_resources = list.len() - kept.len();
@@ -495,7 +494,7 @@ impl Aggregate {
         available: Option<usize>,
         now: Timestamp,
     ) {
-        let omitted = Omitted {
+        let omitted = OmittedEntries {
             clusters: self.omitted_clusters,
             available,
             resources: self.omitted_resources,
@@ -503,10 +502,10 @@ impl Aggregate {
         let previous = view
             .previous
             .and_then(|status| status.conditions.as_deref());
-        if let Some(new) = omitted.condition(view.generation, previous.unwrap_or_default(), now) {
-            let list = self.status.conditions.get_or_insert_default();
-            list.push(new);
-            order(view.scope, list);
+        if omitted != OmittedEntries::default() {
+            let previous = previous.unwrap_or_default();
+            omissions::record(&mut self.status, omitted, view.generation, previous, now);
+            order(view.scope, self.status.conditions.get_or_insert_default());
         }
     }
 }
@@ -514,5 +513,5 @@ impl Aggregate {
 /// How many selected clusters have no entry in a written status.
 #[must_use]
 pub fn omitted_clusters(status: &PlacementStatus) -> usize {
-    windlass_status::omissions::omitted_clusters(status)
+    omissions::omitted_clusters(status)
 }

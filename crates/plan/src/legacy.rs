@@ -1,4 +1,4 @@
-//! Reads what earlier releases stored only in messages. Never change these words.
+//! The facts that earlier releases have only in messages and reasons. Never change these words.
 
 use windlass_api::Condition;
 
@@ -31,4 +31,14 @@ pub(crate) fn omits_differences(reported: &Condition) -> bool {
 pub(crate) fn failed_index(auto_run: &Condition) -> Option<u64> {
     let (index, _) = auto_run.message.strip_prefix("Index ")?.split_once(' ')?;
     index.parse().ok()
+}
+
+/// The reason of a placement's condition `VersionNotRolledOut`.
+pub(crate) fn index_reason(index: u64) -> String {
+    format!("Index:{index}")
+}
+
+/// Parses an [`index_reason`].
+pub(crate) fn index_in_reason(reason: &str) -> Option<u64> {
+    reason.strip_prefix("Index:")?.parse().ok()
 }

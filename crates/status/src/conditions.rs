@@ -101,17 +101,6 @@ pub fn status(condition: &Condition) -> Status {
     Status::parse(&condition.status)
 }
 
-/// A number from a reason of the form `Name:1,Other:2`. The types of KubeFleet's statuses have no other place for one.
-#[doc(hidden)]
-#[must_use]
-pub fn number<T: std::str::FromStr>(condition: &Condition, name: &str) -> Option<T> {
-    let mut pairs = condition
-        .reason
-        .split(',')
-        .filter_map(|pair| pair.split_once(':'));
-    pairs.find(|(key, _)| *key == name)?.1.parse().ok()
-}
-
 /// A time in the form of the API: whole seconds, so that the written value equals the one that is read back.
 #[must_use]
 pub fn time(at: Timestamp) -> Time {

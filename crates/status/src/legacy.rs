@@ -1,5 +1,6 @@
-//! Reads what earlier releases stored only in messages. Never change these words.
+//! The facts that earlier releases have only in messages and reasons. Never change these words.
 
+use windlass_api::extension::placement::OmittedEntries;
 use windlass_api::placement::PlacementStatus;
 
 /// Follows a number and a noun.
@@ -13,7 +14,7 @@ fn notes(status: &PlacementStatus) -> impl Iterator<Item = &str> {
 }
 
 /// How many clusters or resources have no entry, according to the message of Scheduled.
-pub fn omitted(status: &PlacementStatus, singular: &str) -> usize {
+fn omitted(status: &PlacementStatus, singular: &str) -> usize {
     let count = |note: &str| {
         let (number, noun) = note.strip_suffix(OMITTED)?.split_once(' ')?;
         // The form of the plural has changed.
@@ -22,7 +23,36 @@ pub fn omitted(status: &PlacementStatus, singular: &str) -> usize {
     notes(status).find_map(count).unwrap_or(0)
 }
 
-/// How many of the omitted clusters are available, according to the message of Scheduled.
-pub fn omitted_available(status: &PlacementStatus) -> Option<usize> {
-    notes(status).find_map(|note| note.strip_suffix(AVAILABLE)?.parse().ok())
+/// What a status omits, according to the message of Scheduled.
+pub fn omitted_in_notes(status: &PlacementStatus) -> OmittedEntries {
+    OmittedEntries {
+        clusters: omitted(status, "cluster"),
+        available: notes(status).find_map(|note| note.strip_suffix(AVAILABLE)?.parse().ok()),
+        resources: omitted(status, "resource"),
+    }
+}
+
+/// The reason of `StatusTruncated`, such as `Clusters:40,Available:38,Resources:0`.
+pub fn omitted_reason(omitted: OmittedEntries) -> String {
+    let available = omitted.available.map(|count| format!(",Available:{count}"));
+    format!(
+        "Clusters:{}{},Resources:{}",
+        omitted.clusters,
+        available.unwrap_or_default(),
+        omitted.resources
+    )
+}
+
+/// Parses an [`omitted_reason`].
+pub fn omitted_in_reason(reason: &str) -> OmittedEntries {
+    let number = |name: &str| {
+        reason
+            .split(',')
+            .find_map(|it| it.strip_prefix(name)?.parse().ok())
+    };
+    OmittedEntries {
+        clusters: number("Clusters:").unwrap_or(0),
+        available: number("Available:"),
+        resources: number("Resources:").unwrap_or(0),
+    }
 }

@@ -1,67 +1,55 @@
-//! What the status of a placement leaves out to limit its size. The reason of the condition `StatusTruncated` has the
-//! numbers, and notes in the message of Scheduled repeat them for users.
+//! What the status of a placement leaves out to limit its size. `status.omitted` has the numbers, and notes in the
+//! message of Scheduled repeat them for users.
 
 use windlass_api::conditions::Status;
+use windlass_api::extension::ExtendedStatus;
+use windlass_api::extension::placement::OmittedEntries;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::{Condition, text};
 
-use crate::conditions::{NewCondition, find, number};
+use crate::conditions::{NewCondition, find, remove};
 use crate::legacy;
 
 /// Condition of a placement whose status omits clusters or resources.
-#[doc(hidden)]
-pub const STATUS_TRUNCATED: &str = "StatusTruncated";
+const STATUS_TRUNCATED: &str = "StatusTruncated";
 
-/// What a status has no entries for.
-#[doc(hidden)]
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Omitted {
-    pub clusters: usize,
-    /// How many of those clusters are available, unless the placement's conditions show that.
-    pub available: Option<usize>,
-    pub resources: usize,
+fn omitted(status: &PlacementStatus) -> OmittedEntries {
+    let Some(truncated) = find(status.entries(), STATUS_TRUNCATED) else {
+        return legacy::omitted_in_notes(status);
+    };
+    let is_current = |it: &OmittedEntries| legacy::omitted_reason(*it) == truncated.reason;
+    let field = status.extension().omitted.filter(is_current);
+    field.unwrap_or_else(|| legacy::omitted_in_reason(&truncated.reason))
 }
 
-impl Omitted {
-    fn of(status: &PlacementStatus) -> Self {
-        let list = status.conditions.as_deref().unwrap_or_default();
-        match find(list, STATUS_TRUNCATED) {
-            Some(found) => Self {
-                clusters: number(found, "Clusters").unwrap_or(0),
-                available: number(found, "Available"),
-                resources: number(found, "Resources").unwrap_or(0),
-            },
-            None => Self {
-                clusters: legacy::omitted(status, "cluster"),
-                available: legacy::omitted_available(status),
-                resources: legacy::omitted(status, "resource"),
-            },
-        }
+/// Removes the record of what a status omits.
+#[doc(hidden)]
+pub fn clear(status: &mut PlacementStatus) {
+    status.update_extension(|it| it.omitted = None);
+    if let Some(list) = &mut status.conditions {
+        remove(list, STATUS_TRUNCATED);
     }
+}
 
-    /// The condition that records this; none if nothing is omitted.
-    #[must_use]
-    pub fn condition(
-        self,
-        generation: i64,
-        previous: &[Condition],
-        now: jiff::Timestamp,
-    ) -> Option<Condition> {
-        let available = self.available.map(|count| format!(",Available:{count}"));
-        let new = NewCondition {
-            type_: STATUS_TRUNCATED,
-            status: Status::True,
-            reason: &format!(
-                "Clusters:{}{},Resources:{}",
-                self.clusters,
-                available.unwrap_or_default(),
-                self.resources
-            ),
-            message: "Entries are omitted to limit the size".to_owned(),
-            observed_generation: Some(generation),
-        };
-        (self != Self::default()).then(|| new.build(previous, now))
-    }
+/// Records what a status omits, after [`clear`]. `previous` has the conditions of the last status.
+#[doc(hidden)]
+pub fn record(
+    status: &mut PlacementStatus,
+    omitted: OmittedEntries,
+    generation: i64,
+    previous: &[Condition],
+    now: jiff::Timestamp,
+) {
+    let new = NewCondition {
+        type_: STATUS_TRUNCATED,
+        status: Status::True,
+        reason: &legacy::omitted_reason(omitted),
+        message: "Entries are omitted to limit the size".to_owned(),
+        observed_generation: Some(generation),
+    };
+    let list = status.conditions.get_or_insert_default();
+    list.push(new.build(previous, now));
+    status.update_extension(|it| it.omitted = Some(omitted));
 }
 
 /// The note that `count` clusters or resources have no entry.
@@ -80,20 +68,20 @@ pub fn available_note(count: usize) -> String {
 /// How many selected clusters have no entry in a written status.
 #[must_use]
 pub fn omitted_clusters(status: &PlacementStatus) -> usize {
-    Omitted::of(status).clusters
+    omitted(status).clusters
 }
 
 /// How many selected resources are not in the list of a written status.
 #[must_use]
 pub fn omitted_resources(status: &PlacementStatus) -> usize {
-    Omitted::of(status).resources
+    omitted(status).resources
 }
 
 /// How many of the omitted clusters are available and reachable. `None` if the status does not say so, because the
 /// placement is complete or an earlier release wrote the status.
 #[must_use]
 pub fn omitted_available(status: &PlacementStatus) -> Option<usize> {
-    Omitted::of(status).available
+    omitted(status).available
 }
 
 /// How many clusters are selected, with or without an entry.

@@ -1,6 +1,7 @@
 //! The status of a placement on a large fleet.
 
 use windlass_aggregator::{Aggregate, Budget, is_change_pending, unlisted_objects};
+use windlass_api::extension::{ExtendedStatus, is_carrier};
 use windlass_api::placement::PerClusterPlacementStatus as Entry;
 use windlass_api::raw::stored_size;
 use windlass_api::scoped::Scope;
@@ -157,13 +158,20 @@ fn omissions_are_counted_without_messages_and_in_statuses_of_earlier_releases() 
     world.more_resources = 5_000;
     let result = run(world, 5_000, 12, [AVAILABLE, FAILED]);
     assert!(result.omitted_clusters > 0 && result.omitted_resources > 0);
-    let (mut wordless, mut earlier) = (result.status.clone(), result.status);
-    for condition in wordless.conditions.iter_mut().flatten() {
+    let field = result.status.extension().omitted.unwrap();
+    assert_eq!(field.clusters, result.omitted_clusters);
+    let (mut wordless, mut only_notes) = (result.status.clone(), result.status);
+    let conditions = wordless.conditions.iter_mut().flatten();
+    for condition in conditions.filter(|it| !is_carrier(it)) {
         condition.message.clear();
     }
-    let conditions = earlier.conditions.as_mut().unwrap();
+    let (mut only_reason, mut stale) = (wordless.clone(), wordless.clone());
+    only_reason.update_extension(|it| it.omitted = None);
+    stale.update_extension(|it| it.omitted = Some(Default::default()));
+    only_notes.update_extension(|it| it.omitted = None);
+    let conditions = only_notes.conditions.as_mut().unwrap();
     assert_eq!(conditions.pop().unwrap().type_, "StatusTruncated");
-    for status in [wordless, earlier] {
+    for status in [wordless, only_reason, stale, only_notes] {
         assert_eq!(selected_clusters(&status), 5_000);
         assert_eq!(omitted_available(&status), Some(result.omitted_clusters));
         assert_eq!(omitted_resources(&status), result.omitted_resources);

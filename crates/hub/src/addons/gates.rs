@@ -93,14 +93,15 @@ pub(super) fn unenforced(addon: &Addon, referenced: Option<&Placement>) -> Optio
 
 /// The gate that holds back the snapshot with this index, with the placement's reason and message.
 pub(super) fn blocker(placement: &Placement, index: u64) -> Option<Placed> {
-    let conditions = placement.status.as_ref()?.conditions.as_deref()?;
+    let status = placement.status.as_ref()?;
+    let conditions = status.conditions.as_deref()?;
     let readiness = match find(conditions, State::Ready.as_str()) {
         Some(_) => Readiness::reported(placement)?,
         None => first_closed(placement, conditions)?,
     };
     let reason = GateReason::parse(&readiness.reason)?;
     // A snapshot is written before the status. The failure of an earlier render must not stall this one.
-    let is_earlier = failed_index(conditions).is_some_and(|failed| failed != index);
+    let is_earlier = failed_index(status).is_some_and(|failed| failed != index);
     if reason == GateReason::VersionNotRolledOut && is_earlier {
         return None;
     }
@@ -355,8 +356,14 @@ mod tests {
         );
         let conditions = placement.status.as_mut().unwrap().conditions.as_mut();
         conditions.unwrap()[3].reason = "Index:2".to_owned();
-        assert!(matches!(blocker(&placement, 2), Some(Placed::Refused(_))));
-        assert_eq!(blocker(&placement, 3), None);
+        // The field is current, absent or stale.
+        for field in [Some(2), None, Some(3)] {
+            let mut stored = json!(placement.status);
+            stored["failedResourceIndex"] = json!(field);
+            placement.status = serde_json::from_value(stored).unwrap();
+            assert!(matches!(blocker(&placement, 2), Some(Placed::Refused(_))));
+            assert_eq!(blocker(&placement, 3), None);
+        }
     }
 
     #[test]

@@ -27,6 +27,7 @@ use windlass_api::Condition;
 use windlass_api::cause::Cause;
 use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::conditions::{RunCondition, RunReason, Status, placement_scheduled};
+use windlass_api::extension::ExtendedStatus;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::run::StageStatus;
 use windlass_api::scoped::Scope;
@@ -226,27 +227,32 @@ fn report_failed_index(
     let list = status.conditions.get_or_insert_default();
     if find(list, GateCondition::AutoRun.as_str()).is_none_or(|it| it.reason != failed) {
         conditions::remove(list, failed);
+        status.update_extension(|it| it.failed_resource_index = None);
     } else if gates.auto_run.is_some() {
         let new = conditions::NewCondition {
             type_: failed,
             status: Status::True,
-            reason: &format!("Index:{}", latest.index),
+            reason: &legacy::index_reason(latest.index),
             message: format!("The condition AutoRun is about index {}", latest.index),
             observed_generation: picture.placement.metadata.generation,
         };
         conditions::set(list, new, picture.now);
         windlass_aggregator::order(Scope::of(&*picture.placement), list);
+        status.update_extension(|it| it.failed_resource_index = Some(latest.index));
     }
 }
 
 /// The index that the condition AutoRun reports as not rolled out. The hub may have a newer snapshot by now.
 #[doc(hidden)]
 #[must_use]
-pub fn failed_index(list: &[Condition]) -> Option<u64> {
-    match find(list, GateReason::VersionNotRolledOut.as_str()) {
-        Some(found) => conditions::number(found, "Index"),
-        None => legacy::failed_index(find(list, GateCondition::AutoRun.as_str())?),
-    }
+pub fn failed_index(status: &PlacementStatus) -> Option<u64> {
+    let list = status.entries();
+    let Some(failed) = find(list, GateReason::VersionNotRolledOut.as_str()) else {
+        return legacy::failed_index(find(list, GateCondition::AutoRun.as_str())?);
+    };
+    let is_current = |index: &u64| legacy::index_reason(*index) == failed.reason;
+    let field = status.extension().failed_resource_index.filter(is_current);
+    field.or_else(|| legacy::index_in_reason(&failed.reason))
 }
 
 /// Adds the conditions of the gates to a status, and the readiness unless the status must look like KubeFleet's.
