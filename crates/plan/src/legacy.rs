@@ -1,5 +1,7 @@
 //! The facts that earlier releases have only in messages and reasons. Never change these words.
 
+pub(crate) mod replicas;
+
 use windlass_api::Condition;
 
 /// The start of the message in the Windlass agent's condition `Joined`. Earlier hubs recognize the agent only by it.

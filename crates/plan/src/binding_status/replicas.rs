@@ -1,45 +1,30 @@
-//! The condition ReplicasAvailable of a binding: what its cluster runs (docs/reference/records.md#placements).
-//!
-//! The numbers are in the reason, such as `Reported,Others:1,W5feceb66:6:4:Unschedulable`:
-//!
-//! | part | meaning |
-//! |---|---|
-//! | `Others:N` | an undivided workload is not available. N is 1 if any of them has an available Pod, and otherwise 0 |
-//! | `WHASH:REPLICAS:AVAILABLE` | a divided workload, by the hash of its key. AVAILABLE is `_` if it is unknown |
-//! | `:Unschedulable`, `:Earlier`, `:Autoscaler`, `:Override` | follow a workload if they apply |
-//! | `:SteadyN` | follows a workload whose containers keep restarting. At least N replicas have stayed available |
+//! What a binding's cluster runs: `status.observedReplicas`, and the condition ReplicasAvailable.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use jiff::Timestamp;
 use windlass_api::cause::{Cause, WORKLOAD_FAILING};
-use windlass_api::collections::StableSort;
+use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::division::COUNT_OVERRIDDEN;
+use windlass_api::extension::ExtendedStatus;
+use windlass_api::extension::binding::{ObservedReplicas, ObservedWorkload};
 use windlass_api::scoped::Binding;
 use windlass_api::{Condition, text};
 use windlass_render::cause::{Diagnoses, Diagnosis, Finding};
 use windlass_render::manifest::Manifest;
 use windlass_render::replicas::{ReplicaReport, Rival, Running, divided_field};
 use windlass_status::conditions::{find, status};
-use windlass_status::digest::Digest;
 use windlass_status::health::is_custom;
 
 use super::report::Report;
+use crate::legacy::replicas as legacy;
 use crate::shares::key_of;
 
 const REPLICAS_AVAILABLE: &str = "ReplicasAvailable";
-/// The longest reason that the API allows. The workloads that don't fit count as not reported.
-const LONGEST: usize = 1024;
 /// Maximum number of workloads that the message names.
 const NAMED: usize = 5;
-const STEADY: &str = "Steady";
-const RIVALS: [(Rival, &str); 3] = [
-    (Rival::Earlier, "Earlier"),
-    (Rival::Autoscaler, "Autoscaler"),
-    (Rival::Override, "Override"),
-];
 
 /// A divided workload on a cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -68,60 +53,43 @@ impl Observed {
         self.steady.or(self.running.available)
     }
 
-    fn parse<'a>(mut parts: impl Iterator<Item = &'a str>) -> Option<Self> {
-        let mut observed = Self::default();
-        observed.running.replicas = parts.next()?.parse().ok()?;
-        observed.running.available = parts.next()?.parse().ok();
-        for word in parts {
-            observed.is_unschedulable |= word == Cause::Unschedulable.as_str();
-            let steady = word.strip_prefix(STEADY).and_then(|it| it.parse().ok());
-            observed.steady = steady.or(observed.steady);
-            let rival = RIVALS.iter().find(|it| it.1 == word);
-            observed.running.rival = rival.map(|it| it.0).or(observed.running.rival);
+    fn of(stored: &ObservedWorkload) -> Self {
+        Self {
+            running: Running {
+                replicas: stored.replicas,
+                available: stored.available,
+                rival: stored.conflict,
+                is_between_crashes: false,
+            },
+            is_unschedulable: stored.unschedulable,
+            steady: stored.steady,
         }
-        Some(observed)
     }
 
-    fn text(self) -> String {
-        let Running {
-            replicas,
-            available,
-            rival,
-            ..
-        } = self.running;
-        let mut parts = vec![
-            replicas.to_string(),
-            available.map_or("_".to_owned(), |it| it.to_string()),
-        ];
-        parts.extend(
-            self.is_unschedulable
-                .then(|| Cause::Unschedulable.to_string()),
-        );
-        parts.extend(
-            RIVALS
-                .iter()
-                .filter(|it| Some(it.0) == rival)
-                .map(|it| it.1.to_owned()),
-        );
-        parts.extend(self.steady.map(|it| format!("{STEADY}{it}")));
-        parts.join(":")
+    fn stored(self, key: &str) -> ObservedWorkload {
+        ObservedWorkload {
+            key: key.to_owned(),
+            replicas: self.running.replicas,
+            available: self.running.available,
+            steady: self.steady,
+            unschedulable: self.is_unschedulable,
+            conflict: self.running.rival,
+        }
     }
 }
 
 /// The last report of a binding's cluster. It may be about earlier counts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reported {
-    by_hash: BTreeMap<String, Observed>,
+    /// By key, or by its hash if the report is from a reason.
+    divided: BTreeMap<String, Observed>,
     others_serve: Option<bool>,
     /// Since when some replicas have not been available.
     pub short_since: Option<Timestamp>,
 }
 
-fn hash(workload: &str) -> String {
-    format!(
-        "W{}",
-        text::start(&Digest::of_bytes(workload.as_bytes()).to_string(), 8)
-    )
+fn field(binding: &Binding) -> Option<ObservedReplicas> {
+    binding.status.as_ref()?.extension().observed_replicas
 }
 
 fn condition<'a>(binding: &'a Binding, type_: &str) -> Option<&'a Condition> {
@@ -133,32 +101,31 @@ impl Reported {
     #[must_use]
     pub fn of(binding: &Binding) -> Option<Self> {
         let condition = condition(binding, REPLICAS_AVAILABLE)?;
-        let mut reported = Self {
+        let observed = field(binding)
+            .filter(|it| legacy::reason(it) == condition.reason)
+            .unwrap_or_else(|| legacy::parse(&condition.reason));
+        let divided = observed.divided.iter();
+        Some(Self {
+            divided: divided
+                .map(|it| (it.key.clone(), Observed::of(it)))
+                .collect_map(),
+            others_serve: observed.undivided_serving,
             short_since: (status(condition) == Status::False)
                 .then_some(condition.last_transition_time.0),
-            ..Self::default()
-        };
-        for mut parts in condition.reason.split(',').map(|it| it.split(':')) {
-            match parts.next()? {
-                "Others" => reported.others_serve = parts.next().map(|it| it != "0"),
-                hash => reported
-                    .by_hash
-                    .extend(Observed::parse(parts).map(|it| (hash.to_owned(), it))),
-            }
-        }
-        Some(reported)
+        })
     }
 
     /// The workload with this key.
     #[must_use]
     pub fn get(&self, workload: &str) -> Option<Observed> {
-        self.by_hash.get(&hash(workload)).copied()
+        let by_hash = || self.divided.get(&legacy::hash(workload));
+        self.divided.get(workload).or_else(by_hash).copied()
     }
 
     /// Whether any Pod is available; none if the report does not say.
     pub(crate) fn serves(&self) -> Option<bool> {
         let divided = self
-            .by_hash
+            .divided
             .values()
             .map(|it| it.serving().map(|it| it > 0));
         let all = Vec::from_iter(divided.chain(self.others_serve.map(Some)));
@@ -169,7 +136,7 @@ impl Reported {
     }
 
     pub(super) fn has_idle_workload(&self) -> bool {
-        self.by_hash.values().any(|it| it.running.replicas == 0)
+        self.divided.values().any(|it| it.running.replicas == 0)
     }
 }
 
@@ -263,18 +230,14 @@ impl Report<'_> {
         if all.is_empty() && report.others_serve.is_none() {
             return;
         }
-        let others = report
-            .others_serve
-            .map(|it| format!(",Others:{}", u8::from(it)));
-        let mut reason = format!("Reported{}", others.unwrap_or_default());
-        for part in all
-            .iter()
-            .map(|(key, it)| format!(",{}:{}", hash(key), it.text()))
-        {
-            if reason.len() + part.len() <= LONGEST {
-                reason += &part;
-            }
-        }
+        let mut stored = ObservedReplicas {
+            divided: all.iter().map(|(key, it)| it.stored(key)).collect(),
+            undivided_serving: report.others_serve,
+        };
+        let reason = legacy::reason(&stored);
+        stored
+            .divided
+            .retain(|it| reason.contains(&legacy::hash(&it.key)));
         let counts = all.iter().map(|(key, it)| {
             let available = it
                 .running
@@ -297,6 +260,8 @@ impl Report<'_> {
             Status::True
         };
         self.add(REPLICAS_AVAILABLE, status, &reason, message);
+        self.status
+            .update_extension(|it| it.observed_replicas = Some(stored));
     }
 
     /// Keeps the last report while the hub waits for the Windlass agent.
@@ -304,5 +269,11 @@ impl Report<'_> {
     pub fn keep_replicas(&mut self) {
         let last = condition(self.binding, REPLICAS_AVAILABLE).cloned();
         self.status.conditions.get_or_insert_default().extend(last);
+        self.status
+            .update_extension(|it| it.observed_replicas = field(self.binding));
     }
 }
+
+#[cfg(test)]
+#[path = "replicas_test.rs"]
+mod tests;

@@ -1,0 +1,85 @@
+use serde_json::{Value, json};
+use windlass_api::division::DIVIDED_FIELD;
+
+use super::*;
+use crate::binding_status::kept;
+use crate::binding_status::refused::filled;
+
+const NOW: Timestamp = Timestamp::constant(100, 0);
+const RUNNING: Running = Running {
+    replicas: 6,
+    available: Some(4),
+    rival: None,
+    is_between_crashes: false,
+};
+
+fn key(number: usize) -> String {
+    format!("Deployment.apps/web/w{number}")
+}
+
+/// The stored status of a cluster with that many divided workloads.
+fn stored(workloads: usize) -> Value {
+    let manifests = Vec::from_iter((0..workloads).map(|number| {
+        let object = json!({"apiVersion": "apps/v1", "kind": "Deployment", "spec": {"replicas": 6}, "metadata": {
+            "namespace": "web", "name": format!("w{number}"), "annotations": {DIVIDED_FIELD: "/spec/replicas"}}});
+        Arc::new(Manifest::of_snapshot(object))
+    }));
+    let report = ReplicaReport {
+        divided: manifests
+            .iter()
+            .map(|it| (it.id.clone(), RUNNING))
+            .collect(),
+        others_serve: None,
+    };
+    let fill = |it: &mut Report<'_>| it.replicas(&manifests, &report, &Diagnoses::new());
+    json!(filled(&Binding::default(), None, NOW, fill))
+}
+
+fn binding(status: Value) -> Binding {
+    Binding {
+        status: serde_json::from_value(status).unwrap(),
+        ..Binding::default()
+    }
+}
+
+#[test]
+fn replicas_are_read_from_the_reason_if_the_field_is_absent_or_stale() {
+    let field = |available: u32| json!({"divided": [{"key": key(0), "replicas": 6, "available": available}]});
+    let mut status = stored(1);
+    assert_eq!(status["observedReplicas"], field(4));
+    for field in [field(4), Value::Null, field(6)] {
+        status["observedReplicas"] = field;
+        let reported = Reported::of(&binding(status.clone())).unwrap();
+        assert_eq!(reported.get(&key(0)).unwrap().running, RUNNING, "{status}");
+    }
+}
+
+#[test]
+fn reason_has_the_form_that_earlier_releases_read() {
+    let field = |key: &str| -> ObservedReplicas {
+        let all = json!({"key": key, "replicas": 6, "available": 4, "steady": 2, "unschedulable": true,
+            "conflict": "Earlier"});
+        let field =
+            json!({"divided": [all, {"key": key, "replicas": 1}], "undividedServing": false});
+        serde_json::from_value(field).unwrap()
+    };
+    let reason = "Reported,Others:0,W5feceb66:6:4:Unschedulable:Earlier:Steady2,W5feceb66:1:_";
+    assert_eq!(legacy::reason(&field("0")), reason);
+    assert_eq!(legacy::parse(reason), field("W5feceb66"));
+}
+
+#[test]
+fn replicas_stay_while_the_agent_has_not_answered() {
+    let fill = |it: &mut Report<'_>| it.keep_replicas();
+    assert_eq!(
+        json!(filled(&binding(stored(2)), None, NOW, fill)),
+        stored(2)
+    );
+}
+
+#[test]
+fn field_does_not_change_the_time_of_the_first_report() {
+    let mut status = stored(1);
+    status["observedDigest"] = json!("d");
+    assert_eq!(kept::reported(&binding(status)), Some(NOW));
+}
