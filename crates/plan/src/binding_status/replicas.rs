@@ -9,7 +9,7 @@ use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::division::COUNT_OVERRIDDEN;
 use windlass_api::extension::ExtendedStatus;
-use windlass_api::extension::binding::{ObservedReplicas, ObservedWorkload};
+use windlass_api::extension::binding::{MAX_WORKLOADS, ObservedReplicas, ObservedWorkload};
 use windlass_api::scoped::Binding;
 use windlass_api::{Condition, text};
 use windlass_render::cause::{Diagnoses, Diagnosis, Finding};
@@ -230,14 +230,12 @@ impl Report<'_> {
         if all.is_empty() && report.others_serve.is_none() {
             return;
         }
-        let mut stored = ObservedReplicas {
-            divided: all.iter().map(|(key, it)| it.stored(key)).collect(),
+        let listed = all.iter().take(MAX_WORKLOADS);
+        let stored = ObservedReplicas {
+            divided: listed.map(|(key, it)| it.stored(key)).collect(),
             undivided_serving: report.others_serve,
         };
         let reason = legacy::reason(&stored);
-        stored
-            .divided
-            .retain(|it| reason.contains(&legacy::hash(&it.key)));
         let counts = all.iter().map(|(key, it)| {
             let available = it
                 .running

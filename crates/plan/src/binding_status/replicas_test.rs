@@ -83,3 +83,14 @@ fn field_does_not_change_the_time_of_the_first_report() {
     status["observedDigest"] = json!("d");
     assert_eq!(kept::reported(&binding(status)), Some(NOW));
 }
+
+#[test]
+fn workloads_that_do_not_fit_into_the_reason_count_as_reported() {
+    for (workloads, expected) in [(100, 100), (MAX_WORKLOADS + 1, MAX_WORKLOADS)] {
+        let status = stored(workloads);
+        assert!(status["conditions"][0]["reason"].as_str().unwrap().len() <= 1024);
+        let reported = Reported::of(&binding(status)).unwrap();
+        let found = (0..workloads).filter_map(|it| reported.get(&key(it)));
+        assert_eq!(found.count(), expected);
+    }
+}
