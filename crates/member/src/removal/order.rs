@@ -15,7 +15,8 @@ use kube::core::DynamicObject;
 use windlass_render::deletion::{is_container, is_definition, is_workload, restricts};
 use windlass_render::manifest::ManifestId;
 
-use crate::rules::waves::{LAST, Need, WEBHOOKS, wave};
+use crate::rules::removal_delay::Need;
+use crate::rules::waves::{LAST, WEBHOOKS, wave};
 
 /// A step of a removal. Earlier ones come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -22,7 +22,7 @@ pub(crate) use crate::removal::task::{Fate, Successor, Task};
 use crate::removal::task::{ObjectState, SOON, States, WAIT};
 use crate::rules::inventory::id_of;
 use crate::rules::marks::is_ours;
-use crate::rules::waves::{Delay, Need, Wait};
+use crate::rules::removal_delay::{Delay, Need, Wait};
 use crate::watch::memory::Memory;
 use crate::watch::placed::Wake;
 

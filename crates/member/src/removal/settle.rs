@@ -25,7 +25,7 @@ use crate::removal::order::{Barrier, Stage, needs_controller};
 use crate::removal::task::{Fate, ObjectState, States, Task};
 use crate::rules::inventory::{HANDED_OVER, id_of};
 use crate::rules::marks::{as_json, co_owner, finalizers, release, with_retention};
-use crate::rules::waves::{Delay, Need, Wait};
+use crate::rules::removal_delay::{Delay, Need, Wait};
 
 /// An object on the cluster that belongs to the AppliedWork.
 pub(super) struct OwnedObject<'a> {

@@ -13,7 +13,7 @@ use windlass_render::manifest::ManifestId;
 use windlass_status::digest::Digest;
 
 use crate::removal::demand::Demand;
-use crate::rules::waves::{Delay, Need};
+use crate::rules::removal_delay::{Delay, Need};
 
 /// How long to wait before the next step if no change is reported.
 pub(super) const WAIT: Duration = Duration::from_secs(2);

@@ -24,47 +24,6 @@ pub const LAST: u16 = 999;
 /// Wave of webhook configurations and APIServices.
 pub(crate) const WEBHOOKS: u16 = 6;
 
-/// Which objects that are removed later must stay while an object still exists.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Need {
-    #[default]
-    Nothing,
-    /// The object is retained, and needs its controller when it is deleted.
-    Later,
-    /// All but the objects that restrict.
-    Workloads,
-    Everything,
-}
-
-/// What a blocked removal waits for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Wait {
-    /// The end of another placement's retention.
-    Retention,
-    /// The removal of another placement's objects.
-    Placement,
-    Other,
-}
-
-/// What the blocked removal of an object means for the others.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Delay {
-    pub need: Need,
-    pub waits_for: Wait,
-    /// The object has a controller's finalizer, so it goes before the workloads.
-    pub is_finalized: bool,
-}
-
-impl Delay {
-    pub const fn of(need: Need) -> Self {
-        Self {
-            need,
-            waits_for: Wait::Other,
-            is_finalized: false,
-        }
-    }
-}
-
 /// The wave of a kind; lower ones are applied first and removed last.
 #[must_use]
 pub fn wave(id: &ManifestId) -> u16 {

@@ -13,7 +13,7 @@ use windlass_render::manifest::{ManifestId, Problem};
 use windlass_status::digest::Digest;
 
 use crate::rules::jobs::JobState;
-use crate::rules::waves::{Delay, Need};
+use crate::rules::removal_delay::{Delay, Need};
 
 /// First pause after a failure, or between two reverts of the same change.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
