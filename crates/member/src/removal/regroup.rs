@@ -8,13 +8,14 @@
 use std::collections::HashSet;
 
 use futures::FutureExt;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::core::DynamicObject;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_cluster::ApiError;
 use windlass_render::manifest::ManifestId;
 use windlass_render::parent::Parent;
 
-use crate::client::connection::Connection;
+use crate::client::connection::{Connection, Served};
 use crate::client::works::{Works, belongs_to_another};
 use crate::join::claimant::Claimant;
 use crate::removal::release::ensure_work;
@@ -60,7 +61,33 @@ impl Regrouper<'_> {
         }
         // The agent must also recognise the objects that stay.
         let staying = entries_of(&source, |_| true);
-        self.move_owners(&staying, &source, &source, version).await
+        let updates = staying
+            .iter()
+            .map(|entry| self.set_owner_version(entry, &source, version).boxed());
+        self.connection
+            .all(updates.collect())
+            .await
+            .into_iter()
+            .collect()
+    }
+
+    /// Sets the API version in the owner reference of an object that stays with its AppliedWork.
+    async fn set_owner_version(
+        &self,
+        entry: &AppliedResourceMeta,
+        work: &AppliedWork,
+        version: OwnerVersion,
+    ) -> Result<(), ApiError> {
+        let found = match self.connection.locate(entry).await {
+            // Waiting for a right would leave the whole placement undelivered. The agent reports that one object.
+            Err(error) if !error.is_outage() => None,
+            found => found?,
+        };
+        self.patch(entry, found, |live| {
+            reference_to(work, live).filter(|it| it.api_version != version.api_version())?;
+            with_owner(live, work, work, version)
+        })
+        .await
     }
 
     pub async fn absorb(&self, into: &str, others: &[String]) -> Result<(), ApiError> {
@@ -159,21 +186,24 @@ impl Regrouper<'_> {
         target: &AppliedWork,
         version: OwnerVersion,
     ) -> Result<(), ApiError> {
-        let id = id_of(entry);
-        let writer = &self.connection.writer;
-        let stays = source.metadata.uid == target.metadata.uid;
-        let found = match self.connection.locate(entry).await {
-            // Waiting for a right would leave the whole placement undelivered. The agent reports that one object.
-            Err(error) if stays && !error.is_outage() => None,
-            found => found?,
-        };
-        let Some((kind, live)) = found else {
+        let found = self.connection.locate(entry).await?;
+        self.patch(entry, found, |live| moved(live, source, target, version))
+            .await
+    }
+
+    /// Patches an object, if it exists and `change` returns a patch.
+    async fn patch(
+        &self,
+        entry: &AppliedResourceMeta,
+        found: Option<Served>,
+        change: impl FnOnce(&DynamicObject) -> Option<json_patch::Patch>,
+    ) -> Result<(), ApiError> {
+        let Some((kind, patch)) = found.and_then(|(kind, live)| Some((kind, change(&live)?)))
+        else {
             return Ok(());
         };
-        match moved(&live, source, target, version) {
-            None => Ok(()),
-            Some(patch) => writer.json_patch_dyn(&kind, &id, &patch).await.map(drop),
-        }
+        let (writer, id) = (&self.connection.writer, id_of(entry));
+        writer.json_patch_dyn(&kind, &id, &patch).await.map(drop)
     }
 }
 
@@ -205,21 +235,20 @@ fn ids_of(entries: &[AppliedResourceMeta]) -> HashSet<ManifestId> {
     ids.collect()
 }
 
-/// The patch that moves an object from one AppliedWork to another; none if the first does not own it, or if nothing
-/// would change.
+/// The patch that moves an object from one AppliedWork to another; none if the first does not own it.
 fn moved(
     live: &DynamicObject,
     source: &AppliedWork,
     target: &AppliedWork,
     version: OwnerVersion,
 ) -> Option<json_patch::Patch> {
-    let mut owners = live.metadata.owner_references.iter().flatten();
-    let owner = owners.find(|owner| Some(&owner.uid) == source.metadata.uid.as_ref())?;
-    let stays = source.metadata.uid == target.metadata.uid;
-    if stays && owner.api_version == version.api_version() {
-        return None;
-    }
+    reference_to(source, live)?;
     with_owner(live, source, target, version)
+}
+
+fn reference_to<'a>(work: &AppliedWork, live: &'a DynamicObject) -> Option<&'a OwnerReference> {
+    let mut owners = live.metadata.owner_references.iter().flatten();
+    owners.find(|owner| Some(&owner.uid) == work.metadata.uid.as_ref())
 }
 
 #[cfg(test)]
