@@ -18,7 +18,7 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
 use windlass_api::{finalizers, labels};
 use windlass_render::data::{DataRecord, Retention};
-use windlass_render::deletion::Cause;
+use windlass_render::deletion::{Cause, Protection};
 use windlass_status::defaults::rollout_type;
 
 pub use crate::compat::removal::*;
@@ -121,18 +121,18 @@ pub fn retention(
 #[must_use]
 pub fn goes_first(placement: &Placement, binding: &Binding, cluster: &MemberCluster) -> bool {
     let is_deleted = placement.metadata.deletion_timestamp.is_some();
-    let protection = placement.annotations().get(labels::DELETION_PROTECTION);
+    let protection = Protection::of(placement);
     let is_rolling =
         rollout_type(placement.spec.strategy.as_ref()) != RolloutStrategyType::External;
     let is_unscheduled = binding.spec.state == BindingState::Unscheduled;
     let leaves = if cluster.metadata.deletion_timestamp.is_some() {
         true
     } else if is_deleted {
-        protection.is_none_or(|value| value == "false")
+        !protection.prevents(Cause::PlacementDeleted)
     } else if binding.metadata.deletion_timestamp.is_some() {
         is_unscheduled
     } else {
-        is_unscheduled && is_rolling && protection.is_none_or(|value| value != "all")
+        is_unscheduled && is_rolling && !protection.prevents(Cause::Deselected)
     };
     leaves && DataRecord::of(binding).remains.is_none()
 }

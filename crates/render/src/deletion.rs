@@ -39,8 +39,10 @@ mod kinds;
 use std::fmt;
 
 use jiff::{SignedDuration, Timestamp};
+use kube_core::ResourceExt;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, labels};
 
 pub use self::hold::Hold;
@@ -125,6 +127,32 @@ pub enum Protection {
     On,
     /// Only evictions and purges delete objects.
     All,
+}
+
+impl Protection {
+    /// Reads a placement's annotation. Only the value `false` turns protection off: any other value shows that somebody
+    /// wants it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of(placement: &Placement) -> Self {
+        let value = placement.annotations().get(labels::DELETION_PROTECTION);
+        match value.map(String::as_str) {
+            None | Some("false") => Self::Off,
+            Some("all") => Self::All,
+            Some(_) => Self::On,
+        }
+    }
+
+    /// Whether an object that is dropped for this cause stays. Replacements have their own rule.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn prevents(self, cause: Cause) -> bool {
+        match cause {
+            Cause::PlacementDeleted => self != Self::Off,
+            Cause::Removed | Cause::Override | Cause::Deselected => self == Self::All,
+            Cause::Replaced | Cause::Evicted | Cause::Purged | Cause::HookEnded => false,
+        }
+    }
 }
 
 /// The rollout progress, on one cluster, of the version that no longer contains the object.
@@ -431,16 +459,11 @@ fn too_early(case: &Case<'_>, cause: Cause) -> Option<Hold> {
         Want::Undecided(placement) => Some(placement),
         Want::Wanted(_) => None,
     });
-    let is_protected = match cause {
-        Cause::PlacementDeleted => case.protection != Protection::Off,
-        Cause::Removed | Cause::Override | Cause::Deselected => case.protection == Protection::All,
-        Cause::Replaced | Cause::Evicted | Cause::Purged | Cause::HookEnded => false,
-    };
     if case.is_terminating {
         Some(Hold::Terminating)
     } else if let Some(placement) = undecided {
         Some(Hold::Undecided(placement.clone()))
-    } else if is_protected {
+    } else if case.protection.prevents(cause) {
         Some(Hold::Protected)
     } else if cause.is_pruning() && case.rollout == Rollout::Applying {
         Some(Hold::NotApplied)

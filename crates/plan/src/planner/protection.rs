@@ -13,7 +13,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use kube_core::ResourceExt;
 use serde_json::Value;
 use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
@@ -34,26 +33,20 @@ use crate::selection::outcome::{Selection, hash_of};
 /// wants it.
 #[must_use]
 pub fn is_protected(placement: &Placement) -> bool {
-    let value = placement.annotations().get(labels::DELETION_PROTECTION);
-    value.is_some_and(|value| value != "false")
+    level(placement) != Protection::Off
 }
 
 /// How much the annotation protects.
 #[must_use]
 pub fn level(placement: &Placement) -> Protection {
-    match (is_protected(placement), protects_all(placement)) {
-        (_, true) => Protection::All,
-        (true, false) => Protection::On,
-        (false, false) => Protection::Off,
-    }
+    Protection::of(placement)
 }
 
 /// Whether protection also holds removals from envelopes and charts, overrides of type Delete, and clusters that the
 /// policy deselects.
 #[must_use]
 pub fn protects_all(placement: &Placement) -> bool {
-    let value = placement.annotations().get(labels::DELETION_PROTECTION);
-    value.is_some_and(|value| value == "all")
+    level(placement) == Protection::All
 }
 
 /// Whether a binding stays although the policy has deselected its cluster. The hub still delivers its last version.
@@ -208,6 +201,7 @@ pub fn manifests(objects: Vec<Value>) -> Vec<Arc<Manifest>> {
 
 #[cfg(test)]
 mod tests {
+    use kube_core::ResourceExt;
     use serde_json::json;
 
     use super::*;
