@@ -152,6 +152,17 @@ pub(crate) mod preview {
     }
 }
 
+pub(crate) mod deletions {
+    use windlass_render::deletion::{Case, Cause};
+
+    /// Why [`decide`](windlass_render::deletion::decide) releases an object.
+    #[must_use]
+    pub fn why_released(case: &Case<'_>) -> &'static str {
+        case.facts(case.cause.unwrap_or(Cause::Removed))
+            .why_released()
+    }
+}
+
 pub(crate) mod simulate {
     use windlass_plan::planner::gates::Gates;
     use windlass_plan::planner::picture::Picture;

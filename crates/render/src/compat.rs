@@ -1,5 +1,7 @@
 //! Released items that the product no longer uses. They only keep existing programs compiling.
 
+pub(crate) mod deletion;
+
 pub(crate) mod report {
     use crate::report::Summary;
 

@@ -1,11 +1,10 @@
-//! Decides whether an object may be deleted on a cluster. [`decide`] is the only source of a [`Permit`], and the code
-//! that deletes placed objects requires one.
+//! Decides whether an object may be deleted on a cluster. One function is the only source of a [`Permit`], and the
+//! code that deletes placed objects requires one.
 //!
 //! The first matching row applies:
 //!
 //! | the object | verdict |
 //! |---|---|
-//! | nobody asked for its deletion | release |
 //! | is a hook that has ended, but holds data, was adopted, has another owner or still runs | hold |
 //! | is a hook that has ended | delete |
 //! | must be replaced, but holds data, is kept, was adopted, or is protected (for a Job: [`Protection::All`]) | hold |
@@ -32,7 +31,11 @@
 //! | would take a bound claim or a volume with it, and its retention has not ended | retain; from then on, hold |
 //! | is needed by a retained object, or contains one | hold |
 //! | any other | delete |
+//!
+//! While a fact is unknown that could prevent the deletion, the verdict is "inspect" instead of "delete" or "retain".
 
+#[doc(hidden)]
+pub mod facts;
 mod hold;
 mod kinds;
 
@@ -45,12 +48,14 @@ use serde_json::Value;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, labels};
 
+use self::facts::{DeletionFacts, Surveyed};
 pub use self::hold::Hold;
 use self::kinds::serves;
 #[doc(hidden)]
 pub use self::kinds::{contains, is_configuration, is_definition, restricts};
 pub use self::kinds::{holds_data, is_container, is_job, is_workload};
-use crate::data::{Retention, Volumes};
+pub use crate::compat::deletion::*;
+use crate::data::Retention;
 use crate::manifest::{ManifestId, is_own};
 
 /// How far the clocks of two clusters may differ.
@@ -201,113 +206,7 @@ pub enum Contents {
     Retained(String),
 }
 
-/// The input of [`decide`] for one object.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-#[allow(clippy::struct_excessive_bools, reason = "independent facts")]
-pub struct Case<'a> {
-    /// The object that may be deleted.
-    pub id: &'a ManifestId,
-    /// The placement that owns the object now.
-    pub placement: &'a ObjectKey,
-    /// Why the object should be deleted. `None` if nobody asked for its deletion.
-    pub cause: Option<Cause>,
-    /// The placements that want, or may want, the object on this cluster.
-    pub wants: &'a [Want],
-    /// The object's UID on the cluster, if known.
-    pub uid: Option<&'a str>,
-    /// The object existed before a placement took it over.
-    pub is_adopted: bool,
-    /// An annotation keeps the object on the cluster ([`is_kept`]).
-    pub is_kept: bool,
-    /// Deleting the object may delete data ([`holds_data`]).
-    pub holds_data: bool,
-    /// The object has a deletion timestamp.
-    pub is_terminating: bool,
-    /// Objects that depend on this one still exist. For a Job that must be replaced, its Pods have not finished.
-    pub has_dependents: bool,
-    /// The object's owner besides this placement.
-    pub co_owner: CoOwner,
-    /// The objects inside, if this is a Namespace or CustomResourceDefinition.
-    pub contents: Contents,
-    /// The placement's deletion protection.
-    pub protection: Protection,
-    /// The rollout progress of the placement's other objects.
-    pub rollout: Rollout,
-    /// The object need not wait until the new version is available, for example because it is in that version's way.
-    #[doc(hidden)]
-    pub may_go_first: bool,
-    /// The name of an unfinished Pod that refers to the object.
-    #[doc(hidden)]
-    pub used_by: Option<String>,
-    /// What the cluster would delete with the object.
-    #[doc(hidden)]
-    pub volumes: Volumes,
-    /// The other claims that would be deleted with the object, with their UIDs.
-    #[doc(hidden)]
-    pub claims: Vec<(ManifestId, String)>,
-    /// How long the object stays if it would take a bound claim or a volume with it.
-    #[doc(hidden)]
-    pub retention: Retention,
-    /// When the object's retention began, if it has.
-    #[doc(hidden)]
-    pub retained_since: Option<Timestamp>,
-    /// A person has deleted this very object, or its Namespace, on the hub. Then no retention begins.
-    #[doc(hidden)]
-    pub is_deleted_on_hub: bool,
-    /// A retained object of this placement is inside the object, or needs it in order to be deleted later.
-    #[doc(hidden)]
-    pub serves_retained: bool,
-    /// The current time, for the retention.
-    #[doc(hidden)]
-    pub now: Timestamp,
-}
-
-impl<'a> Case<'a> {
-    /// Creates the case for an object that the placement created. `object` is its manifest or the live object.
-    #[must_use]
-    pub fn new(
-        (id, object): (&'a ManifestId, &'a Value),
-        placement: &'a ObjectKey,
-        cause: Option<Cause>,
-        wants: &'a [Want],
-    ) -> Self {
-        let metadata = &object["metadata"];
-        Self {
-            id,
-            placement,
-            cause,
-            wants,
-            uid: metadata["uid"].as_str(),
-            is_adopted: false,
-            is_kept: is_kept(object),
-            holds_data: holds_data(id, object),
-            is_terminating: metadata["deletionTimestamp"].is_string(),
-            has_dependents: false,
-            co_owner: CoOwner::Nobody,
-            contents: Contents::Unknown,
-            protection: Protection::Off,
-            rollout: Rollout::Available,
-            may_go_first: false,
-            used_by: None,
-            volumes: Volumes::None,
-            claims: Vec::new(),
-            retention: Retention::Off,
-            retained_since: metadata["annotations"][labels::RETAINED_SINCE]
-                .as_str()
-                .and_then(|text| text.parse().ok()),
-            is_deleted_on_hub: false,
-            serves_retained: false,
-            now: Timestamp::UNIX_EPOCH,
-        }
-    }
-
-    fn has_data(&self) -> bool {
-        self.holds_data || self.volumes != Volumes::None
-    }
-}
-
-/// The permission to delete one object. Only [`decide`] creates it.
+/// The permission to delete one object. Only a [`Verdict`] carries it.
 #[derive(Debug, PartialEq, Eq)]
 #[must_use]
 pub struct Permit {
@@ -353,7 +252,7 @@ impl Permit {
     }
 }
 
-/// The result of [`decide`].
+/// What happens to an object.
 #[derive(Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Verdict {
@@ -365,7 +264,7 @@ pub enum Verdict {
     Release,
     /// Leave the object with the placement for now.
     Hold(Hold),
-    /// Fill in [`Case::contents`], and decide again.
+    /// Read the unknown facts, such as the contents, from the cluster, and decide again.
     Inspect,
     /// Record on the object that its retention begins, and leave it with the placement.
     #[doc(hidden)]
@@ -378,74 +277,82 @@ pub enum Verdict {
 }
 
 /// Decides what happens to an object that its placement no longer places on a cluster, or can't update there.
+#[doc(hidden)]
 #[must_use]
-pub fn decide(case: &Case<'_>) -> Verdict {
-    let Some(cause) = case.cause else {
-        return Verdict::Release;
+pub fn verdict(facts: &DeletionFacts<'_>) -> Verdict {
+    let cause = facts.hub.cause;
+    let inspection = || {
+        facts
+            .survey
+            .is_incomplete(cause)
+            .then_some(Verdict::Inspect)
     };
     let objection = match cause {
-        Cause::Replaced => against_recreation(case),
-        Cause::HookEnded => against_ending(case).map(Verdict::Hold),
-        _ => for_others(case, cause)
-            .or_else(|| too_early(case, cause).map(|hold| unless_retained(case, hold)))
-            .or_else(|| chosen_by_hub(case, cause))
-            .or_else(|| for_contents(case))
-            .or_else(|| retention(case))
-            .or_else(|| for_retained(case).map(Verdict::Hold)),
+        Cause::Replaced => against_recreation(facts).or_else(inspection),
+        Cause::HookEnded => against_ending(facts).map(Verdict::Hold).or_else(inspection),
+        _ => for_others(facts, cause)
+            .or_else(|| too_early(facts, cause).map(|hold| unless_retained(facts, hold)))
+            .or_else(|| chosen_by_hub(facts, cause))
+            .or_else(|| for_contents(facts))
+            .or_else(inspection)
+            .or_else(|| retention(facts))
+            .or_else(|| for_retained(facts).map(Verdict::Hold)),
     };
     objection.unwrap_or_else(|| {
         Verdict::Delete(Permit {
-            id: case.id.clone(),
-            uid: case.uid.map(str::to_owned),
+            id: facts.object.id.clone(),
+            uid: facts.object.uid.clone(),
             cause,
-            holds_data: case.has_data(),
-            claims: case.claims.clone(),
+            holds_data: facts.has_data(),
+            claims: facts.survey.claims.clone(),
         })
     })
 }
 
-fn against_recreation(case: &Case<'_>) -> Option<Verdict> {
+fn against_recreation(facts: &DeletionFacts<'_>) -> Option<Verdict> {
     // A Job is replaced whenever its template changes, without a deletion on the hub. So only `All` protects it.
-    let is_protected = match is_job(case.id) {
-        true => case.protection == Protection::All,
-        false => case.protection != Protection::Off,
+    let is_protected = match is_job(facts.object.id) {
+        true => facts.protection == Protection::All,
+        false => facts.protection != Protection::Off,
     };
-    if case.has_data() || case.is_kept || case.is_adopted || is_protected {
+    if facts.has_data() || facts.is_kept() || facts.owners.is_adopted || is_protected {
         return Some(Verdict::Hold(Hold::Immutable));
     }
-    (is_job(case.id) && case.has_dependents).then_some(Verdict::Hold(Hold::Dependents))
+    (is_job(facts.object.id) && facts.has_dependents).then_some(Verdict::Hold(Hold::Dependents))
 }
 
 /// Protection doesn't count, because a protected placement could otherwise run each hook only once.
-fn against_ending(case: &Case<'_>) -> Option<Hold> {
-    match &case.co_owner {
-        _ if case.has_data() || case.is_adopted => Some(Hold::Immutable),
+fn against_ending(facts: &DeletionFacts<'_>) -> Option<Hold> {
+    match &facts.owners.co_owner {
+        _ if facts.has_data() || facts.owners.is_adopted => Some(Hold::Immutable),
         CoOwner::Other(owner) => Some(Hold::CoOwned(owner.clone())),
         CoOwner::Work => Some(Hold::CoOwned("another placement".to_owned())),
-        CoOwner::Nobody => case.has_dependents.then_some(Hold::Dependents),
+        CoOwner::Nobody => facts.has_dependents.then_some(Hold::Dependents),
     }
 }
 
 /// Returns a verdict if the object is still wanted, is kept, or has another owner. This does not wait for the rollout;
 /// otherwise two placements that swap objects would wait for each other.
-fn for_others(case: &Case<'_>, cause: Cause) -> Option<Verdict> {
+fn for_others(facts: &DeletionFacts<'_>, cause: Cause) -> Option<Verdict> {
     let wanting = || {
-        case.wants.iter().filter_map(|want| match want {
-            Want::Wanted(placement) if !is_own(case.id) => Some(placement),
+        facts.hub.wants.iter().filter_map(|want| match want {
+            Want::Wanted(placement) if !is_own(facts.object.id) => Some(placement),
             Want::Wanted(_) | Want::Undecided(_) => None,
         })
     };
-    if wanting().any(|placement| placement == case.placement) {
+    let keeps_inherited =
+        facts.hub.keeps_inherited && facts.owners.is_inherited && !is_own(facts.object.id);
+    if keeps_inherited || wanting().any(|placement| placement == facts.placement) {
         return Some(Verdict::Hold(Hold::Wanted));
     }
-    if let Some(successor) = wanting().min().filter(|_| !case.is_terminating) {
+    if let Some(successor) = wanting().min().filter(|_| !facts.object.is_terminating) {
         return Some(Verdict::HandOver(successor.clone()));
     }
     // Earlier hub versions placed the hub's own objects. Release them, or they would be deleted with their owner.
-    if case.is_adopted || case.is_kept || is_own(case.id) {
+    if facts.owners.is_adopted || facts.is_kept() || is_own(facts.object.id) {
         return Some(Verdict::Release);
     }
-    match &case.co_owner {
+    match &facts.owners.co_owner {
         CoOwner::Nobody => None,
         CoOwner::Other(owner) if cause.is_pruning() => {
             Some(Verdict::Hold(Hold::CoOwned(owner.clone())))
@@ -454,35 +361,38 @@ fn for_others(case: &Case<'_>, cause: Cause) -> Option<Verdict> {
     }
 }
 
-fn too_early(case: &Case<'_>, cause: Cause) -> Option<Hold> {
-    let undecided = case.wants.iter().find_map(|want| match want {
+fn too_early(facts: &DeletionFacts<'_>, cause: Cause) -> Option<Hold> {
+    let undecided = facts.hub.wants.iter().find_map(|want| match want {
         Want::Undecided(placement) => Some(placement),
         Want::Wanted(_) => None,
     });
-    if case.is_terminating {
+    if facts.object.is_terminating {
         Some(Hold::Terminating)
     } else if let Some(placement) = undecided {
         Some(Hold::Undecided(placement.clone()))
-    } else if case.protection.prevents(cause) {
+    } else if facts.protection.prevents(cause) {
         Some(Hold::Protected)
-    } else if cause.is_pruning() && case.rollout == Rollout::Applying {
+    } else if cause.is_pruning() && facts.rollout == Rollout::Applying {
         Some(Hold::NotApplied)
     } else if cause.is_pruning()
-        && case.rollout == Rollout::Applied
-        && (case.has_data() || serves(case.id) && !case.may_go_first)
+        && facts.rollout == Rollout::Applied
+        && (facts.has_data() || serves(facts.object.id) && !facts.may_go_first)
     {
         Some(Hold::NotAvailable)
-    } else if let Some(pod) = case.used_by.clone().filter(|_| cause.is_pruning()) {
-        Some(Hold::InUse(pod))
+    } else if cause.is_pruning()
+        && let Surveyed::Known(Some(pod)) = &facts.survey.used_by
+    {
+        Some(Hold::InUse(pod.clone()))
     } else {
-        case.has_dependents.then_some(Hold::Dependents)
+        facts.has_dependents.then_some(Hold::Dependents)
     }
 }
 
 /// A removal that nobody has asked for never deletes data.
-fn chosen_by_hub(case: &Case<'_>, cause: Cause) -> Option<Verdict> {
-    let has_data = case.volumes != Volumes::None || case.holds_data && !is_container(case.id);
-    let stays = case.retention == Retention::Unlimited && has_data;
+fn chosen_by_hub(facts: &DeletionFacts<'_>, cause: Cause) -> Option<Verdict> {
+    let has_data =
+        facts.survey.has_volumes() || facts.object.holds_data && !is_container(facts.object.id);
+    let stays = facts.hub.retention == Retention::Unlimited && has_data;
     stays.then_some(match cause.is_pruning() {
         true => Verdict::Hold(Hold::RolledBack),
         false => Verdict::Release,
@@ -490,13 +400,13 @@ fn chosen_by_hub(case: &Case<'_>, cause: Cause) -> Option<Verdict> {
 }
 
 /// This comes after every other reason to stay, so that only objects that would be deleted now get a deadline.
-fn retention(case: &Case<'_>) -> Option<Verdict> {
-    term(case).filter(|_| case.volumes == Volumes::Bound)
+fn retention(facts: &DeletionFacts<'_>) -> Option<Verdict> {
+    term(facts).filter(|_| facts.survey.has_bound_volumes())
 }
 
 /// An object whose retention runs is reported as retained, also while a rollout holds it.
-fn unless_retained(case: &Case<'_>, hold: Hold) -> Verdict {
-    match (&hold, term(case)) {
+fn unless_retained(facts: &DeletionFacts<'_>, hold: Hold) -> Verdict {
+    match (&hold, term(facts)) {
         (
             Hold::NotApplied | Hold::NotAvailable | Hold::Dependents,
             Some(retained @ Verdict::Hold(_)),
@@ -506,20 +416,20 @@ fn unless_retained(case: &Case<'_>, hold: Hold) -> Verdict {
 }
 
 /// The retention of an object if it holds data; none if that has ended, or doesn't apply.
-fn term(case: &Case<'_>) -> Option<Verdict> {
+fn term(facts: &DeletionFacts<'_>) -> Option<Verdict> {
     let Retention::Limited {
         seconds,
         confirmed,
         wanted,
-    } = case.retention
+    } = facts.hub.retention
     else {
         return None;
     };
     // Messages show whole seconds, and a person confirms with the time from a message.
-    let now = Timestamp::from_second(case.now.as_second()).unwrap_or(case.now);
+    let now = Timestamp::from_second(facts.now.as_second()).unwrap_or(facts.now);
     // A clock that is behind the hub's must not start the retention again and again.
     let is_current = |since: &Timestamp| wanted.is_none_or(|it| *since >= it || now < it);
-    let began = case.retained_since.filter(is_current);
+    let began = facts.object.retained_since.filter(is_current);
     let since = began.unwrap_or(now);
     let length = SignedDuration::from_secs(i64::try_from(seconds).unwrap_or(i64::MAX));
     let until = since.checked_add(length).unwrap_or(Timestamp::MAX);
@@ -530,25 +440,25 @@ fn term(case: &Case<'_>) -> Option<Verdict> {
     }
     match began {
         Some(_) => Some(Verdict::Hold(Hold::Retained { since, until })),
-        None => (!case.is_deleted_on_hub).then_some(Verdict::Retain { since, until }),
+        None => (!facts.hub.is_deleted_on_hub).then_some(Verdict::Retain { since, until }),
     }
 }
 
-fn for_retained(case: &Case<'_>) -> Option<Hold> {
-    match &case.contents {
-        _ if case.serves_retained => Some(Hold::ForRetained),
+fn for_retained(facts: &DeletionFacts<'_>) -> Option<Hold> {
+    match &facts.survey.contents {
+        _ if facts.serves_retained => Some(Hold::ForRetained),
         Contents::Retained(what) => Some(Hold::RetainedInside(what.clone())),
         _ => None,
     }
 }
 
-fn for_contents(case: &Case<'_>) -> Option<Verdict> {
-    match &case.contents {
-        _ if !is_container(case.id) => None,
+fn for_contents(facts: &DeletionFacts<'_>) -> Option<Verdict> {
+    match &facts.survey.contents {
+        _ if !is_container(facts.object.id) => None,
         // It stays whatever it contains, and needs no new deadline.
         Contents::Unknown
-            if case.serves_retained
-                && (case.volumes != Volumes::Bound || case.retained_since.is_some()) =>
+            if facts.serves_retained
+                && (!facts.survey.has_bound_volumes() || facts.object.retained_since.is_some()) =>
         {
             None
         }

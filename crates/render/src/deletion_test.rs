@@ -1,6 +1,9 @@
 use serde_json::json;
 
+use super::facts::SurveyFacts;
+use super::facts::Surveyed::{Known, Unknown};
 use super::*;
+use crate::data::Volumes;
 use crate::manifest::Manifest;
 
 const CAUSES: [Cause; 7] = [
@@ -27,12 +30,13 @@ fn verdict(
     manifest: &Manifest,
     cause: Cause,
     wants: &[Want],
-    change: impl FnOnce(&mut Case<'_>),
+    change: impl FnOnce(&mut DeletionFacts<'_>),
 ) -> String {
     let own = key("own");
-    let mut case = Case::new((&manifest.id, &manifest.object), &own, Some(cause), wants);
-    change(&mut case);
-    match decide(&case) {
+    let mut facts =
+        Case::new((&manifest.id, &manifest.object), &own, Some(cause), wants).facts(cause);
+    change(&mut facts);
+    match super::verdict(&facts) {
         Verdict::Delete(_) => "Delete".to_owned(),
         Verdict::HandOver(successor) => format!("HandOver {successor}"),
         Verdict::Hold(Hold::Undecided(placement)) => format!("Undecided {placement}"),
@@ -83,9 +87,13 @@ fn handover_is_not_blocked_by_rollout_or_protection() {
         &namespace,
         Cause::Removed,
         &[Want::Wanted(key("a"))],
-        |case| {
-            (case.rollout, case.protection) = (Rollout::Applying, Protection::All);
-            (case.has_dependents, case.is_adopted, case.is_kept) = (true, true, true);
+        |facts| {
+            (facts.rollout, facts.protection) = (Rollout::Applying, Protection::All);
+            (
+                facts.has_dependents,
+                facts.owners.is_adopted,
+                facts.object.is_kept,
+            ) = (true, true, true);
         },
     );
     assert_eq!(found, "HandOver a");
@@ -119,8 +127,8 @@ fn pruning_waits_for_the_new_version_to_roll_out() {
     for (api_version, kind, expected) in rows {
         for cause in [Cause::Removed, Cause::Override] {
             let found = [Rollout::Applying, Rollout::Applied, Rollout::Available].map(|rollout| {
-                verdict(&manifest(api_version, kind), cause, &[], |case| {
-                    case.rollout = rollout;
+                verdict(&manifest(api_version, kind), cause, &[], |facts| {
+                    facts.rollout = rollout;
                 })
             });
             assert_eq!(found, expected, "{kind}");
@@ -176,7 +184,7 @@ fn each_protection_level_blocks_more_deletion_causes() {
     let web = manifest("apps/v1", "Deployment");
     let deleting = |protection| -> Vec<Cause> {
         let deletes = |cause: &Cause| {
-            verdict(&web, *cause, &[], |case| case.protection = protection) == "Delete"
+            verdict(&web, *cause, &[], |facts| facts.protection = protection) == "Delete"
         };
         CAUSES.into_iter().filter(deletes).collect()
     };
@@ -207,8 +215,8 @@ fn namespace_with_kept_or_foreign_objects_is_not_deleted() {
         ),
     ];
     for (contents, expected) in rows {
-        let found = verdict(&namespace, Cause::Evicted, &[], |case| {
-            case.contents = contents;
+        let found = verdict(&namespace, Cause::Evicted, &[], |facts| {
+            facts.survey.contents = contents;
         });
         assert_eq!(found, expected);
     }
@@ -225,24 +233,26 @@ fn co_owned_and_adopted_objects_are_not_deleted() {
     ];
     for (cause, owner, expected) in rows {
         assert_eq!(
-            verdict(&config, cause, &[], |case| case.co_owner = owner),
+            verdict(&config, cause, &[], |facts| facts.owners.co_owner = owner),
             expected
         );
     }
-    let adopted = verdict(&config, Cause::Removed, &[], |case| case.is_adopted = true);
+    let adopted = verdict(&config, Cause::Removed, &[], |facts| {
+        facts.owners.is_adopted = true
+    });
     assert_eq!(adopted, "Release");
 }
 
 #[test]
 fn running_protected_kept_or_adopted_jobs_are_not_replaced() {
-    type Change = fn(&mut Case<'_>);
+    type Change = fn(&mut DeletionFacts<'_>);
     let rows: [(Change, &str); 6] = [
         (|_| (), "Delete"),
-        (|case| case.protection = Protection::On, "Delete"),
-        (|case| case.has_dependents = true, "Dependents"),
-        (|case| case.protection = Protection::All, "Immutable"),
-        (|case| case.is_kept = true, "Immutable"),
-        (|case| case.is_adopted = true, "Immutable"),
+        (|facts| facts.protection = Protection::On, "Delete"),
+        (|facts| facts.has_dependents = true, "Dependents"),
+        (|facts| facts.protection = Protection::All, "Immutable"),
+        (|facts| facts.object.is_kept = true, "Immutable"),
+        (|facts| facts.owners.is_adopted = true, "Immutable"),
     ];
     let job = manifest("batch/v1", "Job");
     for (at, (change, expected)) in rows.into_iter().enumerate() {
@@ -258,10 +268,10 @@ fn at(second: i64) -> Timestamp {
     Timestamp::from_second(second).unwrap()
 }
 
-/// Makes a case one with a bound claim and a retention of 100 s, at second 1,000.
-fn with_data(case: &mut Case<'_>) {
-    (case.volumes, case.now) = (Volumes::Bound, at(1000));
-    case.retention = Retention::Limited {
+/// Gives an object a bound claim and a retention of 100 s, at second 1,000.
+fn with_data(facts: &mut DeletionFacts<'_>) {
+    (facts.survey.volumes, facts.now) = (Known(Volumes::Bound), at(1000));
+    facts.hub.retention = Retention::Limited {
         seconds: 100,
         confirmed: None,
         wanted: None,
@@ -270,18 +280,18 @@ fn with_data(case: &mut Case<'_>) {
 
 #[test]
 fn an_object_with_a_bound_claim_stays_until_its_retention_ends() {
-    type Change = fn(&mut Case<'_>);
-    fn confirm(case: &mut Case<'_>, second: i64) {
-        case.retained_since = Some(at(950));
-        case.retention = Retention::Limited {
+    type Change = fn(&mut DeletionFacts<'_>);
+    fn confirm(facts: &mut DeletionFacts<'_>, second: i64) {
+        facts.object.retained_since = Some(at(950));
+        facts.hub.retention = Retention::Limited {
             seconds: 100,
             confirmed: Some(at(second)),
             wanted: None,
         };
     }
-    fn want(case: &mut Case<'_>, second: i64) {
-        case.retained_since = Some(at(500));
-        case.retention = Retention::Limited {
+    fn want(facts: &mut DeletionFacts<'_>, second: i64) {
+        facts.object.retained_since = Some(at(500));
+        facts.hub.retention = Retention::Limited {
             seconds: 100,
             confirmed: None,
             wanted: Some(at(second)),
@@ -290,31 +300,31 @@ fn an_object_with_a_bound_claim_stays_until_its_retention_ends() {
     #[rustfmt::skip]
     let rows: [(Change, &str); 18] = [
         (|_| (), "Retain 1100"),
-        (|case| case.retained_since = Some(at(901)), "Retained 1001"),
-        (|case| case.retained_since = Some(at(900)), "Delete"),
-        (|case| case.volumes = Volumes::Unbound, "Delete"),
-        (|case| case.retention = Retention::Off, "Delete"),
-        (|case| confirm(case, 950), "Delete"),
-        (|case| confirm(case, 9000), "Retained 1050"),
-        (|case| confirm(case, 949), "Retained 1050"),
-        (|case| case.is_deleted_on_hub = true, "Delete"),
-        (|case| (case.is_deleted_on_hub, case.retained_since) = (true, Some(at(950))), "Retained 1050"),
-        (|case| want(case, 501), "Retain 1100"),
-        (|case| want(case, 500), "Delete"),
-        (|case| (case.rollout, case.retained_since) = (Rollout::Applied, Some(at(950))), "Retained 1050"),
+        (|facts| facts.object.retained_since = Some(at(901)), "Retained 1001"),
+        (|facts| facts.object.retained_since = Some(at(900)), "Delete"),
+        (|facts| facts.survey.volumes = Known(Volumes::Unbound), "Delete"),
+        (|facts| facts.hub.retention = Retention::Off, "Delete"),
+        (|facts| confirm(facts, 950), "Delete"),
+        (|facts| confirm(facts, 9000), "Retained 1050"),
+        (|facts| confirm(facts, 949), "Retained 1050"),
+        (|facts| facts.hub.is_deleted_on_hub = true, "Delete"),
+        (|facts| (facts.hub.is_deleted_on_hub, facts.object.retained_since) = (true, Some(at(950))), "Retained 1050"),
+        (|facts| want(facts, 501), "Retain 1100"),
+        (|facts| want(facts, 500), "Delete"),
+        (|facts| (facts.rollout, facts.object.retained_since) = (Rollout::Applied, Some(at(950))), "Retained 1050"),
         // The time starts when the object could first be deleted.
-        (|case| case.rollout = Rollout::Applied, "NotAvailable"),
-        (|case| (case.rollout, case.may_go_first) = (Rollout::Applied, true), "NotAvailable"),
-        (|case| case.has_dependents = true, "Dependents"),
+        (|facts| facts.rollout = Rollout::Applied, "NotAvailable"),
+        (|facts| (facts.rollout, facts.may_go_first) = (Rollout::Applied, true), "NotAvailable"),
+        (|facts| facts.has_dependents = true, "Dependents"),
         // What stays anyway gets no deadline.
-        (|case| case.is_kept = true, "Release"),
-        (|case| case.protection = Protection::All, "Protected"),
+        (|facts| facts.object.is_kept = true, "Release"),
+        (|facts| facts.protection = Protection::All, "Protected"),
     ];
     let database = manifest("example.com/v1", "Database");
     for (row, (change, expected)) in rows.into_iter().enumerate() {
-        let found = verdict(&database, Cause::Removed, &[], |case| {
-            with_data(case);
-            change(case);
+        let found = verdict(&database, Cause::Removed, &[], |facts| {
+            with_data(facts);
+            change(facts);
         });
         assert_eq!(found, expected, "{row}");
     }
@@ -343,11 +353,11 @@ fn a_namespace_gets_a_deadline_only_if_it_would_be_deleted() {
             &manifest("v1", "Namespace"),
             Cause::Deselected,
             &[],
-            |case| {
+            |facts| {
                 if has_data {
-                    with_data(case);
+                    with_data(facts);
                 }
-                (case.contents, case.serves_retained) = (contents, serves_retained);
+                (facts.survey.contents, facts.serves_retained) = (contents, serves_retained);
             },
         );
         assert_eq!(found, expected, "{row}");
@@ -364,8 +374,8 @@ fn the_hub_never_deletes_a_claim_by_its_own_choice() {
         (Cause::Removed, Volumes::Bound, "RolledBack"),
         (Cause::Replaced, Volumes::Bound, "Immutable"),
     ] {
-        let found = verdict(&database, cause, &[], |case| {
-            (case.volumes, case.retention) = (volumes, Retention::Unlimited);
+        let found = verdict(&database, cause, &[], |facts| {
+            (facts.survey.volumes, facts.hub.retention) = (Known(volumes), Retention::Unlimited);
         });
         assert_eq!(found, expected, "{cause:?} {volumes:?}");
     }
@@ -374,7 +384,109 @@ fn the_hub_never_deletes_a_claim_by_its_own_choice() {
 #[test]
 fn a_pod_holds_its_configuration_unless_the_placement_leaves() {
     let config = manifest("v1", "ConfigMap");
-    let of = |cause| verdict(&config, cause, &[], |it| it.used_by = Some("p".into()));
+    let of = |cause| {
+        verdict(&config, cause, &[], |it| {
+            it.survey.used_by = Known(Some("p".into()))
+        })
+    };
     assert_eq!(of(Cause::Removed), "InUse(\"p\")");
     assert_eq!(of(Cause::PlacementDeleted), "Delete");
+}
+
+#[test]
+fn an_inherited_object_stays_if_its_placement_must_keep_it() {
+    for (is_inherited, must_keep, expected) in [
+        (true, true, "Wanted"),
+        (true, false, "Delete"),
+        (false, true, "Delete"),
+    ] {
+        let found = verdict(&manifest("v1", "ConfigMap"), Cause::Removed, &[], |it| {
+            (it.owners.is_inherited, it.hub.keeps_inherited) = (is_inherited, must_keep);
+        });
+        assert_eq!(found, expected, "{is_inherited} {must_keep}");
+    }
+}
+
+/// Every combination of the facts that can be unknown. Only a Namespace or CRD has contents.
+fn surveys(id: &ManifestId) -> Vec<SurveyFacts> {
+    let mut all = Vec::new();
+    for volumes in [
+        Unknown,
+        Known(Volumes::None),
+        Known(Volumes::Unbound),
+        Known(Volumes::Bound),
+    ] {
+        for used_by in [Unknown, Known(None), Known(Some("p".to_owned()))] {
+            let contents = [
+                Contents::Unknown,
+                Contents::Nothing,
+                Contents::Staying,
+                Contents::Foreign("x".into()),
+                Contents::Placed("x".into()),
+                Contents::Retained("x".into()),
+            ];
+            all.extend(contents.map(|contents| SurveyFacts {
+                volumes,
+                claims: Vec::new(),
+                used_by: used_by.clone(),
+                contents,
+            }));
+        }
+    }
+    all.retain(|it| is_container(id) || it.contents == Contents::Unknown);
+    all
+}
+
+/// Whether `partial` may turn into `full` when the cluster is asked.
+fn may_become(partial: &SurveyFacts, full: &SurveyFacts) -> bool {
+    [Unknown, full.volumes].contains(&partial.volumes)
+        && [&Unknown, &full.used_by].contains(&&partial.used_by)
+        && [&Contents::Unknown, &full.contents].contains(&&partial.contents)
+}
+
+#[test]
+fn no_object_is_deleted_while_a_fact_that_could_save_it_is_unknown() {
+    let situations: [fn(&mut DeletionFacts<'_>); 5] = [
+        |_| (),
+        with_data,
+        |it| it.hub.retention = Retention::Unlimited,
+        |it| (it.rollout, it.may_go_first) = (Rollout::Applied, true),
+        |it| it.serves_retained = true,
+    ];
+    let objects = [
+        manifest("v1", "ConfigMap"),
+        manifest("v1", "PersistentVolumeClaim"),
+        manifest("v1", "Namespace"),
+        manifest("batch/v1", "Job"),
+        manifest("example.com/v1", "Database"),
+        manifest("apiextensions.k8s.io/v1", "CustomResourceDefinition"),
+    ];
+    let mut deletions = 0;
+    for cause in CAUSES.into_iter().chain([Cause::HookEnded]) {
+        for (object, situation) in objects
+            .iter()
+            .flat_map(|it| situations.map(|one| (it, one)))
+        {
+            let deletes = |survey: &SurveyFacts| {
+                let found = verdict(object, cause, &[], |facts| {
+                    situation(facts);
+                    facts.survey = survey.clone();
+                });
+                found == "Delete"
+            };
+            assert!(!deletes(&SurveyFacts::UNKNOWN), "{} {cause:?}", object.id);
+            let (deleting, saving): (Vec<_>, Vec<_>) =
+                surveys(&object.id).into_iter().partition(deletes);
+            for partial in &deleting {
+                let saved = saving.iter().find(|full| may_become(partial, full));
+                assert!(
+                    saved.is_none(),
+                    "{} {cause:?}: {partial:?} may be {saved:?}",
+                    object.id
+                );
+            }
+            deletions += deleting.len();
+        }
+    }
+    assert!(deletions > 0);
 }

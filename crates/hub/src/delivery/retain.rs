@@ -16,8 +16,9 @@ use windlass_plan::planner::status::selected_before;
 use windlass_plan::works::plan::DesiredWorks;
 use windlass_plan::works::retain::{self, Carried};
 use windlass_render::data::{DataReport, Dropped, Remains, Retained};
+use windlass_render::deletion::facts::{DeletionFacts, ObjectFacts, OwnerFacts, SurveyFacts};
 use windlass_render::deletion::{
-    Case, Cause, Contents, Hold, Permit, Rollout, Verdict, decide, is_container,
+    Cause, Contents, Hold, Permit, Rollout, Verdict, is_container, verdict,
 };
 use windlass_render::manifest::{Manifest, ManifestId};
 
@@ -69,32 +70,33 @@ impl Delivery {
         let (containers, others): (Vec<_>, Vec<_>) =
             assessed.partition(|(manifest, _)| is_container(&manifest.id));
         for (manifest, assessment) in others.into_iter().chain(containers) {
-            let (object, cause) = ((&manifest.id, &manifest.object), Some(assessment.cause));
-            let mut case = Case::new(object, demand.placement(), cause, &assessment.wants);
-            case.is_kept |= assessment.is_kept;
-            (case.protection, case.rollout) = (demand.protection(), rollout);
-            (case.retention, case.is_deleted_on_hub) =
-                (assessment.retention, assessment.is_deleted_on_hub);
-            (case.volumes, case.now) = (retain::volumes(manifest, &verdicts.staying), clock::now());
-            case.may_go_first =
-                rollout == Rollout::Applied && retain::may_be_in_the_way(manifest, desired);
-            if is_container(&manifest.id) {
-                let lingers =
-                    |it: &&Arc<Manifest>| verdicts.retained.iter().any(|kept| kept.id == it.id);
-                let (lingering, staying): (Vec<_>, Vec<_>) =
-                    verdicts.staying.iter().partition(lingers);
-                case.has_dependents = verdicts.holds.iter().any(|(_, hold)| !is_retention(hold));
-                case.serves_retained = lingering
-                    .iter()
-                    .any(|it| retain::contains(manifest, &it.id));
-                case.contents =
-                    retain::contents(manifest, staying.into_iter().chain(desired), dropped);
+            let id = &manifest.id;
+            let mut contents = verdicts.contents_of(manifest, dropped, desired);
+            if id.kind == "Namespace" && contents == Contents::Nothing {
+                contents = self.others_in(&id.name, cluster, demand.placement());
             }
-            if manifest.id.kind == "Namespace" && case.contents == Contents::Nothing {
-                case.contents = self.others_in(&manifest.id.name, cluster, demand.placement());
-            }
-            let verdict = decide(&case);
-            let must_be_marked = verdict == Verdict::Release && case.contents == Contents::Staying;
+            let has_staying = contents == Contents::Staying;
+            let (mut holds, mut retained) = (verdicts.holds.iter(), verdicts.retained.iter());
+            let verdict = verdict(&DeletionFacts {
+                object: ObjectFacts::of(id, &manifest.object),
+                placement: demand.placement(),
+                protection: demand.protection(),
+                hub: assessment.into(),
+                // This agent reports no owners, claims or Pods. Waiting for them would block every deletion.
+                owners: OwnerFacts::ASSUMED,
+                survey: SurveyFacts::assumed(
+                    retain::volumes(manifest, &verdicts.staying),
+                    contents,
+                ),
+                rollout,
+                may_go_first: rollout == Rollout::Applied
+                    && retain::may_be_in_the_way(manifest, desired),
+                has_dependents: is_container(id) && holds.any(|(_, hold)| !is_retention(hold)),
+                serves_retained: is_container(id)
+                    && retained.any(|it| retain::contains(manifest, &it.id)),
+                now: clock::now(),
+            });
+            let must_be_marked = verdict == Verdict::Release && has_staying;
             verdicts.add(
                 if must_be_marked {
                     retain::marked(manifest)
@@ -133,6 +135,21 @@ impl Verdicts {
             holdings: None,
             dropped: Some(Dropped::new(self.retained.clone(), remains)),
         }
+    }
+
+    /// What the placement's own manifests leave in a Namespace or CRD, except the retained ones.
+    fn contents_of(
+        &self,
+        container: &Manifest,
+        dropped: &[Arc<Manifest>],
+        desired: &[Arc<Manifest>],
+    ) -> Contents {
+        if !is_container(&container.id) {
+            return Contents::Unknown;
+        }
+        let is_retained = |id: &ManifestId| self.retained.iter().any(|it| it.id == *id);
+        let staying = self.staying.iter().filter(|it| !is_retained(&it.id));
+        retain::contents(container, staying.chain(desired), dropped)
     }
 
     fn add(&mut self, mut manifest: Arc<Manifest>, verdict: Verdict) {

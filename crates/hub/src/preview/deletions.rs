@@ -2,7 +2,7 @@
 //! them.
 //!
 //! [`read`] asks the hub, and no cluster. `dropped` compares what the bindings have delivered with the end of the
-//! rollout. The verdicts come from [`decide`], as in the hub.
+//! rollout. The verdicts come from [`verdict`], as in the hub.
 
 #[doc(hidden)]
 pub mod changes;
@@ -22,18 +22,18 @@ use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, Time, labels};
 use windlass_plan::identifier::identifier_of;
-use windlass_plan::planner::protection::level;
 use windlass_plan::works::retain::contains;
-use windlass_render::data::{Retention, Volumes};
+use windlass_render::deletion::facts::{DeletionFacts, HubFacts};
 use windlass_render::deletion::{
-    Case, Cause, Contents, Hold, Protection, Verdict, Want, decide, holds_data, is_container,
-    is_job, is_kept,
+    Cause, Contents, Hold, Protection, Verdict, Want, holds_data, is_container, is_job, is_kept,
+    verdict,
 };
 use windlass_render::manifest::{Manifest, ManifestId};
 
 use self::dropped::{Dropped, Loss};
 pub use self::read::read;
 use self::retention::Span;
+pub use crate::compat::deletions::*;
 
 /// The effect of a change on existing objects.
 #[derive(Clone, Debug, Default)]
@@ -184,16 +184,22 @@ fn verdicts(placement: &Placement, losses: &[Loss], others: &[Other]) -> Vec<Del
         let all: Vec<_> = theirs.chain([(&key, &loss.remaining)]).collect();
         let wants = wants_by_object(&all);
         for dropped in &loss.dropped {
-            let Manifest { id, object, .. } = &*dropped.manifest;
-            let wants = wants.get(&identity(id)).map_or(&[][..], Vec::as_slice);
-            let mut case = Case::new((id, object), &key, Some(dropped.cause), wants);
-            case.protection = level(placement);
-            case.is_deleted_on_hub = dropped.is_deleted_on_hub;
-            loss.data.complete(&mut case, dropped.cause);
-            if is_container(id) {
-                case.contents = contents(&dropped.manifest, loss, &all);
-            }
-            let (effect, span) = effect(dropped, &case);
+            let (manifest, id) = (&*dropped.manifest, &dropped.manifest.id);
+            let hub = HubFacts {
+                cause: dropped.cause,
+                wants: wants.get(&identity(id)).cloned().unwrap_or_default(),
+                is_kept: is_kept(&manifest.object),
+                // Only a cluster knows what was handed over, and no snapshot lists that.
+                keeps_inherited: false,
+                retention: loss.data.retention(id, dropped.cause),
+                is_deleted_on_hub: dropped.is_deleted_on_hub,
+            };
+            let contents = match is_container(id) {
+                true => contents(manifest, loss, &all),
+                false => Contents::Unknown,
+            };
+            let facts = loss.data.facts(&key, manifest, hub, contents);
+            let (effect, span) = effect(dropped, &facts);
             let entry = clusters.entry((id, effect));
             entry.or_default().add(&loss.cluster, span);
         }
@@ -282,8 +288,8 @@ fn taken_back() -> Effect {
 }
 
 /// What happens to an object. For a retention, [`Span::explain`] completes the message.
-fn effect(dropped: &Dropped, case: &Case<'_>) -> (Effect, Option<Span>) {
-    let verdict = decide(case);
+fn effect(dropped: &Dropped, facts: &DeletionFacts<'_>) -> (Effect, Option<Span>) {
+    let verdict = verdict(facts);
     let (action, detail) = match (&verdict, &dropped.waits) {
         (Verdict::Delete(_), _) if dropped.cause == Cause::Replaced => (Action::Recreate, None),
         (Verdict::Delete(_) | Verdict::Retain { .. }, Some(waits)) => {
@@ -296,16 +302,16 @@ fn effect(dropped: &Dropped, case: &Case<'_>) -> (Effect, Option<Span>) {
         (Verdict::HandOver(heir), _) => {
             (Action::HandOver, Some(format!("placement {heir} wants it")))
         }
-        (Verdict::Release, _) => (Action::Keep, Some(why_released(case).to_owned())),
-        (Verdict::Hold(hold), _) => (Action::Hold, Some(why_held(hold, case))),
+        (Verdict::Release, _) => (Action::Keep, Some(facts.why_released().to_owned())),
+        (Verdict::Hold(hold), _) => (Action::Hold, Some(why_held(hold, facts))),
         _ => (Action::Delete, None),
     };
-    let (cause, why) = words(dropped.cause, case.id);
+    let (cause, why) = words(dropped.cause, facts.object.id);
     let span = Span::of(&verdict).filter(|_| action == Action::Retain);
     let effect = Effect {
         action,
         cause,
-        holds_data: case.holds_data,
+        holds_data: facts.has_data(),
         handed_over_to: match verdict {
             Verdict::HandOver(heir) => Some(heir.to_string()),
             _ => None,
@@ -340,31 +346,15 @@ fn words(cause: Cause, id: &ManifestId) -> (&'static str, String) {
     (name, cause.to_string())
 }
 
-/// Why [`decide`] releases an object.
-#[must_use]
-pub fn why_released(case: &Case<'_>) -> &'static str {
-    if case.is_adopted {
-        "it existed before, and stays"
-    } else if case.is_kept {
-        "an annotation keeps it"
-    } else if case.retention == Retention::Unlimited && case.volumes != Volumes::None {
-        "it holds data, which a move never deletes"
-    } else if case.contents == Contents::Staying {
-        "it contains a kept object or the claims of a StatefulSet, and stays"
-    } else {
-        "the hub needs it"
-    }
-}
-
-fn why_held(hold: &Hold, case: &Case<'_>) -> String {
+fn why_held(hold: &Hold, facts: &DeletionFacts<'_>) -> String {
     match hold {
         // A placement wants an object that it drops only if its selection holds the object.
-        Hold::Wanted if case.protection == Protection::Off => {
+        Hold::Wanted if facts.protection == Protection::Off => {
             "nobody asked for its deletion; see the condition DeletionHeld".to_owned()
         }
         Hold::Protected | Hold::Wanted => "the placement is protected".to_owned(),
         Hold::Immutable => "the hub reports such a conflict, and deletes nothing".to_owned(),
         Hold::Placed(what) => format!("it contains {what}, which is still placed"),
-        other => other.explain(case.id),
+        other => other.explain(facts.object.id),
     }
 }

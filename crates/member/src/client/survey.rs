@@ -9,7 +9,8 @@ use kube::api::ListParams;
 use kube::core::{ApiResource, DynamicObject};
 use windlass_cluster::ApiError;
 use windlass_render::data::Volumes;
-use windlass_render::deletion::{holds_data, is_container, is_definition, is_workload};
+use windlass_render::deletion::facts::{SurveyFacts, Surveyed};
+use windlass_render::deletion::{Contents, holds_data, is_container, is_definition, is_workload};
 use windlass_render::manifest::ManifestId;
 use windlass_render::pods;
 use windlass_render::volumes::{CLAIM, Candidate, Owner, VOLUME, Volume, is_volume};
@@ -23,14 +24,6 @@ use crate::watch::claims::core_kind;
 const PAGE: u32 = 500;
 /// The most owners that are traced for one claim.
 const MAX_OWNERS: usize = 32;
-
-/// What would be deleted with an object.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Taken {
-    pub volumes: Volumes,
-    /// The other claims and volumes, with their UIDs.
-    pub claims: Vec<(ManifestId, String)>,
-}
 
 /// The objects of a kind in a namespace, or in all.
 type Listing = (&'static str, Option<String>);
@@ -54,11 +47,15 @@ impl<'a> Survey<'a> {
         }
     }
 
-    /// What the cluster would delete with an object.
+    /// The claims and volumes that the cluster would delete with an object. The other facts stay unknown.
     ///
     /// # Errors
     /// That is unknown. Then the object must stay (docs/development/design.md#no-deletion-in-doubt).
-    pub async fn taken(&self, id: &ManifestId, live: &DynamicObject) -> Result<Taken, ApiError> {
+    pub async fn taken(
+        &self,
+        id: &ManifestId,
+        live: &DynamicObject,
+    ) -> Result<SurveyFacts, ApiError> {
         let uid = live.metadata.uid.as_deref().unwrap_or_default();
         let object = &live.data;
         let candidate = Candidate { id, uid, object };
@@ -79,10 +76,8 @@ impl<'a> Survey<'a> {
             }
         }
         let others = all.iter().filter(|it| it.uid != uid && candidate.takes(it));
-        Ok(Taken {
-            volumes: candidate.volumes(&all),
-            claims: others.map(|it| (it.id.clone(), it.uid.clone())).collect(),
-        })
+        let claims = others.map(|it| (it.id.clone(), it.uid.clone())).collect();
+        Ok(only_volumes(candidate.volumes(&all), claims))
     }
 
     /// The claims and volumes that an object could own or contain.
@@ -152,14 +147,22 @@ impl<'a> Survey<'a> {
 }
 
 /// What an object may take with it if the claims can't be listed.
-fn by_kind(id: &ManifestId, live: &DynamicObject) -> Taken {
+fn by_kind(id: &ManifestId, live: &DynamicObject) -> SurveyFacts {
     let is_custom = is_workload(id) && wave(id) == LAST;
     let volumes = match is_custom || holds_data(id, &live.data) {
         true => Volumes::Bound,
         false => Volumes::None,
     };
-    let claims = Vec::new();
-    Taken { volumes, claims }
+    only_volumes(volumes, Vec::new())
+}
+
+const fn only_volumes(volumes: Volumes, claims: Vec<(ManifestId, String)>) -> SurveyFacts {
+    SurveyFacts {
+        volumes: Surveyed::Known(volumes),
+        claims,
+        used_by: Surveyed::Unknown,
+        contents: Contents::Unknown,
+    }
 }
 
 /// How far [`trace`] goes.

@@ -22,7 +22,8 @@ use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, clock};
 use windlass_render::availability::{Availability, assess};
 use windlass_render::cause::Diagnosis;
-use windlass_render::deletion::{Case, Cause, Hold, Verdict, decide};
+use windlass_render::deletion::facts::{OwnerFacts, SurveyFacts};
+use windlass_render::deletion::{Cause, Hold, Verdict};
 use windlass_render::fields::annotate;
 use windlass_render::hooks::record::HookRecord;
 use windlass_render::hooks::{State, is_unstarted_pod, runs};
@@ -33,12 +34,11 @@ use crate::client::connection::Connection;
 use crate::client::survey::Survey;
 use crate::client::works::Works;
 use crate::pass::apply::explain;
+use crate::pass::deletion::PassDeletion;
 use crate::pass::facts::PassFacts;
 use crate::pass::item::{Basis, Item, Todo};
 use crate::pass::record::write_ahead_of_hooks;
-use crate::rules::marks::{
-    annotation, as_json, co_owner, finalizers, is_going, is_owned_by, prepared,
-};
+use crate::rules::marks::{annotation, co_owner, finalizers, is_going, is_owned_by, prepared};
 use crate::rules::takeover::dead_owners;
 use crate::watch::watchers::Watchers;
 
@@ -225,13 +225,6 @@ impl HookObjects<'_> {
     /// Deletes a hook that has ended. Returns why it stays, if it does.
     pub async fn end(&self, found: Found<'_>, facts: &PassFacts) -> Result<Option<Hold>, ApiError> {
         let Found { kind, id, live } = found;
-        let object = as_json(live);
-        let mut case = Case::new(
-            (id, &object),
-            facts.demand.placement(),
-            Some(Cause::HookEnded),
-            &[],
-        );
         let is_hook = [HOOK, HELM_HOOK]
             .iter()
             .any(|key| annotation(live, key).is_some());
@@ -241,14 +234,25 @@ impl HookObjects<'_> {
                 .inventory
                 .get(id)
                 .is_none_or(|it| it.origin != Some(Origin::Adopted));
-        case.is_adopted = !(is_created || runs(id) && is_hook && may_take_over);
         let dead = dead_owners(live, |name, uid| self.works.may_have_uid(name, uid));
-        case.co_owner = co_owner(live, |uid| uid == facts.work_uid || dead.contains(uid));
-        case.has_dependents = self.is_working(found, facts);
-        if matches!(decide(&case), Verdict::Delete(_)) {
-            case.volumes = Survey::new(self.connection).taken(id, live).await?.volumes;
+        let deletion = PassDeletion {
+            id,
+            live,
+            cause: Cause::HookEnded,
+            is_kept_on_hub: false,
+            owners: OwnerFacts {
+                is_adopted: !(is_created || runs(id) && is_hook && may_take_over),
+                is_inherited: false,
+                co_owner: co_owner(live, |uid| uid == facts.work_uid || dead.contains(uid)),
+            },
+            is_running: self.is_working(found, facts),
+        };
+        let mut verdict = deletion.verdict(facts, SurveyFacts::UNKNOWN);
+        if verdict == Verdict::Inspect {
+            let taken = Survey::new(self.connection).taken(id, live).await?;
+            verdict = deletion.verdict(facts, taken);
         }
-        match decide(&case) {
+        match verdict {
             Verdict::Delete(permit) => {
                 self.connection
                     .writer

@@ -6,15 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::core::DynamicObject;
-use serde_json::Value;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::labels;
 use windlass_api::work::{AppliedResourceMeta, Origin};
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, clock};
-use windlass_render::availability::{Availability, HealthRules, assess};
-use windlass_render::data::Volumes;
-use windlass_render::deletion::{Case, Cause, Verdict, decide, is_kept};
+use windlass_render::availability::{Availability, HealthRules, assess, holds};
+use windlass_render::deletion::facts::OwnerFacts;
+use windlass_render::deletion::{Cause, is_job, is_kept};
 use windlass_render::differences::{DiffKind, FieldDiffs, ObjectDiff};
 use windlass_render::hooks::Hook;
 use windlass_render::manifest::{Manifest, ManifestId, Problem, is_own};
@@ -23,6 +22,7 @@ use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 use windlass_status::kubefleet::manifest_hash;
 
+use crate::pass::deletion::PassDeletion;
 use crate::pass::facts::PassFacts;
 use crate::pass::outcome::{Desired, Outcome};
 use crate::rules::field_path::Extent;
@@ -30,7 +30,7 @@ use crate::rules::filled;
 use crate::rules::ignored::{self, Ignored};
 use crate::rules::inventory::digest_of;
 use crate::rules::jobs::JobState;
-use crate::rules::marks::{annotation, as_json, has_hash_of, state_of};
+use crate::rules::marks::{annotation, co_owner, has_hash_of, state_of};
 use crate::rules::webhooks::{self, Opening};
 use crate::watch::memory::{Comparison, Memory};
 
@@ -237,34 +237,25 @@ impl Item<'_> {
             (Todo::Nothing, Some(COMPARE_INTERVAL), error.is_outage());
     }
 
-    /// Decides whether the live object may be deleted to create it again.
-    pub fn replacement_verdict(
-        &self,
-        live: &DynamicObject,
+    /// The deletion of the live object in order to create it again.
+    pub fn replacement<'d>(
+        &'d self,
+        live: &'d DynamicObject,
         facts: &PassFacts,
-        cause: Option<Cause>,
-        volumes: Volumes,
-        has_dependents: bool,
-    ) -> Verdict {
-        let object = as_json(live);
-        let mut case = self.replacement_case(&object, facts, volumes);
-        (case.cause, case.has_dependents) = (cause, has_dependents);
-        decide(&case)
-    }
-
-    /// The facts for that decision, without a cause.
-    pub fn replacement_case<'c>(
-        &'c self,
-        live: &'c Value,
-        facts: &'c PassFacts,
-        volumes: Volumes,
-    ) -> Case<'c> {
-        let (entry, demand) = (facts.inventory.get(self.id()), &facts.demand);
-        let mut case = Case::new((self.id(), live), demand.placement(), None, &[]);
-        case.is_adopted = entry.and_then(|entry| entry.origin) != Some(Origin::Created);
-        case.is_kept |= is_kept(&self.manifest.object);
-        (case.protection, case.volumes) = (demand.protection(), volumes);
-        case
+    ) -> PassDeletion<'d> {
+        let entry = facts.inventory.get(self.id());
+        PassDeletion {
+            id: self.id(),
+            live,
+            cause: Cause::Replaced,
+            is_kept_on_hub: is_kept(&self.manifest.object),
+            owners: OwnerFacts {
+                is_adopted: entry.and_then(|entry| entry.origin) != Some(Origin::Created),
+                is_inherited: false,
+                co_owner: co_owner(live, |uid| uid == facts.work_uid),
+            },
+            is_running: is_job(self.id()) && !holds(live, "Complete") && !holds(live, "Failed"),
+        }
     }
 
     /// The manifest to apply now. It differs from the placement's while a new webhook fails open.

@@ -4,6 +4,7 @@ mod apply;
 mod autoscalers;
 mod data;
 pub(crate) mod delete_hooks;
+mod deletion;
 pub mod deliver;
 mod dry_run;
 mod facts;

@@ -5,18 +5,20 @@ use std::sync::Arc;
 use futures::FutureExt;
 use kube::core::DynamicObject;
 use serde_json::Value;
-use windlass_api::ObjectKey;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::placement::ComparisonOption;
 use windlass_api::work::{AppliedResourceMeta, Origin};
 use windlass_cluster::ApiError;
-use windlass_render::deletion::{Case, Cause, Contents, Verdict, decide};
+use windlass_render::data::Volumes;
+use windlass_render::deletion::facts::SurveyFacts;
+use windlass_render::deletion::{Cause, Contents, Verdict};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::revision::{Record, Revision};
 
 use crate::client::connection::Connection;
 use crate::client::works::Works;
 use crate::pass::apply::explain;
+use crate::pass::deletion::PassDeletion;
 use crate::pass::dry_run::{Against, Comparer};
 use crate::pass::facts::PassFacts;
 use crate::pass::generated::with_own_values;
@@ -24,6 +26,7 @@ use crate::pass::inspect::{Inspector, rule_out_outage};
 use crate::pass::item::{Item, Todo, items};
 use crate::pass::outcome::Desired;
 use crate::pass::report_only::read_all;
+use crate::removal::examiner::owner_facts;
 use crate::rules::changed_fields::{between, comparable};
 use crate::rules::inventory::id_of;
 use crate::rules::marks::{OWNER_KIND, as_json, is_managed_by_us_only, is_owned_by};
@@ -157,12 +160,10 @@ impl Previewer<'_> {
             return Ok(None);
         };
         let live = self.connection.writer.get_dyn(&kind.resource, &id);
-        let live = live.await?.filter(|live| {
-            is_owned_by(live, &facts.work_uid)
-                && live.metadata.owner_references.iter().flatten().count() == 1
-        });
+        let live = live
+            .await?
+            .filter(|live| is_owned_by(live, &facts.work_uid) && is_pruned(entry, live, facts));
         let live = live.map(|live| Manifest::of_snapshot(as_json(&live)));
-        let live = live.filter(|live| is_pruned(live, &self.desired.parent.placement));
         Ok(live.map(|live| ObjectPreview {
             id,
             member: Some(comparable(&live, &live.object)),
@@ -243,11 +244,18 @@ async fn later_drift(
 }
 
 /// Whether the hub would delete an object that has left the placement, unless another placement wants it.
-fn is_pruned(live: &Manifest, placement: &ObjectKey) -> bool {
-    let object = (&live.id, &live.object);
-    let mut case = Case::new(object, placement, Some(Cause::Removed), &[]);
-    case.contents = Contents::Nothing;
-    matches!(decide(&case), Verdict::Delete(_))
+fn is_pruned(entry: &AppliedResourceMeta, live: &DynamicObject, facts: &PassFacts) -> bool {
+    let deletion = PassDeletion {
+        id: &id_of(entry),
+        live,
+        cause: Cause::Removed,
+        is_kept_on_hub: false,
+        owners: owner_facts(entry, live, &facts.work_uid),
+        is_running: false,
+    };
+    // A survey could only save or delay the object, and listing too many deletions does less harm.
+    let survey = SurveyFacts::assumed(Volumes::None, Contents::Nothing);
+    matches!(deletion.verdict(facts, survey), Verdict::Delete(_))
 }
 
 fn of_another_placement(desired: &Desired) -> ObjectPreview {

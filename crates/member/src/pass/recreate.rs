@@ -8,8 +8,8 @@ use kube::core::DynamicObject;
 use serde_json::Value;
 use windlass_api::marks::ALLOW_RECREATE;
 use windlass_cluster::ApiError;
-use windlass_render::data::Volumes;
-use windlass_render::deletion::{Cause, Permit, Verdict, decide, is_job};
+use windlass_render::deletion::facts::SurveyFacts;
+use windlass_render::deletion::{Permit, Verdict, is_job};
 use windlass_render::fields::annotation;
 use windlass_render::generated::Generated;
 use windlass_render::immutable::is_immutable;
@@ -48,7 +48,7 @@ impl Rejected<'_> {
         let taken = Survey::new(self.connection)
             .taken(self.item.id(), self.live)
             .await?;
-        let Some(permit) = self.permit(taken.volumes).await else {
+        let Some(permit) = self.permit(taken.clone()).await else {
             return refused(match taken.claims.first() {
                 Some((claim, _)) => {
                     format!("{why}; deleting it also deletes {claim}, with its data")
@@ -119,23 +119,22 @@ impl Rejected<'_> {
 
     /// Without an annotation, somebody must have replaced the hub's object since this one was applied. Jobs have their
     /// own rules ([`crate::pass::replace_jobs`]).
-    async fn permit(&self, volumes: Volumes) -> Option<Permit> {
+    async fn permit(&self, taken: SurveyFacts) -> Option<Permit> {
         let (item, facts, object) = (self.item, self.facts, as_json(self.live));
         if is_job(item.id()) {
             return None;
         }
-        let mut case = item.replacement_case(&object, facts, volumes);
+        let mut deletion = item.replacement(self.live, facts);
         // The cluster's generated passwords exist only in the object.
         let has_own_values = [&item.manifest.object, &object].map(Generated::of);
         // A new object from the manifest that this one has would end up the same.
         let is_new = !has_hash_of(self.live, item.wanted());
         if self.is_allowed() && is_new && has_own_values.iter().all(Option::is_none) {
-            case.is_adopted = false;
+            deletion.owners.is_adopted = false;
         } else if !self.is_replaced().await {
             return None;
         }
-        case.cause = Some(Cause::Replaced);
-        match decide(&case) {
+        match deletion.verdict(facts, taken) {
             Verdict::Delete(permit) => Some(permit),
             _ => None,
         }

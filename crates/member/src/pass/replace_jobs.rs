@@ -4,7 +4,7 @@
 //! |---|---|
 //! | isn't the placement's, or has this manifest already | the usual apply |
 //! | can be updated | the usual apply, which doesn't run it again |
-//! | must stay ([`decide`]) | the usual apply, which reports the refusal |
+//! | must stay ([`windlass_render::deletion`]) | the usual apply, which reports the refusal |
 //! | has a successor that the cluster would reject | that is reported |
 //! | has the template that its successor would get | the usual apply, which reports the refusal |
 //! | has not finished | it waits |
@@ -16,8 +16,7 @@ use kube::core::{ApiResource, DynamicObject};
 use serde_json::{Value, json};
 use windlass_api::conditions::ManifestReason;
 use windlass_cluster::ApiError;
-use windlass_render::availability::holds;
-use windlass_render::deletion::{Cause, Hold, Verdict, is_job};
+use windlass_render::deletion::{Hold, Verdict, is_job};
 use windlass_render::immutable::is_immutable;
 use windlass_render::manifest::Manifest;
 
@@ -111,18 +110,18 @@ impl JobReplacer<'_> {
             Err(error @ ApiError::Unauthorized(_)) => return Err(error),
             _ => false,
         };
-        let is_running = !holds(live, "Complete") && !holds(live, "Failed");
         if !is_refused {
             return Ok(JobAction::Apply);
         }
         let taken = Survey::new(self.connection).taken(item.id(), live).await?;
-        let cause = Some(Cause::Replaced);
-        let permit =
-            match item.replacement_verdict(live, self.facts, cause, taken.volumes, is_running) {
-                Verdict::Delete(permit) => Some(permit),
-                Verdict::Hold(Hold::Dependents) => None,
-                _ => return Ok(JobAction::Apply),
-            };
+        let permit = match item
+            .replacement(live, self.facts)
+            .verdict(self.facts, taken)
+        {
+            Verdict::Delete(permit) => Some(permit),
+            Verdict::Hold(Hold::Dependents) => None,
+            _ => return Ok(JobAction::Apply),
+        };
         match self.template_of_successor(kind, item, object).await {
             Ok(new) if new == template(&live.data) => return Ok(JobAction::Apply),
             Ok(_) => {}

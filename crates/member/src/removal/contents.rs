@@ -16,6 +16,7 @@ use windlass_render::manifest::ManifestId;
 use windlass_render::volumes::Owner;
 
 use crate::client::connection::{Connection, served_kind};
+use crate::removal::task::{Fate, Task};
 use crate::rules::marks::{OWNER_KIND, annotation};
 use crate::rules::waves::{LAST, wave};
 
@@ -32,6 +33,17 @@ pub(super) struct Asking<'a> {
     pub lingering: &'a [ManifestId],
     /// The placement's programs may have created the objects of others ([`super::task::Task::leaves_traces`]).
     pub leaves_traces: bool,
+}
+
+impl<'a> Asking<'a> {
+    pub fn new(task: Task<'a>, lingering: &'a [ManifestId]) -> Self {
+        Self {
+            work_uid: task.work_uid(),
+            goes_on: matches!(task.fate, Fate::Pruned(..)),
+            lingering,
+            leaves_traces: task.leaves_traces(),
+        }
+    }
 }
 
 /// What is in a Namespace or CRD.

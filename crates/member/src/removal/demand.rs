@@ -7,6 +7,7 @@ use futures::FutureExt;
 use futures::future::{BoxFuture, ready};
 use windlass_api::ObjectKey;
 use windlass_render::data::{DataReport, Retention};
+use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
 use windlass_render::hooks::HookReport;
 use windlass_render::hooks::record::Direction;
@@ -65,17 +66,40 @@ impl Assessment {
         }
     }
 
-    /// The placements' claims on the object, as input for the deletion decision.
-    pub(crate) fn wants_of(&self, own: &ObjectKey, is_handed_over: bool) -> Vec<Want> {
-        let waits = (self.keeps_inherited && is_handed_over).then(|| Want::Wanted(own.clone()));
-        self.wants.iter().cloned().chain(waits).collect()
-    }
-
     /// Whether some placement wants the object for certain.
     #[must_use]
     pub fn is_wanted(&self) -> bool {
         let mut wants = self.wants.iter();
         wants.any(|want| matches!(want, Want::Wanted(_)))
+    }
+}
+
+#[doc(hidden)]
+impl From<HubFacts> for Assessment {
+    fn from(facts: HubFacts) -> Self {
+        Self {
+            cause: facts.cause,
+            wants: facts.wants,
+            is_kept: facts.is_kept,
+            keeps_inherited: facts.keeps_inherited,
+            retention: facts.retention,
+            is_deleted_on_hub: facts.is_deleted_on_hub,
+            freshness: Freshness::Current,
+        }
+    }
+}
+
+#[doc(hidden)]
+impl From<Assessment> for HubFacts {
+    fn from(assessment: Assessment) -> Self {
+        Self {
+            cause: assessment.cause,
+            wants: assessment.wants,
+            is_kept: assessment.is_kept,
+            keeps_inherited: assessment.keeps_inherited,
+            retention: assessment.retention,
+            is_deleted_on_hub: assessment.is_deleted_on_hub,
+        }
     }
 }
 

@@ -2,6 +2,7 @@
 
 pub mod contents;
 pub mod demand;
+pub(crate) mod examiner;
 mod hand_over;
 mod order;
 pub(crate) mod outlook;

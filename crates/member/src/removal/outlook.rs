@@ -2,19 +2,20 @@
 //! runs only if all of them go.
 
 use kube::ResourceExt;
-use windlass_api::work::{AppliedResourceMeta, AppliedWork, Origin};
-use windlass_cluster::{ApiError, clock};
-use windlass_render::deletion::{
-    Case, Hold, Protection, Verdict, decide, is_container, is_workload,
-};
+use windlass_api::work::{AppliedResourceMeta, AppliedWork};
+use windlass_cluster::ApiError;
+use windlass_render::deletion::{Hold, Protection, Verdict, is_container, is_workload};
 use windlass_render::hooks::Hook;
 use windlass_render::manifest::ManifestId;
 
 use crate::client::connection::Connection;
 use crate::client::survey::Survey;
 use crate::removal::demand::{Demand, Freshness};
-use crate::rules::inventory::{HANDED_OVER, id_of, inventory_of};
-use crate::rules::marks::{as_json, co_owner, is_owned_by};
+use crate::removal::examiner::{Examiner, OwnedObject};
+use crate::removal::hand_over::Bequest;
+use crate::removal::task::{Fate, Task};
+use crate::rules::inventory::{id_of, inventory_of};
+use crate::rules::marks::{as_json, is_owned_by};
 
 /// The variants are in the order of their precedence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,19 +42,26 @@ pub(crate) async fn outlook(
         .any(|it| is_ordinary(it) && is_workload(&id_of(it)));
     let counts = |id: &ManifestId| is_workload(id) || !has_workloads && !is_container(id);
     let (survey, mut found) = (Survey::new(connection), Vec::new());
+    let examiner = Examiner {
+        survey: &survey,
+        task: Task::for_all(work, Fate::Removed(demand)),
+    };
     for entry in inventory.entries().iter().filter(|it| counts(&id_of(it))) {
-        let live = connection.locate(entry).await?.map(|(_, live)| live);
+        let live = connection.locate(entry).await?;
         let is_hook =
             |live: &_| Hook::of(&id_of(entry), &as_json(live)).is_some_and(|it| it.is_transient());
-        if let Some(live) = live.filter(|live| is_owned_by(live, &uid) && !is_hook(live)) {
-            let volumes = survey.taken(&id_of(entry), &live).await?.volumes;
-            found.push((entry, live, volumes));
+        if let Some((kind, live)) =
+            live.filter(|(_, live)| is_owned_by(live, &uid) && !is_hook(live))
+        {
+            let object = OwnedObject::at_its_turn(Bequest { entry, kind, live });
+            let surveyed = examiner.survey(&object).await?;
+            found.push((object, surveyed));
         }
     }
     if found.is_empty() && demand.protection() != Protection::Off {
         return Ok(Outlook::Held);
     }
-    let ids = Vec::from_iter(found.iter().map(|(entry, ..)| id_of(entry)));
+    let ids = Vec::from_iter(found.iter().map(|(object, _)| object.id.clone()));
     let assessments = demand.assess(&ids).await;
     if assessments
         .iter()
@@ -63,16 +71,8 @@ pub(crate) async fn outlook(
         return Ok(Outlook::Unknown);
     }
     let mut outlook = Outlook::Deleted;
-    for (((entry, live, volumes), id), assessment) in found.iter().zip(&ids).zip(assessments) {
-        let (object, own) = (as_json(live), demand.placement());
-        let wants = assessment.wants_of(own, entry.ordinal == HANDED_OVER);
-        let mut case = Case::new((id, &object), own, Some(assessment.cause), &wants);
-        case.is_adopted = entry.origin == Some(Origin::Adopted);
-        case.is_kept |= assessment.is_kept;
-        (case.co_owner, case.protection) = (co_owner(live, |it| it == uid), demand.protection());
-        (case.volumes, case.retention, case.now) = (*volumes, assessment.retention, clock::now());
-        case.is_deleted_on_hub = assessment.is_deleted_on_hub;
-        outlook = outlook.max(match decide(&case) {
+    for ((object, surveyed), assessment) in found.iter().zip(&assessments) {
+        outlook = outlook.max(match examiner.verdict(object, Some(assessment), surveyed) {
             Verdict::Delete(_) | Verdict::Hold(Hold::Terminating) => Outlook::Deleted,
             Verdict::Hold(Hold::Undecided(_)) => Outlook::Unknown,
             Verdict::Hold(Hold::Protected | Hold::Wanted) => Outlook::Held,

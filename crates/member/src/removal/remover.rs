@@ -15,9 +15,10 @@ use windlass_render::manifest::{ManifestId, Problem};
 use crate::client::connection::Connection;
 use crate::client::survey::Survey;
 use crate::client::works::Works;
+use crate::removal::examiner::{Examiner, OwnedObject};
 use crate::removal::hand_over::{Bequest, HandOver};
 use crate::removal::order::{Barrier, Finalized, Stage, needs_controller};
-use crate::removal::settle::{OwnedObject, Settler};
+use crate::removal::settle::Settler;
 pub(crate) use crate::removal::task::{Fate, Successor, Task};
 use crate::removal::task::{ObjectState, SOON, States, WAIT};
 use crate::rules::inventory::id_of;
@@ -269,8 +270,10 @@ impl Remover<'_> {
                 memory: self.memory,
                 wake: self.wake,
             },
-            survey: &step.survey,
-            task: step.task,
+            examiner: Examiner {
+                survey: &step.survey,
+                task: step.task,
+            },
             lingering: &removed.lingering,
             barrier,
         };

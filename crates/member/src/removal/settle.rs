@@ -1,5 +1,4 @@
-//! Decides about objects that were just read, and carries the verdicts out. [`decide`] says what happens to each: this
-//! module collects the facts.
+//! Decides about objects that were just read, and carries the verdicts out. [`Examiner`] gathers the facts.
 
 use std::collections::BTreeMap;
 
@@ -7,47 +6,27 @@ use futures::FutureExt;
 use jiff::Timestamp;
 use kube::ResourceExt;
 use kube::core::{ApiResource, DynamicObject};
-use windlass_api::work::Origin;
 use windlass_api::{ObjectKey, labels};
-use windlass_cluster::{ApiError, clock};
-use windlass_render::data::{Retained, Retention};
-use windlass_render::deletion::{
-    Case, Hold, Permit, Verdict, decide, is_configuration, is_container, is_definition, is_kept,
-};
-use windlass_render::manifest::{ManifestId, is_own};
-use windlass_render::revision::Record;
+use windlass_cluster::ApiError;
+use windlass_render::data::Retained;
+use windlass_render::deletion::facts::SurveyFacts;
+use windlass_render::deletion::{Hold, Permit, Verdict, is_container, is_definition};
+use windlass_render::manifest::ManifestId;
 
-use crate::client::survey::{Survey, Taken};
 use crate::removal::contents::{Asking, Inside, contents_of};
 use crate::removal::demand::{Assessment, Freshness};
+use crate::removal::examiner::{Examiner, OwnedObject};
 use crate::removal::hand_over::{Bequest, HandOver};
 use crate::removal::order::{Barrier, Stage, needs_controller};
-use crate::removal::task::{Fate, ObjectState, States, Task};
-use crate::rules::inventory::{HANDED_OVER, id_of};
-use crate::rules::marks::{as_json, co_owner, finalizers, release, with_retention};
+use crate::removal::task::{ObjectState, States};
+use crate::rules::inventory::id_of;
+use crate::rules::marks::{finalizers, release, with_retention};
 use crate::rules::removal_delay::{Delay, Need, Wait};
-
-/// An object on the cluster that belongs to the AppliedWork.
-pub(super) struct OwnedObject<'a> {
-    pub object: Bequest<'a>,
-    pub id: ManifestId,
-    pub has_dependents: bool,
-    pub serves_retained: bool,
-}
-
-/// The facts about an object that cost requests.
-#[derive(Default)]
-struct Evidence {
-    taken: Taken,
-    used_by: Option<String>,
-    inside: Inside,
-}
 
 /// Settles the objects of one stage.
 pub(super) struct Settler<'a> {
     pub hand_over: HandOver<'a>,
-    pub survey: &'a Survey<'a>,
-    pub task: Task<'a>,
+    pub examiner: Examiner<'a>,
     /// The objects of earlier stages that wait only for the end of a retention.
     pub lingering: &'a [ManifestId],
     pub barrier: &'a Barrier,
@@ -125,7 +104,11 @@ impl Settler<'_> {
     }
 
     fn ask_again(&self) -> ObjectState {
-        self.task.fate.demand().inspect(|demand| demand.ask_again());
+        self.examiner
+            .task
+            .fate
+            .demand()
+            .inspect(|demand| demand.ask_again());
         ObjectState::Unassessed
     }
 
@@ -134,9 +117,11 @@ impl Settler<'_> {
         bequests: &BTreeMap<ObjectKey, Vec<Bequest<'_>>>,
         states: &mut States,
     ) {
-        let demand = self.task.fate.demand();
+        let demand = self.examiner.task.fate.demand();
         for ((heir, objects), demand) in bequests.iter().zip(demand.iter().cycle()) {
-            let handed = self.hand_over.run(self.task.work, heir, *demand, objects);
+            let handed = self
+                .hand_over
+                .run(self.examiner.task.work, heir, *demand, objects);
             let results = Box::pin(handed).await;
             let results = results.unwrap_or_else(|error| vec![Err(error); objects.len()]);
             for (object, result) in objects.iter().zip(results) {
@@ -152,7 +137,7 @@ impl Settler<'_> {
     }
 
     async fn assess(&self, ids: &[ManifestId]) -> Vec<Assessment> {
-        match self.task.fate.demand() {
+        match self.examiner.task.fate.demand() {
             Some(demand) if !ids.is_empty() => demand.assess(ids).await,
             _ => Vec::new(),
         }
@@ -163,52 +148,43 @@ impl Settler<'_> {
         &self,
         found: &OwnedObject<'_>,
         assessment: Option<&Assessment>,
-    ) -> Result<Option<Evidence>, ApiError> {
+    ) -> Result<Option<SurveyFacts>, ApiError> {
         let is_assessed = assessment.is_some_and(|it| it.freshness != Freshness::Missing);
-        if !is_assessed || !needs_evidence(&self.verdict(found, assessment, &Evidence::default())) {
+        let unknown = &SurveyFacts::UNKNOWN;
+        if !is_assessed || self.examiner.verdict(found, assessment, unknown) != Verdict::Inspect {
             return Ok(None);
         }
-        let is_pruned = matches!(self.task.fate, Fate::Pruned(..));
-        Ok(Some(Evidence {
-            taken: self.survey.taken(&found.id, &found.object.live).await?,
-            used_by: match is_pruned && is_configuration(&found.id) {
-                true => self.survey.user_of(&found.id).await?,
-                false => None,
-            },
-            inside: Inside::default(),
-        }))
+        self.examiner.survey(found).await.map(Some)
     }
 
     async fn settle_one(
         &self,
         found: &OwnedObject<'_>,
         assessment: Option<&Assessment>,
-        evidence: Option<Evidence>,
+        evidence: Option<SurveyFacts>,
     ) -> Result<Settled, ApiError> {
         let (id, live) = (&found.id, &found.object.live);
         let freshness = assessment.map_or(Freshness::Current, |it| it.freshness);
         if freshness == Freshness::Missing {
             return Ok(Settled::Done(ObjectState::Unassessed));
         }
-        let (is_examined, mut evidence) = (evidence.is_some(), evidence.unwrap_or_default());
-        let mut verdict = self.verdict(found, assessment, &evidence);
-        if !is_examined && needs_evidence(&verdict) {
+        let (is_examined, mut evidence) =
+            (evidence.is_some(), evidence.unwrap_or(SurveyFacts::UNKNOWN));
+        let mut verdict = self.examiner.verdict(found, assessment, &evidence);
+        if !is_examined && verdict == Verdict::Inspect {
             return Ok(Settled::Done(ObjectState::Busy(format!(
                 "a decision about {id}"
             ))));
         }
         let mut is_current = freshness == Freshness::Current;
+        let mut inside = Inside::default();
         if verdict == Verdict::Inspect {
-            let asking = Asking {
-                work_uid: self.task.work_uid(),
-                goes_on: matches!(self.task.fate, Fate::Pruned(..)),
-                lingering: self.lingering,
-                leaves_traces: self.task.leaves_traces(),
-            };
-            evidence.inside = contents_of(self.hand_over.connection, id, live, asking).await?;
-            let is_unused = is_definition(id) && evidence.inside.is_empty;
+            let asking = Asking::new(self.examiner.task, self.lingering);
+            inside = contents_of(self.hand_over.connection, id, live, asking).await?;
+            evidence.contents = inside.contents.clone();
+            let is_unused = is_definition(id) && inside.is_empty;
             // The garbage collector can't tell that an owner is gone once its kind is.
-            if let Some((claim, _)) = evidence.taken.claims.first().filter(|_| is_unused) {
+            if let Some((claim, _)) = evidence.claims.first().filter(|_| is_unused) {
                 let what = format!(
                     "{id}, which stays until the cluster has deleted {claim}, whose owner is gone"
                 );
@@ -219,18 +195,18 @@ impl Settler<'_> {
             }
             let again = self.assess(std::slice::from_ref(id)).await;
             is_current = again.iter().all(|it| it.freshness == Freshness::Current);
-            verdict = self.verdict(found, again.first(), &evidence);
+            verdict = self.examiner.verdict(found, again.first(), &evidence);
         }
         Ok(Settled::Done(match verdict {
-            Verdict::Delete(permit) if is_definition(id) && evidence.inside.is_empty => {
+            Verdict::Delete(permit) if is_definition(id) && inside.is_empty => {
                 return Ok(Settled::Unused(is_current.then_some(permit)));
             }
-            Verdict::Hold(hold) => self.hold(found, hold, &evidence.inside).await?,
+            Verdict::Hold(hold) => self.hold(found, hold, &inside).await?,
             _ if !is_current => self.ask_again(),
             Verdict::HandOver(heir) => return Ok(Settled::Bequeathed(heir)),
             Verdict::Delete(permit) => self.delete(&found.object, &permit).await?,
             Verdict::Release => {
-                let marks = self.marks_of(found, assessment);
+                let marks = self.examiner.marks_of(found, assessment);
                 self.release(&found.object.kind, live.clone(), marks)
                     .await?
             }
@@ -300,7 +276,11 @@ impl Settler<'_> {
         let (id, kind, live) = (permit.id(), &object.kind, &object.live);
         let writer = &self.hand_over.connection.writer;
         writer.delete(kind, permit).await?;
-        self.task.fate.demand().inspect(|it| it.deleted(permit));
+        self.examiner
+            .task
+            .fate
+            .demand()
+            .inspect(|it| it.deleted(permit));
         // An object without finalizers or content is deleted when the server answers.
         let lingers = !live.finalizers().is_empty() || is_container(id) || id.kind == "Pod";
         if lingers && writer.get_dyn(kind, id).await?.is_some() {
@@ -316,7 +296,7 @@ impl Settler<'_> {
         marks: Vec<(String, String)>,
     ) -> Result<ObjectState, ApiError> {
         let before = live.clone();
-        release(&mut live, self.task.work_uid());
+        release(&mut live, self.examiner.task.work_uid());
         if !marks.is_empty() {
             live.annotations_mut().extend(marks);
         }
@@ -343,73 +323,6 @@ impl Settler<'_> {
             Err(error) => Err(error),
         }
     }
-
-    /// Decides whether to delete, release, keep or hand over an object.
-    fn verdict(
-        &self,
-        found: &OwnedObject<'_>,
-        assessment: Option<&Assessment>,
-        evidence: &Evidence,
-    ) -> Verdict {
-        let (Some(demand), Some(assessment)) = (self.task.fate.demand(), assessment) else {
-            return Verdict::Release;
-        };
-        let Bequest { entry, live, .. } = &found.object;
-        let (object, own) = (as_json(live), demand.placement());
-        let wants = assessment.wants_of(own, entry.ordinal == HANDED_OVER);
-        let mut case = Case::new((&found.id, &object), own, Some(assessment.cause), &wants);
-        case.is_adopted = entry.origin == Some(Origin::Adopted);
-        case.is_kept |= assessment.is_kept;
-        (case.has_dependents, case.serves_retained) = (found.has_dependents, found.serves_retained);
-        case.contents = evidence.inside.contents.clone();
-        case.used_by.clone_from(&evidence.used_by);
-        case.claims.clone_from(&evidence.taken.claims);
-        (case.volumes, case.now) = (evidence.taken.volumes, clock::now());
-        (case.retention, case.is_deleted_on_hub) =
-            (assessment.retention, assessment.is_deleted_on_hub);
-        case.protection = demand.protection();
-        if let Fate::Pruned(_, successor) = self.task.fate {
-            case.rollout = successor.rollout;
-            case.may_go_first = successor.first.contains(&found.id);
-        }
-        case.co_owner = co_owner(live, |uid| uid == self.task.work_uid());
-        decide(&case)
-    }
-
-    /// The annotations of a released object: that it is kept, which also keeps its Namespace, and the placement that
-    /// created it. That placement may take it over later.
-    fn marks_of(
-        &self,
-        found: &OwnedObject<'_>,
-        assessment: Option<&Assessment>,
-    ) -> Vec<(String, String)> {
-        let is_marked = is_kept(&as_json(&found.object.live));
-        let must_be_marked = !is_marked && assessment.is_some_and(|assessment| assessment.is_kept);
-        let is_moved = assessment.is_some_and(|it| it.retention == Retention::Unlimited);
-        let may_return = match self.task.fate {
-            Fate::Left => true,
-            Fate::Released => false,
-            Fate::Removed(_) | Fate::Pruned(..) => {
-                is_marked || must_be_marked || is_moved || is_container(&found.id)
-            }
-        };
-        let record = Record::of(self.task.work);
-        let is_created = found.object.entry.origin != Some(Origin::Adopted) && !record.is_taking;
-        let creator = record
-            .revision
-            .filter(|_| may_return && is_created && !is_own(&found.id));
-        let creator = creator.map(|it| (labels::CREATED_BY.to_owned(), it.placement_uid));
-        let kept = must_be_marked.then(|| (labels::KEEP.to_owned(), "true".to_owned()));
-        creator.into_iter().chain(kept).collect()
-    }
-}
-
-/// Whether the cluster's claims and Pods can change a verdict that was made without them.
-const fn needs_evidence(verdict: &Verdict) -> bool {
-    matches!(
-        verdict,
-        Verdict::Delete(_) | Verdict::Inspect | Verdict::Hold(Hold::ForRetained)
-    )
 }
 
 fn deleting(live: &DynamicObject) -> ObjectState {

@@ -4,11 +4,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use windlass_api::ObjectKey;
 use windlass_api::labels::{DELETE_RETAINED, KEEP};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_plan::removal;
 use windlass_render::data::{DEFAULT_RETENTION, DataRecord, Retained, Retention, Volumes, advice};
-use windlass_render::deletion::{Case, Cause, Hold, Verdict};
+use windlass_render::deletion::facts::{
+    DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts,
+};
+use windlass_render::deletion::{Cause, Contents, Hold, Protection, Rollout, Verdict};
 use windlass_render::manifest::{Manifest, ManifestId};
 
 /// What the hub knows about the data on one cluster.
@@ -39,7 +43,7 @@ impl Data {
         self.retained().iter().find(|it| it.id.any_version() == id)
     }
 
-    fn retention(&self, id: &ManifestId, cause: Cause) -> Retention {
+    pub fn retention(&self, id: &ManifestId, cause: Cause) -> Retention {
         let begun = self
             .find(id)
             .map(|it| it.until.duration_since(it.since).unsigned_abs());
@@ -56,14 +60,34 @@ impl Data {
             && matches!(self.retention(id, cause), Retention::Limited { .. })
     }
 
-    /// Adds the facts that the cluster would find when it decides.
-    pub fn complete(&self, case: &mut Case<'_>, cause: Cause) {
-        let retained = self.find(case.id);
-        case.volumes = retained.map_or_else(|| self.record.volumes_of(case.id), |_| Volumes::Bound);
-        case.holds_data |= case.volumes != Volumes::None;
-        case.retention = self.retention(case.id, cause);
-        case.retained_since = retained.map(|it| it.since);
-        case.now = self.now;
+    /// The facts that the cluster is expected to find at the end of the rollout.
+    pub fn facts<'a>(
+        &self,
+        placement: &'a ObjectKey,
+        manifest: &'a Manifest,
+        hub: HubFacts,
+        contents: Contents,
+    ) -> DeletionFacts<'a> {
+        let (id, retained) = (&manifest.id, self.find(&manifest.id));
+        let volumes = retained.map_or_else(|| self.record.volumes_of(id), |_| Volumes::Bound);
+        let mut object = ObjectFacts::of(id, &manifest.object);
+        // The annotation is on the live object, not in the manifest.
+        object.retained_since = retained.map(|it| it.since);
+        DeletionFacts {
+            object,
+            placement,
+            protection: Protection::of(&self.placement),
+            hub,
+            // A plan reads no cluster.
+            owners: OwnerFacts::ASSUMED,
+            survey: SurveyFacts::assumed(volumes, contents),
+            // These only delay a deletion, and a plan shows the result.
+            rollout: Rollout::Available,
+            may_go_first: false,
+            has_dependents: false,
+            serves_retained: false,
+            now: self.now,
+        }
     }
 }
 

@@ -1,0 +1,199 @@
+//! The input of [`verdict`](super::verdict), grouped by where each fact comes from.
+//!
+//! These structs have no defaults. Build them with literals that name every field, so that the compiler demands a new
+//! fact from every path that deletes, or that previews a deletion.
+//!
+//! | a fact is | how a caller says so | effect |
+//! |---|---|---|
+//! | not read from the cluster yet | [`Surveyed::Unknown`], [`Contents::Unknown`] | no deletion that it could prevent |
+//! | not decided by the hub yet | [`Want::Undecided`] | the object is held |
+//! | out of the caller's reach | [`OwnerFacts::ASSUMED`], [`SurveyFacts::assumed`] | the assumption counts |
+
+use jiff::Timestamp;
+use serde_json::Value;
+use windlass_api::{ObjectKey, labels};
+
+use super::{Cause, CoOwner, Contents, Protection, Rollout, Want, holds_data, is_kept};
+use crate::data::{Retention, Volumes};
+use crate::manifest::ManifestId;
+
+/// Everything that decides whether one object is deleted.
+#[derive(Clone, Debug)]
+pub struct DeletionFacts<'a> {
+    pub object: ObjectFacts<'a>,
+    /// The placement that owns the object now.
+    pub placement: &'a ObjectKey,
+    pub protection: Protection,
+    pub hub: HubFacts,
+    pub owners: OwnerFacts,
+    pub survey: SurveyFacts,
+    /// The rollout progress of the placement's other objects.
+    pub rollout: Rollout,
+    /// The object need not wait until the new version is available, for example because it is in that version's way.
+    pub may_go_first: bool,
+    /// Objects that depend on this one still exist. For a Job or a hook, its Pods have not finished.
+    pub has_dependents: bool,
+    /// A retained object of this placement is inside the object, or needs it in order to be deleted later.
+    pub serves_retained: bool,
+    pub now: Timestamp,
+}
+
+impl DeletionFacts<'_> {
+    /// Whether the object's kind or the survey says that deleting it may delete data.
+    #[must_use]
+    pub fn has_data(&self) -> bool {
+        self.object.holds_data || self.survey.has_volumes()
+    }
+
+    pub(super) const fn is_kept(&self) -> bool {
+        self.object.is_kept || self.hub.is_kept
+    }
+
+    /// Why the object is released, if that is the verdict.
+    #[must_use]
+    pub fn why_released(&self) -> &'static str {
+        if self.owners.is_adopted {
+            "it existed before, and stays"
+        } else if self.is_kept() {
+            "an annotation keeps it"
+        } else if self.hub.retention == Retention::Unlimited && self.survey.has_volumes() {
+            "it holds data, which a move never deletes"
+        } else if self.survey.contents == Contents::Staying {
+            "it contains a kept object or the claims of a StatefulSet, and stays"
+        } else {
+            "the hub needs it"
+        }
+    }
+}
+
+/// What the object itself says.
+#[derive(Clone, Debug)]
+pub struct ObjectFacts<'a> {
+    pub id: &'a ManifestId,
+    /// The object's UID on the cluster. A manifest has none.
+    pub uid: Option<String>,
+    /// An annotation keeps the object on the cluster ([`is_kept`]).
+    pub is_kept: bool,
+    /// Objects of its kind may hold data ([`holds_data`]).
+    pub holds_data: bool,
+    pub is_terminating: bool,
+    /// When the object's retention began, if it has.
+    pub retained_since: Option<Timestamp>,
+}
+
+impl<'a> ObjectFacts<'a> {
+    /// Reads a live object or a manifest.
+    #[must_use]
+    pub fn of(id: &'a ManifestId, object: &Value) -> Self {
+        let metadata = &object["metadata"];
+        let since = metadata["annotations"][labels::RETAINED_SINCE].as_str();
+        Self {
+            id,
+            uid: metadata["uid"].as_str().map(str::to_owned),
+            is_kept: is_kept(object),
+            holds_data: holds_data(id, object),
+            is_terminating: metadata["deletionTimestamp"].is_string(),
+            retained_since: since.and_then(|text| text.parse().ok()),
+        }
+    }
+}
+
+/// What only the hub knows about the object.
+#[derive(Clone, Debug)]
+pub struct HubFacts {
+    pub cause: Cause,
+    /// The placements that want, or may want, the object on this cluster.
+    pub wants: Vec<Want>,
+    /// The object's last version on the hub had a keep annotation. That version may never have reached the cluster.
+    pub is_kept: bool,
+    /// The placement must keep the object if it got it in a handover.
+    pub keeps_inherited: bool,
+    /// How long the object stays if it would take a bound claim or a volume with it.
+    pub retention: Retention,
+    /// A person has deleted this very object, or its Namespace, on the hub. Then no retention begins.
+    pub is_deleted_on_hub: bool,
+}
+
+/// What the cluster's inventory and the object's owner references say.
+#[derive(Clone, Debug)]
+pub struct OwnerFacts {
+    /// The object existed before a placement took it over.
+    pub is_adopted: bool,
+    /// The placement got the object in a handover, and none of its versions has contained it since.
+    pub is_inherited: bool,
+    /// The object's owner besides this placement.
+    pub co_owner: CoOwner,
+}
+
+impl OwnerFacts {
+    /// For a caller that can't read the cluster: the placement has created the object, and is its only owner.
+    pub const ASSUMED: Self = Self {
+        is_adopted: false,
+        is_inherited: false,
+        co_owner: CoOwner::Nobody,
+    };
+}
+
+/// A fact that costs requests to the cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Surveyed<T> {
+    /// The cluster has not been asked.
+    Unknown,
+    Known(T),
+}
+
+/// What other objects on the cluster say. A caller reads them only if the verdict is
+/// [`Inspect`](super::Verdict::Inspect) without them.
+#[derive(Clone, Debug)]
+pub struct SurveyFacts {
+    /// What the cluster would delete with the object.
+    pub volumes: Surveyed<Volumes>,
+    /// The other claims among those, with their UIDs. They only go into the permit.
+    pub claims: Vec<(ManifestId, String)>,
+    /// The name of an unfinished Pod that the object must wait for.
+    pub used_by: Surveyed<Option<String>>,
+    /// The objects inside, if this is a Namespace or CustomResourceDefinition.
+    pub contents: Contents,
+}
+
+impl SurveyFacts {
+    /// The cluster has not been asked anything.
+    pub const UNKNOWN: Self = Self {
+        volumes: Surveyed::Unknown,
+        claims: Vec::new(),
+        used_by: Surveyed::Unknown,
+        contents: Contents::Unknown,
+    };
+
+    /// For a caller that never surveys the cluster: manifests and reports show all volumes and contents, and no Pod
+    /// needs the object.
+    #[must_use]
+    pub const fn assumed(volumes: Volumes, contents: Contents) -> Self {
+        Self {
+            volumes: Surveyed::Known(volumes),
+            claims: Vec::new(),
+            used_by: Surveyed::Known(None),
+            contents,
+        }
+    }
+
+    pub(super) fn has_volumes(&self) -> bool {
+        matches!(self.volumes, Surveyed::Known(it) if it != Volumes::None)
+    }
+
+    pub(super) fn has_bound_volumes(&self) -> bool {
+        self.volumes == Surveyed::Known(Volumes::Bound)
+    }
+
+    /// Whether a fact is unknown that could prevent a deletion with this cause.
+    pub(super) fn is_incomplete(&self, cause: Cause) -> bool {
+        // Every field is named, so that a new one must be considered here. Contents have their own rule.
+        let Self {
+            volumes,
+            claims: _,
+            used_by,
+            contents: _,
+        } = self;
+        *volumes == Surveyed::Unknown || cause.is_pruning() && *used_by == Surveyed::Unknown
+    }
+}
