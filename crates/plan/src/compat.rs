@@ -2,10 +2,28 @@
 
 pub mod placement;
 
+use windlass_render::data::Retention;
+use windlass_render::deletion::{Cause, Want};
 use windlass_status::digest::Digest;
 
 use self::former::Rules;
 use crate::selection::former::{Edition, Former};
+use crate::works::agent::question::Facts;
+
+impl Facts {
+    /// The facts about an object that is not kept.
+    #[must_use]
+    pub const fn new(cause: Cause, wants: Vec<Want>) -> Self {
+        Self {
+            cause,
+            wants,
+            is_kept: false,
+            keeps_inherited: false,
+            retention: Retention::Off,
+            is_deleted_on_hub: false,
+        }
+    }
+}
 
 impl Former {
     /// As [`Self::in_edition`], for [`Rules`].

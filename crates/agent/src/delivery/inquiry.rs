@@ -20,6 +20,7 @@ use windlass_plan::works::agent::order::{Order, Task};
 use windlass_plan::works::agent::question::{Answer, Facts, Question};
 use windlass_plan::works::agent::report::Deleted;
 use windlass_render::data::DataReport;
+use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection};
 use windlass_render::hooks::HookReport;
 use windlass_render::hooks::record::Direction;
@@ -164,12 +165,7 @@ impl Knowledge {
             unknown.freshness = Freshness::Missing;
             return unknown;
         };
-        let mut assessment = Assessment::new(facts.cause);
-        assessment.wants.clone_from(&facts.wants);
-        assessment.is_kept = facts.is_kept;
-        assessment.keeps_inherited = facts.keeps_inherited;
-        assessment.retention = facts.retention;
-        assessment.is_deleted_on_hub = facts.is_deleted_on_hub;
+        let mut assessment = Assessment::from(HubFacts::from(facts.clone()));
         if self.current.is_none_or(|(_, until)| now >= until) {
             assessment.freshness = Freshness::Earlier;
         }

@@ -25,6 +25,7 @@ use windlass_plan::works::layout::layout;
 use windlass_plan::works::meta::WorkMeta;
 use windlass_plan::works::plan::{DesiredWorks, Item, Plan};
 use windlass_plan::works::read::{Seen, read};
+use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Protection, Want};
 use windlass_render::hooks;
 use windlass_render::parent::{Parent, Rival};
@@ -429,12 +430,7 @@ async fn answer(question: &Question, demand: &dyn Demand) -> Answer {
         .into_iter()
         .filter_map(|it| demand.heir(it))
         .collect();
-    let facts = |it: Assessment| {
-        let mut facts = Facts::new(it.cause, it.wants);
-        (facts.is_kept, facts.keeps_inherited) = (it.is_kept, it.keeps_inherited);
-        (facts.retention, facts.is_deleted_on_hub) = (it.retention, it.is_deleted_on_hub);
-        facts
-    };
+    let facts = |it: Assessment| Facts::from(HubFacts::from(it));
     Answer::new(
         question,
         assessments.into_iter().map(facts).collect(),

@@ -26,6 +26,7 @@ use windlass_plan::planner::protection::level;
 use windlass_plan::related;
 use windlass_plan::removal::{allows_recreation, skips_delete_hooks};
 use windlass_render::data::DataReport;
+use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
 use windlass_render::hooks::HookReport;
 use windlass_render::hooks::record::Direction;
@@ -148,6 +149,19 @@ impl FleetDemand {
         }
     }
 
+    /// What is known without a request. [`Self::fill`] adds the rest; if that fails, the object counts as undecided.
+    fn cached_assessment(&self, id: &ManifestId) -> Assessment {
+        let cause = self.cause(id);
+        Assessment::from(HubFacts {
+            cause,
+            wants: Vec::new(),
+            is_kept: false,
+            keeps_inherited: false,
+            retention: self.retention(cause),
+            is_deleted_on_hub: false,
+        })
+    }
+
     async fn fill(&self, ids: &[ManifestId], all: &mut [Assessment]) -> Result<(), ApiError> {
         for (id, assessment) in ids.iter().zip(&mut *all) {
             assessment.is_kept = self.is_kept(id).await?;
@@ -231,14 +245,7 @@ impl Demand for FleetDemand {
 
     fn assess<'a>(&'a self, ids: &'a [ManifestId]) -> BoxFuture<'a, Vec<Assessment>> {
         async move {
-            let mut all: Vec<Assessment> = ids
-                .iter()
-                .map(|id| {
-                    let mut assessment = Assessment::new(self.cause(id));
-                    assessment.retention = self.retention(assessment.cause);
-                    assessment
-                })
-                .collect();
+            let mut all = Vec::from_iter(ids.iter().map(|id| self.cached_assessment(id)));
             if let Err(error) = self.fill(ids, &mut all).await {
                 tracing::debug!(%error, "can't check what the placements want");
                 for assessment in &mut all {

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use windlass_render::data::Retention;
+use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Want};
 use windlass_render::manifest::ManifestId;
 use windlass_render::parent::Parent;
@@ -90,17 +91,30 @@ fn is_off(retention: &Retention) -> bool {
     *retention == Retention::Off
 }
 
-impl Facts {
-    /// The facts about an object that is not kept.
-    #[must_use]
-    pub const fn new(cause: Cause, wants: Vec<Want>) -> Self {
+#[doc(hidden)]
+impl From<HubFacts> for Facts {
+    fn from(facts: HubFacts) -> Self {
         Self {
-            cause,
-            wants,
-            is_kept: false,
-            keeps_inherited: false,
-            retention: Retention::Off,
-            is_deleted_on_hub: false,
+            cause: facts.cause,
+            wants: facts.wants,
+            is_kept: facts.is_kept,
+            keeps_inherited: facts.keeps_inherited,
+            retention: facts.retention,
+            is_deleted_on_hub: facts.is_deleted_on_hub,
+        }
+    }
+}
+
+#[doc(hidden)]
+impl From<Facts> for HubFacts {
+    fn from(facts: Facts) -> Self {
+        Self {
+            cause: facts.cause,
+            wants: facts.wants,
+            is_kept: facts.is_kept,
+            keeps_inherited: facts.keeps_inherited,
+            retention: facts.retention,
+            is_deleted_on_hub: facts.is_deleted_on_hub,
         }
     }
 }

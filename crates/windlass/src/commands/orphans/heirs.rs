@@ -19,6 +19,8 @@ use windlass_plan::catalog::Catalog;
 use windlass_plan::demand::{Reach, reach};
 use windlass_plan::owner::placement_of;
 use windlass_plan::works::names;
+use windlass_render::data::Retention;
+use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
 use windlass_render::manifest::ManifestId;
 use windlass_status::defaults::EffectiveApply;
@@ -108,9 +110,15 @@ impl Demand for Successors {
 
     fn assess<'a>(&'a self, ids: &'a [ManifestId]) -> BoxFuture<'a, Vec<Assessment>> {
         let assess = |id| {
-            let mut assessment = Assessment::new(Cause::PlacementDeleted);
-            assessment.wants = self.wants(id);
-            assessment
+            // The placement and its snapshots are gone, and a person has asked for this very deletion.
+            Assessment::from(HubFacts {
+                cause: Cause::PlacementDeleted,
+                wants: self.wants(id),
+                is_kept: false,
+                keeps_inherited: false,
+                retention: Retention::Off,
+                is_deleted_on_hub: false,
+            })
         };
         ready(ids.iter().map(assess).collect()).boxed()
     }
