@@ -5,6 +5,9 @@
 //! the hub cleans up even under Abandon. The placement's strategy is recorded on its bindings, so that it still
 //! counts after somebody has removed the placement's finalizer.
 
+#[doc(hidden)]
+pub mod causes;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,6 +24,7 @@ use windlass_render::data::{DataRecord, Retention};
 use windlass_render::deletion::{Cause, Protection};
 use windlass_status::defaults::rollout_type;
 
+pub use self::causes::cause;
 pub use crate::compat::removal::*;
 use crate::record::{DELETE_STRATEGY, EVICTED, Evicted, MOVES_TO, PREVIOUS_STATE};
 
@@ -63,22 +67,6 @@ pub fn note_orphaning(placement: &mut Placement) {
         labels::ABANDON.to_owned(),
     );
     placement.annotations_mut().extend([note]);
-}
-
-/// Why the objects of a deleted binding are deleted.
-#[must_use]
-pub fn cause(mode: RemovalMode, placement: Option<&Placement>, binding: &Binding) -> Cause {
-    if mode == RemovalMode::Purge {
-        Cause::Purged
-    } else if placement.is_none_or(|placement| placement.metadata.deletion_timestamp.is_some())
-        || binding.spec.state != BindingState::Unscheduled
-    {
-        Cause::PlacementDeleted
-    } else if EVICTED.is_set(binding) {
-        Cause::Evicted
-    } else {
-        Cause::Deselected
-    }
 }
 
 /// How long an object stays if its removal would delete a bound claim or a volume. `length` is the hub's

@@ -24,7 +24,7 @@ use windlass_member::demand::{Assessment, Demand};
 use windlass_plan::content::Content;
 use windlass_plan::planner::protection::level;
 use windlass_plan::related;
-use windlass_plan::removal::{allows_recreation, skips_delete_hooks};
+use windlass_plan::removal::{allows_recreation, causes, skips_delete_hooks};
 use windlass_render::data::DataReport;
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
@@ -144,8 +144,7 @@ impl FleetDemand {
     fn cause(&self, id: &ManifestId) -> Cause {
         match &self.occasion {
             Occasion::Removal(cause) => *cause,
-            Occasion::Version(content) if find(content, id).is_some() => Cause::Override,
-            Occasion::Version(_) => Cause::Removed,
+            Occasion::Version(content) => causes::of_pruning(find(content, id).map(Arc::as_ref)),
         }
     }
 
@@ -204,8 +203,7 @@ impl FleetDemand {
         Ok(last.listed.is_kept)
     }
 
-    /// Whether the object on the hub has different content. A new UID alone is not a replacement, because a restore or
-    /// a move gives every object a new UID.
+    /// Whether the object on the hub has other content than the one with this UID had.
     async fn has_other_content(&self, id: &ManifestId, source_uid: &str) -> Option<bool> {
         let (contents, Occasion::Version(content)) = (&self.delivery.contents, &self.occasion)
         else {
@@ -216,8 +214,7 @@ impl FleetDemand {
         });
         let former = contents.peek(&former.await.ok()??.snapshot).await.ok()??;
         let (old, new) = (&find(&former, id)?.object, &find(content, id)?.object);
-        let mut fields = old.as_object()?.keys().chain(new.as_object()?.keys());
-        Some(fields.any(|field| field != "metadata" && old[field] != new[field]))
+        Some(causes::differs_in_content(old, new))
     }
 }
 

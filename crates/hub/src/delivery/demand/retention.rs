@@ -6,7 +6,7 @@ use kube::api::ListParams;
 use kube::core::DynamicObject;
 use windlass_cluster::ApiError;
 use windlass_member::demand::Assessment;
-use windlass_plan::removal;
+use windlass_plan::removal::{self, causes};
 use windlass_render::data::Retention;
 use windlass_render::deletion::Cause;
 use windlass_render::manifest::ManifestId;
@@ -27,12 +27,7 @@ impl FleetDemand {
         id: &ManifestId,
         assessment: &mut Assessment,
     ) -> Result<(), ApiError> {
-        let is_limited = matches!(assessment.retention, Retention::Limited { .. });
-        if assessment.cause != Cause::Removed || !is_limited {
-            return Ok(());
-        }
-        let namespace = id.namespace.as_deref().map(ManifestId::of_namespace);
-        for id in std::iter::once(id).chain(&namespace) {
+        for id in &causes::origins(id, assessment.cause, assessment.retention) {
             if self.is_deleted_on_hub(id).await? {
                 assessment.is_deleted_on_hub = true;
                 break;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use kube::ResourceExt;
-use serde_json::{Value, json};
+use serde_json::json;
 use windlass_api::collections::CollectMap;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::Binding;
@@ -17,7 +17,7 @@ use windlass_plan::loaded::LoadedAssignment;
 use windlass_plan::overrides::permission::{self, Effect};
 use windlass_plan::planner::Goal;
 use windlass_plan::planner::bindings::apply_strategy;
-use windlass_plan::record::EVICTED;
+use windlass_plan::removal::causes::{self, ObjectVersion};
 use windlass_plan::removal::{self, Fate};
 use windlass_plan::render;
 use windlass_plan::works::agent::AgentKind;
@@ -195,13 +195,14 @@ fn change<'a>(
 ) -> Option<Change<'a>> {
     let placement = &*live.picture.placement;
     let fate = removal::fate(member, Some(placement), binding);
+    let leaves = |mode| Change::Removal(causes::of_planned_removal(mode, placement, binding));
     if member.metadata.deletion_timestamp.is_some() {
         let is_purged = fate == Fate::Removed(RemovalMode::Purge);
-        return is_purged.then_some(Change::Removal(Cause::Purged));
+        return is_purged.then(|| leaves(RemovalMode::Purge));
     }
     if placement.metadata.deletion_timestamp.is_some() {
         let deletes = !removal::abandons(placement);
-        return deletes.then_some(Change::Removal(Cause::PlacementDeleted));
+        return deletes.then(|| leaves(RemovalMode::Placement));
     }
     let target =
         next.and_then(|next| Some((next, next.targets.get(&binding.spec.target_cluster)?)));
@@ -213,11 +214,7 @@ fn change<'a>(
         Some(_) => matches!(fate, Fate::Removed(_)),
         None => next.is_some(),
     };
-    let cause = match EVICTED.is_set(binding) {
-        true => Cause::Evicted,
-        false => Cause::Deselected,
-    };
-    is_removed.then_some(Change::Removal(cause))
+    is_removed.then(|| leaves(RemovalMode::Placement))
 }
 
 /// The objects of a snapshot that a binding has delivered. The hub has no record of a cluster's earlier labels. So if
@@ -356,45 +353,27 @@ impl<'a> Judge<'a> {
     fn cause(&self, id: &ManifestId) -> Option<Cause> {
         let id = identity(id);
         let found = self.found.as_ref().unwrap_or(&self.selected);
-        if self.removal.is_some() {
-            self.removal
-        } else if !found.contains_key(&id) {
-            Some(Cause::Removed)
-        } else {
-            (!self.target.contains_key(&id)).then_some(Cause::Override)
-        }
+        let selected = found.get(&id).copied();
+        let is_dropped = selected.is_none() || !self.target.contains_key(&id);
+        self.removal
+            .or_else(|| is_dropped.then_some(causes::of_pruning(selected)))
     }
 
-    /// Whether the hub's object was recreated with different content, which the cluster may reject as an update. For a
-    /// Job, only its template counts. `stored` is the earlier version before overrides, and `had` is that version after
-    /// them.
+    /// Whether the next version may replace an object. `stored` is its earlier version before overrides, and `had` is
+    /// that version after them.
     fn replaces(&self, stored: &Manifest, had: &Manifest) -> bool {
         let id = identity(&stored.id);
         let (Some(selected), Some(target)) = (self.selected.get(&id), self.target.get(&id)) else {
             return false;
         };
-        if is_job(&had.id) {
-            return had.object["spec"]["template"] != target.object["spec"]["template"];
-        }
-        let sources = stored.source.as_ref().zip(selected.source.as_ref());
-        sources.is_some_and(|(old, new)| old.uid != new.uid)
-            && stored.digest != selected.digest
-            && may_be_immutable(&had.id, &had.object, &target.object)
-    }
-}
-
-/// Whether two versions may differ in an immutable field. Outside of metadata, any field of an unlisted kind may be one.
-fn may_be_immutable(id: &ManifestId, old: &Value, new: &Value) -> bool {
-    let differs = |field: &str| old[field] != new[field];
-    match (id.group.as_str(), id.kind.as_str()) {
-        ("", "ConfigMap" | "Secret") if old["immutable"] != true => differs("type"),
-        ("apps", "Deployment" | "DaemonSet" | "ReplicaSet") => {
-            old["spec"]["selector"] != new["spec"]["selector"]
-        }
-        _ => {
-            let objects = [old, new].into_iter().filter_map(Value::as_object);
-            let mut fields = objects.flat_map(serde_json::Map::keys);
-            fields.any(|field| field != "metadata" && differs(field))
-        }
+        let old = ObjectVersion {
+            selected: stored,
+            rendered: had,
+        };
+        let new = ObjectVersion {
+            selected,
+            rendered: target,
+        };
+        causes::may_replace(old, new)
     }
 }
