@@ -84,7 +84,7 @@ pub fn may_replace(old: ObjectVersion<'_>, new: ObjectVersion<'_>) -> bool {
     let (old, new) = (old.selected, new.selected);
     let sources = old.source.as_ref().zip(new.source.as_ref());
     sources.is_some_and(|(old, new)| old.uid != new.uid)
-        && old.digest != new.digest
+        && differs_in_content(&old.object, &new.object)
         && may_be_immutable(id, before, after)
 }
 
@@ -97,5 +97,34 @@ fn may_be_immutable(id: &ManifestId, old: &Value, new: &Value) -> bool {
             old["spec"]["selector"] != new["spec"]["selector"]
         }
         _ => differs_in_content(old, new),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use windlass_render::manifest::Source;
+
+    use super::*;
+
+    #[test]
+    fn a_new_hub_object_that_differs_only_in_metadata_replaces_nothing() {
+        let deployment = |uid: &str, selector: &str| {
+            let object = json!({"apiVersion": "apps/v1", "kind": "Deployment",
+                "metadata": {"name": "web", "labels": {"copy": uid}}, "spec": {"selector": selector}});
+            Manifest::of_snapshot(object).made_from(Some(Source::new(uid, None)))
+        };
+        let (first, overridden) = (deployment("first", "x"), deployment("second", "y"));
+        for (on_hub, expected) in [("x", false), ("y", true)] {
+            let old = ObjectVersion {
+                selected: &first,
+                rendered: &first,
+            };
+            let new = ObjectVersion {
+                selected: &deployment("second", on_hub),
+                rendered: &overridden,
+            };
+            assert_eq!(may_replace(old, new), expected, "{on_hub}");
+        }
     }
 }
