@@ -28,7 +28,7 @@ use windlass_status::defaults::EffectiveApply;
 
 use super::super::simulate::holds;
 use super::super::{HubState, Rendered, variants};
-use super::retention::{Data, origins};
+use super::retention::Data;
 use super::{Identity, Manifests, identity};
 
 /// The inputs for finding dropped objects that [`HubState`] lacks.
@@ -245,10 +245,11 @@ fn loss(
     change: Change<'_>,
     earlier: &Earlier,
 ) -> Loss {
-    let remaining = match change {
-        Change::Removal(_) => Manifests::default(),
-        Change::Update(_, manifests) => Arc::clone(manifests),
+    let (next, remaining) = match change {
+        Change::Removal(_) => (None, Manifests::default()),
+        Change::Update(content, manifests) => (Some(content), Arc::clone(manifests)),
     };
+    let versions = Vec::from_iter(next.into_iter().chain(had.iter().map(|it| it.0)));
     let judge = Judge::of(change, earlier);
     let mut dropped: BTreeMap<ManifestId, Dropped> = BTreeMap::new();
     let mut add = |manifest: &Arc<Manifest>, cause, waits, origins| {
@@ -269,10 +270,8 @@ fn loss(
                 judge.replaces(stored, manifest).then_some(Cause::Replaced)
             });
             if let Some(cause) = cause {
-                let origins = data
-                    .depends_on_hub(&manifest.id, cause)
-                    .then(|| origins(manifest));
-                add(manifest, cause, None, origins.unwrap_or_default());
+                let origins = data.origins(&manifest.id, cause, &versions);
+                add(manifest, cause, None, origins);
             }
         }
     }

@@ -94,8 +94,6 @@ async fn find_deleted(
         }
         match permitted(is_deleted(client, &discovery, id).await)? {
             Some(true) => drop(deleted.insert(id.clone())),
-            // A tenant may not read its Namespace, whose deletion would end its placement anyway.
-            None if id.kind == "Namespace" && id.name == live.picture.key().namespace => {}
             None => drop(unread.insert(id.clone())),
             Some(false) => {}
         }

@@ -7,13 +7,16 @@ use jiff::Timestamp;
 use windlass_api::ObjectKey;
 use windlass_api::labels::{DELETE_RETAINED, KEEP};
 use windlass_api::scoped::{Binding, Placement};
-use windlass_plan::removal;
+use windlass_plan::content::Content;
+use windlass_plan::removal::{self, causes};
 use windlass_render::data::{DEFAULT_RETENTION, DataRecord, Retained, Retention, Volumes, advice};
 use windlass_render::deletion::facts::{
     DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts,
 };
 use windlass_render::deletion::{Cause, Contents, Hold, Protection, Rollout, Verdict};
 use windlass_render::manifest::{Manifest, ManifestId};
+
+use super::identity;
 
 /// What the hub knows about the data on one cluster.
 pub(super) struct Data {
@@ -52,12 +55,19 @@ impl Data {
         removal::retention(cause, Some(&self.placement), &self.binding, length)
     }
 
-    /// Whether a retention would begin for an object, but not if a person has deleted it on the hub.
-    pub fn depends_on_hub(&self, id: &ManifestId, cause: Cause) -> bool {
-        cause == Cause::Removed
-            && self.record.volumes_of(id) == Volumes::Bound
-            && self.find(id).is_none()
-            && matches!(self.retention(id, cause), Retention::Limited { .. })
+    /// The objects on the hub whose deletion would keep a retention from beginning. `versions` are the placement's, the
+    /// newest first.
+    pub fn origins(&self, id: &ManifestId, cause: Cause, versions: &[&Content]) -> Vec<ManifestId> {
+        if self.record.volumes_of(id) != Volumes::Bound || self.find(id).is_some() {
+            return Vec::new();
+        }
+        let mut origins = causes::origins(id, cause, self.retention(id, cause));
+        origins.retain(|origin| {
+            let mut all = versions.iter().flat_map(|it| it.manifests.iter());
+            let last = all.find(|it| identity(&it.id) == identity(origin));
+            last.is_some_and(|it| it.envelope.is_none())
+        });
+        origins
     }
 
     /// The facts that the cluster is expected to find at the end of the rollout.
@@ -89,21 +99,6 @@ impl Data {
             now: self.now,
         }
     }
-}
-
-/// The objects on the hub whose deletion by a person skips the retention of a manifest: the object itself, unless it is
-/// in an envelope, and its Namespace. The namespace of an object in a cluster-wide envelope may never have existed there.
-pub(super) fn origins(manifest: &Manifest) -> Vec<ManifestId> {
-    let (id, envelope) = (&manifest.id, manifest.envelope.as_ref());
-    let is_on_hub = |name: &&String| envelope.is_none_or(|it| it.namespace.as_ref() == Some(name));
-    let namespace = id
-        .namespace
-        .iter()
-        .filter(is_on_hub)
-        .map(|name| ManifestId::of_namespace(name));
-    namespace
-        .chain(envelope.is_none().then(|| id.clone()))
-        .collect()
 }
 
 /// The retention of an object on one or more clusters.

@@ -481,3 +481,27 @@ fn a_cluster_that_only_retains_loses_nothing_else_and_the_change_decides_about_t
     left.add_other("b", &[config()]);
     assert_eq!(left.lines(), ["hand over c b deselected"]);
 }
+
+#[test]
+fn a_deletion_on_the_hub_skips_the_retention_only_if_the_object_was_selected_directly() {
+    let envelope = |kind: &str, namespace: Option<&str>, inner: Value| {
+        json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": kind,
+            "metadata": {"name": "e", "namespace": namespace}, "data": {"a": inner}})
+    };
+    let wrapped_config = envelope("ResourceEnvelope", Some("web"), config());
+    let wrapped_namespace = envelope("ClusterResourceEnvelope", None, namespace());
+    for (before, after, expected) in [
+        (vec![namespace(), config()], namespace(), vec!["c", "web"]),
+        (vec![namespace(), wrapped_config], namespace(), vec!["web"]),
+        (vec![claim(), config()], claim(), vec!["c"]),
+        (vec![namespace(), config()], wrapped_namespace, vec!["c"]),
+    ] {
+        let mut scene = Scene::of(&before);
+        record_on_b(&mut scene, &holder("Bound", 60));
+        scene.select(&[after], "first");
+        let (losses, _) = losses(&scene.live, &scene.earlier);
+        let dropped = losses.iter().flat_map(|loss| &loss.dropped);
+        let origins = dropped.flat_map(|it| &it.origins).map(|id| &*id.name);
+        assert_eq!(Vec::from_iter(origins), expected, "{before:?}");
+    }
+}
