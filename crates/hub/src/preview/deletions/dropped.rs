@@ -19,7 +19,6 @@ use windlass_plan::planner::Goal;
 use windlass_plan::planner::bindings::apply_strategy;
 use windlass_plan::removal::causes::{self, ObjectVersion};
 use windlass_plan::removal::{self, Fate};
-use windlass_plan::render;
 use windlass_plan::works::agent::AgentKind;
 use windlass_render::data::only_retains;
 use windlass_render::deletion::{Cause, is_job, is_kept};
@@ -103,18 +102,22 @@ pub(super) fn losses(live: &HubState, earlier: &Earlier) -> (Vec<Loss>, BTreeSet
         loss.dropped.retain(|one| reruns || !is_rerun(one));
         losses.extend((!loss.dropped.is_empty() || !loss.taken_back.is_empty()).then_some(loss));
     }
-    add_keep_annotations(live, earlier, &mut losses);
+    add_keep_annotations(live, next.as_ref(), earlier, &mut losses);
     (losses, unknown)
 }
 
 /// The hub keeps an object as soon as it has the annotation on the hub, even if no rollout has delivered that version.
-fn add_keep_annotations(live: &HubState, earlier: &Earlier, losses: &mut [Loss]) {
+fn add_keep_annotations(
+    live: &HubState,
+    next: Option<&Next>,
+    earlier: &Earlier,
+    losses: &mut [Loss],
+) {
     if losses.is_empty() {
         return;
     }
-    let selected = if let Ok(selection) = &live.selection {
-        let objects = selection.manifests.iter().map(|m| m.object.clone());
-        render::open(objects.collect(), &[], &live.filter).manifests
+    let selected = if let Some(next) = next {
+        Arc::clone(&next.content.manifests)
     } else {
         let latest = live.picture.groups.newest();
         let latest = latest.and_then(|latest| earlier.contents.get(&latest.name));
