@@ -45,6 +45,8 @@ pub use watch::{memory, placed as watches};
 pub use compat::root::*;
 pub use member::{Member, MemberOptions};
 pub use pass::outcome::{Desired, Outcome};
+#[doc(hidden)]
+pub use removal::preview::{RemovalAction, RemovalPreview};
 pub use removal::remover::Removal;
 pub use windlass_render::manifest;
 pub use windlass_render::parent::{Parent, Rival};

@@ -24,6 +24,7 @@ use crate::pass::deliver::Pass;
 use crate::pass::outcome::{Desired, Outcome};
 use crate::pass::preview::{ObjectPreview, Previewer, Question};
 use crate::removal::demand::Demand;
+use crate::removal::preview::{RemovalPreview, preview_removal};
 use crate::removal::regroup::{Regrouper, Share};
 use crate::removal::release::{self, Promised};
 use crate::removal::remove_work::WorkRemover;
@@ -271,6 +272,19 @@ impl Member {
             },
         };
         remover.step(work, uid, mode, demand).await
+    }
+
+    /// What [`Self::remove_among`] would do with each object of a deleted placement. This only reads.
+    ///
+    /// # Errors
+    /// An object can't be read, or the removal would refuse the AppliedWork.
+    #[doc(hidden)]
+    pub async fn preview_removal(
+        &self,
+        work: &str,
+        demand: &dyn Demand,
+    ) -> Result<Vec<RemovalPreview>, ApiError> {
+        Box::pin(preview_removal(&self.remover(), work, demand)).await
     }
 
     /// Checks the objects that this engine has released because the cluster leaves.

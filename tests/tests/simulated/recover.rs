@@ -2,6 +2,7 @@
 //! or the clusters' version, and adopt or delete orphans. Objects on the members keep their UIDs and generations.
 
 mod mixed;
+mod orphan_preview;
 
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
@@ -180,7 +181,7 @@ pub(crate) fn tests() -> Vec<Group> {
             orphans_adopt_recreates_the_placement_without_changing_objects,
         ],
     };
-    vec![list.build(), mixed::tests()]
+    vec![list.build(), mixed::tests(), orphan_preview::tests()]
 }
 
 fn set_up() -> Fixture {

@@ -1,10 +1,11 @@
 //! Finds out what would be deleted together with a Namespace or CustomResourceDefinition
 //! (docs/development/design.md#created-and-adopted-objects).
 
-use std::collections::BTreeSet;
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kube::api::ListParams;
-use kube::core::{ApiResource, DynamicObject, PartialObjectMeta};
+use kube::core::{ApiResource, DynamicObject, ObjectMeta, PartialObjectMeta};
 use kube::{Api, Client, ResourceExt};
 use parking_lot::Mutex;
 use windlass_api::labels;
@@ -46,6 +47,24 @@ impl<'a> Asking<'a> {
     }
 }
 
+/// What a previewed removal has done so far: the new metadata of objects by their UIDs, or none if they are deleted.
+#[derive(Default)]
+pub(super) struct DryRunChanges(pub BTreeMap<String, Option<ObjectMeta>>);
+
+impl DryRunChanges {
+    /// A listed object after the changes; none if it is deleted, by itself or with all its owners.
+    fn apply<'a>(&self, object: &'a Metadata) -> Option<Cow<'a, Metadata>> {
+        let mut object = Cow::Borrowed(object);
+        if let Some(changed) = object.metadata.uid.as_ref().and_then(|uid| self.0.get(uid)) {
+            object.to_mut().metadata = changed.clone()?;
+        }
+        let is_deleted = |uid: &String| self.0.get(uid).is_some_and(Option::is_none);
+        let owners = object.owner_references();
+        let stays = owners.is_empty() || owners.iter().any(|it| !is_deleted(&it.uid));
+        stays.then_some(object)
+    }
+}
+
 /// What is in a Namespace or CRD.
 #[derive(Default)]
 pub(super) struct Inside {
@@ -84,6 +103,7 @@ pub(super) async fn contents_of(
     id: &ManifestId,
     live: &DynamicObject,
     asking: Asking<'_>,
+    changes: &DryRunChanges,
 ) -> Result<Inside, ApiError> {
     let may_cascade = annotation(live, labels::ALLOW_CASCADE) == Some("true");
     let client = connection.writer.client();
@@ -114,6 +134,9 @@ pub(super) async fn contents_of(
             None => Api::all_with(client.clone(), kind),
         };
         let stays = |object: &Metadata| {
+            let Some(object) = &changes.apply(object) else {
+                return false;
+            };
             let weight = asker.weigh(&kind.kind, object);
             let (heaviest, name, needs_controller) = &mut *found.lock();
             *needs_controller |= weight > Weight::Retained && waits_for_controller(object);

@@ -6,6 +6,7 @@ pub(crate) mod examiner;
 mod hand_over;
 mod order;
 pub(crate) mod outlook;
+pub(crate) mod preview;
 pub mod regroup;
 pub mod release;
 pub(crate) mod remove_work;

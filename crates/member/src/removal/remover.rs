@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
 use futures::FutureExt;
+use kube::core::DynamicObject;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::work::AppliedResourceMeta;
 pub use windlass_api::work::RemovalMode;
@@ -432,16 +433,25 @@ impl Remover<'_> {
         entries.iter().map(|it| id_of(it)).zip(reads).collect()
     }
 
+    /// Whether the object that has an entry's name is the one that the AppliedWork placed.
+    pub fn has_placed(
+        &self,
+        entry: &AppliedResourceMeta,
+        live: &DynamicObject,
+        task: Task<'_>,
+    ) -> bool {
+        let is_work = |name: &str, uid: &str| self.works.may_have_uid(name, uid);
+        is_ours(live, task.work_uid(), entry.uid.as_deref(), is_work)
+    }
+
     async fn find<'a>(&self, entry: &'a AppliedResourceMeta, task: Task<'_>) -> Read<'a> {
         let (id, work) = (id_of(entry), task.work_name());
         if let Some((problem, left)) = self.memory.held(work, &id, task.about, clock::monotonic()) {
             let delay = self.memory.delay(work, &id);
             return Ok(Err(ObjectState::BackingOff(problem.message, delay, left)));
         }
-        let is_work = |name: &str, uid: &str| self.works.may_have_uid(name, uid);
         let found = self.connection.locate(entry).await?;
-        let found =
-            found.filter(|(_, live)| is_ours(live, task.work_uid(), entry.uid.as_deref(), is_work));
+        let found = found.filter(|(_, live)| self.has_placed(entry, live, task));
         let found = found.map(|(kind, live)| Bequest { entry, kind, live });
         Ok(found.ok_or(ObjectState::Gone))
     }

@@ -13,7 +13,7 @@ use windlass_render::deletion::facts::SurveyFacts;
 use windlass_render::deletion::{Hold, Permit, Verdict, is_container, is_definition};
 use windlass_render::manifest::ManifestId;
 
-use crate::removal::contents::{Asking, Inside, contents_of};
+use crate::removal::contents::{Asking, DryRunChanges, Inside, contents_of};
 use crate::removal::demand::{Assessment, Freshness};
 use crate::removal::examiner::{Examiner, OwnedObject};
 use crate::removal::hand_over::{Bequest, HandOver};
@@ -179,8 +179,9 @@ impl Settler<'_> {
         let mut is_current = freshness == Freshness::Current;
         let mut inside = Inside::default();
         if verdict == Verdict::Inspect {
+            let changes = DryRunChanges::default();
             let asking = Asking::new(self.examiner.task, self.lingering);
-            inside = contents_of(self.hand_over.connection, id, live, asking).await?;
+            inside = contents_of(self.hand_over.connection, id, live, asking, &changes).await?;
             evidence.contents = inside.contents.clone();
             let is_unused = is_definition(id) && inside.is_empty;
             // The garbage collector can't tell that an owner is gone once its kind is.

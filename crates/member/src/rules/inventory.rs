@@ -70,9 +70,7 @@ pub fn digest_of(entry: &AppliedResourceMeta) -> Option<&str> {
 }
 
 /// Whether an entry only records that its object is about to be created. The object may belong to somebody else.
-#[doc(hidden)]
-#[must_use]
-pub fn is_intent(entry: &AppliedResourceMeta) -> bool {
+pub(crate) fn is_intent(entry: &AppliedResourceMeta) -> bool {
     entry.origin == Some(Origin::Created) && entry.uid.is_none()
 }
 

@@ -56,6 +56,8 @@ impl DeletionFacts<'_> {
             "it existed before, and stays"
         } else if self.is_kept() {
             "an annotation keeps it"
+        } else if self.owners.co_owner != CoOwner::Nobody {
+            "it has another owner, and stays"
         } else if self.hub.retention == Retention::Unlimited && self.survey.has_volumes() {
             "it holds data, which a move never deletes"
         } else if self.survey.contents == Contents::Staying {

@@ -37,7 +37,7 @@ pub struct Successors {
 
 impl Successors {
     /// An empty set of placements.
-    pub fn none(orphan: &Orphan) -> Self {
+    fn none(orphan: &Orphan) -> Self {
         let former = orphan.placement.clone();
         Self {
             former: former.unwrap_or_else(|| ObjectKey::cluster("")),
@@ -90,7 +90,7 @@ impl Successors {
         Ok(heirs)
     }
 
-    pub fn wants(&self, id: &ManifestId) -> Vec<Want> {
+    fn wants(&self, id: &ManifestId) -> Vec<Want> {
         let wanting = self
             .all
             .iter()

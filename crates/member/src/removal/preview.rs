@@ -1,0 +1,204 @@
+//! A dry run of a placement's removal. It gathers the facts with the removal's own code, and records each change in
+//! memory, because the verdict about a Namespace or CRD depends on what is left in it.
+
+use std::collections::BTreeMap;
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use kube::ResourceExt;
+use windlass_api::ObjectKey;
+use windlass_api::collections::StableSort;
+use windlass_api::names::member_namespace;
+use windlass_api::work::AppliedResourceMeta;
+use windlass_cluster::ApiError;
+use windlass_render::deletion::facts::{DeletionFacts, SurveyFacts};
+use windlass_render::deletion::{Contents, Hold, Verdict, is_container, is_definition, verdict};
+use windlass_render::manifest::ManifestId;
+use windlass_render::revision::Record;
+
+use crate::client::survey::Survey;
+use crate::client::works::belongs_to_another;
+use crate::removal::contents::{Asking, DryRunChanges, contents_of};
+use crate::removal::demand::{Assessment, Demand};
+use crate::removal::examiner::{Examiner, OwnedObject};
+use crate::removal::hand_over::Bequest;
+use crate::removal::remover::Remover;
+use crate::removal::task::{Fate, Task};
+use crate::rules::inventory::{id_of, inventory_of, is_intent};
+use crate::rules::marks::{OWNER_KIND, release};
+
+/// What a removal would do with one object.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub struct RemovalPreview {
+    pub id: ManifestId,
+    pub action: RemovalAction,
+}
+
+/// The effect of a removal on an object.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub enum RemovalAction {
+    Delete {
+        holds_data: bool,
+    },
+    /// The object is deleted once nothing holds it. `what` names it, and says why it stays.
+    Wait {
+        what: String,
+        holds_data: bool,
+    },
+    HandOver(ObjectKey),
+    /// The object stays without this owner, for the given reason.
+    Release(&'static str),
+    /// The object is not touched, for the given reason.
+    Skip(&'static str),
+    /// The object no longer exists.
+    Gone,
+}
+
+/// Previews the removal of an AppliedWork, in the order of its inventory.
+pub(crate) async fn preview_removal(
+    remover: &Remover<'_>,
+    name: &str,
+    demand: &dyn Demand,
+) -> Result<Vec<RemovalPreview>, ApiError> {
+    let Some(work) = remover.works.find(name).await? else {
+        return Ok(Vec::new());
+    };
+    let is_taking = Record::of(&work).is_taking;
+    let namespace = member_namespace(&remover.connection.cluster);
+    if let Some(message) = belongs_to_another(&work, &namespace).filter(|_| !is_taking) {
+        return Err(ApiError::Rejected(message));
+    }
+    let (survey, inventory) = (Survey::new(remover.connection), inventory_of(&work));
+    let mut previewer = RemovalPreviewer {
+        remover,
+        examiner: Examiner {
+            survey: &survey,
+            task: Task::for_all(&work, Fate::Removed(demand)),
+        },
+        demand,
+        is_taking,
+        changes: DryRunChanges::default(),
+    };
+    let ids = Vec::from_iter(inventory.entries().iter().map(id_of));
+    let assessed = inventory.entries().iter().zip(demand.assess(&ids).await);
+    let mut assessed = Vec::from_iter(assessed.enumerate());
+    // CRDs and then Namespaces come after what may be in them.
+    assessed.stable_sort_by_key(|(at, _)| (is_container(&ids[*at]), !is_definition(&ids[*at])));
+    let mut all = BTreeMap::new();
+    for (at, (entry, assessment)) in assessed {
+        let (id, action) = (id_of(entry), previewer.action(entry, &assessment).await?);
+        all.insert(at, RemovalPreview { id, action });
+    }
+    Ok(all.into_values().collect())
+}
+
+struct RemovalPreviewer<'a> {
+    remover: &'a Remover<'a>,
+    examiner: Examiner<'a>,
+    demand: &'a dyn Demand,
+    /// A take-over is not complete, so the inventory contains objects that existed before.
+    is_taking: bool,
+    changes: DryRunChanges,
+}
+
+impl RemovalPreviewer<'_> {
+    async fn action(
+        &mut self,
+        entry: &AppliedResourceMeta,
+        assessment: &Assessment,
+    ) -> Result<RemovalAction, ApiError> {
+        let Some((kind, live)) = self.remover.connection.locate(entry).await? else {
+            return Ok(RemovalAction::Gone);
+        };
+        if !self.remover.has_placed(entry, &live, self.examiner.task) {
+            return Ok(RemovalAction::Skip(match is_intent(entry) {
+                true => "it was never placed",
+                false => "it was replaced, or belongs to another placement",
+            }));
+        }
+        if self.is_taking {
+            return Ok(RemovalAction::Release("its take-over is not complete"));
+        }
+        let found = OwnedObject::at_its_turn(Bequest { entry, kind, live });
+        let mut facts = self
+            .examiner
+            .facts(&found, self.demand, assessment, &SurveyFacts::UNKNOWN);
+        let action = match self.inspect(&found, &mut facts).await {
+            Ok(()) => self.action_for(&facts),
+            Err(error) if error.is_outage() => return Err(error),
+            // The removal goes on with the other objects. What this one holds is unknown.
+            Err(error) => RemovalAction::Wait {
+                what: format!("{} can't be deleted: {}", found.id, error.message()),
+                holds_data: true,
+            },
+        };
+        self.record(found, assessment, &action);
+        Ok(action)
+    }
+
+    /// Reads the facts that the verdict needs.
+    async fn inspect(
+        &self,
+        found: &OwnedObject<'_>,
+        facts: &mut DeletionFacts<'_>,
+    ) -> Result<(), ApiError> {
+        // A terminating object needs no survey for its verdict, but for the warning about its data.
+        if matches!(
+            verdict(facts),
+            Verdict::Inspect | Verdict::Hold(Hold::Terminating)
+        ) {
+            facts.survey = self.examiner.survey(found).await?;
+        }
+        if verdict(facts) == Verdict::Inspect {
+            let (connection, live) = (self.remover.connection, &found.object.live);
+            let asking = Asking::new(self.examiner.task, &[]);
+            let inside = contents_of(connection, &found.id, live, asking, &self.changes).await?;
+            facts.survey.contents = inside.contents;
+        }
+        Ok(())
+    }
+
+    fn action_for(&self, facts: &DeletionFacts<'_>) -> RemovalAction {
+        let (id, holds_data) = (facts.object.id, facts.has_data());
+        let wait = |what| RemovalAction::Wait { what, holds_data };
+        let has_traces =
+            facts.survey.contents == Contents::Staying && self.examiner.task.leaves_traces();
+        match verdict(facts) {
+            Verdict::Delete(_) | Verdict::Hold(Hold::Terminating) => {
+                RemovalAction::Delete { holds_data }
+            }
+            Verdict::HandOver(heir) => RemovalAction::HandOver(heir),
+            Verdict::Release if has_traces => {
+                RemovalAction::Release("it contains other objects, and stays")
+            }
+            Verdict::Release => RemovalAction::Release(facts.why_released()),
+            Verdict::Hold(hold) => wait(hold.explain(id)),
+            _ => wait(id.to_string()),
+        }
+    }
+
+    /// Records what the removal would write.
+    fn record(&mut self, found: OwnedObject<'_>, assessment: &Assessment, action: &RemovalAction) {
+        let marks = self.examiner.marks_of(&found, Some(assessment));
+        let mut live = found.object.live;
+        release(&mut live, self.examiner.task.work_uid());
+        let uid = live.uid().unwrap_or_default();
+        let metadata = match action {
+            RemovalAction::Wait { .. } | RemovalAction::Skip(_) | RemovalAction::Gone => return,
+            RemovalAction::Delete { .. } => None,
+            RemovalAction::Release(_) => {
+                live.annotations_mut().extend(marks);
+                Some(live.metadata)
+            }
+            RemovalAction::HandOver(_) => {
+                live.owner_references_mut().push(OwnerReference {
+                    kind: OWNER_KIND.to_owned(),
+                    ..OwnerReference::default()
+                });
+                Some(live.metadata)
+            }
+        };
+        self.changes.0.insert(uid, metadata);
+    }
+}
