@@ -7,6 +7,7 @@
 //! (docs/development/design.md#budgets).
 
 mod budget;
+mod compat;
 mod eviction;
 mod ledger;
 mod rolling;

@@ -245,7 +245,7 @@ pub(crate) struct Clusters<'a> {
 impl<'a> Clusters<'a> {
     /// If the answer to a create is lost while a cluster's last binding disappears, the next attempt uses another name.
     /// The binding that has the cluster's objects, or else the older one, is then the cluster's own.
-    pub(super) fn of(context: &'a Context<'a>) -> Self {
+    pub(crate) fn of(context: &'a Context<'a>) -> Self {
         let stored = &context.stored;
         let rank = |at: usize| {
             let it = &stored[at];
@@ -271,6 +271,7 @@ impl<'a> Clusters<'a> {
         self.all.get_mut(*self.positions.get(cluster)?)
     }
 
+    /// The values of the stored bindings, in the order of the context, and then those that the plan adds.
     pub(super) fn iter(&self) -> impl Iterator<Item = &ClusterPlan<'a>> + Clone {
         self.all.iter()
     }

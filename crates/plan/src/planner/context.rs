@@ -222,6 +222,23 @@ impl<'a> Context<'a> {
         )
     }
 
+    /// Whether a selected binding has the content that a run gives its cluster.
+    pub(super) fn is_unchanged_by(
+        &self,
+        run: &UpdateRun,
+        entry: &ClusterStatus,
+        stored: &StoredBinding<'_>,
+    ) -> bool {
+        let has = stored
+            .version
+            .as_ref()
+            .filter(|_| is_selected(stored.binding));
+        has.is_some_and(|has| {
+            self.version_in(run, entry)
+                .is_some_and(|given| has.has_content_of(&given))
+        })
+    }
+
     /// The gates that are closed for a cluster.
     pub(super) fn holds_on(&self, cluster: &str, has_version: bool) -> Vec<Hold> {
         let window = self.windows.hold(cluster, self.labels(cluster));

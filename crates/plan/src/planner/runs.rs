@@ -1,9 +1,9 @@
 //! The update runs of a placement: the next step of each, and what it changes in bindings.
 
-mod exceptions;
 mod facts;
 mod fallback;
 mod gates;
+mod input;
 mod measured;
 mod notes;
 mod planner;
@@ -76,8 +76,7 @@ pub(super) fn advance<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
     if picture.runs.is_empty() {
         return;
     }
-    let plan =
-        |facts: RunFacts<'_>| steps(&RunPlanner::new(context, &facts).with_holds(&draft.clusters));
+    let plan = |facts: RunFacts<'_>| steps(&RunPlanner::new(context, &facts), &draft.clusters);
     draft.runs = match &picture.unselected {
         None => plan(RunFacts::decided(
             picture,
@@ -157,7 +156,7 @@ fn follow(context: &Context<'_>, step: &RunStep, clusters: &mut Clusters<'_>) {
 
 /// The next step of every run of a placement: new runs are initialized, then runs that were taken over end, then the
 /// others continue.
-pub(crate) fn steps(planner: &RunPlanner<'_>) -> RunsPlan {
+pub(crate) fn steps(planner: &RunPlanner<'_>, clusters: &Clusters<'_>) -> RunsPlan {
     let picture = planner.facts.picture;
     let mut plan = RunsPlan::default();
     if planner.facts.may_begin {
@@ -180,7 +179,7 @@ pub(crate) fn steps(planner: &RunPlanner<'_>) -> RunsPlan {
         plan.continues = true;
         plan.steps.push(RunStep {
             run: Arc::clone(&open.run),
-            plan: planner.advance(&open.run, &open.requests, successor),
+            plan: planner.advance(clusters, &open.run, &open.requests, successor),
             taken_over_by: successor.map(str::to_owned),
         });
     }
@@ -193,9 +192,9 @@ pub(crate) fn steps(planner: &RunPlanner<'_>) -> RunsPlan {
             .into_iter()
             .filter(|it| !(is_writable && needs_pause(planner.context, &it.run)))
         {
-            let decided = planner.advance(&open.run, &open.requests, None);
+            let decided = planner.advance(clusters, &open.run, &open.requests, None);
             plan.wake_at = sooner(plan.wake_at, decided.wake_at);
-            plan.continues |= has_next_step(planner, open, &decided);
+            plan.continues |= has_next_step(planner, clusters, open, &decided);
             plan.steps.push(RunStep {
                 run: Arc::clone(&open.run),
                 plan: decided,
@@ -209,13 +208,18 @@ pub(crate) fn steps(planner: &RunPlanner<'_>) -> RunsPlan {
 
 /// Whether work remains after a step in which only the run's status changes. The end of a run releases snapshots,
 /// and may let another run start.
-fn has_next_step(planner: &RunPlanner<'_>, open: &OpenRun, step: &RunPlan) -> bool {
+fn has_next_step(
+    planner: &RunPlanner<'_>,
+    clusters: &Clusters<'_>,
+    open: &OpenRun,
+    step: &RunPlan,
+) -> bool {
     if open.run.status.as_ref() == Some(&step.status) {
         return false;
     }
     let mut run = UpdateRun::clone(&open.run);
     run.status = Some(step.status.clone());
-    is_over(&run) || planner.advance(&run, &open.requests, None) != *step
+    is_over(&run) || planner.advance(clusters, &run, &open.requests, None) != *step
 }
 
 /// The plan for runs whose placement has never been scheduled: they wait, and report why.

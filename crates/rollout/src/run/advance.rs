@@ -16,7 +16,7 @@ use super::pass::{NAMED, Pass, Verdict};
 use super::replacements;
 use super::stage::fail_stage;
 use super::stamp::{self, Stamp};
-use super::view::{Exceptions, RunPlan, RunView};
+use super::view::{RunInput, RunPlan, RunView};
 use super::walk::{self, Clusters, Found, is_skipped};
 use super::{back, init, relapse, removal, stage, tasks};
 
@@ -88,14 +88,9 @@ pub fn hold(run: &UpdateRun, why: &str, now: Timestamp) -> UpdateRunStatus {
 ///
 /// A run with state Stop starts no more clusters. It waits for those in progress, and is then stopped. This undoes
 /// nothing, and wait times continue.
+#[doc(hidden)]
 #[must_use]
-pub fn advance(view: &RunView<'_>, now: Timestamp) -> RunPlan {
-    advance_with(view, &Exceptions::default(), now)
-}
-
-/// As [`advance`], with exceptions for some clusters.
-#[must_use]
-pub fn advance_with(view: &RunView<'_>, exceptions: &Exceptions<'_>, now: Timestamp) -> RunPlan {
+pub fn next_step(view: &RunView<'_>, input: &RunInput<'_>, now: Timestamp) -> RunPlan {
     let mut plan = RunPlan {
         status: view.run.status.clone().unwrap_or_default(),
         ..RunPlan::default()
@@ -106,14 +101,14 @@ pub fn advance_with(view: &RunView<'_>, exceptions: &Exceptions<'_>, now: Timest
     let stamp = Stamp::of(view.run, now);
     let mut status = std::mem::take(&mut plan.status);
     stamp.renew(&mut status);
-    decide(view, exceptions, stamp, &mut status, &mut plan);
+    decide(view, input, stamp, &mut status, &mut plan);
     plan.status = status;
     plan
 }
 
 fn decide(
     view: &RunView<'_>,
-    exceptions: &Exceptions<'_>,
+    input: &RunInput<'_>,
     stamp: Stamp,
     status: &mut UpdateRunStatus,
     plan: &mut RunPlan,
@@ -130,7 +125,7 @@ fn decide(
     if let Some(why) = view.unfit {
         return end(stamp, status, Err(why.to_owned()));
     }
-    if let Some(abort) = &exceptions.abort
+    if let Some(abort) = &input.abort
         && note(status, ABORTED).is_none()
     {
         stamp.note(status, ABORTED, abort.reason, &abort.message);
@@ -158,7 +153,7 @@ fn decide(
     };
     let pass = Pass {
         view,
-        clusters: Clusters::new(view, exceptions),
+        clusters: Clusters::new(view, input),
         stamp,
         snapshot: names::master_snapshot(&view.run.spec.placement_name, index),
         apply: status.applied_strategy.clone().unwrap_or_default(),
@@ -168,7 +163,7 @@ fn decide(
         may_begin: state == RunState::Run
             || note(status, ABORTED).is_some_and(|it| it.reason == ABORTED_BY_USER),
         skips_tasks: Some(view)
-            .filter(|_| exceptions.is_rollback)
+            .filter(|_| input.is_rollback)
             .and_then(|view| tasks::all_skipped(view, stamp, status, plan)),
     };
     let verdict = next(&pass, status, aborted, plan);
@@ -189,7 +184,7 @@ fn next(
             Some(why) => Verdict::Exceeded(why, OnExceeded::Rollback),
             None => match forward(pass, status, plan) {
                 // That would bring back the version that somebody has rejected.
-                Verdict::Exceeded(why, _) if pass.clusters.exceptions.is_rollback => {
+                Verdict::Exceeded(why, _) if pass.clusters.input.is_rollback => {
                     Verdict::Failed(why)
                 }
                 other => other,
@@ -270,7 +265,7 @@ fn conclude(pass: &Pass<'_>, status: &mut UpdateRunStatus, verdict: Verdict) {
             (Status::False, RunReason::UpdateRunStuck, message)
         }
         Verdict::Stopped(stage) => {
-            let message = match &pass.clusters.exceptions.gates.failed {
+            let message = match &pass.clusters.input.gates.failed {
                 Some((_, why)) => {
                     format!("The run is stopped, and {why}; to roll back, set its state to Run")
                 }
@@ -281,13 +276,7 @@ fn conclude(pass: &Pass<'_>, status: &mut UpdateRunStatus, verdict: Verdict) {
             (Status::False, RunReason::UpdateRunStopped, message)
         }
     };
-    if let Some(blocked) = pass
-        .clusters
-        .exceptions
-        .blocked
-        .as_ref()
-        .filter(|_| is_updating)
-    {
+    if let Some(blocked) = pass.clusters.input.blocked.as_ref().filter(|_| is_updating) {
         message += &format!(". {blocked}");
     }
     let list = &mut status.conditions;
@@ -413,7 +402,7 @@ fn changed(view: &RunView<'_>, status: &UpdateRunStatus) -> Option<String> {
 /// Clusters that were selected later, skipped clusters that are back, and clusters that have lost their content (by
 /// an eviction).
 fn note_joined(pass: &Pass<'_>, status: &mut UpdateRunStatus, plan: &RunPlan) {
-    if !pass.view.is_settled || pass.clusters.exceptions.is_partial {
+    if !pass.view.is_settled || pass.clusters.input.is_partial {
         return;
     }
     let moved: BTreeSet<&str> = plan
@@ -430,14 +419,14 @@ fn note_joined(pass: &Pass<'_>, status: &mut UpdateRunStatus, plan: &RunPlan) {
         .filter(|cluster| walk::is_open(cluster) || !lost(&cluster.cluster_name))
         .map(|cluster| cluster.cluster_name.as_str())
         .collect();
-    let exceptions = pass.clusters.exceptions;
     let joined: Vec<String> = pass
         .view
         .selected
         .iter()
         .filter(|cluster| !taking_part.contains(**cluster) && pass.clusters.is_member(cluster))
         .filter(|cluster| {
-            !exceptions.replaced.contains(**cluster) && !exceptions.updated.contains(**cluster)
+            let cluster = pass.clusters.get(cluster);
+            !cluster.is_replaced && !cluster.is_updated_replacement
         })
         .take(JOINED)
         .map(|cluster| (*cluster).to_owned())
@@ -451,7 +440,7 @@ fn forward(pass: &Pass<'_>, status: &mut UpdateRunStatus, plan: &mut RunPlan) ->
     }
     let stages = status.stages_status.get_or_insert_default();
     let relapses = relapse::judge(pass, stages, plan);
-    if !pass.clusters.exceptions.unavailable.is_empty()
+    if pass.clusters.has_unavailable()
         && let Some((why, then)) = stage::too_many(pass, stages.iter())
     {
         return Verdict::Exceeded(why, then);

@@ -23,9 +23,9 @@ use super::walk::{self, Found, Walk, Way};
 /// Records the start of the rollback.
 pub fn begin(pass: &Pass<'_>, status: &mut UpdateRunStatus, why: &str) {
     let stages = status.stages_status.as_deref().unwrap_or_default();
-    let left_behind = &pass.clusters.exceptions.left_behind;
-    let goes_back =
-        |it: &&ClusterStatus| it.previous.is_some() || left_behind.contains(&*it.cluster_name);
+    let goes_back = |it: &&ClusterStatus| {
+        it.previous.is_some() || pass.clusters.get(&it.cluster_name).is_left_behind
+    };
     let back = stages.iter().rev().filter_map(|stage| {
         let moved = stage.clusters.iter().filter(goes_back);
         let clusters: Vec<ClusterStatus> =
@@ -65,11 +65,8 @@ fn kept<'a>(all: impl Iterator<Item = &'a ClusterStatus>) -> Option<String> {
 }
 
 pub fn way_back(pass: &Pass<'_>, cluster: &ClusterStatus) -> ClusterStatus {
-    let ran = pass
-        .clusters
-        .exceptions
-        .ran
-        .get(cluster.cluster_name.as_str());
+    let own = pass.clusters.get(&cluster.cluster_name);
+    let ran = own.rollback_version.as_deref();
     let previous = ran
         .or(cluster.previous.as_ref())
         .cloned()
@@ -114,12 +111,7 @@ impl<'a> Back<'a> {
     fn is_from(&self, cluster: &ClusterStatus, has: &BindingSpec) -> bool {
         let there = self.there.get(cluster.cluster_name.as_str());
         is_fresh(has)
-            || self
-                .pass
-                .clusters
-                .exceptions
-                .left_behind
-                .contains(&*cluster.cluster_name)
+            || self.pass.clusters.get(&cluster.cluster_name).is_left_behind
             || there.is_some_and(|there| is_bound_to(has, self.pass.assignment(there)))
     }
 }

@@ -14,21 +14,15 @@ use windlass_status::runs::is_changed;
 
 use super::stamp;
 
-/// The gates of a run.
+/// The gates of a run and of its stages.
+#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct Gates<'a> {
+pub struct RunGates {
     /// What every cluster waits for before it changes.
     pub all: Option<Wait>,
-    /// What single clusters wait for before they get a version. It completes a sentence that ends with "waits".
-    pub clusters: BTreeMap<&'a str, String>,
-    /// The same for the clusters that the run removes.
-    #[doc(hidden)]
-    pub removals: BTreeMap<&'a str, String>,
     /// The checks that have not released a stage, by the stage's name.
     pub checks: BTreeMap<String, Vec<Wait>>,
     /// The checks that have not passed on the first clusters of a stage, by the stage's name.
-    #[doc(hidden)]
     pub early_checks: BTreeMap<String, Vec<Wait>>,
     /// The stages that have checks, and whether no other stage can stand in for it if it loses its clusters.
     pub checked: BTreeMap<String, bool>,
@@ -62,7 +56,10 @@ impl Wait {
         }
     }
 
-    pub(super) fn on_cluster(for_what: &str, cluster: &str) -> Self {
+    /// An expected wait of one cluster.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn on_cluster(for_what: &str, cluster: &str) -> Self {
         Self::expected(format!("{for_what} on cluster {cluster}"))
     }
 
@@ -74,7 +71,7 @@ impl Wait {
     }
 }
 
-impl Gates<'_> {
+impl RunGates {
     /// Why a stage whose clusters have all finished can never pass its checks.
     pub(super) fn unmeasurable(&self, stage: &StageStatus) -> Option<String> {
         let is_named = *self.checked.get(&stage.stage_name)?;

@@ -28,14 +28,16 @@ mod threshold;
 mod view;
 mod walk;
 
-pub use advance::{advance, advance_with, fail, hold, is_initialized, is_over};
-pub use gates::{Gates, Wait, available_since, first_change, measured_stages};
+pub use advance::{fail, hold, is_initialized, is_over, next_step};
+pub use gates::{RunGates, Wait, available_since, first_change, measured_stages};
 pub use holder::{holder, superseded};
 pub use init::{Init, InitView, Overrides, Snapshot, init, refuse, wait};
 pub use room::may_be_compressed;
 #[doc(hidden)]
 pub use stamp::Stamp;
 pub use view::{
-    Abort, Ask, Exceptions, Member, Move, RunBinding, RunPlan, RunView, Target, Unavailable,
-    version_of,
+    Abort, Ask, Member, Move, RunBinding, RunCluster, RunInput, RunPlan, RunView, Target,
+    Unavailable, version_of,
 };
+
+pub use crate::compat::run::{Exceptions, Gates, advance, advance_with};

@@ -50,7 +50,7 @@ impl Pass<'_> {
     /// The thresholds for the whole run: its own, and that of the class.
     pub fn thresholds(&self) -> impl Iterator<Item = &FailureThreshold> {
         let own = self.view.run.spec.failure_threshold.iter();
-        own.chain(&self.clusters.exceptions.threshold)
+        own.chain(&self.clusters.input.threshold)
     }
 
     /// The threshold that says what counts as a failure in a stage.

@@ -20,7 +20,7 @@ use super::walk::{self, Place};
 
 /// Fails the clusters that have been unavailable for too long. Returns the waits for the other unavailable ones.
 pub(super) fn judge(pass: &Pass<'_>, stages: &mut [StageStatus], plan: &mut RunPlan) -> Vec<Wait> {
-    if pass.clusters.exceptions.unavailable.is_empty() {
+    if !pass.clusters.has_unavailable() {
         return Vec::new();
     }
     let mut waits = Vec::new();
@@ -43,12 +43,13 @@ fn one(
     cluster: &mut ClusterStatus,
     plan: &mut RunPlan,
 ) -> Option<Wait> {
-    let (name, exceptions) = (cluster.cluster_name.as_str(), pass.clusters.exceptions);
-    let unavailable = exceptions.unavailable.get(name)?;
+    let name = cluster.cluster_name.as_str();
+    let own = pass.clusters.get(name);
+    let unavailable = own.unavailable?;
     let Place::Bound(binding) = pass.clusters.place(name) else {
         return None;
     };
-    if exceptions.absent.contains(name) || !is_bound_to(binding.spec, pass.assignment(cluster)) {
+    if own.is_absent || !is_bound_to(binding.spec, pass.assignment(cluster)) {
         return None;
     }
     let (why, now) = (pending_message(binding), pass.stamp.now);

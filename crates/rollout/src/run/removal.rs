@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use windlass_api::conditions::{RunCondition, RunReason};
 use windlass_api::run::{ClusterStatus, StageStatus};
 
-use super::gates::Wait;
 use super::pass::{Pass, Verdict};
 use super::stage::{finish, mark_stopped, under_way};
 use super::stamp;
@@ -54,8 +53,8 @@ fn remove(pass: &Pass<'_>, stage: &mut StageStatus, plan: &mut RunPlan) -> Found
     }
     let mut found = Found::default();
     for cluster in stage.clusters.iter_mut().filter(|cluster| is_open(cluster)) {
-        let protected = &pass.clusters.exceptions.protected;
-        if protected.contains(cluster.cluster_name.as_str()) {
+        let own = pass.clusters.get(&cluster.cluster_name);
+        if own.is_protected {
             let message =
                 "The placement no longer selects the cluster, but protection keeps its resources";
             let reason = RunReason::ClusterNotSelected;
@@ -71,12 +70,8 @@ fn remove(pass: &Pass<'_>, stage: &mut StageStatus, plan: &mut RunPlan) -> Found
         found.unfinished += 1;
         let goes_anyway = bindings.iter().all(|binding| binding.deleting);
         if !is_started(cluster) {
-            let (gates, name) = (&pass.clusters.exceptions.gates, &*cluster.cluster_name);
-            let own = gates
-                .removals
-                .get(name)
-                .map(|what| Wait::on_cluster(what, name));
-            let closed = gates.all.clone().or(own);
+            let common = pass.clusters.input.gates.all.as_ref();
+            let closed = common.or(own.removal_wait.as_ref()).cloned();
             if (!pass.may_begin || closed.is_some()) && !goes_anyway {
                 found.held = closed.into_iter().collect();
                 continue;
@@ -86,8 +81,7 @@ fn remove(pass: &Pass<'_>, stage: &mut StageStatus, plan: &mut RunPlan) -> Found
             stage.start_time.get_or_insert(now);
         }
         found.under_way += 1;
-        let draining = &pass.clusters.exceptions.draining;
-        if draining.contains(cluster.cluster_name.as_str()) {
+        if own.is_draining {
             let why = "other clusters have not taken over its replicas";
             note_time(pass.stamp, cluster, why, plan, &mut found);
             continue;

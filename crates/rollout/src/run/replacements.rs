@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use windlass_api::conditions::{RunCondition, RunReason, Status};
-use windlass_api::run::{StageStatus, UpdateRunStatus};
+use windlass_api::run::{ClusterStatus, StageStatus, UpdateRunStatus};
 use windlass_status::runs::clusters_in;
 
 use super::pass::Pass;
@@ -25,11 +25,7 @@ fn reopen(pass: &Pass<'_>, stage: &mut StageStatus) {
     for entry in &mut stage.clusters {
         let skipped = stamp::find(&entry.conditions, RunCondition::Skipped);
         if skipped.is_some_and(|it| it.reason == RunReason::ClusterUnreachable.as_str())
-            && !pass
-                .clusters
-                .exceptions
-                .absent
-                .contains(&*entry.cluster_name)
+            && !pass.clusters.get(&entry.cluster_name).is_absent
             && matches!(pass.clusters.place(&entry.cluster_name), Place::Bound(_))
         {
             stamp::remove(&mut entry.conditions, RunCondition::Skipped);
@@ -51,9 +47,7 @@ pub(super) fn join_rollback(pass: &Pass<'_>, status: &mut UpdateRunStatus) {
     }
     let mut listed = listed(pass, status);
     for stage in status.stages_status.iter_mut().flatten() {
-        let entries = &pass.clusters.exceptions.replacements;
-        let has_version = |lost: &str| entries.get(lost).is_some_and(|it| it.previous.is_some());
-        let added = add(pass, stage, &mut listed, &has_version);
+        let added = add(pass, stage, &mut listed, &|it| it.previous.is_some());
         for entry in &mut stage.clusters {
             if !added.contains(&entry.cluster_name) {
                 continue;
@@ -75,9 +69,15 @@ pub(super) fn join_rollback(pass: &Pass<'_>, status: &mut UpdateRunStatus) {
     }
 }
 
+/// The entries for replacements, each after the name of the cluster that it replaces.
+fn entries<'a>(pass: &Pass<'a>) -> impl Iterator<Item = (&'a str, &'a ClusterStatus)> {
+    let all = pass.clusters.input.clusters.iter();
+    all.filter_map(|(name, it)| Some((*name, it.replacement.as_deref()?)))
+}
+
 /// The clusters of a run. Without replacements, nothing needs them.
 fn listed(pass: &Pass<'_>, status: &UpdateRunStatus) -> BTreeSet<String> {
-    if pass.clusters.exceptions.replacements.is_empty() {
+    if entries(pass).next().is_none() {
         return BTreeSet::new();
     }
     clusters_in(status)
@@ -90,15 +90,12 @@ fn add(
     pass: &Pass<'_>,
     stage: &mut StageStatus,
     listed: &mut BTreeSet<String>,
-    is_wanted: &dyn Fn(&str) -> bool,
+    is_wanted: &dyn Fn(&ClusterStatus) -> bool,
 ) -> Vec<String> {
     let mut added = Vec::new();
-    for (lost, entry) in &pass.clusters.exceptions.replacements {
-        let at = stage
-            .clusters
-            .iter()
-            .position(|it| it.cluster_name == *lost);
-        if let Some(at) = at.filter(|_| is_wanted(lost))
+    for (lost, entry) in entries(pass) {
+        let at = stage.clusters.iter().position(|it| it.cluster_name == lost);
+        if let Some(at) = at.filter(|_| is_wanted(entry))
             && listed.insert(entry.cluster_name.clone())
         {
             stage.clusters.insert(at + 1, entry.clone());

@@ -87,13 +87,12 @@ fn over(
 
 /// Skips the tasks of a rollback that a user has waived, and those that guard no change.
 pub(super) fn skip_needless_tasks(pass: &Pass<'_>, stages: &mut [StageStatus]) {
-    let exceptions = pass.clusters.exceptions;
-    if !exceptions.is_rollback {
+    if !pass.clusters.input.is_rollback {
         return;
     }
     let stays = |cluster: &ClusterStatus| {
         !is_changed(cluster)
-            && (!walk::is_open(cluster) || exceptions.unchanged.contains(&*cluster.cluster_name))
+            && (!walk::is_open(cluster) || pass.clusters.get(&cluster.cluster_name).is_unchanged)
     };
     // None for the last stage, whose tasks guard the removals.
     let mut is_rest_idle = None;
@@ -121,7 +120,7 @@ pub(super) fn step(
     relapses: &[Wait],
     plan: &mut RunPlan,
 ) -> Verdict {
-    let gates = &pass.clusters.exceptions.gates;
+    let gates = &pass.clusters.input.gates;
     let holds = |stage: &StageStatus| [relapses, &gates.checks_for(earlier, stage)].concat();
     if stage.clusters.is_empty() {
         return pass_over(pass, stage);
@@ -170,7 +169,7 @@ fn update(
         let why = "maxConcurrency is neither a number nor a percentage";
         return Err(break_off(pass.stamp, stage, why).into());
     };
-    let (way, gates) = (Forward { pass }, &pass.clusters.exceptions.gates);
+    let (way, gates) = (Forward { pass }, &pass.clusters.input.gates);
     let walk = Walk {
         clusters: &pass.clusters,
         stamp: pass.stamp,
@@ -284,7 +283,7 @@ fn wait(stamp: Stamp, stage: &mut StageStatus, tasks: Vec<String>, gates: Vec<Wa
 
 /// Fails the stage whose check has failed, although it may have succeeded before.
 pub(super) fn revoke(pass: &Pass<'_>, stages: &mut [StageStatus]) -> Option<Verdict> {
-    let (name, why) = pass.clusters.exceptions.gates.failed.as_ref()?;
+    let (name, why) = pass.clusters.input.gates.failed.as_ref()?;
     fail_open(pass.stamp, stages, why);
     for stage in stages.iter_mut().filter(|it| it.stage_name == *name) {
         fail_stage(pass.stamp, stage, why);

@@ -11,7 +11,7 @@ use windlass_api::scoped::{ApprovalRequest, UpdateRun};
 use windlass_status::assignment::{Assignment, OverrideSnapshots};
 use windlass_status::ready::Readiness;
 
-use super::gates::Gates;
+use super::gates::{RunGates, Wait};
 
 /// A run at one moment, and everything that it depends on.
 #[derive(Clone, Copy)]
@@ -39,45 +39,18 @@ pub struct RunView<'a> {
     pub superseded_by: Option<&'a str>,
 }
 
-/// Clusters for which the specs of their bindings don't show what a run must do.
+/// What a run must know besides its [`RunView`].
+#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct Exceptions<'a> {
-    /// Clusters to update even if they have the run's snapshots, because the run's labels change their overrides.
-    pub relabelled: BTreeSet<&'a str>,
-    /// Clusters whose overrides the run changed through labels, so that a rollback must restore the labels.
-    pub relabelled_back: BTreeSet<&'a str>,
-    /// The version that a rollback gives a cluster, if that is not the one that its binding had before the run.
-    pub ran: BTreeMap<&'a str, ClusterVersion>,
-    /// Clusters that are no longer selected, but whose resources protection keeps.
-    pub protected: BTreeSet<&'a str>,
+pub struct RunInput<'a> {
+    /// One value per cluster. A cluster without an entry is [`RunCluster::ORDINARY`].
+    pub clusters: BTreeMap<&'a str, RunCluster>,
     /// A sentence about the clusters in progress that report a problem.
     pub blocked: Option<String>,
-    /// The checks, windows and dependencies that hold the run back.
-    pub gates: Gates<'a>,
+    /// What holds back the whole run, or its stages.
+    pub gates: RunGates,
     /// The run is only for some of the selected clusters, so the others have not joined later.
     pub is_partial: bool,
-    /// Clusters whose work another cluster has taken over. The run skips them.
-    pub replaced: BTreeSet<&'a str>,
-    /// Unhealthy clusters whose replicas the others run. The run skips them, but a rollback waits for them.
-    pub absent: BTreeSet<&'a str>,
-    /// The entries for replacements that the run doesn't have yet, by the cluster that they replace.
-    pub replacements: BTreeMap<&'a str, ClusterStatus>,
-    /// Replacements that have the run's version, so that they don't wait for the next run.
-    pub updated: BTreeSet<&'a str>,
-    /// Clusters that must not be removed yet, because others have not taken over their replicas.
-    pub draining: BTreeSet<&'a str>,
-    /// Clusters that run no replica of a divided workload.
-    pub without_replicas: BTreeSet<&'a str>,
-    /// Clusters that have the content of the run's version, whatever their snapshots are called.
-    #[doc(hidden)]
-    pub unchanged: BTreeSet<&'a str>,
-    /// Clusters that are not available. Those that the run has finished hold it.
-    #[doc(hidden)]
-    pub unavailable: BTreeMap<&'a str, Unavailable>,
-    /// Clusters that an earlier run has left on a version that never succeeded. A rollback takes them to `ran`, too.
-    #[doc(hidden)]
-    pub left_behind: BTreeSet<&'a str>,
     /// The threshold of the placement's class.
     #[doc(hidden)]
     pub threshold: Option<FailureThreshold>,
@@ -89,9 +62,73 @@ pub struct Exceptions<'a> {
     pub is_rollback: bool,
 }
 
+impl<'a> RunInput<'a> {
+    /// The value of a cluster, to change it.
+    pub fn cluster_mut(&mut self, name: &'a str) -> &mut RunCluster {
+        self.clusters.entry(name).or_insert(RunCluster::ORDINARY)
+    }
+}
+
+/// What a run must know about a cluster besides the spec of its binding.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq)]
+pub struct RunCluster {
+    /// What it waits for before it gets the run's version.
+    pub update_wait: Option<Wait>,
+    /// What it waits for before the run removes it.
+    pub removal_wait: Option<Wait>,
+    /// It has the content of the run's version, whatever its snapshots are called.
+    pub is_unchanged: bool,
+    /// It needs an update even if it has the run's snapshots, because the run's labels change its overrides.
+    pub is_relabelled: bool,
+    /// The run has changed its overrides through labels, so a rollback must restore the labels.
+    pub is_relabelled_back: bool,
+    /// The version that a rollback gives it, if that is not the one that its binding had before the run.
+    pub rollback_version: Option<Box<ClusterVersion>>,
+    /// An earlier run has left it on a version that never succeeded. A rollback includes it.
+    pub is_left_behind: bool,
+    /// Set if it is not available. If the run has finished it, it holds the run.
+    pub unavailable: Option<Unavailable>,
+    /// Another cluster has taken over its work. The run skips it.
+    pub is_replaced: bool,
+    /// The entry for that other cluster, if the run doesn't have one yet.
+    pub replacement: Option<Box<ClusterStatus>>,
+    /// It is a replacement that has the run's version, so it doesn't wait for the next run.
+    pub is_updated_replacement: bool,
+    /// It is unhealthy, and the others run its replicas. The run skips it, but a rollback waits for it.
+    pub is_absent: bool,
+    /// It runs no replica of a divided workload.
+    pub lacks_replicas: bool,
+    /// It must not be removed yet, because others have not taken over its replicas.
+    pub is_draining: bool,
+    /// It is no longer selected, but protection keeps its resources.
+    pub is_protected: bool,
+}
+
+impl RunCluster {
+    /// A cluster whose binding shows all that a run must do.
+    pub const ORDINARY: Self = Self {
+        update_wait: None,
+        removal_wait: None,
+        is_unchanged: false,
+        is_relabelled: false,
+        is_relabelled_back: false,
+        rollback_version: None,
+        is_left_behind: false,
+        unavailable: None,
+        is_replaced: false,
+        replacement: None,
+        is_updated_replacement: false,
+        is_absent: false,
+        lacks_replicas: false,
+        is_draining: false,
+        is_protected: false,
+    };
+}
+
 /// A cluster that is not available.
 #[doc(hidden)]
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Unavailable {
     /// Since when it has been so, and reachable, without interruption. None while the hub has no current report.
     pub since: Option<Timestamp>,

@@ -15,7 +15,9 @@ use windlass_status::runs::SAME_CONTENT;
 use super::gates::Wait;
 use super::stamp::{self, Stamp};
 use super::threshold::{Judgement, judge, pending_message};
-use super::view::{Exceptions, Move, RunBinding, RunPlan, RunView, is_bound_to, is_fresh};
+use super::view::{
+    Move, RunBinding, RunCluster, RunInput, RunPlan, RunView, is_bound_to, is_fresh,
+};
 
 /// A cluster that is in progress for longer than this is reported as stuck.
 const STUCK_AFTER: SignedDuration = SignedDuration::from_mins(5);
@@ -28,7 +30,7 @@ pub struct Clusters<'a> {
     members: BTreeSet<&'a str>,
     selected: &'a BTreeSet<&'a str>,
     is_settled: bool,
-    pub exceptions: &'a Exceptions<'a>,
+    pub input: &'a RunInput<'a>,
 }
 
 /// Whether a cluster takes part in a run, and with which binding.
@@ -43,7 +45,7 @@ pub enum Place<'a> {
 
 impl<'a> Clusters<'a> {
     /// Reads a view. If a cluster has two bindings, the one that is rolled out counts, whatever their order.
-    pub fn new(view: &RunView<'a>, exceptions: &'a Exceptions<'a>) -> Self {
+    pub fn new(view: &RunView<'a>, input: &'a RunInput<'a>) -> Self {
         let mut bindings: BTreeMap<&str, &RunBinding<'a>> = BTreeMap::new();
         let live = view
             .bindings
@@ -66,8 +68,22 @@ impl<'a> Clusters<'a> {
             members: view.members.iter().map(|member| member.name).collect(),
             selected: view.selected,
             is_settled: view.is_settled,
-            exceptions,
+            input,
         }
+    }
+
+    /// The value of a cluster.
+    pub fn get(&self, cluster: &str) -> &'a RunCluster {
+        static ORDINARY: RunCluster = RunCluster::ORDINARY;
+        self.input.clusters.get(cluster).unwrap_or(&ORDINARY)
+    }
+
+    /// Whether any cluster is known to be unavailable.
+    pub fn has_unavailable(&self) -> bool {
+        self.input
+            .clusters
+            .values()
+            .any(|it| it.unavailable.is_some())
     }
 
     /// Looks up whether a cluster takes part in the run.
@@ -84,7 +100,7 @@ impl<'a> Clusters<'a> {
                 "The placement no longer selects the cluster",
             );
         }
-        if self.exceptions.replaced.contains(cluster) {
+        if self.get(cluster).is_replaced {
             let message = "Another cluster replaces this one, and is updated instead";
             return Place::Out(RunReason::ClusterUnreachable, message);
         }
@@ -136,9 +152,7 @@ impl<'a> Walk<'a> {
     /// As [`Clusters::place`], in the direction of this pass.
     fn place(&self, cluster: &str) -> Place<'a> {
         match self.clusters.place(cluster) {
-            Place::Bound(_)
-                if self.is_forward && self.clusters.exceptions.absent.contains(cluster) =>
-            {
+            Place::Bound(_) if self.is_forward && self.clusters.get(cluster).is_absent => {
                 let message = "The cluster is unhealthy, and the other clusters run its replicas";
                 Place::Out(RunReason::ClusterUnreachable, message)
             }
@@ -148,8 +162,11 @@ impl<'a> Walk<'a> {
 
     /// Whether a gate keeps a cluster's binding from changing now. If so, adds the cluster to the result.
     fn holds(&self, cluster: &ClusterStatus, found: &mut Found) -> bool {
-        let name = cluster.cluster_name.as_str();
-        let own = self.clusters.exceptions.gates.clusters.get(name);
+        let own = self
+            .clusters
+            .get(&cluster.cluster_name)
+            .update_wait
+            .as_ref();
         let own = own.filter(|_| self.is_forward);
         if own.is_none() && self.waits.is_empty() {
             return false;
@@ -157,21 +174,18 @@ impl<'a> Walk<'a> {
         found.unfinished += 1;
         if found.held.is_empty() {
             found.held = self.waits.to_vec();
-            found
-                .held
-                .extend(own.map(|what| Wait::on_cluster(what, name)));
+            found.held.extend(own.cloned());
         }
         true
     }
 
     /// Whether a cluster's binding must be written because of labels, whichever snapshots it names.
     fn is_relabelled(&self, cluster: &ClusterStatus) -> bool {
-        let exceptions = self.clusters.exceptions;
-        let clusters = match self.is_forward {
-            true => &exceptions.relabelled,
-            false => &exceptions.relabelled_back,
-        };
-        clusters.contains(cluster.cluster_name.as_str())
+        let cluster = self.clusters.get(&cluster.cluster_name);
+        match self.is_forward {
+            true => cluster.is_relabelled,
+            false => cluster.is_relabelled_back,
+        }
     }
 }
 
@@ -419,8 +433,7 @@ fn begin_with(
         plan.wake(now.checked_add(TRIED_AGAIN).unwrap_or(Timestamp::MAX));
     }
     start(walk.stamp, cluster);
-    let unchanged = &walk.clusters.exceptions.unchanged;
-    if !has && walk.is_forward && unchanged.contains(&*cluster.cluster_name) {
+    if !has && walk.is_forward && walk.clusters.get(&cluster.cluster_name).is_unchanged {
         let mut list = cluster.conditions.iter_mut().flatten();
         if let Some(started) = list.find(|it| it.type_ == RunCondition::Started.as_str()) {
             SAME_CONTENT.clone_into(&mut started.reason);
@@ -493,8 +506,7 @@ pub fn start(stamp: Stamp, cluster: &mut ClusterStatus) {
 fn succeed(walk: &Walk<'_>, cluster: &mut ClusterStatus) {
     let (list, reason) = (&mut cluster.conditions, RunReason::ClusterUpdatingSucceeded);
     stamp::remove(list, RunCondition::InReach);
-    let idle = &walk.clusters.exceptions.without_replicas;
-    let message = match walk.is_forward && idle.contains(&*cluster.cluster_name) {
+    let message = match walk.is_forward && walk.clusters.get(&cluster.cluster_name).lacks_replicas {
         true => "The cluster has no replicas of a divided workload, so it has not tested it",
         false => "",
     };

@@ -11,6 +11,7 @@ use crate::overrides::resolved::{Lists, Resolved};
 use crate::planner::Input;
 use crate::planner::bindings::BindingPlan;
 pub use crate::planner::bindings::on;
+use crate::planner::cluster::Clusters;
 use crate::planner::context::Context;
 use crate::planner::gates::Gates;
 pub use crate::planner::output::{RunStep, RunsPlan, sooner};
@@ -36,7 +37,9 @@ fn in_context<'a, T>(facts: &RunFacts<'a>, what: impl FnOnce(&Context<'a>) -> T)
 /// The next step of every run of a placement.
 #[must_use]
 pub fn plan(facts: &RunFacts<'_>) -> RunsPlan {
-    in_context(facts, |context| steps(&RunPlanner::new(context, facts)))
+    in_context(facts, |context| {
+        steps(&RunPlanner::new(context, facts), &Clusters::of(context))
+    })
 }
 
 /// The bindings in the form that runs need.
@@ -83,7 +86,12 @@ impl<'a> Views<'a> {
         superseded_by: Option<&str>,
     ) -> RunPlan {
         in_context(self.0, |context| {
-            RunPlanner::new(context, self.0).advance(run, requests, superseded_by)
+            RunPlanner::new(context, self.0).advance(
+                &Clusters::of(context),
+                run,
+                requests,
+                superseded_by,
+            )
         })
     }
 }

@@ -7,7 +7,7 @@ use windlass_api::names::master_snapshot;
 use windlass_api::placement::ApplyStrategy;
 use windlass_api::run::ClusterStatus;
 use windlass_api::scoped::UpdateRun;
-use windlass_rollout::run::{Exceptions, is_over};
+use windlass_rollout::run::{RunInput, is_over};
 use windlass_status::assignment::Assignment;
 use windlass_status::runs::{clusters, has_succeeded, index_used};
 
@@ -47,7 +47,7 @@ impl<'a> Attempt<'a> {
 }
 
 /// Adds the clusters that must go to the last version that succeeded, instead of the one that they had.
-pub fn note<'a>(context: &'a Context<'a>, run: &UpdateRun, exceptions: &mut Exceptions<'a>) {
+pub fn note<'a>(context: &'a Context<'a>, run: &UpdateRun, input: &mut RunInput<'a>) {
     let is_new_version =
         |run: &UpdateRun| !is_catch_up(run) && !is_rollback(run, &context.picture.bindings);
     let succeeded = context
@@ -99,12 +99,9 @@ pub fn note<'a>(context: &'a Context<'a>, run: &UpdateRun, exceptions: &mut Exce
                 .version_in(run, entry)
                 .is_some_and(|it| it.has_content_of(&good));
         if is_left_behind || goes_further {
-            exceptions
-                .ran
-                .insert(cluster, good.assignment().to_record(own.apply));
-            exceptions
-                .left_behind
-                .extend(is_left_behind.then_some(cluster));
+            let cluster = input.cluster_mut(cluster);
+            cluster.rollback_version = Some(Box::new(good.assignment().to_record(own.apply)));
+            cluster.is_left_behind |= is_left_behind;
         }
     }
 }

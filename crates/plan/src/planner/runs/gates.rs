@@ -13,11 +13,12 @@ use windlass_api::run::{DELETION_STAGE, StageStatus, UpdateRunStatus};
 use windlass_api::scoped::{MetricCheck, Scope, UpdateRun};
 use windlass_gates::Class;
 use windlass_gates::check::{Check, Coverage, STUCK_AFTER, Standing};
-use windlass_rollout::run::{Gates, Wait, available_since, first_change, measured_stages};
+use windlass_gates::windows::Closed;
+use windlass_rollout::run::{RunGates, Wait, available_since, first_change, measured_stages};
 use windlass_status::runs;
 
 use super::measured::{Effect, Stages};
-use crate::planner::cluster::Clusters;
+use crate::planner::cluster::{ClusterPlan, Clusters};
 use crate::planner::context::Context;
 use crate::planner::decisions::skipped_by_run;
 use crate::planner::gates::auto_run_record::is_catch_up;
@@ -41,12 +42,14 @@ fn awaits_others(stage: &StageStatus) -> Option<Timestamp> {
 
 /// The wait for a new copy that doesn't serve yet. The run must not pass it over, because the next cluster may be the
 /// last one that serves.
-fn first_try(status: &UpdateRunStatus, holds: &[(&str, Vec<Hold>)]) -> Option<Wait> {
+fn first_try(status: &UpdateRunStatus, clusters: &Clusters<'_>) -> Option<Wait> {
     let is_started = |name: &str| {
         runs::clusters_in(status).any(|it| it.cluster_name == name && it.conditions.is_some())
     };
-    let mut trying = holds.iter().filter(|(_, it)| it.contains(&Hold::FirstTry));
-    let (name, _) = trying.find(|(name, _)| !is_started(name))?;
+    let mut trying = clusters
+        .iter()
+        .filter(|it| it.holds.contains(&Hold::FirstTry) && it.stays());
+    let name = &trying.find(|it| !is_started(&it.name))?.name;
     Some(Wait::expected(format!(
         "for the new copy on cluster {name} to become available"
     )))
@@ -58,6 +61,8 @@ pub(super) struct GatedRun<'a> {
     run: &'a UpdateRun,
     /// The gates that a user lets it pass.
     skipped: Vec<Gate>,
+    /// The windows, if they are closed, and the same for all clusters.
+    closed: Option<Closed>,
 }
 
 impl<'a> GatedRun<'a> {
@@ -68,23 +73,38 @@ impl<'a> GatedRun<'a> {
             context,
             run,
             skipped: skipped_by_run(context, run),
+            closed: context.windows.common(),
         })
     }
 
-    fn change(&self) -> Change {
+    /// The change that the run makes on the clusters of its stages.
+    pub fn change(&self) -> Change {
         match is_catch_up(self.run) {
             true => Change::CatchUp,
             false => Change::Update,
         }
     }
 
-    /// The gates, and when they change even if no object does. `holds` are those of single clusters.
-    pub fn gates<'b>(
+    /// What one cluster waits for before the run makes this change.
+    pub fn wait_of(&self, cluster: &ClusterPlan<'_>, change: Change) -> Option<Wait> {
+        let stopping = cluster
+            .holds
+            .iter()
+            .filter(|it| it.stops(change) && !it.is_skipped(&self.skipped));
+        let mut own = stopping.filter(|it| !(self.closed.is_some() && it.is_window()));
+        Some(Wait::on_cluster(
+            &own.find_map(Hold::awaited)?,
+            &cluster.name,
+        ))
+    }
+
+    /// The gates of the run and its stages, and when they change even if no object does.
+    pub fn gates(
         &self,
         status: &UpdateRunStatus,
-        holds: &[(&'b str, Vec<Hold>)],
-    ) -> (Gates<'b>, Option<Timestamp>) {
-        let (context, mut gates) = (self.context, Gates::default());
+        clusters: &Clusters<'_>,
+    ) -> (RunGates, Option<Timestamp>) {
+        let (context, mut gates) = (self.context, RunGates::default());
         let strategy = &self.run.spec.staged_rollout_strategy_name;
         let unknown = context.gates.class().zip(status.strategy_snapshot.as_ref());
         let unknown = unknown.and_then(|(class, stages)| unknown_stage(class, strategy, stages));
@@ -99,23 +119,8 @@ impl<'a> GatedRun<'a> {
             .or(problem.map(|it| because(&it.message)))
             .or_else(|| self.pause())
             .or_else(|| self.common_window())
-            .or_else(|| first_try(status, holds));
+            .or_else(|| first_try(status, clusters));
         gates.failed = self.failed_check();
-        let is_common = context.windows.common().is_some();
-        for (cluster, holds) in holds {
-            let awaited = |change| {
-                let stopping = holds
-                    .iter()
-                    .filter(|it| it.stops(change) && !it.is_skipped(&self.skipped));
-                stopping
-                    .filter(|it| !(is_common && it.is_window()))
-                    .filter_map(Hold::awaited)
-                    .next()
-                    .map(|what| (*cluster, what))
-            };
-            gates.clusters.extend(awaited(self.change()));
-            gates.removals.extend(awaited(Change::Removal));
-        }
         let stages = status.stages_status.iter().flatten();
         for stage in stages.filter(|_| !context.gates.is_empty()) {
             gates
@@ -142,13 +147,14 @@ impl<'a> GatedRun<'a> {
 
     /// The wait for windows that are the same for all clusters.
     fn common_window(&self) -> Option<Wait> {
-        let closed = self.context.windows.common();
-        let closed = closed.filter(|_| !self.skipped.contains(&Gate::Windows))?;
+        let closed = self
+            .closed
+            .filter(|_| !self.skipped.contains(&Gate::Windows))?;
         Some(Wait::expected(closed.awaited()))
     }
 
     /// Adds the checks that hold stages. Returns when one of them is stuck.
-    fn add_checks(&self, status: &UpdateRunStatus, gates: &mut Gates<'_>) -> Option<Timestamp> {
+    fn add_checks(&self, status: &UpdateRunStatus, gates: &mut RunGates) -> Option<Timestamp> {
         self.checks().next()?;
         let (now, measured) = (self.context.picture.now, measured_stages(status));
         let (stages, mut wake_at) = (Stages::of(self.context, self.run, status), None);

@@ -2,7 +2,7 @@
 //! it also measures the first stage that does. That covers a stage that is empty, unchanged or failed over, and one
 //! that has ended without a verdict while its clusters were away.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use windlass_api::conditions::{RunCondition, Status};
 use windlass_api::names::master_snapshot;
@@ -10,9 +10,8 @@ use windlass_api::run::{ClusterStatus, StageStatus, UpdateRunStatus};
 use windlass_api::scoped::UpdateRun;
 use windlass_gates::check::Check;
 use windlass_status::assignment::OverrideSnapshots;
-use windlass_status::runs::{find, index_used, is, is_changed};
+use windlass_status::runs::{clusters, find, index_used, is, is_changed};
 
-use super::exceptions::unchanged;
 use crate::planner::context::Context;
 use crate::planner::gates::auto_run_record::is_catch_up;
 use crate::planner::slots;
@@ -117,4 +116,14 @@ impl<'a> Stages<'a> {
                 .changing()
                 .any(|(other, it)| other > at || other < at && has_measured(&it.stage_name))
     }
+}
+
+/// The clusters whose bindings have the content that the run gives them.
+fn unchanged<'a>(context: &Context<'a>, run: &UpdateRun) -> HashSet<&'a str> {
+    let entries: HashMap<&str, _> = clusters(run).map(|it| (&*it.cluster_name, it)).collect();
+    let found = context.stored.iter().filter(|stored| {
+        let entry = entries.get(stored.cluster);
+        entry.is_some_and(|it| context.is_unchanged_by(run, it, stored))
+    });
+    found.map(|it| it.cluster).collect()
 }

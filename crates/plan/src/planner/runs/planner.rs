@@ -9,7 +9,7 @@ use windlass_api::conditions::RunCondition;
 use windlass_api::placement::ApplyStrategy;
 use windlass_api::scoped::{ApprovalRequest, Scope, UpdateRun, UpdateStrategy};
 use windlass_rollout::run::{
-    Init, InitView, Member, RunBinding, RunPlan, RunView, Snapshot, advance_with, init,
+    Init, InitView, Member, RunBinding, RunPlan, RunView, Snapshot, init, next_step,
 };
 use windlass_status::freshness::Freshness;
 use windlass_status::health_rules;
@@ -22,13 +22,12 @@ use super::facts::{
     wants_latest,
 };
 use super::gates::GatedRun;
-use super::{exceptions, fallback, notes, replacements};
+use super::{fallback, input, notes, replacements};
 use crate::overrides::resolved::Resolved;
 use crate::planner::bindings::{apply_strategy, on};
 use crate::planner::cluster::Clusters;
 use crate::planner::context::Context;
 use crate::planner::gates::auto_run_record::is_catch_up;
-use crate::planner::gates::hold::Hold;
 use crate::planner::output::sooner;
 use crate::planner::protection::would_hold;
 use crate::planner::stored::StoredBinding;
@@ -44,8 +43,6 @@ pub(crate) struct RunPlanner<'a> {
     apply: ApplyStrategy,
     /// Deselected clusters that protection keeps.
     protected: BTreeSet<&'a str>,
-    /// What holds back single clusters.
-    holds: Vec<(&'a str, Vec<Hold>)>,
 }
 
 impl<'a> RunPlanner<'a> {
@@ -63,18 +60,7 @@ impl<'a> RunPlanner<'a> {
             members,
             apply: apply_strategy(picture.strategy()),
             protected: protected.map(|it| it.cluster).collect(),
-            holds: Vec::new(),
         }
-    }
-
-    /// Lets runs wait for what holds back single clusters.
-    pub(super) fn with_holds(mut self, clusters: &Clusters<'a>) -> Self {
-        let held = clusters
-            .iter()
-            .filter(|it| !it.holds.is_empty() && it.stays());
-        self.holds
-            .extend(held.filter_map(|it| Some((it.stored?.cluster, it.holds.clone()))));
-        self
     }
 
     /// The ClusterStagedUpdateStrategy of the class, if a namespaced run names it. It comes before a tenant's own.
@@ -175,6 +161,7 @@ impl<'a> RunPlanner<'a> {
     #[must_use]
     pub fn advance(
         &self,
+        clusters: &Clusters<'a>,
         run: &UpdateRun,
         requests: &[Arc<ApprovalRequest>],
         superseded_by: Option<&str>,
@@ -194,19 +181,22 @@ impl<'a> RunPlanner<'a> {
             superseded_by,
         };
         let (context, now) = (self.context, self.facts.picture.now);
-        let mut exceptions = exceptions::of(context, run, &self.bindings);
-        exceptions.protected.clone_from(&self.protected);
-        let mut wake_at = None;
-        if let Some((gated, status)) = GatedRun::of(context, run).zip(run.status.as_ref()) {
-            (exceptions.gates, wake_at) = gated.gates(status, &self.holds);
+        let gated = GatedRun::of(context, run);
+        let mut input = input::of(context, &view, gated.as_ref(), clusters);
+        for name in &self.protected {
+            input.cluster_mut(name).is_protected = true;
         }
-        let mut plan = advance_with(&view, &exceptions, now);
+        let mut wake_at = None;
+        if let Some((gated, status)) = gated.zip(run.status.as_ref()) {
+            (input.gates, wake_at) = gated.gates(status, clusters);
+        }
+        let mut plan = next_step(&view, &input, now);
         // This reads all runs of the placement, so it waits until the run goes back or fails.
         if plan.status.rollback_status.is_some()
             || find(&plan.status.conditions, RunCondition::Succeeded).is_some()
         {
-            fallback::note(context, run, &mut exceptions);
-            plan = advance_with(&view, &exceptions, now);
+            fallback::note(context, run, &mut input);
+            plan = next_step(&view, &input, now);
         }
         notes::newer_version(context, run, &mut plan.status);
         plan.wake_at = sooner(plan.wake_at, wake_at);

@@ -7,7 +7,7 @@ use windlass_api::moves::MoveReason;
 use windlass_api::names::master_snapshot;
 use windlass_api::run::{ClusterStatus, ClusterVersion};
 use windlass_api::scoped::{Binding, UpdateRun};
-use windlass_rollout::run::{Exceptions, Member};
+use windlass_rollout::run::{Member, RunInput};
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::runs::{clusters, index_used};
 
@@ -62,17 +62,19 @@ pub(super) fn relabel<'a>(context: &'a Context<'a>, members: &mut [Member<'a>]) 
 }
 
 /// Adds the clusters that are replaced, and their replacements.
-pub(super) fn note<'a>(context: &Context<'a>, run: &UpdateRun, exceptions: &mut Exceptions<'a>) {
+pub(super) fn note<'a>(context: &Context<'a>, run: &UpdateRun, input: &mut RunInput<'a>) {
     let picture = context.picture;
     let snapshot =
         index_used(run).map(|index| master_snapshot(&picture.placement.name_any(), index));
     let replaced = slots::replaced(picture);
-    exceptions.replaced.extend(replaced.keys());
+    for name in replaced.keys() {
+        input.cluster_mut(name).is_replaced = true;
+    }
     let replacements = replaced.values().map(|it| (&*it.spec.target_cluster, *it));
     for (name, replacement) in replacements.collect::<BTreeMap<_, _>>() {
         let has_version = Some(&replacement.spec.resource_snapshot_name) == snapshot.as_ref();
         if has_version {
-            exceptions.updated.insert(name);
+            input.cluster_mut(name).is_updated_replacement = true;
         }
         let lost = clusters(run).filter_map(|old| {
             let (lost, by) = replaced.get_key_value(&*old.cluster_name)?;
@@ -83,7 +85,7 @@ pub(super) fn note<'a>(context: &Context<'a>, run: &UpdateRun, exceptions: &mut 
         if let Some((lost, old)) = lost.filter(|_| clusters(run).all(|it| it.cluster_name != name))
         {
             let entry = entry(context, run, old, replacement, has_version);
-            exceptions.replacements.insert(lost, entry);
+            input.cluster_mut(lost).replacement = Some(Box::new(entry));
         }
     }
 }

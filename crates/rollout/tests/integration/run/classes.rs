@@ -17,11 +17,11 @@ fn checked(b: Value) -> Fleet {
 
 fn measuring(fleet: &mut Fleet) {
     let wait = Wait::expected("for check c".to_owned());
-    fleet.gates.checks.insert("a".to_owned(), vec![wait]);
+    fleet.input.gates.checks.insert("a".to_owned(), vec![wait]);
 }
 
 fn close(fleet: &mut Fleet) {
-    fleet.gates.all = Some(Wait::expected("for a window".to_owned()));
+    fleet.input.gates.all = Some(Wait::expected("for a window".to_owned()));
 }
 
 fn measured(fleet: &Fleet) -> Vec<&str> {
@@ -41,7 +41,7 @@ fn stage_is_measured_from_its_last_cluster_until_the_next_change() {
     fleet.run_on();
     assert_eq!(fleet.message(Progressing), "Stage a waits for check c");
     assert_eq!(measured(&fleet), ["a"]);
-    fleet.gates.checks.clear();
+    fleet.input.gates.checks.clear();
     fleet.run_on();
     assert_eq!(measured(&fleet), ["a"], "while b waits for its approval");
     fleet.approve("r-before-b");
@@ -52,7 +52,7 @@ fn stage_is_measured_from_its_last_cluster_until_the_next_change() {
 #[test]
 fn revoked_pass_holds_the_next_stage_despite_its_approval() {
     let mut fleet = checked(approval());
-    fleet.gates.checks.clear();
+    fleet.input.gates.checks.clear();
     fleet.run_on();
     measuring(&mut fleet);
     fleet.approve("r-before-b");
@@ -92,8 +92,8 @@ fn failed_check_triggers_the_threshold_of_its_stage_or_else_of_the_run() {
         let mut fleet = fleet.begun();
         fleet.run_on();
         close(&mut fleet);
-        fleet.gates.clusters.insert("a1", "for d".to_owned());
-        fleet.gates.failed = Some(("a".to_owned(), "check c failed".to_owned()));
+        fleet.input.cluster_mut("a1").update_wait = Some(Wait::on_cluster("for d", "a1"));
+        fleet.input.gates.failed = Some(("a".to_owned(), "check c failed".to_owned()));
         fleet.run_on();
         assert!(fleet.message(Succeeded).starts_with("check c failed"));
         let stage = says(fleet.stage("a").conditions.as_ref(), Succeeded);
@@ -113,7 +113,7 @@ fn closed_window_lets_started_clusters_finish_and_is_never_stuck() {
     fleet.run_on();
     assert_eq!(fleet.asking(NEW), ["a1"]);
     fleet.expect(Status::False, RunReason::UpdateRunWaiting);
-    fleet.gates.all = None;
+    fleet.input.gates.all = None;
     fleet.run_on();
     assert_eq!(fleet.says(Succeeded), "True UpdateRunSucceeded");
 }
@@ -132,7 +132,7 @@ fn start_that_was_recorded_before_a_crash_waits_for_a_window() {
 fn start_that_was_recorded_before_a_crash_needs_a_fresh_pass() {
     let mut fleet = checked(json!({"maxConcurrency": 2}));
     fleet.run_on();
-    fleet.gates.checks.clear();
+    fleet.input.gates.checks.clear();
     fleet.write(Write::Status(Box::new(fleet.plan().status)));
     assert!(measured(&fleet).is_empty());
     fleet.later(3600);
@@ -140,7 +140,7 @@ fn start_that_was_recorded_before_a_crash_needs_a_fresh_pass() {
     assert!(fleet.pass().is_empty());
     assert_eq!(fleet.message(Progressing), "Stage b waits for check c");
     assert_eq!(measured(&fleet), ["a"]);
-    fleet.gates.checks.clear();
+    fleet.input.gates.checks.clear();
     assert_eq!(fleet.pass().len(), 2);
     measuring(&mut fleet);
     fleet.run_on();
@@ -154,7 +154,7 @@ fn closed_window_holds_the_removal_from_deselected_clusters() {
     let mut fleet = fleet.begun();
     close(&mut fleet);
     assert!(fleet.pass().is_empty());
-    fleet.gates.all = None;
+    fleet.input.gates.all = None;
     assert_eq!(fleet.pass().len(), 1);
 }
 
@@ -162,7 +162,7 @@ fn closed_window_holds_the_removal_from_deselected_clusters() {
 fn wait_that_needs_attention_makes_the_run_stuck() {
     let mut fleet = checked(json!({}));
     let wait = Wait::stuck("for check c".to_owned());
-    fleet.gates.checks.insert("a".to_owned(), vec![wait]);
+    fleet.input.gates.checks.insert("a".to_owned(), vec![wait]);
     fleet.run_on();
     fleet.expect(Status::False, RunReason::UpdateRunStuck);
 }
@@ -179,7 +179,7 @@ fn run_fails_if_a_checked_stage_has_no_cluster_to_measure() {
     ] {
         let tolerant = json!({"failureThreshold": {"maxFailures": 1}});
         let mut fleet = Fleet::new(&[("a", 1, tolerant), ("b", 2, json!({}))]).begun();
-        fleet.gates.checked.insert("a".to_owned(), is_named);
+        fleet.input.gates.checked.insert("a".to_owned(), is_named);
         fleet.pass();
         match event {
             "leaves" => fleet.unselect("a1"),
@@ -203,7 +203,7 @@ fn stopped_run_reports_a_failed_check() {
     let mut fleet = Fleet::new(&[("a", 1, rollback), ("b", 1, approval())]).begun();
     fleet.run_on();
     fleet.state(RunState::Stop);
-    fleet.gates.failed = Some(("a".to_owned(), "check c failed".to_owned()));
+    fleet.input.gates.failed = Some(("a".to_owned(), "check c failed".to_owned()));
     fleet.run_on();
     assert_eq!(
         fleet.message(Progressing),

@@ -13,8 +13,8 @@ use windlass_api::run::{
 use windlass_api::scoped::{ApprovalRequest, UpdateRun};
 use windlass_api::{Condition, Time};
 use windlass_rollout::run::{
-    Ask, Exceptions, Gates, Init, InitView, Member, Move, RunBinding, RunPlan, RunView, Snapshot,
-    Target, advance_with, init,
+    Ask, Init, InitView, Member, Move, RunBinding, RunInput, RunPlan, RunView, Snapshot, Target,
+    init, next_step,
 };
 use windlass_status::conditions;
 use windlass_status::ready::Readiness;
@@ -60,9 +60,8 @@ pub struct Fleet {
     /// The index to roll out, or the available indexes if it is missing.
     pub snapshot: Result<u64, Vec<u64>>,
     pub overrides: BTreeMap<String, Vec<String>>,
-    pub gates: Gates<'static>,
-    /// What the plan adds to the view, except for the gates.
-    pub exceptions: Exceptions<'static>,
+    /// What the plan adds to the view.
+    pub input: RunInput<'static>,
 }
 
 /// One write of a plan.
@@ -139,8 +138,7 @@ impl Fleet {
             superseded_by: None,
             snapshot: Ok(1),
             overrides: BTreeMap::new(),
-            gates: Gates::default(),
-            exceptions: Exceptions::default(),
+            input: RunInput::default(),
         }
     }
 
@@ -344,9 +342,7 @@ impl Fleet {
             unfit: self.unfit.as_deref(),
             superseded_by: self.superseded_by.as_deref(),
         };
-        let mut exceptions = self.exceptions.clone();
-        exceptions.gates = self.gates.clone();
-        advance_with(&view, &exceptions, self.now)
+        next_step(&view, &self.input, self.now)
     }
 
     /// The writes of a plan, in their order.

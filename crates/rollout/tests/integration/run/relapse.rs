@@ -26,14 +26,12 @@ impl Fleet {
     fn relapses(&mut self, cluster: &'static str) {
         self.hangs(cluster, "0 of 2");
         let since = Some(self.now);
-        self.exceptions
-            .unavailable
-            .insert(cluster, Unavailable { since });
+        self.input.cluster_mut(cluster).unavailable = Some(Unavailable { since });
     }
 
-    fn recovers(&mut self, cluster: &str) {
+    fn recovers(&mut self, cluster: &'static str) {
         self.works(&[cluster]);
-        self.exceptions.unavailable.remove(cluster);
+        self.input.cluster_mut(cluster).unavailable = None;
     }
 }
 
@@ -105,7 +103,7 @@ fn threshold_decides_what_a_lasting_relapse_does() {
 #[test]
 fn rollback_that_fails_does_not_bring_back_the_rejected_version() {
     let mut fleet = soaking(&rolls_back());
-    fleet.exceptions.is_rollback = true;
+    fleet.input.is_rollback = true;
     fleet.relapses("a1");
     fleet.later(120);
     assert!(fleet.pass().is_empty());

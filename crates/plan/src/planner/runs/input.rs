@@ -1,0 +1,192 @@
+//! What a run must know besides the specs of its bindings. The value of each cluster comes from its [`ClusterPlan`].
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use kube_core::ResourceExt;
+use windlass_api::class::class_of;
+use windlass_api::conditions::{Stage, Status};
+use windlass_api::decisions::{
+    ABORT_BY, ABORTED_BY_USER, NOW, REQUESTED_BY, VERSION_WITHDRAWN, by,
+};
+use windlass_api::run::ClusterStatus;
+use windlass_api::scoped::UpdateRun;
+use windlass_rollout::run::{Abort, RunBinding, RunCluster, RunInput, RunView, Unavailable};
+use windlass_status::processing::reachable_since;
+use windlass_status::ready::{Readiness, only_drifted};
+use windlass_status::runs::clusters;
+
+use super::gates::GatedRun;
+use super::replacements;
+use crate::overrides::pinned;
+use crate::planner::cluster::{ClusterPlan, Clusters};
+use crate::planner::context::Context;
+use crate::planner::gates::auto_run_record::{is_automatic, is_catch_up};
+use crate::planner::gates::hold::Change;
+use crate::planner::stored::StoredBinding;
+use crate::planner::summary;
+use crate::planner::wanted::{self, Fate};
+use crate::record::Labels;
+
+/// The bindings of `view` are those of the context, in the same order. `gated` is none if the run is a rollback.
+pub(super) fn of<'a>(
+    context: &Context<'a>,
+    view: &RunView<'a>,
+    gated: Option<&GatedRun<'_>>,
+    plans: &Clusters<'a>,
+) -> RunInput<'a> {
+    let (run, goes_back) = (view.run, gated.is_none());
+    // A run that a user has written as a manifest does what it says, as in KubeFleet.
+    let is_ours = [REQUESTED_BY, NOW].map(|key| run.annotations().contains_key(key));
+    let of_class = context.gates.auto_run().filter(|_| !goes_back);
+    let mut input = RunInput {
+        blocked: summary::blocked_in(context.picture, context.latest, run),
+        is_partial: is_catch_up(run),
+        is_rollback: goes_back && (is_automatic(run) || is_ours.contains(&true)),
+        abort: abort(context, run),
+        threshold: of_class.and_then(|it| it.failure_threshold.clone()),
+        ..RunInput::default()
+    };
+    let compares_content = input.is_rollback || context.gates.class().is_some();
+    let entries = clusters(run).filter(|it| compares_content || it.previous.is_some());
+    let reader = RunClusterReader {
+        context,
+        run,
+        gated,
+        selected: view.selected,
+        entries: entries.map(|it| (&*it.cluster_name, it)).collect(),
+        labels: pinned::of_run(run),
+        compares_content,
+        judges_again: judges_again(context, run),
+    };
+    for (plan, binding) in plans.iter().zip(view.bindings) {
+        let name = binding.spec.target_cluster.as_str();
+        let mut new = RunCluster::ORDINARY;
+        // A cluster has several plans while it has several bindings.
+        reader.add(
+            plan,
+            binding,
+            input.clusters.get_mut(name).unwrap_or(&mut new),
+        );
+        if new != RunCluster::ORDINARY {
+            input.clusters.insert(name, new);
+        }
+    }
+    replacements::note(context, run, &mut input);
+    input
+}
+
+/// Reads the plans of clusters for one run.
+struct RunClusterReader<'a> {
+    context: &'a Context<'a>,
+    run: &'a UpdateRun,
+    gated: Option<&'a GatedRun<'a>>,
+    selected: &'a BTreeSet<&'a str>,
+    /// The run's entries, as far as they are needed.
+    entries: HashMap<&'a str, &'a ClusterStatus>,
+    /// The labels of the clusters when the run started.
+    labels: BTreeMap<String, Labels>,
+    compares_content: bool,
+    judges_again: bool,
+}
+
+impl RunClusterReader<'_> {
+    fn add(&self, plan: &ClusterPlan<'_>, binding: &RunBinding<'_>, cluster: &mut RunCluster) {
+        let (context, Some(stored)) = (self.context, plan.stored) else {
+            return;
+        };
+        self.add_versions(stored, cluster);
+        cluster.lacks_replicas |= stored.lacks_replicas();
+        cluster.is_absent |= context.is_absent(stored);
+        cluster.is_draining |= context.keeps_replicas(stored);
+        if self.judges_again && !stored.is_deleting() {
+            cluster.unavailable = unavailable(context, stored, binding).or(cluster.unavailable);
+        }
+        if let Some(gated) = self
+            .gated
+            .filter(|_| !plan.holds.is_empty() && plan.stays())
+        {
+            cluster.update_wait = gated
+                .wait_of(plan, gated.change())
+                .or(cluster.update_wait.take());
+            if !self.selected.contains(stored.cluster) {
+                cluster.removal_wait = gated
+                    .wait_of(plan, Change::Removal)
+                    .or(cluster.removal_wait.take());
+            }
+        }
+    }
+
+    /// Adds how the version of a binding differs from those that the run and its rollback give it.
+    fn add_versions(&self, stored: &StoredBinding<'_>, cluster: &mut RunCluster) {
+        let (name, overrides) = (stored.cluster, &self.context.picture.overrides);
+        let entry = || self.entries.get(name).copied();
+        let effect = stored.version.as_ref().and_then(|it| it.effect);
+        let changes =
+            |labels: &Labels| effect != overrides.effect_with(&stored.binding.spec, labels);
+        if stored.is_moved_by(self.run) {
+            let before = stored.pinned_labels().and_then(|it| it.before.as_ref());
+            cluster.is_relabelled_back |= before.is_some_and(changes);
+            if let Some(ran) = &stored.record.previous_version
+                && entry().and_then(|it| it.previous.as_ref()) != Some(ran)
+            {
+                cluster.rollback_version = Some(Box::new(ran.clone()));
+            }
+        } else {
+            cluster.is_relabelled |=
+                changes(self.labels.get(name).unwrap_or(overrides.labels(name)));
+        }
+        cluster.is_unchanged |= self.compares_content
+            && entry().is_some_and(|it| self.context.is_unchanged_by(self.run, it, stored));
+    }
+}
+
+fn abort(context: &Context<'_>, run: &UpdateRun) -> Option<Abort> {
+    if let Some(user) = run.annotations().get(ABORT_BY) {
+        return Some(Abort {
+            reason: ABORTED_BY_USER,
+            message: format!("the run was aborted{}", by(Some(user))),
+        });
+    }
+    (wanted::fate(context, run) == Fate::Withdrawn).then(|| Abort {
+        reason: VERSION_WITHDRAWN,
+        message: match wanted::is_new(context) {
+            true => "the version was reverted on the hub".to_owned(),
+            false => "the hub has another version, which has succeeded".to_owned(),
+        },
+    })
+}
+
+/// Whether a run keeps judging its finished clusters. A plain run doesn't, as in KubeFleet.
+fn judges_again(context: &Context<'_>, run: &UpdateRun) -> bool {
+    let strategy = run.status.iter().flat_map(|it| &it.strategy_snapshot);
+    let mut stages = strategy.flat_map(|it| &it.stages);
+    is_automatic(run)
+        || class_of(&*context.picture.placement).is_some()
+        || run.spec.failure_threshold.is_some()
+        || stages.any(|it| it.failure_threshold.is_some())
+}
+
+/// None if a cluster is available. An unreachable one is if its last report doesn't deny it, and so is one that has only
+/// drifted.
+fn unavailable(
+    context: &Context<'_>,
+    stored: &StoredBinding<'_>,
+    binding: &RunBinding<'_>,
+) -> Option<Unavailable> {
+    let bad = binding
+        .why
+        .filter(|it| it.status != Status::Unknown.as_str());
+    let since = match binding.readiness {
+        Readiness::Ready | Readiness::ReadyAt(_) => return None,
+        Readiness::Unreachable => bad
+            .filter(|it| it.type_ != Stage::Applied.as_str())
+            .map(|_| None)?,
+        _ if binding.unheard => None,
+        _ if only_drifted(stored.binding) == Some(0) => return None,
+        _ => {
+            let reachable = context.member(stored.cluster).and_then(reachable_since);
+            bad.and_then(|it| reachable.max(Some(it.last_transition_time.0)))
+        }
+    };
+    Some(Unavailable { since })
+}
