@@ -4,13 +4,17 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use windlass_api::decisions::Gate;
+use windlass_gates::Problem;
 use windlass_gates::windows::Closed;
+use windlass_rollout::run::Wait;
+
+use super::Gates;
 
 /// A change on a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change {
     /// The version on the hub becomes its target, as for all other clusters: an automatic run is created for that
-    /// version, or the rolling update heads for it. See [`super::Gates::may`].
+    /// version, or the rolling update heads for it. See [`Gates::may`].
     NewTarget,
     /// It gets a new version.
     Update,
@@ -59,6 +63,17 @@ pub enum Hold {
     Turn,
     /// The version divides a workload, and no count can be computed. The cluster would run the total.
     Count,
+}
+
+/// How much of an update run waits for a hold on one cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum HoldScope {
+    /// Only that cluster. The run goes on with the others of its stage.
+    Cluster,
+    /// The whole run, unless it has started that cluster.
+    Run,
+    /// The whole run, in any case.
+    Placement,
 }
 
 /// The upgrade of a dependency that a cluster waits for.
@@ -124,19 +139,49 @@ impl Hold {
         self.gate().is_some_and(|gate| skipped.contains(&gate))
     }
 
-    /// What an update run waits for before it changes the cluster. The text completes a sentence that ends with "waits".
-    #[allow(clippy::match_same_arms, reason = "the reasons differ")]
-    pub fn awaited(&self) -> Option<String> {
+    pub const fn scope(&self) -> HoldScope {
         match self {
-            Self::Window(closed) => Some(format!("{},", closed.awaited())),
-            Self::TimeZone(what) => Some(format!("for {what}")),
-            Self::Dependency(what) => Some(what.clone()),
-            Self::Upgrade(upgrade) => Some(upgrade.awaited()),
-            // These hold the whole run, with its checks and removals (`GatedRun::gates`).
-            Self::ClassProblem | Self::DependencyProblem | Self::Paused | Self::FirstTry => None,
-            // These arise only in a rolling update, or after the run's step.
-            Self::Settling | Self::Overrides | Self::Move | Self::Turn | Self::Count => None,
+            Self::ClassProblem | Self::DependencyProblem | Self::Paused => HoldScope::Placement,
+            // The run must not pass the new copy over, because the next cluster may be the last one that serves.
+            Self::FirstTry => HoldScope::Run,
+            Self::Window(_)
+            | Self::TimeZone(_)
+            | Self::Dependency(_)
+            | Self::Upgrade(_)
+            | Self::Settling
+            | Self::Overrides
+            | Self::Move
+            | Self::Turn
+            | Self::Count => HoldScope::Cluster,
         }
+    }
+
+    /// What an update run reports while it waits for this hold on a cluster; none if runs don't wait for it.
+    #[allow(clippy::match_same_arms, reason = "the reasons differ")]
+    pub fn wait(&self, gates: &Gates, cluster: &str) -> Option<Wait> {
+        let stuck = |problem: Option<&Problem>| {
+            let why = problem.map_or("its gates are unknown", |it| &it.message);
+            Wait::stuck(format!("because {why}"))
+        };
+        Some(match self {
+            Self::ClassProblem => stuck(gates.class_problem()),
+            Self::DependencyProblem => stuck(gates.dependency_problem()),
+            Self::Paused => Wait::expected(format!(
+                "because the placement is {}",
+                gates.decided.pause()
+            )),
+            Self::Window(closed) => Wait::on_cluster(&format!("{},", closed.awaited()), cluster),
+            Self::TimeZone(what) => Wait::on_cluster(&format!("for {what}"), cluster),
+            Self::Dependency(what) => Wait::on_cluster(what, cluster),
+            Self::Upgrade(upgrade) => Wait::on_cluster(&upgrade.awaited(), cluster),
+            Self::FirstTry => Wait::expected(format!(
+                "for the new copy on cluster {cluster} to become available"
+            )),
+            // A move waits for the end of a run before it removes a copy that has served.
+            Self::Move => return None,
+            // These arise only in a rolling update, or after the run's step.
+            Self::Settling | Self::Overrides | Self::Turn | Self::Count => return None,
+        })
     }
 }
 

@@ -1,5 +1,7 @@
 //! The gates of one update run, and the metric checks that it needs.
 
+use std::cell::LazyCell;
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
@@ -22,7 +24,7 @@ use crate::planner::cluster::{ClusterPlan, Clusters};
 use crate::planner::context::Context;
 use crate::planner::decisions::skipped_by_run;
 use crate::planner::gates::auto_run_record::is_catch_up;
-use crate::planner::gates::hold::{Change, Hold};
+use crate::planner::gates::hold::{Change, Hold, HoldScope};
 use crate::planner::gates::report::Note;
 use crate::planner::gates::runs::{
     check_name, dry_check_name, has_verdict, is_rollback, unknown_stage,
@@ -38,21 +40,6 @@ fn awaits_others(stage: &StageStatus) -> Option<Timestamp> {
     let has_started = stage.clusters.iter().all(|it| it.conditions.is_some());
     let first = first_change(stage).filter(|_| has_started && available_since(stage).is_none());
     first?.checked_add(TOGETHER).ok()
-}
-
-/// The wait for a new copy that doesn't serve yet. The run must not pass it over, because the next cluster may be the
-/// last one that serves.
-fn first_try(status: &UpdateRunStatus, clusters: &Clusters<'_>) -> Option<Wait> {
-    let is_started = |name: &str| {
-        runs::clusters_in(status).any(|it| it.cluster_name == name && it.conditions.is_some())
-    };
-    let mut trying = clusters
-        .iter()
-        .filter(|it| it.holds.contains(&Hold::FirstTry) && it.stays());
-    let name = &trying.find(|it| !is_started(&it.name))?.name;
-    Some(Wait::expected(format!(
-        "for the new copy on cluster {name} to become available"
-    )))
 }
 
 /// An update run to which gates apply.
@@ -87,15 +74,45 @@ impl<'a> GatedRun<'a> {
 
     /// What one cluster waits for before the run makes this change.
     pub fn wait_of(&self, cluster: &ClusterPlan<'_>, change: Change) -> Option<Wait> {
-        let stopping = cluster
+        // The common wait has the wider holds, but only those that stop updates.
+        self.holds(cluster, change)
+            .filter(|it| it.scope() == HoldScope::Cluster || change == Change::Removal)
+            .filter(|it| !(self.closed.is_some() && it.is_window()))
+            .find_map(|it| it.wait(self.context.gates, &cluster.name))
+    }
+
+    /// The holds that stop a change of the run on a cluster.
+    fn holds<'c>(
+        &self,
+        cluster: &'c ClusterPlan<'_>,
+        change: Change,
+    ) -> impl Iterator<Item = &'c Hold> {
+        cluster
             .holds
             .iter()
-            .filter(|it| it.stops(change) && !it.is_skipped(&self.skipped));
-        let mut own = stopping.filter(|it| !(self.closed.is_some() && it.is_window()));
-        Some(Wait::on_cluster(
-            &own.find_map(Hold::awaited)?,
-            &cluster.name,
-        ))
+            .filter(move |it| it.stops(change) && !it.is_skipped(&self.skipped))
+    }
+
+    /// The first thing that all clusters wait for.
+    fn common_wait(&self, status: &UpdateRunStatus, clusters: &Clusters<'_>) -> Option<Wait> {
+        let change = self.change();
+        let first = |scope: HoldScope, counts: &dyn Fn(&ClusterPlan<'_>) -> bool| {
+            clusters.iter().find_map(|cluster| {
+                let mut holds = self
+                    .holds(cluster, change)
+                    .filter(|it| it.scope() == scope && counts(cluster));
+                holds.find_map(|it| it.wait(self.context.gates, &cluster.name))
+            })
+        };
+        let started = LazyCell::new(|| {
+            let started = runs::clusters_in(status).filter(|it| it.conditions.is_some());
+            started.map(|it| &*it.cluster_name).collect::<HashSet<_>>()
+        });
+        let is_ahead = |it: &ClusterPlan<'_>| it.stays() && !started.contains(&*it.name);
+        first(HoldScope::Placement, &|_| true)
+            .or_else(|| self.successor())
+            .or_else(|| self.common_window())
+            .or_else(|| first(HoldScope::Run, &is_ahead))
     }
 
     /// The gates of the run and its stages, and when they change even if no object does.
@@ -112,14 +129,9 @@ impl<'a> GatedRun<'a> {
         // The checks are unknown, so no stage may end either.
         let broken = context.gates.class_problem().map(|it| &it.message);
         let broken = broken.or(unknown.as_ref()).map(because);
-        let problem = context.gates.dependency_problem();
-        let problem = problem.filter(|_| !self.skipped.contains(&Gate::Dependencies));
         gates.all = broken
             .clone()
-            .or(problem.map(|it| because(&it.message)))
-            .or_else(|| self.pause())
-            .or_else(|| self.common_window())
-            .or_else(|| first_try(status, clusters));
+            .or_else(|| self.common_wait(status, clusters));
         gates.failed = self.failed_check();
         let stages = status.stages_status.iter().flatten();
         for stage in stages.filter(|_| !context.gates.is_empty()) {
@@ -131,15 +143,8 @@ impl<'a> GatedRun<'a> {
         (gates, wake_at)
     }
 
-    /// The wait of a run whose version must not advance for now.
-    fn pause(&self) -> Option<Wait> {
-        let decided = &self.context.gates.decided;
-        if decided.is_paused() && Hold::Paused.stops(self.change()) {
-            return Some(Wait::expected(format!(
-                "because the placement is {}",
-                decided.pause()
-            )));
-        }
+    /// The wait of a run that a newer version replaces.
+    fn successor(&self) -> Option<Wait> {
         let is_replaced = wanted::fate(self.context, self.run) == Fate::Replaced;
         is_replaced
             .then(|| Wait::expected("for the run of a newer version to take over".to_owned()))

@@ -1,14 +1,18 @@
 //! What holds a cluster back, and what tells dependent placements to wait.
 
+use std::cell::RefCell;
+
 use serde_json::json;
 
 use super::world::{World, frozen, pick};
 use crate::planner::context::Context;
 use crate::planner::draft::Draft;
 use crate::planner::gates::Gates;
-use crate::planner::gates::hold::Hold;
+use crate::planner::gates::hold::{Hold, Upgrade};
+use crate::planner::gates::windows::WindowStates;
 use crate::planner::steps::{STEPS, Step};
 use crate::planner::{Input, decide};
+use crate::record::Labels;
 
 fn hold_e<'a>(_: &'a Context<'a>, draft: &mut Draft<'a>) {
     let hold = Hold::Dependency("for the new rule".to_owned());
@@ -41,6 +45,62 @@ fn a_step_that_adds_a_hold_keeps_every_rollout_from_the_cluster() {
             (1, 0),
             "{strategy}"
         );
+    }
+}
+
+thread_local! {
+    /// A step is a plain function, so it can't capture its hold.
+    static HOLD: RefCell<Option<Hold>> = const { RefCell::new(None) };
+}
+
+fn hold_d<'a>(_: &'a Context<'a>, draft: &mut Draft<'a>) {
+    let hold = HOLD.with_borrow(Clone::clone);
+    draft.clusters.get_mut("d").unwrap().holds.extend(hold);
+}
+
+/// The gates are empty, so the run can learn of each hold only from the plan of its first cluster.
+#[test]
+fn an_update_run_follows_every_hold_that_a_step_adds() {
+    let spec = json!({"policy": pick(2), "strategy": {"type": "External"}});
+    let mut world = World::new(spec, json!({}));
+    world.settle();
+    // A closed window lets the run initialize, and nothing else.
+    world.set_class(frozen());
+    world.start_run(&[&["d", "e"]], json!({}));
+    let window = WindowStates::new(&world.picture, &world.gates).hold("d", &Labels::new());
+    let upgrade = Upgrade {
+        dependency: "db".to_owned(),
+        has_failed: false,
+    };
+    let (gates, mut steps) = (Gates::default(), STEPS.concat());
+    steps.insert(2, hold_d);
+    for hold in [
+        Hold::ClassProblem,
+        Hold::DependencyProblem,
+        Hold::Paused,
+        window.unwrap(),
+        Hold::TimeZone("a zone".to_owned()),
+        Hold::Dependency("for db".to_owned()),
+        Hold::Upgrade(upgrade),
+        Hold::Settling,
+        Hold::Overrides,
+        Hold::Move,
+        Hold::FirstTry,
+        Hold::Turn,
+        Hold::Count,
+    ] {
+        // A new variant also belongs in the list above.
+        let expected = match hold {
+            Hold::ClassProblem | Hold::DependencyProblem | Hold::Paused | Hold::FirstTry => "",
+            Hold::Window(_) | Hold::TimeZone(_) | Hold::Dependency(_) | Hold::Upgrade(_) => "e",
+            Hold::Settling | Hold::Overrides | Hold::Move | Hold::Turn | Hold::Count => "d",
+        };
+        HOLD.set(Some(hold.clone()));
+        let plan = decide(&Input::new(&world.picture, &gates), &[&steps]);
+        let written = plan.placement.bindings.replace.iter().map(|it| &it.spec);
+        let updated = written.filter(|it| !it.resource_snapshot_name.is_empty());
+        let updated: String = updated.map(|it| &*it.target_cluster).collect();
+        assert_eq!(updated, expected, "{hold:?}");
     }
 }
 
