@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 use std::cell::OnceCell;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use kube_core::ResourceExt;
@@ -24,6 +24,7 @@ use super::gates::windows::WindowStates;
 use super::other_clusters::OtherClusters;
 use super::picture::Picture;
 use super::replicas;
+use super::slots::{self, CopyHealth};
 use super::stored::StoredBinding;
 use super::version::{Version, Versions};
 use crate::record::Labels;
@@ -150,11 +151,20 @@ impl<'a> Context<'a> {
 
     /// Whether a binding's cluster is unhealthy, and other clusters run its replicas. Update runs skip it.
     pub(super) fn is_absent(&self, stored: &StoredBinding<'_>) -> bool {
-        let is_down = || {
-            self.picture.unreachable.contains(stored.cluster)
-                || self.member(stored.cluster).and_then(unhealthy).is_some()
-        };
-        stored.record.failed_over.is_some() && stored.record.replicas.is_some() && is_down()
+        slots::is_absent(&stored.record, || self.health(stored.cluster))
+    }
+
+    pub(super) fn health(&self, cluster: &str) -> CopyHealth {
+        CopyHealth::of(
+            self.member(cluster),
+            self.picture.unreachable.contains(cluster),
+        )
+    }
+
+    /// See [`slots::replaced`].
+    pub(super) fn replaced(&self) -> BTreeMap<&'a str, &'a Arc<Binding>> {
+        let picture = self.picture;
+        slots::replaced(&picture.placement, &picture.bindings, &|it| self.health(it))
     }
 
     /// Whether a cluster is leaving the fleet, or has left it.

@@ -9,18 +9,59 @@ use std::sync::Arc;
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::health::unhealthy;
+use windlass_api::member::MemberCluster;
 use windlass_api::placement::PlacementType;
-use windlass_api::scoped::Binding;
+use windlass_api::scoped::{Binding, Placement};
 use windlass_api::snapshot::ClusterDecision;
 
 use super::picture::Picture;
-use crate::record::{EVICTING, FAILED_OVER, MOVES_TO, REPLACES, replacement_of};
+use crate::record::{BindingRecord, EVICTING, FAILED_OVER, MOVES_TO, REPLACES, replacement_of};
 
 /// The copies of each slot, by the name of the home's cluster. The home is first, then the oldest replacement.
 pub(super) type Slots<'a> = BTreeMap<String, Vec<&'a Arc<Binding>>>;
 
+/// Whether a cluster can run its copy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CopyHealth {
+    Healthy,
+    /// It doesn't answer, but its status still says that it is healthy.
+    Unreachable,
+    Unhealthy,
+    /// It is not in the fleet.
+    Missing,
+}
+
+impl CopyHealth {
+    #[must_use]
+    pub fn of(member: Option<&MemberCluster>, is_unreachable: bool) -> Self {
+        match member.map(|it| unhealthy(it).is_none()) {
+            Some(true) if is_unreachable => Self::Unreachable,
+            Some(true) => Self::Healthy,
+            None if !is_unreachable => Self::Missing,
+            _ => Self::Unhealthy,
+        }
+    }
+
+    const fn is_down(self) -> bool {
+        matches!(self, Self::Unreachable | Self::Unhealthy)
+    }
+}
+
+/// The health of the cluster with this name.
+pub(super) type HealthOf<'a> = &'a dyn Fn(&str) -> CopyHealth;
+
+/// Whether a copy's cluster is down, and other clusters run its replicas.
+pub(super) fn is_absent(record: &BindingRecord, health: impl FnOnce() -> CopyHealth) -> bool {
+    record.failed_over.is_some() && record.replicas.is_some() && health().is_down()
+}
+
 pub(super) fn is_pick_n(picture: &Picture) -> bool {
-    picture.policy().and_then(|it| it.placement_type) == Some(PlacementType::PickN)
+    picks_n(&picture.placement)
+}
+
+fn picks_n(placement: &Placement) -> bool {
+    let policy = placement.spec.policy.as_ref();
+    policy.and_then(|it| it.placement_type) == Some(PlacementType::PickN)
 }
 
 /// Whether a binding is a copy of a slot. A move marks a binding as Unscheduled and then deletes it. If the hub stops
@@ -37,9 +78,13 @@ pub(super) fn is_in_service(binding: &Binding) -> bool {
 
 /// All slots of a placement. Only PickN has slots with more than one copy.
 pub(super) fn all(picture: &Picture) -> Slots<'_> {
-    let (mut slots, is_pick_n) = (Slots::new(), is_pick_n(picture));
+    group(&picture.placement, &picture.bindings)
+}
+
+fn group<'a>(placement: &Placement, bindings: &'a [Arc<Binding>]) -> Slots<'a> {
+    let (mut slots, is_pick_n) = (Slots::new(), picks_n(placement));
     let mut seen = BTreeSet::new();
-    for binding in picture.bindings.iter().filter(|it| is_copy(it)) {
+    for binding in bindings.iter().filter(|it| is_copy(it)) {
         let cluster = binding.spec.target_cluster.as_str();
         if seen.insert(cluster) {
             let home = REPLACES.get(binding).filter(|_| is_pick_n);
@@ -58,18 +103,26 @@ pub(super) fn all(picture: &Picture) -> Slots<'_> {
 
 /// The slots that have more than one copy.
 pub(super) fn shared(picture: &Picture) -> Slots<'_> {
-    if picture.bindings.iter().all(|it| !REPLACES.is_set(it)) {
+    shared_among(&picture.placement, &picture.bindings)
+}
+
+fn shared_among<'a>(placement: &Placement, bindings: &'a [Arc<Binding>]) -> Slots<'a> {
+    if bindings.iter().all(|it| !REPLACES.is_set(it)) {
         return Slots::new();
     }
-    let mut slots = all(picture);
+    let mut slots = group(placement, bindings);
     slots.retain(|_, copies| copies.len() > 1);
     slots
 }
 
 /// For each cluster whose work another copy has taken over, that copy. Update runs update it instead.
-pub(super) fn replaced(picture: &Picture) -> BTreeMap<&str, &Arc<Binding>> {
+pub(super) fn replaced<'a>(
+    placement: &Placement,
+    bindings: &'a [Arc<Binding>],
+    health: HealthOf<'_>,
+) -> BTreeMap<&'a str, &'a Arc<Binding>> {
     let mut found = BTreeMap::new();
-    for copies in shared(picture).into_values() {
+    for copies in shared_among(placement, bindings).into_values() {
         let Some(serving) = copies.iter().find(|it| is_in_service(it)) else {
             continue;
         };
@@ -77,22 +130,13 @@ pub(super) fn replaced(picture: &Picture) -> BTreeMap<&str, &Arc<Binding>> {
             let is_evicting = EVICTING.is_set(copy);
             if FAILED_OVER.is_set(copy)
                 || is_evicting
-                || MOVES_TO.is_set(copy) && is_down(picture, copy)
+                || MOVES_TO.is_set(copy) && health(&copy.spec.target_cluster).is_down()
             {
                 found.insert(copy.spec.target_cluster.as_str(), *serving);
             }
         }
     }
     found
-}
-
-fn is_down(picture: &Picture, binding: &Binding) -> bool {
-    let name = &binding.spec.target_cluster;
-    let mut own = picture
-        .clusters
-        .iter()
-        .filter(|it| it.metadata.name.as_ref() == Some(name));
-    picture.unreachable.contains(name) || own.any(|it| unhealthy(it).is_some())
 }
 
 /// Appends each copy's part in a move to the reason that its entry in the status shows.

@@ -10,7 +10,6 @@ use windlass_status::defaults::EffectiveApply;
 
 use super::context::Context;
 use super::gates::auto_run_record::RecordedVersion;
-use super::slots;
 use super::stored::StoredBinding;
 use super::version::Version;
 use crate::overrides::resolved::{Lists, Resolved};
@@ -90,7 +89,7 @@ impl<'a> Succeeded<'a> {
     fn behind(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
         let picture = self.context.picture;
         // Runs skip a cluster that has failed over. It catches up on its way back.
-        let (replaced, name) = (slots::replaced(picture), picture.placement.name_any());
+        let (replaced, name) = (self.context.replaced(), picture.placement.name_any());
         self.context.selected().filter(move |stored| {
             if replaced.contains_key(stored.cluster) || self.context.is_absent(stored) {
                 return false;

@@ -14,7 +14,6 @@ use windlass_status::runs::{clusters, find, index_used, is, is_changed};
 
 use crate::planner::context::Context;
 use crate::planner::gates::auto_run_record::is_catch_up;
-use crate::planner::slots;
 
 /// What a run does to the clusters of a stage that can be measured.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,8 +35,7 @@ pub(super) struct Stages<'a> {
 
 impl<'a> Stages<'a> {
     pub fn of(context: &Context<'_>, run: &UpdateRun, status: &'a UpdateRunStatus) -> Self {
-        let (picture, unchanged) = (context.picture, unchanged(context, run));
-        let replaced = slots::replaced(picture);
+        let (unchanged, replaced) = (unchanged(context, run), context.replaced());
         let serving = context.selected().filter(|it| {
             let is_lost = it.record.failed_over.is_some() && !context.is_healthy(it.cluster);
             !is_lost && !replaced.contains_key(it.cluster) && !context.is_absent(it)

@@ -66,7 +66,7 @@ pub(super) fn note<'a>(context: &Context<'a>, run: &UpdateRun, input: &mut RunIn
     let picture = context.picture;
     let snapshot =
         index_used(run).map(|index| master_snapshot(&picture.placement.name_any(), index));
-    let replaced = slots::replaced(picture);
+    let replaced = context.replaced();
     for name in replaced.keys() {
         input.cluster_mut(name).is_replaced = true;
     }
