@@ -366,6 +366,7 @@ impl Hub {
             authors,
             checks: CheckActor::new(
                 world.clone(),
+                members.clone(),
                 writer.clone(),
                 settings.providers.clone(),
                 &setup.registry,

@@ -38,6 +38,7 @@ use self::prometheus::{Asking, Reply, Servers};
 use self::subject::{Idle, Subject, class_for, run_for};
 use crate::caches::classes::BY_CLASS;
 use crate::endpoint::Secrets;
+use crate::members::Members;
 use crate::observe::checks::{CheckMetrics, CheckSeries};
 use crate::queues::Checks;
 use crate::worker::{self, Next};
@@ -56,6 +57,7 @@ const AWAIT_ANSWERS: Duration = Duration::from_millis(500);
 #[derive(Clone)]
 pub(crate) struct CheckActor {
     world: World,
+    members: Members,
     writer: Writer,
     servers: Servers,
     metrics: CheckMetrics,
@@ -110,6 +112,7 @@ impl Measured {
 impl CheckActor {
     pub fn new(
         world: World,
+        members: Members,
         writer: Writer,
         providers: Providers,
         registry: &Registry,
@@ -121,6 +124,7 @@ impl CheckActor {
             rounds: Arc::default(),
             leads_since: Arc::default(),
             world,
+            members,
             writer,
         })
     }
@@ -170,7 +174,7 @@ impl CheckActor {
             return Ok(Next::Event);
         }
         let class = class_for(&self.world, &run);
-        match Subject::find(&self.world, &object, &run, class.as_deref()) {
+        match Subject::find(&self.world, &self.members, &object, &run, class.as_deref()) {
             Ok(subject) if self.awaits_answers(&subject) => Ok(Next::After(AWAIT_ANSWERS)),
             Ok(subject) => self.advance(&object, &run, &subject).await,
             Err(Idle::ForNow) => Ok(Next::After(LOOK_AGAIN)),

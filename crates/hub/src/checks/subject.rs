@@ -18,14 +18,16 @@ use windlass_gates::check::{Check, Coverage, STUCK_AFTER};
 use windlass_plan::binding_status::kept::kept_record;
 use windlass_plan::cluster::is_push;
 use windlass_plan::owner::placement_of_run;
-use windlass_plan::planner::gates::{check_name, dry_check_name, has_verdict, is_rollback};
-use windlass_plan::record::{EVICTING, FAILED_OVER, MOVES_TO};
+use windlass_plan::planner::gates::{check_name, dry_check_name, is_rollback};
+use windlass_plan::planner::runs::measured::{CopyHealth, MeasuredPlacement, Stages};
+use windlass_plan::record::FAILED_OVER;
 use windlass_plan::removal::selected;
 use windlass_rollout::run::{available_since, measured_stages};
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::runs;
 
 use crate::caches::classes::run_of;
+use crate::members::Members;
 use crate::world::World;
 
 /// A dry run ends after this many measurements if its stage has ended.
@@ -74,6 +76,7 @@ pub(super) fn class_for(world: &World, run: &UpdateRun) -> Option<Arc<Class>> {
 impl<'a> Subject<'a> {
     pub fn find(
         world: &World,
+        members: &Members,
         object: &MetricCheck,
         run: &'a UpdateRun,
         class: Option<&'a Class>,
@@ -88,29 +91,7 @@ impl<'a> Subject<'a> {
         let placement = placement_of_run(run);
         let bindings = world.bindings_of(&placement);
         let updated = Updated::of(world, run, &bindings);
-        let lacks_verdict = |stage: &StageStatus| {
-            let mut all = world.classes.checks_of(run).into_iter();
-            runs::is(&stage.conditions, RunCondition::Succeeded)
-                && !all.any(|it| {
-                    (&it.spec.run_uid, &it.spec.check_name)
-                        == (&object.spec.run_uid, &object.spec.check_name)
-                        && it.spec.stage_name == stage.stage_name
-                        && it.spec.dry_run == object.spec.dry_run
-                        && has_verdict(&it)
-                })
-        };
-        // The plan knows more about the clusters that will change, so it decides which stage stands in.
-        let is_missing = |name: &String| {
-            let stages = run
-                .status
-                .iter()
-                .flat_map(|it| it.stages_status.iter().flatten());
-            stages
-                .filter(|it| it.stage_name == *name)
-                .all(|it| !updated.shows_change(it) || lacks_verdict(it))
-        };
-        let applies = check.applies_to(&stage.stage_name) || check.stages().iter().any(is_missing);
-        if !applies || is_rollback(run, &bindings) {
+        if is_rollback(run, &bindings) {
             return Err(Idle::ForNow);
         }
         let clusters = Vec::from_iter(
@@ -120,6 +101,9 @@ impl<'a> Subject<'a> {
         );
         if clusters.is_empty() && check.is_dry_run() {
             return Err(Idle::Over);
+        }
+        if !applies(world, members, run, check, stage) {
+            return Err(Idle::ForNow);
         }
         let early = || updated.first_change(stage).map(Coverage::Early);
         let coverage = available_since(stage)
@@ -246,22 +230,41 @@ impl<'a> Updated<'a> {
         })
     }
 
-    /// Whether a stage has a changed cluster that does its own work. A recovered one may still be replaced.
-    fn shows_change(&self, stage: &'a StageStatus) -> bool {
-        self.of_stage(stage).any(|(cluster, binding, _)| {
-            runs::is_changed(cluster)
-                && !(FAILED_OVER.is_set(binding)
-                    || MOVES_TO.is_set(binding)
-                    || EVICTING.is_set(binding))
-        })
-    }
-
     fn first_change(&self, stage: &'a StageStatus) -> Option<Timestamp> {
         let changed = self
             .of_stage(stage)
             .filter(|(cluster, ..)| runs::is_changed(cluster));
         changed.map(|(.., since)| since).min()
     }
+}
+
+/// Whether a check measures a stage, by the planner's rule.
+fn applies(
+    world: &World,
+    members: &Members,
+    run: &UpdateRun,
+    check: &Check,
+    stage: &StageStatus,
+) -> bool {
+    let key = placement_of_run(run);
+    let (Some(placement), Some(status)) = (world.placements.get(&key), &run.status) else {
+        return false;
+    };
+    let placed = MeasuredPlacement {
+        placement: &placement,
+        bindings: &world.bindings_of(&key),
+        checks: &world.classes.checks_of(run),
+        health: &|name| {
+            let member = world.cluster(name);
+            let is_unreachable = member.as_ref().is_some_and(|it| members.is_silent_one(it));
+            CopyHealth::of(member.as_deref(), is_unreachable)
+        },
+        // Only the planner can compare contents. This answer admits every stand-in that it may have asked for.
+        is_unchanged: &|_| true,
+    };
+    let mut all = status.stages_status.iter().flatten();
+    let at = all.position(|it| it.stage_name == stage.stage_name);
+    at.is_some_and(|at| Stages::of(&placed, run, status).applies(check, at))
 }
 
 /// The stage of a check, if it is measured now.

@@ -4,7 +4,7 @@ mod facts;
 mod fallback;
 mod gates;
 mod input;
-mod measured;
+pub mod measured;
 mod notes;
 mod planner;
 mod replacements;

@@ -1,7 +1,7 @@
 //! The gates of one update run, and the metric checks that it needs.
 
 use std::cell::LazyCell;
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
@@ -19,16 +19,14 @@ use windlass_gates::windows::Closed;
 use windlass_rollout::run::{RunGates, Wait, available_since, first_change, measured_stages};
 use windlass_status::runs;
 
-use super::measured::{Effect, Stages};
+use super::measured::{Effect, MeasuredPlacement, Stages, check_object, object_name};
 use crate::planner::cluster::{ClusterPlan, Clusters};
 use crate::planner::context::Context;
 use crate::planner::decisions::skipped_by_run;
 use crate::planner::gates::auto_run_record::is_catch_up;
 use crate::planner::gates::hold::{Change, Hold, HoldScope};
 use crate::planner::gates::report::Note;
-use crate::planner::gates::runs::{
-    check_name, dry_check_name, has_verdict, is_rollback, unknown_stage,
-};
+use crate::planner::gates::runs::{is_rollback, unknown_stage};
 use crate::planner::output::sooner;
 use crate::planner::wanted::{self, Fate};
 
@@ -162,14 +160,12 @@ impl<'a> GatedRun<'a> {
     fn add_checks(&self, status: &UpdateRunStatus, gates: &mut RunGates) -> Option<Timestamp> {
         self.checks().next()?;
         let (now, measured) = (self.context.picture.now, measured_stages(status));
-        let (stages, mut wake_at) = (Stages::of(self.context, self.run, status), None);
+        let (stages, mut wake_at) = (self.stages(status), None);
         for (at, &(stage, effect)) in stages.all.iter().enumerate() {
             let name = &stage.stage_name;
             wake_at = sooner(wake_at, awaits_others(stage).filter(|at| *at > now));
             for check in self.checks_of(&stages, at).filter(|it| !it.is_dry_run()) {
-                let has_stand_in = stages.has_stand_in(at, &|stage| {
-                    self.object(stage, check).is_some_and(has_verdict)
-                });
+                let has_stand_in = stages.has_stand_in(check, at);
                 // A version that has changed a cluster must not succeed unmeasured because that cluster has left.
                 let is_needed =
                     !check.stages().is_empty() || stage.clusters.iter().any(runs::is_changed);
@@ -201,6 +197,22 @@ impl<'a> GatedRun<'a> {
         wake_at
     }
 
+    fn stages<'s>(&self, status: &'s UpdateRunStatus) -> Stages<'s>
+    where
+        'a: 's,
+    {
+        let context = self.context;
+        let unchanged = LazyCell::new(|| unchanged(context, self.run));
+        let placed = MeasuredPlacement {
+            placement: &context.picture.placement,
+            bindings: &context.picture.bindings,
+            checks: &context.gates.checks,
+            health: &|cluster| context.health(cluster),
+            is_unchanged: &|cluster| unchanged.contains(cluster),
+        };
+        Stages::of(&placed, self.run, status)
+    }
+
     fn checks(&self) -> impl Iterator<Item = &'a Check> + use<'a> {
         self.context
             .gates
@@ -211,11 +223,7 @@ impl<'a> GatedRun<'a> {
 
     /// The checks that measure the stage at this position.
     fn checks_of(&self, stages: &Stages<'_>, at: usize) -> impl Iterator<Item = &'a Check> {
-        self.checks().filter(move |check| {
-            stages.applies(check, at, &|stage| {
-                self.object(stage, check).is_some_and(has_verdict)
-            })
-        })
+        self.checks().filter(move |check| stages.applies(check, at))
     }
 
     fn objects(&self) -> impl Iterator<Item = &'a Arc<MetricCheck>> {
@@ -224,9 +232,7 @@ impl<'a> GatedRun<'a> {
     }
 
     fn object(&self, stage: &str, check: &Check) -> Option<&'a MetricCheck> {
-        let name = object_name(self.run, stage, check);
-        let found = self.objects().find(|it| it.name_any() == name);
-        found.map(|object| &**object)
+        check_object(&self.context.gates.checks, self.run, stage, check)
     }
 
     /// A recorded failure counts even if the class has changed or disappeared since.
@@ -273,14 +279,14 @@ impl<'a> GatedRun<'a> {
     }
 
     /// The checks that measure now, each with its stage. A dry run holds no stage, so it goes on after the stage's end.
-    fn active<'s>(&self, status: &'s UpdateRunStatus) -> Vec<(&'s str, &'a Check)> {
+    fn active<'s>(&self, status: &'s UpdateRunStatus) -> Vec<(&'s str, &'a Check)>
+    where
+        'a: 's,
+    {
         if self.checks().next().is_none() {
             return Vec::new();
         }
-        let (stages, measured) = (
-            Stages::of(self.context, self.run, status),
-            measured_stages(status),
-        );
+        let (stages, measured) = (self.stages(status), measured_stages(status));
         let mut active = Vec::new();
         for (at, &(stage, effect)) in stages.all.iter().enumerate() {
             let is_measured = measured.iter().any(|it| std::ptr::eq(*it, stage))
@@ -307,11 +313,14 @@ impl<'a> GatedRun<'a> {
     }
 
     /// The clusters whose checks have not passed yet.
-    pub fn unverified<'s>(&self, status: &'s UpdateRunStatus) -> Vec<&'s str> {
+    pub fn unverified<'s>(&self, status: &'s UpdateRunStatus) -> Vec<&'s str>
+    where
+        'a: 's,
+    {
         if self.checks().next().is_none() {
             return Vec::new();
         }
-        let (stages, mut names) = (Stages::of(self.context, self.run, status), Vec::new());
+        let (stages, mut names) = (self.stages(status), Vec::new());
         for (at, &(stage, _)) in stages.all.iter().enumerate() {
             let all =
                 Coverage::Complete(available_since(stage).unwrap_or(self.context.picture.now));
@@ -364,11 +373,16 @@ impl<'a> GatedRun<'a> {
     }
 }
 
-fn object_name(run: &UpdateRun, stage: &str, check: &Check) -> String {
-    match check.is_dry_run() {
-        true => dry_check_name(run, stage, check.name()),
-        false => check_name(run, stage, check.name()),
-    }
+/// The clusters whose bindings have the content that the run gives them.
+fn unchanged<'a>(context: &Context<'a>, run: &UpdateRun) -> HashSet<&'a str> {
+    let entries: HashMap<&str, _> = runs::clusters(run)
+        .map(|it| (&*it.cluster_name, it))
+        .collect();
+    let found = context.stored.iter().filter(|stored| {
+        let entry = entries.get(stored.cluster);
+        entry.is_some_and(|it| context.is_unchanged_by(run, it, stored))
+    });
+    found.map(|it| it.cluster).collect()
 }
 
 fn new_check(run: &UpdateRun, stage: &str, check: &Check) -> MetricCheck {

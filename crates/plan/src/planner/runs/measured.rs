@@ -1,19 +1,48 @@
 //! Which stages of a run a check measures: those that it names. If one of them changes no cluster that is still there,
 //! it also measures the first stage that does. That covers a stage that is empty, unchanged or failed over, and one
 //! that has ended without a verdict while its clusters were away.
+//!
+//! The planner and the actor that measures both ask [`Stages::applies`]. If they disagreed, a run would wait forever.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
+use std::sync::Arc;
 
 use windlass_api::conditions::{RunCondition, Status};
 use windlass_api::names::master_snapshot;
 use windlass_api::run::{ClusterStatus, StageStatus, UpdateRunStatus};
-use windlass_api::scoped::UpdateRun;
+use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun};
 use windlass_gates::check::Check;
 use windlass_status::assignment::OverrideSnapshots;
-use windlass_status::runs::{clusters, find, index_used, is, is_changed};
+use windlass_status::runs::{find, index_used, is, is_changed};
 
-use crate::planner::context::Context;
 use crate::planner::gates::auto_run_record::is_catch_up;
+use crate::planner::gates::runs::{check_name, dry_check_name, has_verdict};
+use crate::planner::slots;
+pub use crate::planner::slots::CopyHealth;
+use crate::record::{BindingRecord, FAILED_OVER};
+use crate::removal::selected;
+
+/// What decides which stages of a run are measured, besides the run.
+pub struct MeasuredPlacement<'a, 'f> {
+    pub placement: &'a Placement,
+    pub bindings: &'a [Arc<Binding>],
+    /// They may include those of other runs.
+    pub checks: &'a [Arc<MetricCheck>],
+    pub health: &'f dyn Fn(&str) -> CopyHealth,
+    /// Whether a cluster that the run has not started has the run's content already.
+    pub is_unchanged: &'f dyn Fn(&str) -> bool,
+}
+
+impl MeasuredPlacement<'_, '_> {
+    /// Whether a copy has failed over, and its cluster is still away.
+    fn is_away(&self, binding: &Binding) -> bool {
+        FAILED_OVER.get(binding).is_some() && {
+            let health = (self.health)(&binding.spec.target_cluster);
+            matches!(health, CopyHealth::Unhealthy | CopyHealth::Missing)
+                || slots::is_absent(&BindingRecord::of(binding), || health)
+        }
+    }
+}
 
 /// What a run does to the clusters of a stage that can be measured.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -27,20 +56,26 @@ pub(super) enum Effect {
 }
 
 /// The stages of a run, in order.
-pub(super) struct Stages<'a> {
-    pub all: Vec<(&'a StageStatus, Effect)>,
+pub struct Stages<'a> {
+    run: &'a UpdateRun,
+    checks: &'a [Arc<MetricCheck>],
+    pub(super) all: Vec<(&'a StageStatus, Effect)>,
     /// The version has passed its checks before.
     is_catch_up: bool,
 }
 
 impl<'a> Stages<'a> {
-    pub fn of(context: &Context<'_>, run: &UpdateRun, status: &'a UpdateRunStatus) -> Self {
-        let (unchanged, replaced) = (unchanged(context, run), context.replaced());
-        let serving = context.selected().filter(|it| {
-            let is_lost = it.record.failed_over.is_some() && !context.is_healthy(it.cluster);
-            !is_lost && !replaced.contains_key(it.cluster) && !context.is_absent(it)
-        });
-        let serving: HashMap<&str, _> = serving.map(|it| (it.cluster, &it.binding.spec)).collect();
+    #[must_use]
+    pub fn of(
+        placed: &MeasuredPlacement<'a, '_>,
+        run: &'a UpdateRun,
+        status: &'a UpdateRunStatus,
+    ) -> Self {
+        let replaced = slots::replaced(placed.placement, placed.bindings, placed.health);
+        let serving: HashMap<&str, _> = selected(placed.bindings)
+            .filter(|it| !placed.is_away(it) && !replaced.contains_key(&*it.spec.target_cluster))
+            .map(|it| (&*it.spec.target_cluster, &it.spec))
+            .collect();
         let snapshot = index_used(run).map(|it| master_snapshot(&run.spec.placement_name, it));
         let effect = |entry: &ClusterStatus| {
             let (name, list) = (&*entry.cluster_name, &entry.conditions);
@@ -59,7 +94,7 @@ impl<'a> Stages<'a> {
                 Effect::Changed
             } else if is_changed(entry) {
                 Effect::WillChange
-            } else if is(list, RunCondition::Started) || unchanged.contains(name) {
+            } else if is(list, RunCondition::Started) || (placed.is_unchanged)(name) {
                 Effect::Unchanged
             } else {
                 Effect::WillChange
@@ -73,6 +108,8 @@ impl<'a> Stages<'a> {
             )
         });
         Self {
+            run,
+            checks: placed.checks,
             all: stages.collect(),
             is_catch_up: is_catch_up(run),
         }
@@ -85,13 +122,18 @@ impl<'a> Stages<'a> {
         })
     }
 
-    /// Whether a check measures the stage at this position. `has_measured` says whether it has a verdict on a stage.
-    pub fn applies(&self, check: &Check, at: usize, has_measured: &dyn Fn(&str) -> bool) -> bool {
+    fn has_measured(&self, check: &Check, stage: &StageStatus) -> bool {
+        check_object(self.checks, self.run, &stage.stage_name, check).is_some_and(has_verdict)
+    }
+
+    /// Whether a check measures the stage at this position.
+    #[must_use]
+    pub fn applies(&self, check: &Check, at: usize) -> bool {
         let Some((stage, effect)) = self.all.get(at) else {
             return false;
         };
         let counts = |stage: &StageStatus| {
-            !is(&stage.conditions, RunCondition::Succeeded) || has_measured(&stage.stage_name)
+            !is(&stage.conditions, RunCondition::Succeeded) || self.has_measured(check, stage)
         };
         let is_missing = |name: &String| {
             !self
@@ -104,24 +146,92 @@ impl<'a> Stages<'a> {
                 && check.stages().iter().any(is_missing)
                 && !self
                     .changing()
-                    .any(|(other, it)| other < at && has_measured(&it.stage_name))
+                    .any(|(other, it)| other < at && self.has_measured(check, it))
     }
 
     /// Whether another stage can show the version if the one at this position has lost its clusters.
-    pub fn has_stand_in(&self, at: usize, has_measured: &dyn Fn(&str) -> bool) -> bool {
+    pub(super) fn has_stand_in(&self, check: &Check, at: usize) -> bool {
         self.is_catch_up
             || self
                 .changing()
-                .any(|(other, it)| other > at || other < at && has_measured(&it.stage_name))
+                .any(|(other, it)| other > at || other < at && self.has_measured(check, it))
     }
 }
 
-/// The clusters whose bindings have the content that the run gives them.
-fn unchanged<'a>(context: &Context<'a>, run: &UpdateRun) -> HashSet<&'a str> {
-    let entries: HashMap<&str, _> = clusters(run).map(|it| (&*it.cluster_name, it)).collect();
-    let found = context.stored.iter().filter(|stored| {
-        let entry = entries.get(stored.cluster);
-        entry.is_some_and(|it| context.is_unchanged_by(run, it, stored))
-    });
-    found.map(|it| it.cluster).collect()
+/// The object that has the measurements of a check on a stage of a run.
+pub(super) fn check_object<'a>(
+    all: &'a [Arc<MetricCheck>],
+    run: &UpdateRun,
+    stage: &str,
+    check: &Check,
+) -> Option<&'a MetricCheck> {
+    let name = Some(object_name(run, stage, check));
+    let mut all = all.iter().map(|it| &**it);
+    all.find(|it| it.metadata.name == name && run.metadata.uid.as_ref() == Some(&it.spec.run_uid))
+}
+
+pub(super) fn object_name(run: &UpdateRun, stage: &str, check: &Check) -> String {
+    match check.is_dry_run() {
+        true => dry_check_name(run, stage, check.name()),
+        false => check_name(run, stage, check.name()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, from_value, json};
+    use windlass_gates::Class;
+
+    use super::*;
+
+    /// A stage that has changed the cluster of the same name.
+    fn stage(name: &str) -> Value {
+        let done = json!([{"type": "Succeeded", "status": "True", "reason": "R", "message": "",
+            "lastTransitionTime": "2026-01-01T00:00:00Z"}]);
+        let cluster = json!({"clusterName": name, "previous": {}, "conditions": done});
+        json!({"stageName": name, "clusters": [cluster], "conditions": done})
+    }
+
+    fn binding(name: &str) -> Arc<Binding> {
+        let binding = json!({"metadata": {"name": name}, "spec": {"state": "Bound", "targetCluster": name,
+            "resourceSnapshotName": "p-1-snapshot", "schedulingPolicySnapshotName": "p-0",
+            "clusterDecision": {"clusterName": name, "selected": true, "reason": ""}}});
+        Arc::new(from_value(binding).unwrap())
+    }
+
+    #[test]
+    fn a_stage_stands_in_only_until_an_earlier_one_shows_the_version() {
+        let names = ["a", "b", "c"];
+        let run = json!({"metadata": {"name": "r", "uid": "u"},
+            "spec": {"placementName": "p", "stagedRolloutStrategyName": "s"},
+            "status": {"resourceSnapshotIndexUsed": "1", "stagesStatus": names.map(stage)}});
+        let run: UpdateRun = from_value(run).unwrap();
+        let class = json!({"metadata": {"name": "c"}, "spec": {"checks": [{"name": "errors", "stages": ["a"],
+            "prometheus": {"url": "http://p"}, "query": "up", "max": "1"}]}});
+        let class = Class::new(Arc::new(from_value(class).unwrap())).unwrap();
+        let placement = json!({"metadata": {"name": "p"}, "spec": {"resourceSelectors": []}});
+        let placement: Placement = from_value(placement).unwrap();
+        // Columns: the clusters that are left, the stage that has a verdict, and the stages that are measured.
+        for (left, decided, expected) in [
+            ("a b c", "a", "a"),
+            ("a b c", "b", "ab"),
+            ("b c", "a", "abc"),
+            ("b c", "b", "ab"),
+            ("c", "b", "ac"),
+        ] {
+            let object = json!({"metadata": {"name": check_name(&run, decided, "errors")}, "spec": {"runName": "r",
+                "runUID": "u", "stageName": decided, "checkName": "errors", "skippedBy": "alice"}});
+            let placed = MeasuredPlacement {
+                placement: &placement,
+                bindings: &Vec::from_iter(left.split(' ').map(binding)),
+                checks: &[Arc::new(from_value(object).unwrap())],
+                health: &|_| CopyHealth::Healthy,
+                is_unchanged: &|_| false,
+            };
+            let stages = Stages::of(&placed, &run, run.status.as_ref().unwrap());
+            let measured = (0..names.len()).filter(|at| stages.applies(&class.checks()[0], *at));
+            let measured: String = measured.map(|at| names[at]).collect();
+            assert_eq!(measured, expected, "{left}, {decided}");
+        }
+    }
 }
