@@ -65,10 +65,10 @@ impl Actor {
             if let Some(wait) = self.evictions_wait(picture) {
                 return Ok(Some(wait));
             }
-            let mut gates = self.read_gates(picture, None);
-            gates.workloads.clone_from(&state.workloads);
-            plan.evictions = evictions::plan(picture, &gates, &plan.latest);
+            let gates = self.read_gates(state, None);
+            plan.evictions = evictions::plan(&state.picture, &gates, &plan.latest);
         }
+        let picture = &state.picture;
         let open = &picture.evictions.all;
         self.evict(&picture.key(), &plan.evictions, open, &picture.bindings)
             .await

@@ -1,107 +1,150 @@
 //! Reads the class and the dependencies of a placement, and writes its automatic runs and metric checks.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::class::{AUTO_RUN_RECORD, dependencies_of};
+use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStrategy};
 use windlass_cluster::ApiError;
 use windlass_gates::dependencies::{Placements, depends_on};
 use windlass_gates::{Class, Problem};
+use windlass_plan::brake::Brake;
 use windlass_plan::overrides::version::Version;
-use windlass_plan::placement::gates::Source;
 use windlass_plan::planner::gates::lag::Lag;
-use windlass_plan::planner::gates::{GatePlan, Gates};
+use windlass_plan::planner::gates::{GatePlan, GateSource, Gates, PreviousPlan};
 use windlass_plan::planner::picture::Picture;
+use windlass_plan::workloads::Workloads;
 
 use super::actor::Actor;
-use super::state::ReadClass;
+use super::state::{ReadClass, State};
 use crate::caches::scoped::get_live;
 use crate::world::{CachedPlacements, World};
 
-/// The hub's caches as the source of the gates of the placement with this key. A class that was read before wins.
-struct Cached<'a>(&'a World, &'a ObjectKey, Option<&'a ReadClass>);
+/// The hub's caches and memory as the source of a placement's gates.
+struct CachedGates<'a> {
+    actor: &'a Actor,
+    world: &'a World,
+    state: &'a State,
+    key: &'a ObjectKey,
+    /// A class that was read before. It wins over the cache.
+    class: Option<&'a ReadClass>,
+}
 
-impl Placements for Cached<'_> {
+impl Placements for CachedGates<'_> {
     fn placement(&self, key: &ObjectKey) -> Option<Arc<Placement>> {
-        CachedPlacements(self.0).placement(key)
+        CachedPlacements(self.world).placement(key)
     }
 
     fn placement_of_addon(&self, addon: &str) -> Option<String> {
-        CachedPlacements(self.0).placement_of_addon(addon)
+        CachedPlacements(self.world).placement_of_addon(addon)
     }
 }
 
-impl Source for Cached<'_> {
+impl GateSource for CachedGates<'_> {
     fn class(&self, name: &str) -> Result<Arc<Class>, Problem> {
-        self.2.cloned().unwrap_or_else(|| self.0.classes.get(name))
+        self.class
+            .cloned()
+            .unwrap_or_else(|| self.world.classes.get(name))
     }
 
     fn bindings(&self, placement: &ObjectKey) -> Vec<Arc<Binding>> {
-        self.0.queues.dependents.follow_bindings(self.1, placement);
-        self.0.bindings_of(placement)
+        self.world
+            .queues
+            .dependents
+            .follow_bindings(self.key, placement);
+        self.world.bindings_of(placement)
     }
 
     fn runs(&self, placement: &ObjectKey) -> Vec<Arc<UpdateRun>> {
-        self.0.runs.of(placement)
+        self.world.runs.of(placement)
     }
 
     fn checks(&self, run: &UpdateRun) -> Vec<Arc<MetricCheck>> {
-        self.0.classes.checks_of(run)
+        self.world.classes.checks_of(run)
     }
 
     fn strategy(&self, key: &ObjectKey) -> Option<Arc<UpdateStrategy>> {
-        self.0.classes.strategy(key)
+        self.world.classes.strategy(key)
     }
 
     fn override_snapshot(&self, key: &ObjectKey) -> Option<Version> {
-        self.0.overrides.version(key)
+        self.world.overrides.version(key)
     }
 
     fn last_valid_class(&self, name: &str) -> Option<Arc<Class>> {
-        self.0.classes.usable(name)
+        self.world.classes.usable(name)
     }
 
     fn lag(&self, placement: &ObjectKey) -> Arc<Lag> {
-        let queues = &self.0.queues;
+        let queues = &self.world.queues;
         queues
             .dependents
             .lag_of(placement, || queues.placements.add(placement.clone()))
     }
 
     fn dependents(&self) -> Vec<ObjectKey> {
-        self.0.queues.dependents.follow_graph(self.1);
-        let all = self.0.placements.list().into_iter();
-        all.filter(|it| depends_on(it, self.1, self))
+        self.world.queues.dependents.follow_graph(self.key);
+        let all = self.world.placements.list().into_iter();
+        all.filter(|it| depends_on(it, self.key, self))
             .map(|it| ObjectKey::of(&*it))
             .collect()
     }
 
     fn has_dependents(&self) -> bool {
-        self.0.queues.dependents.is_dependency(self.1)
+        self.world.queues.dependents.is_dependency(self.key)
+    }
+
+    fn workloads(&self) -> Option<Arc<Workloads>> {
+        self.state.workloads.clone()
+    }
+
+    fn brake(&self, _: &Picture) -> Brake {
+        self.world.queues.failovers.brake()
+    }
+
+    fn confirmed_failovers(&self) -> BTreeSet<String> {
+        self.world.queues.failovers.confirmed()
+    }
+
+    fn open_evictions(&self, _: &Picture) -> Vec<Arc<Eviction>> {
+        self.actor.open_evictions(self.key)
+    }
+
+    fn previous_plan(&self) -> PreviousPlan {
+        let memory = self.actor.memory.get(self.key);
+        memory.map_or_else(PreviousPlan::default, |it| PreviousPlan {
+            due: it.due_run.clone(),
+            write_error: it.gate_error.clone(),
+        })
+    }
+
+    fn skips_delay(&self) -> bool {
+        false
+    }
+
+    fn is_edit_held(&self) -> bool {
+        self.state.is_edit_held
     }
 }
 
 impl Actor {
-    /// Reads the gates of a picture from the caches.
-    pub(super) fn read_gates(&self, picture: &Picture, class: Option<&ReadClass>) -> Gates {
-        let key = picture.key();
-        if dependencies_of(&*picture.placement).next().is_some() {
-            self.world.queues.dependents.follow_graph(&key);
+    /// Reads the gates of a reconcile from the caches.
+    pub(super) fn read_gates(&self, state: &State, class: Option<&ReadClass>) -> Gates {
+        let key = &state.picture.key();
+        if dependencies_of(&*state.picture.placement).next().is_some() {
+            self.world.queues.dependents.follow_graph(key);
         }
-        let mut gates = Gates::read(picture, &Cached(&self.world, &key, class));
-        gates.brake = self.world.queues.failovers.brake();
-        gates.confirmed = self.world.queues.failovers.confirmed();
-        let open = self.open_evictions(&key);
-        gates.omits_evictions = picture.evictions.all.is_empty() && !open.is_empty();
-        let statuses = open.iter().filter_map(|it| it.status.as_ref());
-        gates.evicting = statuses.filter_map(|it| it.evicting.clone()).collect();
-        if let Some(memory) = self.memory.get(&key).filter(|_| !gates.is_empty()) {
-            gates.due.clone_from(&memory.due_run);
-            gates.write_error.clone_from(&memory.gate_error);
-        }
-        gates
+        let source = CachedGates {
+            actor: self,
+            world: &self.world,
+            state,
+            key,
+            class,
+        };
+        Gates::from_source(&state.picture, &source)
     }
 
     /// Sends the writes of a plan's gates. After a new record, the picture has the written placement.

@@ -143,10 +143,8 @@ impl Actor {
     /// Computes the plan. If the plan needs a fact that costs a request, reads that fact and plans again.
     pub(super) async fn plan(&self, state: &mut State) -> PlacementPlan {
         loop {
-            let mut gates = self.read_gates(&state.picture, state.class.as_ref());
-            gates.workloads.clone_from(&state.workloads);
-            let mut input = Input::new(&state.picture, &gates).with_others(state.clusters.others());
-            input.is_edit_held = state.is_edit_held;
+            let gates = self.read_gates(state, state.class.as_ref());
+            let input = Input::new(&state.picture, &gates).with_others(state.clusters.others());
             let planned = planner::plan(input);
             let mut plan = planned.placement;
             state.gated = planned.gates;

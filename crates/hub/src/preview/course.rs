@@ -3,6 +3,7 @@
 use windlass_api::Condition;
 use windlass_api::extension::without_carrier;
 use windlass_plan::planner::forecast::{self, Forecast};
+use windlass_plan::planner::gates::Gates;
 use windlass_plan::planner::output::PlacementPlan;
 use windlass_plan::planner::picture::Picture;
 use windlass_scheduler::Schedule;
@@ -28,7 +29,7 @@ pub(super) struct Course {
 
 impl Course {
     pub fn of(live: &HubState, broken: &Broken, source: &GateState) -> Self {
-        let gates = forecast::gates(&live.picture, source);
+        let gates = Gates::from_source(&live.picture, source);
         let ended = simulate::gated_rollout(live, broken, &gates);
         let moves = Moves {
             replicas: moves::replicas(

@@ -1,8 +1,10 @@
 //! Reads what the class and the dependencies of a placement refer to. Objects that are applied with the placement
 //! replace those on the hub.
 //!
-//! The hub's own code decides what is needed: [`Gates::read`] runs on what is known, and each object that it asks for
+//! The hub's own code decides what is needed: [`Gates::from_source`] runs on what is known, and each object that it asks for
 //! in vain is read. So a placement without a class and dependencies causes no request.
+
+mod source;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,14 +19,13 @@ use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStr
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once;
-use windlass_gates::dependencies::{Placements, resolve};
+use windlass_gates::dependencies::resolve;
 use windlass_gates::{Class, Problem};
 use windlass_health::Rules;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::placement_of_run;
-use windlass_plan::placement::gates::Source;
 use windlass_plan::planner::forecast;
-use windlass_plan::planner::gates::Gates;
+use windlass_plan::planner::gates::{GateSource, Gates};
 use windlass_plan::workloads::Workloads;
 
 use super::live::list;
@@ -120,7 +121,7 @@ pub async fn read(
     assume_namespace(live, &proposed.placements);
     let mut refused = BTreeMap::new();
     loop {
-        let _ = Gates::read(&live.picture, &state);
+        let _ = Gates::from_source(&live.picture, &state);
         let asked = std::mem::take(state.asked.get_mut());
         let missing: Vec<Item> = asked.difference(&done).cloned().collect();
         if missing.is_empty() {
@@ -132,7 +133,7 @@ pub async fn read(
                     Some(which) => division::read(client, live, which).await?,
                     None => Some(Arc::default()),
                 };
-            if forecast::can_move(&live.picture, &Gates::read(&live.picture, &state)) {
+            if forecast::can_move(&live.picture, &Gates::from_source(&live.picture, &state)) {
                 state
                     .warnings
                     .extend(stored::read_for_moves(client, live).await?);
@@ -190,7 +191,7 @@ pub async fn read_visible(
         gates = state
             .warnings
             .is_empty()
-            .then(|| forecast::gates(&live.picture, &state));
+            .then(|| Gates::from_source(&live.picture, &state));
         workloads = has_class.then(|| state.workloads.unwrap_or_default());
     }
     // The totals can be read only once, because that replaces them with those of the snapshot.
@@ -348,63 +349,6 @@ impl GateState {
 
     fn ask(&self, item: Item) {
         self.asked.lock().insert(item);
-    }
-}
-
-impl Placements for GateState {
-    fn placement(&self, key: &ObjectKey) -> Option<Arc<Placement>> {
-        self.ask(Item::Placement(key.clone()));
-        self.placements.get(key).cloned()
-    }
-
-    fn placement_of_addon(&self, addon: &str) -> Option<String> {
-        self.ask(Item::Addon(addon.to_owned()));
-        self.addons.get(addon).map(name_of)
-    }
-}
-
-impl Source for GateState {
-    fn workloads(&self) -> Option<Arc<Workloads>> {
-        self.workloads.clone()
-    }
-
-    fn dependents(&self) -> Vec<ObjectKey> {
-        self.own
-            .iter()
-            .for_each(|it| self.ask(Item::Dependents(it.clone())));
-        self.dependents.clone()
-    }
-
-    fn class(&self, name: &str) -> Result<Arc<Class>, Problem> {
-        self.ask(Item::Class(name.to_owned()));
-        let found = self.classes.get(name).cloned();
-        found.unwrap_or_else(|| Err(Problem::class_not_found(name)))
-    }
-
-    fn bindings(&self, placement: &ObjectKey) -> Vec<Arc<Binding>> {
-        self.ask(Item::Bindings(placement.clone()));
-        self.bindings.get(placement).cloned().unwrap_or_default()
-    }
-
-    fn runs(&self, placement: &ObjectKey) -> Vec<Arc<UpdateRun>> {
-        self.ask(Item::Runs(placement.clone()));
-        self.runs.clone()
-    }
-
-    fn checks(&self, run: &UpdateRun) -> Vec<Arc<MetricCheck>> {
-        let key = ObjectKey::of(run);
-        self.ask(Item::Checks(key.clone()));
-        self.checks.get(&key).cloned().unwrap_or_default()
-    }
-
-    fn strategy(&self, key: &ObjectKey) -> Option<Arc<UpdateStrategy>> {
-        self.ask(Item::Strategy(key.clone()));
-        self.strategies.get(key).cloned()
-    }
-
-    fn override_snapshot(&self, key: &ObjectKey) -> Option<Version> {
-        self.ask(Item::OverrideSnapshot(key.clone()));
-        self.override_snapshots.get(key).cloned()
     }
 }
 

@@ -11,7 +11,8 @@ use windlass_api::scoped::Binding;
 use windlass_api::text;
 use windlass_cluster::ApiError;
 use windlass_plan::move_plan::Step;
-use windlass_plan::planner::{forecast, moves};
+use windlass_plan::planner::gates::Gates;
+use windlass_plan::planner::moves;
 use windlass_plan::record::shares_of;
 
 use super::gates::GateState;
@@ -135,6 +136,6 @@ pub async fn rebalance(
     allow_volumes: bool,
 ) -> Result<Result<Vec<Route>, String>, ApiError> {
     stored::read_for_moves(client, live).await?;
-    let gates = forecast::gates(&live.picture, gates);
+    let gates = Gates::from_source(&live.picture, gates);
     Ok(moves::rebalance(&live.picture, &gates, allow_volumes))
 }

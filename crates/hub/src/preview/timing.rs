@@ -6,7 +6,8 @@
 use kube::ResourceExt;
 use windlass_api::text;
 use windlass_plan::planner::bindings::Digests;
-use windlass_plan::planner::{self, Input, forecast};
+use windlass_plan::planner::gates::Gates;
+use windlass_plan::planner::{self, Input};
 
 use super::gates::GateState;
 use super::simulate::{holds, is_in_progress};
@@ -20,7 +21,7 @@ pub fn depends_on_timing(live: &HubState, gates: &GateState, rollout: &Rollout) 
         return None;
     }
     let picture = &live.picture;
-    let plan = planner::plan(Input::new(picture, &forecast::gates(picture, gates))).placement;
+    let plan = planner::plan(Input::new(picture, &Gates::from_source(picture, gates))).placement;
     let mut digests = Digests::default();
     let mut racing = Vec::new();
     for binding in &picture.bindings {

@@ -15,7 +15,8 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, text};
 use windlass_gates::dependencies::resolve;
 use windlass_plan::brake::Brake;
-use windlass_plan::planner::{self, Input, forecast};
+use windlass_plan::planner::gates::Gates;
+use windlass_plan::planner::{self, Input};
 use windlass_status::conditions::find;
 use windlass_status::defaults::EffectiveApply;
 
@@ -151,7 +152,7 @@ impl Outage {
     pub fn end_of(&self, mut live: HubState, gates: &GateState, is_changed: bool) -> Option<End> {
         let broken = Broken::new();
         if is_changed {
-            let gates = forecast::gates(&live.picture, gates);
+            let gates = Gates::from_source(&live.picture, gates);
             live.picture = simulate::gated_rollout(&live, &broken, &gates).picture;
         }
         if !self.hits(&live.picture.bindings) {
@@ -159,7 +160,7 @@ impl Outage {
         }
         health::fail(&mut live.picture.clusters, &self.failing, live.picture.now);
         health::silence(&mut live.picture);
-        let gates = forecast::gates(&live.picture, gates);
+        let gates = Gates::from_source(&live.picture, gates);
         let ended = simulate::until(&live, &broken, &gates, None);
         let (before, after) = (&live.picture.bindings, &ended.picture.bindings);
         let mut effect = self.without_failover(&live.picture.placement, after);

@@ -3,6 +3,7 @@
 pub mod bindings;
 pub mod plan;
 pub mod runs;
+mod source;
 
 use std::borrow::Cow;
 
@@ -26,9 +27,10 @@ pub mod evictions {
 
 /// What the gates of a placement would do with a change.
 pub mod forecast {
+    pub use super::source::{gates, settle};
     pub use crate::planner::forecast::{
         Check, ClosedWindow, Forecast, NewClusters, Notice, Run, Settled, Stage, UsedClass,
-        Waiting, add_snapshots, can_move, gates, next_opening, settle,
+        Waiting, add_snapshots, can_move, next_opening,
     };
     use crate::planner::gates::Gates;
     use crate::planner::output::PlacementPlan;
@@ -47,7 +49,7 @@ pub mod forecast {
 
 /// What a placement's class and dependencies add to its picture and to its plan.
 pub mod gates {
-    pub use crate::planner::gates::source::Source;
+    pub use super::source::Source;
     pub use crate::planner::gates::{Due, GatePlan, Gates, check_name, is_rollback};
 }
 

@@ -43,7 +43,7 @@ pub fn plan(input: Input<'_>) -> Plan {
         return plan;
     }
     let (placement, report) = (&mut plan.placement, &mut plan.gates.report);
-    report.is_edit_held = input.is_edit_held;
+    report.is_edit_held = input.gates.is_edit_held;
     report.retained = retention::message(&input.whole.bindings);
     let after = after(input.picture, &placement.bindings);
     placement.evictions = evictions::plan(&after, input.gates, &placement.latest);

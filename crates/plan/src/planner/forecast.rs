@@ -26,11 +26,10 @@ use super::gates::hold::{Change, Held};
 use super::gates::is_rollback;
 use super::gates::report::Note;
 use super::gates::windows::WindowStates;
-use super::gates::{GatePlan, Gates, Source};
+use super::gates::{GatePlan, GateSource, Gates};
 use super::output::PlacementPlan;
 use super::picture::Picture;
 use super::steps::ROLLOUT;
-use crate::brake::Brake;
 use crate::record::{FAILED_OVER, MOVES_TO, REPLACES, REPLICAS};
 use crate::removal::selected;
 use crate::snapshots::{Groups, meta_of};
@@ -127,15 +126,6 @@ pub struct Settled {
     gated: GatePlan,
 }
 
-/// The gates for a preview. The picture must have the whole fleet.
-#[must_use]
-pub fn gates(picture: &Picture, source: &dyn Source) -> Gates {
-    let mut gates = Gates::read(picture, source);
-    gates.skips_delay = true;
-    gates.brake = Brake::of(&picture.clusters);
-    gates
-}
-
 /// Whether a placement can move or divides replicas, or has done so.
 #[must_use]
 pub fn can_move(picture: &Picture, gates: &Gates) -> bool {
@@ -179,16 +169,17 @@ pub fn add_snapshots(picture: &mut Picture, plan: &PlacementPlan) {
 
 /// Takes the steps that come before the next step of an update run. The selection must be known.
 #[must_use]
-pub fn settle(mut picture: Picture, source: &dyn Source) -> Settled {
+pub fn settle(mut picture: Picture, source: &dyn GateSource) -> Settled {
     // Only an automatic run waits for these writes, and under another strategy they would be the rollout itself.
     if picture.is_external() {
-        let first = decide(&Input::new(&picture, &gates(&picture, source)), ROLLOUT).placement;
+        let gates = Gates::from_source(&picture, source);
+        let first = decide(&Input::new(&picture, &gates), ROLLOUT).placement;
         add_snapshots(&mut picture, &first);
         picture.bindings = first.bindings.after(&picture.bindings, picture.now);
     }
     let mut records = 0..RECORDS;
     loop {
-        let gates = gates(&picture, source);
+        let gates = Gates::from_source(&picture, source);
         let Plan {
             placement: plan,
             gates: mut gated,

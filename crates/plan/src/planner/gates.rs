@@ -7,41 +7,35 @@ pub(super) mod hold;
 #[doc(hidden)]
 pub mod lag;
 pub(super) mod move_report;
+mod read;
 pub(super) mod report;
 pub(super) mod runs;
-pub(crate) mod source;
+mod source;
 pub(super) mod windows;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
-use kube_core::ResourceExt;
 use windlass_api::ObjectKey;
-use windlass_api::binding::BindingState;
-use windlass_api::class::{AutoRun, GateReason, class_of, dependencies_of};
-use windlass_api::moves::{MoveCondition, REBALANCE};
-use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStrategy};
-use windlass_gates::dependencies::resolve;
+use windlass_api::class::{AutoRun, class_of};
+use windlass_api::moves::MoveCondition;
+use windlass_api::scoped::{MetricCheck, UpdateRun, UpdateStrategy};
 use windlass_gates::{Class, Problem};
-use windlass_render::data::only_retains;
-use windlass_status::assignment::{Assignment, OverrideSnapshots};
-use windlass_status::freshness::lag;
-use windlass_status::ready::{Facts, Readiness, classify};
 
-use self::auto_run_record::{AutoRunRecord, RecordedVersion, key_of};
+use self::auto_run_record::AutoRunRecord;
 use self::decided::Decided;
 use self::hold::{Change, Hold, Upgrade};
 use self::lag::Lag;
 use self::report::Report;
 pub use self::runs::{check_name, dry_check_name, has_verdict, is_rollback};
-pub(crate) use self::source::Source;
+pub use self::source::{GateSource, PreviousPlan};
 use super::picture::Picture;
 use super::slots;
 use crate::brake::Brake;
 use crate::move_plan::MovePlan;
 use crate::overrides::version::Version;
-use crate::record::{LAST_AVAILABLE, MOVES_TO, PREVIOUS_VERSION, REPLACES};
+use crate::record::LAST_AVAILABLE;
 use crate::removal::selected;
 use crate::workloads::Workloads;
 
@@ -68,6 +62,8 @@ pub struct Gates {
     pub(super) strategy: Option<Arc<UpdateStrategy>>,
     /// The override snapshots of the last version that succeeded, as far as they exist.
     pub(super) succeeded_overrides: BTreeMap<ObjectKey, Version>,
+    /// Whether the selection counts as unknown because an edit is held ([`crate::selection::emptied`]).
+    pub(super) is_edit_held: bool,
     /// [`GatePlan::due`] of the previous plan.
     pub due: Option<Due>,
     /// Plans an automatic run without waiting for further changes. A preview sets this.
@@ -147,115 +143,6 @@ pub struct GatePlan {
 }
 
 impl Gates {
-    /// Reads what the annotations of a placement refer to. Without such annotations, it reads nothing.
-    #[must_use]
-    pub fn read(picture: &Picture, source: &dyn Source) -> Self {
-        let (placement, key) = (&*picture.placement, picture.key());
-        let mut gates = Self {
-            workloads: source.workloads(),
-            decided: Decided::of(picture),
-            has_dependents: source.has_dependents(),
-            ..Self::default()
-        };
-        if dependencies_of(placement).next().is_some() {
-            let read = |found: &Arc<Placement>| Dependency::read(picture, found, source);
-            let found = resolve(placement, source);
-            gates.dependencies = Some(found.map(|all| all.iter().map(read).collect()));
-        }
-        if let Some(name) = class_of(placement) {
-            gates.read_class(picture, name, source);
-        }
-        let is_moving = placement.annotations().contains_key(REBALANCE)
-            || picture.bindings.iter().any(|it| REPLACES.is_set(it));
-        // This reads all placements, so it waits for the end of an outage. No move removes an unreachable copy.
-        let answers = |it: &&&Arc<Binding>| !picture.unreachable.contains(&it.spec.target_cluster);
-        let may_remove = || {
-            slots::shared(picture)
-                .values()
-                .any(|it| it.iter().filter(answers).count() > 1)
-        };
-        if placement.annotations().contains_key(REBALANCE) || may_remove() {
-            gates.dependents = dependents_by_cluster(source);
-        }
-        let needs_runs =
-            gates.has_dependents || gates.auto_run().is_some() || is_moving || gates.has_failover();
-        if picture.is_external() && needs_runs {
-            gates.runs = source.runs(&key);
-        }
-        gates.read_overrides(picture, source);
-        gates
-    }
-
-    fn read_class(&mut self, picture: &Picture, name: &str, source: &dyn Source) {
-        let (key, class) = (picture.key(), source.class(name));
-        if class
-            .as_ref()
-            .is_err_and(|it| it.reason == GateReason::ClassInvalid)
-        {
-            self.last_valid = source
-                .last_valid_class(name)
-                .filter(|it| it.admits(&key).is_ok());
-        }
-        self.class = Some(class.and_then(|class| class.admits(&key).map(|()| class)));
-        let checks = picture.runs.iter().map(|open| source.checks(&open.run));
-        self.checks = checks.flatten().collect();
-        let auto_run = self
-            .class()
-            .and_then(|class| class.spec().auto_run.as_ref());
-        self.strategy = auto_run.and_then(|auto_run| {
-            let strategy = |namespace: &str| {
-                source.strategy(&ObjectKey::namespaced(namespace, &auto_run.strategy_name))
-            };
-            strategy("").or_else(|| strategy(&key.namespace))
-        });
-        self.is_external = picture.is_external();
-    }
-
-    /// Reads the override snapshots that are no longer current, and that no binding may name.
-    fn read_overrides(&mut self, picture: &Picture, source: &dyn Source) {
-        let read = |key: ObjectKey| source.override_snapshot(&key).map(|it| (key, it));
-        let target = self.decided.rollback_target().unwrap_or_default();
-        let mut keys = BTreeSet::from_iter(target.overrides.iter().map(|text| key_of(text)));
-        let entries = picture
-            .runs
-            .iter()
-            .flat_map(|open| windlass_status::runs::clusters(&open.run));
-        for entry in entries {
-            let previous = entry.previous.iter().map(OverrideSnapshots::from);
-            keys.extend(
-                previous
-                    .chain([entry.into()])
-                    .flat_map(OverrideSnapshots::keys),
-            );
-        }
-        if self.has_failover() && slots::is_pick_n(picture) {
-            let earlier = picture
-                .bindings
-                .iter()
-                .flat_map(|it| [LAST_AVAILABLE.get(it), PREVIOUS_VERSION.get(it)]);
-            for version in earlier.flatten() {
-                keys.extend(OverrideSnapshots::from(&version).keys());
-            }
-        }
-        if self.auto_run().is_some() {
-            let record = AutoRunRecord::of(&picture.placement);
-            let succeeded = record
-                .succeeded()
-                .into_iter()
-                .flat_map(RecordedVersion::override_keys);
-            self.succeeded_overrides.extend(succeeded.filter_map(read));
-            keys.extend(
-                record
-                    .preceding
-                    .iter()
-                    .flat_map(RecordedVersion::override_keys),
-            );
-        }
-        self.earlier_overrides.clone_from(&self.succeeded_overrides);
-        self.earlier_overrides
-            .extend(keys.into_iter().filter_map(read));
-    }
-
     /// The placement's class, if it has one that it can use. An invalid class starts no rollout, but everything else
     /// goes on with its last valid form.
     #[must_use]
@@ -278,10 +165,6 @@ impl Gates {
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.class.is_none() && self.dependencies.is_none() && self.holds().next().is_none()
-    }
-
-    fn has_failover(&self) -> bool {
-        self.class().is_some_and(|it| it.failover().is_some())
     }
 
     pub(super) fn has_windows(&self) -> bool {
@@ -363,41 +246,6 @@ impl Gates {
     }
 }
 
-impl Dependency {
-    fn read(picture: &Picture, placement: &Placement, source: &dyn Source) -> Self {
-        let key = ObjectKey::of(placement);
-        let mut bindings = source.bindings(&key);
-        if placement.metadata.deletion_timestamp.is_some() {
-            bindings.clear();
-        }
-        let cluster = |binding: &Arc<Binding>| binding.spec.target_cluster.clone();
-        // A move is about to remove such a copy.
-        let ready = selected(&bindings).filter(|it| is_ready(picture, it) && !MOVES_TO.is_set(it));
-        Self {
-            lag: source.lag(&key),
-            key,
-            placed: selected(&bindings).map(cluster).collect(),
-            ready: ready.map(cluster).collect(),
-        }
-    }
-}
-
-/// For each cluster, a placement that depends on the one of `source`, and has a version there.
-fn dependents_by_cluster(source: &dyn Source) -> BTreeMap<String, ObjectKey> {
-    let mut found = BTreeMap::new();
-    for dependent in source.dependents() {
-        for binding in source
-            .bindings(&dependent)
-            .iter()
-            .filter(|it| !only_retains(it) && !it.spec.resource_snapshot_name.is_empty())
-        {
-            let cluster = binding.spec.target_cluster.clone();
-            found.entry(cluster).or_insert_with(|| dependent.clone());
-        }
-    }
-    found
-}
-
 /// The earlier resource snapshots that a failover would give a replacement. They must not expire.
 pub(super) fn fallbacks(picture: &Picture) -> impl Iterator<Item = String> {
     let mut conditions = picture
@@ -409,25 +257,6 @@ pub(super) fn fallbacks(picture: &Picture) -> impl Iterator<Item = String> {
         && conditions.any(|it| it.type_ == MoveCondition::Failover.as_str());
     let bindings = selected(&picture.bindings).filter(move |_| fails_over);
     bindings.filter_map(|it| LAST_AVAILABLE.get(it)?.resource_snapshot_name)
-}
-
-/// Whether another placement's binding reports that what its current spec asks for is available.
-fn is_ready(picture: &Picture, binding: &Binding) -> bool {
-    let observed = binding.status.as_ref();
-    let observed = observed.and_then(|status| status.observed_digest.as_ref());
-    let facts = Facts {
-        binding,
-        desired_digest: observed.and_then(|digest| digest.parse().ok()),
-        unreachable: picture.is_unknown(&binding.spec.target_cluster),
-        unavailable_period: SignedDuration::ZERO,
-    };
-    binding.spec.state == BindingState::Bound
-        && lag(binding) == 0
-        && !Assignment::of(&binding.spec).apply.reports_diff()
-        && matches!(
-            classify(&facts, picture.now),
-            Readiness::Ready | Readiness::ReadyAt(_)
-        )
 }
 
 /// The resource snapshot that newly selected clusters get, or that a rolling update goes back to. It must not expire.

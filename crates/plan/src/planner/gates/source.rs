@@ -1,19 +1,23 @@
-//! Where gates come from. Other crates name this trait by its released path, because cargo-semver-checks takes a trait
-//! with a hidden path for a sealed one.
+//! Where gates come from: the hub's caches, or the lists of a preview.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use windlass_api::ObjectKey;
+use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::scoped::{Binding, MetricCheck, UpdateRun, UpdateStrategy};
 use windlass_gates::dependencies::Placements;
 use windlass_gates::{Class, Problem};
 
+use super::Due;
 use super::lag::Lag;
+use crate::brake::Brake;
 use crate::overrides::version::Version;
+use crate::planner::picture::Picture;
 use crate::workloads::Workloads;
 
-/// The objects that gates depend on.
-pub trait Source: Placements {
+/// All inputs of the gates of one placement. No method has a default, so that no source can forget one.
+pub trait GateSource: Placements {
     /// The class with this name.
     ///
     /// # Errors
@@ -29,33 +33,35 @@ pub trait Source: Placements {
     fn strategy(&self, key: &ObjectKey) -> Option<Arc<UpdateStrategy>>;
     /// The override snapshot with this key.
     fn override_snapshot(&self, key: &ObjectKey) -> Option<Version>;
-
     /// The value of [`super::Gates::workloads`].
-    fn workloads(&self) -> Option<Arc<Workloads>> {
-        None
-    }
-
+    fn workloads(&self) -> Option<Arc<Workloads>>;
     /// The last valid form of a class that is invalid now.
-    #[doc(hidden)]
-    fn last_valid_class(&self, _name: &str) -> Option<Arc<Class>> {
-        None
-    }
-
-    /// Where a dependency lacks its latest version. Only the hub knows that.
-    #[doc(hidden)]
-    fn lag(&self, _placement: &ObjectKey) -> Arc<Lag> {
-        Arc::default()
-    }
-
+    fn last_valid_class(&self, name: &str) -> Option<Arc<Class>>;
+    /// Where a dependency lacks its latest version.
+    fn lag(&self, dependency: &ObjectKey) -> Arc<Lag>;
     /// The placements that depend directly on this one.
-    #[doc(hidden)]
-    fn dependents(&self) -> Vec<ObjectKey> {
-        Vec::new()
-    }
-
+    fn dependents(&self) -> Vec<ObjectKey>;
     /// Whether another placement needs the [`Lag`] of this one.
-    #[doc(hidden)]
-    fn has_dependents(&self) -> bool {
-        false
-    }
+    fn has_dependents(&self) -> bool;
+    /// The fleet's brake on failovers.
+    fn brake(&self, picture: &Picture) -> Brake;
+    /// The value of [`super::Gates::confirmed`].
+    fn confirmed_failovers(&self) -> BTreeSet<String>;
+    /// The unfinished evictions, including those that the picture leaves out.
+    fn open_evictions(&self, picture: &Picture) -> Vec<Arc<Eviction>>;
+    /// What the previous plan has left for this one.
+    fn previous_plan(&self) -> PreviousPlan;
+    /// The value of [`super::Gates::skips_delay`].
+    fn skips_delay(&self) -> bool;
+    /// Whether the selection counts as unknown because an edit is held ([`crate::selection::emptied`]).
+    fn is_edit_held(&self) -> bool;
+}
+
+/// What the hub remembers of a placement's previous plan. By default, there was none.
+#[derive(Default)]
+pub struct PreviousPlan {
+    /// The automatic run or the rolling update that it needed.
+    pub due: Option<Due>,
+    /// Why its writes have failed, if they have.
+    pub write_error: Option<String>,
 }

@@ -1,0 +1,113 @@
+//! What a preview has read, as the source of its gates.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use windlass_api::ObjectKey;
+use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
+use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStrategy};
+use windlass_gates::dependencies::Placements;
+use windlass_gates::{Class, Problem};
+use windlass_plan::brake::Brake;
+use windlass_plan::overrides::version::Version;
+use windlass_plan::planner::gates::lag::Lag;
+use windlass_plan::planner::gates::{GateSource, PreviousPlan};
+use windlass_plan::planner::picture::Picture;
+use windlass_plan::workloads::Workloads;
+
+use super::{GateState, Item};
+use crate::caches::addons::name_of;
+
+impl Placements for GateState {
+    fn placement(&self, key: &ObjectKey) -> Option<Arc<Placement>> {
+        self.ask(Item::Placement(key.clone()));
+        self.placements.get(key).cloned()
+    }
+
+    fn placement_of_addon(&self, addon: &str) -> Option<String> {
+        self.ask(Item::Addon(addon.to_owned()));
+        self.addons.get(addon).map(name_of)
+    }
+}
+
+impl GateSource for GateState {
+    fn workloads(&self) -> Option<Arc<Workloads>> {
+        self.workloads.clone()
+    }
+
+    fn dependents(&self) -> Vec<ObjectKey> {
+        self.own
+            .iter()
+            .for_each(|it| self.ask(Item::Dependents(it.clone())));
+        self.dependents.clone()
+    }
+
+    fn class(&self, name: &str) -> Result<Arc<Class>, Problem> {
+        self.ask(Item::Class(name.to_owned()));
+        let found = self.classes.get(name).cloned();
+        found.unwrap_or_else(|| Err(Problem::class_not_found(name)))
+    }
+
+    fn bindings(&self, placement: &ObjectKey) -> Vec<Arc<Binding>> {
+        self.ask(Item::Bindings(placement.clone()));
+        self.bindings.get(placement).cloned().unwrap_or_default()
+    }
+
+    fn runs(&self, placement: &ObjectKey) -> Vec<Arc<UpdateRun>> {
+        self.ask(Item::Runs(placement.clone()));
+        self.runs.clone()
+    }
+
+    fn checks(&self, run: &UpdateRun) -> Vec<Arc<MetricCheck>> {
+        let key = ObjectKey::of(run);
+        self.ask(Item::Checks(key.clone()));
+        self.checks.get(&key).cloned().unwrap_or_default()
+    }
+
+    fn strategy(&self, key: &ObjectKey) -> Option<Arc<UpdateStrategy>> {
+        self.ask(Item::Strategy(key.clone()));
+        self.strategies.get(key).cloned()
+    }
+
+    fn override_snapshot(&self, key: &ObjectKey) -> Option<Version> {
+        self.ask(Item::OverrideSnapshot(key.clone()));
+        self.override_snapshots.get(key).cloned()
+    }
+
+    fn last_valid_class(&self, _: &str) -> Option<Arc<Class>> {
+        None
+    }
+
+    fn lag(&self, _: &ObjectKey) -> Arc<Lag> {
+        Arc::default()
+    }
+
+    fn has_dependents(&self) -> bool {
+        false
+    }
+
+    fn brake(&self, picture: &Picture) -> Brake {
+        Brake::of(&picture.clusters)
+    }
+
+    /// The brake of a preview has no start, so every permission counts without a confirmation.
+    fn confirmed_failovers(&self) -> BTreeSet<String> {
+        BTreeSet::new()
+    }
+
+    fn open_evictions(&self, _: &Picture) -> Vec<Arc<Eviction>> {
+        Vec::new()
+    }
+
+    fn previous_plan(&self) -> PreviousPlan {
+        PreviousPlan::default()
+    }
+
+    fn skips_delay(&self) -> bool {
+        true
+    }
+
+    fn is_edit_held(&self) -> bool {
+        false
+    }
+}

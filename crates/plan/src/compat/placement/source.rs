@@ -1,0 +1,188 @@
+//! The released source of gates. It has only some of their inputs.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use windlass_api::ObjectKey;
+use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
+use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStrategy};
+use windlass_gates::dependencies::Placements;
+use windlass_gates::{Class, Problem};
+
+use crate::brake::Brake;
+use crate::overrides::version::Version;
+use crate::planner::forecast::{self, Settled};
+use crate::planner::gates::lag::Lag;
+use crate::planner::gates::{GateSource, Gates, PreviousPlan};
+use crate::planner::picture::Picture;
+use crate::workloads::Workloads;
+
+/// The objects that gates depend on.
+pub trait Source: Placements {
+    /// The class with this name.
+    ///
+    /// # Errors
+    /// It is missing or invalid, or can't be read.
+    fn class(&self, name: &str) -> Result<Arc<Class>, Problem>;
+    /// The bindings of a placement.
+    fn bindings(&self, placement: &ObjectKey) -> Vec<Arc<Binding>>;
+    /// All update runs of a placement, including those that have ended.
+    fn runs(&self, placement: &ObjectKey) -> Vec<Arc<UpdateRun>>;
+    /// The metric checks of an update run.
+    fn checks(&self, run: &UpdateRun) -> Vec<Arc<MetricCheck>>;
+    /// The update strategy with this key.
+    fn strategy(&self, key: &ObjectKey) -> Option<Arc<UpdateStrategy>>;
+    /// The override snapshot with this key.
+    fn override_snapshot(&self, key: &ObjectKey) -> Option<Version>;
+
+    /// The value of [`Gates::workloads`].
+    fn workloads(&self) -> Option<Arc<Workloads>> {
+        None
+    }
+
+    /// The placements that depend directly on this one.
+    #[doc(hidden)]
+    fn dependents(&self) -> Vec<ObjectKey> {
+        Vec::new()
+    }
+}
+
+// The source of previews was released as a `Source`.
+impl<T: GateSource> Source for T {
+    fn class(&self, name: &str) -> Result<Arc<Class>, Problem> {
+        GateSource::class(self, name)
+    }
+
+    fn bindings(&self, placement: &ObjectKey) -> Vec<Arc<Binding>> {
+        GateSource::bindings(self, placement)
+    }
+
+    fn runs(&self, placement: &ObjectKey) -> Vec<Arc<UpdateRun>> {
+        GateSource::runs(self, placement)
+    }
+
+    fn checks(&self, run: &UpdateRun) -> Vec<Arc<MetricCheck>> {
+        GateSource::checks(self, run)
+    }
+
+    fn strategy(&self, key: &ObjectKey) -> Option<Arc<UpdateStrategy>> {
+        GateSource::strategy(self, key)
+    }
+
+    fn override_snapshot(&self, key: &ObjectKey) -> Option<Version> {
+        GateSource::override_snapshot(self, key)
+    }
+
+    fn workloads(&self) -> Option<Arc<Workloads>> {
+        GateSource::workloads(self)
+    }
+
+    fn dependents(&self) -> Vec<ObjectKey> {
+        GateSource::dependents(self)
+    }
+}
+
+impl Gates {
+    /// Reads what the annotations of a placement refer to. Without such annotations, it reads nothing.
+    #[must_use]
+    pub fn read(picture: &Picture, source: &dyn Source) -> Self {
+        let mut gates = gates(picture, source);
+        (gates.skips_delay, gates.brake) = (false, Brake::default());
+        gates
+    }
+}
+
+/// The gates for a preview. The picture must have the whole fleet.
+#[must_use]
+pub fn gates(picture: &Picture, source: &dyn Source) -> Gates {
+    Gates::from_source(picture, &ReleasedSource(source))
+}
+
+/// Takes the steps that come before the next step of an update run. The selection must be known.
+#[must_use]
+pub fn settle(picture: Picture, source: &dyn Source) -> Settled {
+    forecast::settle(picture, &ReleasedSource(source))
+}
+
+/// A [`Source`] as the source of a preview.
+struct ReleasedSource<'a>(&'a dyn Source);
+
+impl Placements for ReleasedSource<'_> {
+    fn placement(&self, key: &ObjectKey) -> Option<Arc<Placement>> {
+        self.0.placement(key)
+    }
+
+    fn placement_of_addon(&self, addon: &str) -> Option<String> {
+        self.0.placement_of_addon(addon)
+    }
+}
+
+impl GateSource for ReleasedSource<'_> {
+    fn class(&self, name: &str) -> Result<Arc<Class>, Problem> {
+        self.0.class(name)
+    }
+
+    fn bindings(&self, placement: &ObjectKey) -> Vec<Arc<Binding>> {
+        self.0.bindings(placement)
+    }
+
+    fn runs(&self, placement: &ObjectKey) -> Vec<Arc<UpdateRun>> {
+        self.0.runs(placement)
+    }
+
+    fn checks(&self, run: &UpdateRun) -> Vec<Arc<MetricCheck>> {
+        self.0.checks(run)
+    }
+
+    fn strategy(&self, key: &ObjectKey) -> Option<Arc<UpdateStrategy>> {
+        self.0.strategy(key)
+    }
+
+    fn override_snapshot(&self, key: &ObjectKey) -> Option<Version> {
+        self.0.override_snapshot(key)
+    }
+
+    fn workloads(&self) -> Option<Arc<Workloads>> {
+        self.0.workloads()
+    }
+
+    fn dependents(&self) -> Vec<ObjectKey> {
+        self.0.dependents()
+    }
+
+    fn last_valid_class(&self, _: &str) -> Option<Arc<Class>> {
+        None
+    }
+
+    fn lag(&self, _: &ObjectKey) -> Arc<Lag> {
+        Arc::default()
+    }
+
+    fn has_dependents(&self) -> bool {
+        false
+    }
+
+    fn brake(&self, picture: &Picture) -> Brake {
+        Brake::of(&picture.clusters)
+    }
+
+    fn confirmed_failovers(&self) -> BTreeSet<String> {
+        BTreeSet::new()
+    }
+
+    fn open_evictions(&self, _: &Picture) -> Vec<Arc<Eviction>> {
+        Vec::new()
+    }
+
+    fn previous_plan(&self) -> PreviousPlan {
+        PreviousPlan::default()
+    }
+
+    fn skips_delay(&self) -> bool {
+        true
+    }
+
+    fn is_edit_held(&self) -> bool {
+        false
+    }
+}

@@ -1,0 +1,233 @@
+//! The one reader of gates, for the hub and for previews.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use jiff::SignedDuration;
+use kube_core::ResourceExt;
+use windlass_api::ObjectKey;
+use windlass_api::binding::BindingState;
+use windlass_api::class::{AutoRun, GateReason, class_of, dependencies_of};
+use windlass_api::collections::CollectMap;
+use windlass_api::moves::REBALANCE;
+use windlass_api::scoped::{Binding, Placement, UpdateStrategy};
+use windlass_gates::dependencies::resolve;
+use windlass_gates::{Class, Problem};
+use windlass_render::data::only_retains;
+use windlass_status::assignment::{Assignment, OverrideSnapshots};
+use windlass_status::freshness::lag;
+use windlass_status::ready::{Facts, Readiness, classify};
+
+use super::auto_run_record::{AutoRunRecord, RecordedVersion, key_of};
+use super::decided::Decided;
+use super::source::{GateSource, PreviousPlan};
+use super::{Dependency, Gates};
+use crate::overrides::version::Version;
+use crate::planner::picture::Picture;
+use crate::planner::slots;
+use crate::record::{LAST_AVAILABLE, MOVES_TO, PREVIOUS_VERSION, REPLACES};
+use crate::removal::selected;
+
+impl Gates {
+    /// Reads the gates of a picture. It asks only for the objects that the placement needs, because each costs a
+    /// preview a request.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn from_source(picture: &Picture, source: &dyn GateSource) -> Self {
+        let (placement, key) = (&*picture.placement, picture.key());
+        let (decided, has_dependents) = (Decided::of(picture), source.has_dependents());
+        let dependencies = dependencies(picture, source);
+        let admitted = |class: Arc<Class>| class.admits(&key).map(|()| class);
+        let class = class_of(placement).map(|name| source.class(name).and_then(admitted));
+        let is_invalid = matches!(&class, Some(Err(it)) if it.reason == GateReason::ClassInvalid);
+        let invalid = class_of(placement).filter(|_| is_invalid);
+        let last_valid = invalid.and_then(|name| admitted(source.last_valid_class(name)?).ok());
+        let usable = class.iter().flatten().next().or(last_valid.as_ref());
+        let auto_run = usable.and_then(|it| it.spec().auto_run.as_ref());
+        let has_failover = usable.is_some_and(|it| it.failover().is_some());
+        let needs_runs = picture.is_external()
+            && (has_dependents || auto_run.is_some() || has_failover || is_moving(picture));
+        let record = auto_run
+            .filter(|_| picture.is_external())
+            .map(|_| AutoRunRecord::of(placement));
+        let succeeded = record.iter().filter_map(AutoRunRecord::succeeded);
+        let succeeded_overrides =
+            existing(succeeded.flat_map(RecordedVersion::override_keys), source);
+        let mut earlier = overrides_to_return_to(picture, &decided, record.as_ref());
+        if has_failover {
+            earlier.extend(overrides_to_fail_over_with(picture));
+        }
+        let mut earlier_overrides = existing(earlier, source);
+        earlier_overrides.extend(succeeded_overrides.clone());
+        let checked = picture.runs.iter().filter(|_| class.is_some());
+        let evictions = source.open_evictions(picture);
+        let evicting = evictions
+            .iter()
+            .filter_map(|it| it.status.as_ref()?.evicting.clone());
+        let PreviousPlan { due, write_error } = source.previous_plan();
+        // This names every field, so that a new one needs a source.
+        let mut gates = Self {
+            is_external: class.is_some() && picture.is_external(),
+            checks: checked.flat_map(|open| source.checks(&open.run)).collect(),
+            strategy: auto_run.and_then(|it| strategy(it, &key, source)),
+            dependents: dependents_by_cluster(picture, source),
+            runs: if needs_runs {
+                source.runs(&key)
+            } else {
+                Vec::new()
+            },
+            is_edit_held: source.is_edit_held(),
+            skips_delay: source.skips_delay(),
+            workloads: source.workloads(),
+            brake: source.brake(picture),
+            confirmed: source.confirmed_failovers(),
+            omits_evictions: picture.evictions.all.is_empty() && !evictions.is_empty(),
+            evicting: evicting.collect(),
+            class,
+            last_valid,
+            decided,
+            has_dependents,
+            dependencies,
+            earlier_overrides,
+            succeeded_overrides,
+            due,
+            write_error,
+        };
+        // The previous plan may have had a class that is now removed.
+        if gates.is_empty() {
+            (gates.due, gates.write_error) = (None, None);
+        }
+        gates
+    }
+}
+
+fn dependencies(
+    picture: &Picture,
+    source: &dyn GateSource,
+) -> Option<Result<Vec<Dependency>, Problem>> {
+    dependencies_of(&*picture.placement).next()?;
+    let read = |found: &Arc<Placement>| Dependency::read(picture, found, source);
+    Some(resolve(&picture.placement, source).map(|all| all.iter().map(read).collect()))
+}
+
+fn strategy(
+    auto_run: &AutoRun,
+    placement: &ObjectKey,
+    source: &dyn GateSource,
+) -> Option<Arc<UpdateStrategy>> {
+    let find = |namespace: &str| {
+        source.strategy(&ObjectKey::namespaced(namespace, &auto_run.strategy_name))
+    };
+    find("").or_else(|| find(&placement.namespace))
+}
+
+fn is_moving(picture: &Picture) -> bool {
+    picture.placement.annotations().contains_key(REBALANCE)
+        || picture.bindings.iter().any(|it| REPLACES.is_set(it))
+}
+
+/// The override snapshots that a rollback, the open runs and the record's preceding version name.
+fn overrides_to_return_to(
+    picture: &Picture,
+    decided: &Decided,
+    record: Option<&AutoRunRecord>,
+) -> BTreeSet<ObjectKey> {
+    let target = decided.rollback_target().unwrap_or_default();
+    let mut keys = BTreeSet::from_iter(target.overrides.iter().map(|text| key_of(text)));
+    let runs = picture.runs.iter();
+    for entry in runs.flat_map(|open| windlass_status::runs::clusters(&open.run)) {
+        let previous = entry.previous.iter().map(OverrideSnapshots::from);
+        let both = previous.chain([entry.into()]);
+        keys.extend(both.flat_map(OverrideSnapshots::keys));
+    }
+    let preceding = record.iter().flat_map(|it| it.preceding.iter());
+    keys.extend(preceding.flat_map(RecordedVersion::override_keys));
+    keys
+}
+
+/// The override snapshots of the earlier versions that a replacement may get.
+fn overrides_to_fail_over_with(picture: &Picture) -> BTreeSet<ObjectKey> {
+    let mut keys = BTreeSet::new();
+    if slots::is_pick_n(picture) {
+        let versions = |it: &Arc<Binding>| [LAST_AVAILABLE.get(it), PREVIOUS_VERSION.get(it)];
+        for version in picture.bindings.iter().flat_map(versions).flatten() {
+            keys.extend(OverrideSnapshots::from(&version).keys());
+        }
+    }
+    keys
+}
+
+/// The override snapshots with these keys, as far as they exist.
+fn existing(
+    keys: impl IntoIterator<Item = ObjectKey>,
+    source: &dyn GateSource,
+) -> BTreeMap<ObjectKey, Version> {
+    let read = |key: ObjectKey| source.override_snapshot(&key).map(|it| (key, it));
+    keys.into_iter().filter_map(read).collect_map()
+}
+
+impl Dependency {
+    fn read(picture: &Picture, placement: &Placement, source: &dyn GateSource) -> Self {
+        let key = ObjectKey::of(placement);
+        let mut bindings = source.bindings(&key);
+        if placement.metadata.deletion_timestamp.is_some() {
+            bindings.clear();
+        }
+        let cluster = |binding: &Arc<Binding>| binding.spec.target_cluster.clone();
+        // A move is about to remove such a copy.
+        let ready = selected(&bindings).filter(|it| is_ready(picture, it) && !MOVES_TO.is_set(it));
+        Self {
+            lag: source.lag(&key),
+            key,
+            placed: selected(&bindings).map(cluster).collect(),
+            ready: ready.map(cluster).collect(),
+        }
+    }
+}
+
+/// For each cluster, a placement that depends on this one, and has a version there.
+fn dependents_by_cluster(
+    picture: &Picture,
+    source: &dyn GateSource,
+) -> BTreeMap<String, ObjectKey> {
+    let mut found = BTreeMap::new();
+    // This reads all placements, so it waits for the end of an outage. No move removes an unreachable copy.
+    let answers = |it: &&&Arc<Binding>| !picture.unreachable.contains(&it.spec.target_cluster);
+    let may_remove = picture.placement.annotations().contains_key(REBALANCE)
+        || slots::shared(picture)
+            .values()
+            .any(|it| it.iter().filter(answers).count() > 1);
+    if !may_remove {
+        return found;
+    }
+    for dependent in source.dependents() {
+        for binding in source
+            .bindings(&dependent)
+            .iter()
+            .filter(|it| !only_retains(it) && !it.spec.resource_snapshot_name.is_empty())
+        {
+            let cluster = binding.spec.target_cluster.clone();
+            found.entry(cluster).or_insert_with(|| dependent.clone());
+        }
+    }
+    found
+}
+
+/// Whether another placement's binding reports that what its current spec asks for is available.
+fn is_ready(picture: &Picture, binding: &Binding) -> bool {
+    let observed = binding.status.as_ref();
+    let observed = observed.and_then(|status| status.observed_digest.as_ref());
+    let facts = Facts {
+        binding,
+        desired_digest: observed.and_then(|digest| digest.parse().ok()),
+        unreachable: picture.is_unknown(&binding.spec.target_cluster),
+        unavailable_period: SignedDuration::ZERO,
+    };
+    binding.spec.state == BindingState::Bound
+        && lag(binding) == 0
+        && !Assignment::of(&binding.spec).apply.reports_diff()
+        && matches!(
+            classify(&facts, picture.now),
+            Readiness::Ready | Readiness::ReadyAt(_)
+        )
+}
