@@ -11,7 +11,7 @@ use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
 use windlass_gates::dependencies::{Placements, depends_on};
-use windlass_render::data::only_retains;
+use windlass_plan::planner::gates::clusters_with_a_version;
 
 use super::HubState;
 use super::live::list;
@@ -83,13 +83,7 @@ pub async fn warnings(
         let label = format!("{}={}", labels::PARENT_PLACEMENT, dependent.name);
         let bindings: Vec<Arc<Binding>> =
             visible(list(&api_in(client.clone(), &dependent.namespace), Some(&label)).await)?;
-        let runs_on = |cluster: &String| {
-            bindings.iter().any(|it| {
-                it.spec.target_cluster == *cluster
-                    && !only_retains(it)
-                    && !it.spec.resource_snapshot_name.is_empty()
-            })
-        };
+        let runs_on = |cluster: &String| clusters_with_a_version(&bindings).any(|it| it == cluster);
         warnings.extend(routes.iter().filter(|it| runs_on(&it.from)).map(|Route { from, .. }| {
             format!("the copy on cluster {from} stays while placement {dependent} runs there, because that depends on it")
         }));

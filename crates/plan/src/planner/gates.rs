@@ -27,6 +27,7 @@ use self::auto_run_record::AutoRunRecord;
 use self::decided::Decided;
 use self::hold::{Change, Hold, Upgrade};
 use self::lag::Lag;
+pub use self::read::clusters_with_a_version;
 use self::report::Report;
 pub use self::runs::{check_name, dry_check_name, has_verdict, is_rollback};
 pub use self::source::{GateSource, PreviousPlan};

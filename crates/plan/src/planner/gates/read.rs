@@ -201,16 +201,21 @@ fn dependents_by_cluster(
         return found;
     }
     for dependent in source.dependents() {
-        for binding in source
-            .bindings(&dependent)
-            .iter()
-            .filter(|it| !only_retains(it) && !it.spec.resource_snapshot_name.is_empty())
-        {
-            let cluster = binding.spec.target_cluster.clone();
+        for cluster in clusters_with_a_version(&source.bindings(&dependent)).cloned() {
             found.entry(cluster).or_insert_with(|| dependent.clone());
         }
     }
     found
+}
+
+/// The clusters on which the placement with these bindings has a version, and so needs its dependencies.
+pub fn clusters_with_a_version(bindings: &[Arc<Binding>]) -> impl Iterator<Item = &String> {
+    let has_version =
+        |it: &&Arc<Binding>| !only_retains(it) && !it.spec.resource_snapshot_name.is_empty();
+    bindings
+        .iter()
+        .filter(has_version)
+        .map(|it| &it.spec.target_cluster)
 }
 
 /// Whether another placement's binding reports that what its current spec asks for is available.
