@@ -5,17 +5,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use kube::{Client, ResourceExt};
-use windlass_api::collections::StableSort;
-use windlass_api::conditions::RunCondition;
-use windlass_api::run::ClusterStatus;
+use windlass_api::ObjectKey;
 use windlass_api::scoped::{ApprovalRequest, UpdateRun};
-use windlass_api::{ObjectKey, names};
 use windlass_cluster::cache::OnChange;
 use windlass_cluster::{CacheOptions, CacheSet, Index};
 use windlass_plan::owner::placement_of_run;
-use windlass_rollout::run::is_over;
+use windlass_plan::planner::reader;
 use windlass_status::assignment::OverrideSnapshots;
-use windlass_status::runs::{clusters, index_used, is, tasks};
+use windlass_status::runs::{clusters, index_used, tasks};
 
 use super::scoped::ScopedCache;
 use super::{BY_OVERRIDE, BY_PLACEMENT, indexed};
@@ -78,10 +75,7 @@ impl Runs {
     /// The runs of a placement that have not ended.
     #[must_use]
     pub fn open(&self, placement: &ObjectKey) -> Vec<Arc<UpdateRun>> {
-        let mut runs = self.of(placement);
-        runs.retain(|run| run.metadata.deletion_timestamp.is_none() && !is_over(run));
-        runs.stable_sort_by_key(|run| run.name_any());
-        runs
+        reader::unfinished(self.of(placement))
     }
 
     /// Whether no update run is about to roll out a resource snapshot other than the one with `index`.
@@ -118,29 +112,13 @@ impl Runs {
     /// clusters may be rolled back to.
     #[must_use]
     pub fn pinned(&self, placement: &ObjectKey) -> BTreeSet<String> {
-        let mut names = BTreeSet::new();
-        for run in self.open(placement) {
-            let status = run.status.as_ref();
-            let index = status
-                .and_then(|status| status.resource_snapshot_index_used.as_ref())
-                .or(run.spec.resource_snapshot_index.as_ref());
-            if let Some(index) = index.and_then(|text| text.parse().ok()) {
-                names.insert(names::master_snapshot(&placement.name, index));
-            }
-            for version in clusters(&run).filter_map(|cluster| cluster.previous.as_ref()) {
-                names.extend(version.resource_snapshot_name.clone());
-            }
-        }
-        names
+        reader::pinned(&self.open(placement), &placement.name)
     }
 
     /// Names of the resource snapshots that runs of the placement have rolled out or found on clusters.
     #[must_use]
     pub fn brought(&self, placement: &ObjectKey) -> BTreeSet<String> {
-        let runs = self.of(placement);
-        runs.iter()
-            .flat_map(|run| brought_by(run, &placement.name))
-            .collect()
+        reader::brought(&self.of(placement), &placement.name)
     }
 
     /// Whether any update run refers to this override snapshot.
@@ -179,18 +157,6 @@ pub(crate) fn run_of(request: &ApprovalRequest) -> ObjectKey {
     ObjectKey::namespaced(namespace, &request.spec.parent_stage_rollout)
 }
 
-fn brought_by(run: &UpdateRun, placement: &str) -> BTreeSet<String> {
-    let found = clusters(run).filter_map(|cluster| cluster.previous.as_ref());
-    // Remove duplicates first, because most clusters had the same snapshot.
-    let found: BTreeSet<&str> = found
-        .filter_map(|version| version.resource_snapshot_name.as_deref())
-        .collect();
-    let has_started = |cluster: &ClusterStatus| is(&cluster.conditions, RunCondition::Started);
-    let used = index_used(run).filter(|_| clusters(run).any(has_started));
-    let used = used.map(|index| names::master_snapshot(placement, index));
-    found.into_iter().map(str::to_owned).chain(used).collect()
-}
-
 /// The override snapshots that a run names. They stay as long as the run exists, because a rollback may need them.
 pub(crate) fn overrides_of(run: &UpdateRun) -> BTreeSet<ObjectKey> {
     let mut keys = BTreeSet::new();
@@ -204,35 +170,4 @@ pub(crate) fn overrides_of(run: &UpdateRun) -> BTreeSet<ObjectKey> {
         );
     }
     keys
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn run_snapshots_include_the_target_once_a_cluster_starts() {
-        let cluster = |conditions: serde_json::Value| {
-            json!({"clusterName": "east", "conditions": conditions,
-                "previous": {"resourceSnapshotName": "web-2-snapshot"}})
-        };
-        let started = json!([{"type": "Started", "status": "True", "reason": "R", "message": "",
-            "lastTransitionTime": "2026-01-01T00:00:00Z"}]);
-        for (clusters, expected) in [
-            (vec![], &[][..]),
-            (vec![cluster(json!([]))], &["web-2-snapshot"]),
-            (
-                vec![cluster(json!([])), cluster(started)],
-                &["web-2-snapshot", "web-5-snapshot"],
-            ),
-        ] {
-            let run: UpdateRun = serde_json::from_value(json!({"metadata": {"name": "r"}, "spec": {"placementName": "web", "stagedRolloutStrategyName": "s"},
-                "status": {"resourceSnapshotIndexUsed": "5", "stagesStatus": [{"stageName": "s", "clusters": clusters}]}}))
-            .unwrap();
-            let found = brought_by(&run, "web");
-            assert_eq!(found.iter().collect::<Vec<_>>(), expected);
-        }
-    }
 }

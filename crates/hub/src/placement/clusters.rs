@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use windlass_api::ObjectKey;
+use windlass_api::member::MemberCluster;
 use windlass_plan::planner::other_clusters::OtherClusters;
 use windlass_plan::planner::output::PlacementPlan;
 use windlass_plan::planner::picture::Picture;
@@ -30,8 +31,8 @@ impl Clusters {
 }
 
 impl Actor {
-    /// Adds the clusters to a picture that has its bindings, runs and evictions.
-    pub(super) fn read_clusters(&self, picture: &mut Picture) -> Clusters {
+    /// The clusters for a picture that has its bindings, runs and evictions.
+    pub(super) fn read_clusters(&self, picture: &Picture) -> (Vec<Arc<MemberCluster>>, Clusters) {
         let (key, cache) = (picture.key(), &self.world.clusters);
         let counts = self.world.queues.fleet_changes.counts();
         let known = self.memory.get(&key).and_then(|known| known.others.clone());
@@ -41,11 +42,10 @@ impl Actor {
             && let Some(needed) = others.needed(picture)
         {
             let get = |name: &str| cache.get(&ObjectKey::cluster(name));
-            picture.clusters = needed.into_iter().filter_map(get).collect();
-            return Clusters::Bound(others);
+            let bound = needed.into_iter().filter_map(get).collect();
+            return (bound, Clusters::Bound(others));
         }
-        picture.clusters = cache.list();
-        Clusters::Fleet(counts)
+        (cache.list(), Clusters::Fleet(counts))
     }
 
     /// Returns the clusters that the placement may select later. Remembers what a plan for the whole fleet has found.

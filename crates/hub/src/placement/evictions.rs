@@ -30,24 +30,6 @@ use super::state::State;
 const MESSAGE_INTERVAL: Duration = Duration::from_secs(5);
 
 impl Actor {
-    /// Adds the unfinished evictions to the picture. While clusters may still answer, returns a delay instead.
-    pub(super) fn add_evictions(&self, picture: &mut Picture) -> Option<Duration> {
-        let key = picture.key();
-        let open = self.open_evictions(&key);
-        // Moves ask the budget, too.
-        picture.evictions.budget = self.world.evictions.budgets.get(&key);
-        if open.is_empty() {
-            return None;
-        }
-        if let Some(wait) = self.evictions_wait(picture) {
-            return Some(wait);
-        }
-        let known = self.world.evictions.of(&key);
-        picture.evictions.all = open;
-        picture.evictions.evicted = known.iter().filter_map(took).collect();
-        None
-    }
-
     /// Carries out the evictions of a plan. A verdict that can't be undone is checked first against the current
     /// bindings and budget: a cluster may have failed during the writes before, and the watch may report an eviction
     /// before a budget that was created first.
@@ -253,13 +235,6 @@ fn is_marked(eviction: &Eviction) -> bool {
 fn executed(eviction: &Eviction) -> Option<&windlass_api::Condition> {
     let conditions = eviction.status.as_ref()?.conditions.as_deref()?;
     find(conditions, EvictionCondition::Executed.as_str())
-}
-
-/// UID of the binding that was deleted for a finished eviction.
-fn took(eviction: &Arc<Eviction>) -> Option<String> {
-    let is_executed = executed(eviction).is_some_and(|c| status(c) == Status::True);
-    let noted = eviction.status.as_ref().and_then(|s| s.evicting.clone());
-    noted.filter(|_| is_executed)
 }
 
 /// Whether the status of an eviction already reports that it waits.

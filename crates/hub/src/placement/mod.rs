@@ -5,6 +5,7 @@
 //! its order, so that the state is valid after each write.
 
 pub mod actor;
+mod cached;
 mod clusters;
 pub mod copy;
 pub mod debounce;

@@ -12,6 +12,7 @@ use windlass_plan::packing::{Places, needs_places};
 use windlass_plan::planner::output::{Missing, PlacementPlan};
 use windlass_plan::planner::picture::Picture;
 use windlass_plan::planner::protection::{self, Protected};
+use windlass_plan::planner::reader::{self, SelectionInput};
 use windlass_plan::planner::runs::wants_latest;
 use windlass_plan::planner::status::contents_shown;
 use windlass_plan::planner::status_copy::problem;
@@ -25,8 +26,8 @@ use windlass_plan::workloads::Workloads;
 use windlass_rollout::run::is_initialized;
 
 use super::actor::Actor;
+use super::cached::CachedPicture;
 use super::state::{ReadClass, State};
-use crate::caches::BY_PLACEMENT;
 use crate::caches::scoped::get_live;
 use crate::observe::rolled_up;
 use crate::select::divided::Which;
@@ -112,26 +113,17 @@ impl Actor {
 
     /// Starts the picture with the data from the caches.
     pub(super) fn begin(&self, placement: &Arc<Placement>) -> State {
-        let mut picture = Picture::of(Arc::clone(placement), clock::now());
-        let key = picture.key();
-        self.refresh(&mut picture);
-        picture.runs = self.open_runs(&key);
-        let unreadable = self.world.clusters.unreadable().into_iter();
-        picture.unreadable = unreadable.map(|cluster| cluster.key.name).collect();
-        picture.status_form = self.status_form;
-        self.expect_reports(placement);
-        let status_wait = self.status_held(&key);
-        picture.status_waits = status_wait.is_some();
-        let evictions_wait = self.add_evictions(&mut picture);
+        let mut source = CachedPicture::new(self, ObjectKey::of(&**placement));
+        let (picture, clusters) = reader::read(Arc::clone(placement), &mut source, clock::now());
         State {
-            clusters: self.read_clusters(&mut picture),
+            clusters,
             picture,
             selected: None,
             workloads: None,
             related: Vec::new(),
             class: None,
             gated: Default::default(),
-            timers: status_wait.into_iter().chain(evictions_wait).collect(),
+            timers: source.timers,
             failure: None,
             aborted: None,
             content_error: None,
@@ -294,22 +286,25 @@ impl Actor {
         if is_new {
             state.related = self.resources.related(&key, &selection).await?;
         }
-        picture.places = match latest {
+        let places = match latest {
             Some(group) if is_new && needs_places(&selection.manifests, group.parts.len()) => {
                 self.contents.places(group).await?
             }
             _ => Places::new(),
         };
         let earlier = stands.as_deref().filter(|_| wait.is_some());
-        picture.overrides = self.overrides(picture, Some(&selection), earlier).await?;
-        picture.heartbeats = self.members.heartbeats(&picture.clusters);
-        picture.manifests.clone_from(&selection.manifests);
-        picture.hash = hash;
-        picture.idle.clone_from(&selection.idle);
-        picture.idle.extend(waiting);
-        picture.kept.clone_from(&selected.kept);
-        picture.snapshot_waits = wait.is_some();
-        picture.refused = self.refused(&key, None, wait.is_some());
+        let input = SelectionInput {
+            overrides: self.overrides(picture, Some(&selection), earlier).await?,
+            heartbeats: self.members.heartbeats(&picture.clusters),
+            manifests: selection.manifests.clone(),
+            idle: selection.idle.iter().cloned().chain(waiting).collect(),
+            kept: selected.kept.clone(),
+            snapshot_waits: wait.is_some(),
+            refused: self.refused(&key, None, wait.is_some()),
+            hash,
+            places,
+        };
+        reader::add_selection(picture, input);
         state.timers.extend(wait);
         state.selected = Some(selected);
         state.workloads = Some(workloads);
@@ -343,16 +338,7 @@ impl Actor {
 
     /// Reads the parts of the picture that the writes of a reconcile change.
     pub(super) fn refresh(&self, picture: &mut Picture) {
-        let key = picture.key();
-        picture.groups = self.world.groups_of(&key);
-        picture.policies = self.world.policies.under(BY_PLACEMENT, &key);
-        picture.bindings = self.world.bindings_of(&key);
-        picture.unreachable = self.members.unreachable(&picture.bindings);
-        picture.unanswered = self.unanswered(&picture.bindings);
-        picture.pinned = self.world.runs.pinned(&key);
-        if picture.is_external() {
-            picture.brought = self.world.runs.brought(&key);
-        }
+        reader::refresh(picture, &CachedPicture::new(self, picture.key()));
     }
 
     /// The resources that the placement selects, if its selectors are usable.

@@ -15,7 +15,6 @@ use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::overrides::resolved::Resolved;
 use windlass_plan::planner::history::overrides_for;
-use windlass_plan::planner::open::OpenRun;
 use windlass_plan::planner::output::{RunStep, sooner};
 use windlass_plan::planner::picture::Picture;
 use windlass_plan::planner::runs::{ended, grace, named_index, request, with_labels};
@@ -29,23 +28,6 @@ use crate::installed::{crd_of, missing_field};
 use crate::queues::Checks;
 
 impl Actor {
-    /// The runs of a placement that are not over, from the caches.
-    pub(super) fn open_runs(&self, placement: &ObjectKey) -> Vec<OpenRun> {
-        let open = |run: Arc<UpdateRun>| OpenRun {
-            requests: self.world.runs.requests_for(&run),
-            run,
-            strategy: None,
-            overrides: None,
-            is_stuck: false,
-        };
-        self.world
-            .runs
-            .open(placement)
-            .into_iter()
-            .map(open)
-            .collect()
-    }
-
     /// Reads the inputs of new update runs. If a read fails, that run takes no step, and the others continue.
     pub(super) async fn read_new_runs(&self, state: &mut State) {
         let mut runs = std::mem::take(&mut state.picture.runs);

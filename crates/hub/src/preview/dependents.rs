@@ -14,7 +14,7 @@ use windlass_gates::dependencies::{Placements, depends_on};
 use windlass_plan::planner::gates::clusters_with_a_version;
 
 use super::HubState;
-use super::live::list;
+use super::listed::list;
 use crate::caches::addons::name_of;
 use crate::caches::scoped::api_in;
 

@@ -28,7 +28,7 @@ use windlass_plan::planner::forecast;
 use windlass_plan::planner::gates::{GateSource, Gates};
 use windlass_plan::workloads::Workloads;
 
-use super::live::list;
+use super::listed::list;
 use super::tenant::Visible;
 use super::{HubState, dependents, division, stored};
 use crate::addons::gates::copy;

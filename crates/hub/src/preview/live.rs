@@ -1,49 +1,42 @@
 //! Reads all inputs for planning one placement from the hub. This module can't write, because it has no writer.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use jiff::Timestamp;
 use kube::api::ListParams;
-use kube::{Api, Client, Resource, ResourceExt};
-use serde::de::DeserializeOwned;
+use kube::{Api, Client, ResourceExt};
 use tokio::sync::Notify;
 use windlass_api::addon::Addon;
 use windlass_api::collections::StableSort;
-use windlass_api::conditions::Status;
-use windlass_api::member::{AgentStatus, MemberCluster};
 use windlass_api::names::is_name;
-use windlass_api::scoped::{ApprovalRequest, UpdateRun};
-use windlass_api::scoped::{Binding, Placement, PolicySnapshot, Snapshot, SnapshotMeta};
+use windlass_api::scoped::Placement;
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
-use windlass_api::{Condition, ObjectKey, Time, labels};
-use windlass_cluster::cache::once;
+use windlass_api::{ObjectKey, labels};
+use windlass_cluster::error::{if_permitted, if_readable};
 use windlass_cluster::{ApiError, CacheSet, Discovery, clock};
-use windlass_plan::cluster::MEMBER_AGENT;
 use windlass_plan::identifier::identifier_in;
 use windlass_plan::overrides::resolved::{Resolved, placement_key};
-use windlass_plan::owner::placement_of_run;
-use windlass_plan::planner::open::OpenRun;
+use windlass_plan::packing::Places;
 use windlass_plan::planner::picture::Picture;
 use windlass_plan::planner::protection::{Protected, is_protected};
+use windlass_plan::planner::reader::{self, SelectionInput};
 use windlass_plan::planner::status_copy::{Target, problem, target};
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::left_out::{LeftOut, Reason, note};
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::selection::renders::{Listing, Renders};
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_plan::snapshots::{Groups, meta_of};
-use windlass_render::Placed;
+use windlass_plan::snapshots::Groups;
 use windlass_render::manifest::Manifest;
-use windlass_rollout::run::is_over;
+use windlass_render::{Placed, placed};
+use windlass_rollout::run::is_initialized;
 
 use super::HubState;
-use super::heartbeats::{answers, with_assumed_heartbeats};
+use super::listed::{ListedPicture, Sight, list, snapshots};
 use crate::caches::addons::name_of;
 use crate::caches::overrides::Overrides;
-use crate::caches::overrides::without_effect::Meant;
-use crate::caches::scoped::{api_in, get_live};
+use crate::caches::scoped::get_live;
 use crate::select::{Reader, Resources, remembered, unanswered, waiting_in};
 
 /// How long to wait at most for the lists that the selectors need.
@@ -68,14 +61,6 @@ pub async fn read(client: &Client, proposal: Proposal) -> Result<HubState, ApiEr
     read_with(client, proposal, Sight::Fleet).await
 }
 
-/// How much of the hub the user may read.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Sight {
-    Fleet,
-    /// Only the namespace of a ResourcePlacement. Placeholders replace its clusters.
-    Namespace,
-}
-
 pub(super) async fn read_with(
     client: &Client,
     proposal: Proposal,
@@ -83,172 +68,87 @@ pub(super) async fn read_with(
 ) -> Result<HubState, ApiError> {
     let placement = proposal.placement;
     let key = ObjectKey::of(&placement);
-    let (groups, policies, bindings) = match proposal.exists {
-        true => owned(client, &key).await?,
-        false => Default::default(),
-    };
-    let clusters = match sight {
-        Sight::Fleet => clusters(client, &bindings).await?,
-        Sight::Namespace => stand_ins(&bindings, clock::now()),
-    };
+    let mut source = ListedPicture::default();
+    if proposal.exists {
+        source.list_owned(client, &key).await?;
+    }
+    source.list_clusters(client, sight).await?;
     let filter = with_renders(client, proposal.filter).await?;
-    let (mut kept, mut held) = (None, Vec::new());
-    let selection = match selected(client, &key, &placement, filter.clone(), &groups).await? {
-        Ok(protected) => {
-            if is_protected(&placement) {
-                held = protected.held();
-            }
-            kept = protected.kept;
-            Ok(Arc::unwrap_or_clone(protected.selection))
-        }
+    let selected = selected(client, &key, &placement, filter.clone(), &source.groups).await?;
+    let selected = match selected {
+        Ok(selected) => Ok((selected, read_overrides(client, sight, &key).await?)),
         Err(error) => Err(error),
     };
-    let (overrides, pending, meant) = match &selection {
-        Ok(selection) => {
-            let source = read_overrides(client, sight, &key).await?;
-            source.put_proposed(filter.proposed());
-            let (resolved, pending, meant) =
-                overrides(&source, &key, selection, &held, &bindings, &clusters);
-            (
-                resolved.with_variants(&key, &groups, &selection.manifests, &clusters),
-                pending,
-                meant,
-            )
-        }
-        Err(_) => (Resolved::default(), Vec::new(), Vec::new()),
-    };
-    let silent = clusters.iter().filter(|cluster| !answers(cluster));
-    let unreachable = silent.map(|cluster| cluster.name_any()).collect();
-    let mut picture = Picture::of(Arc::new(placement), clock::now());
-    match &selection {
-        Ok(selection) => {
-            picture.manifests.clone_from(&selection.manifests);
-            picture.idle.clone_from(&selection.idle);
-            picture.hash = selection.hash;
-        }
-        Err(error) => picture.unselected = Some(error.clone()),
+    if proposal.exists {
+        source.list_runs(client, &key).await?;
     }
-    Ok(HubState {
-        picture: Picture {
-            groups,
-            policies,
-            bindings,
-            clusters,
-            unreachable,
-            overrides,
-            runs: runs(client, &key, proposal.exists).await?,
-            kept,
-            // The selection has just been listed.
-            is_current: Some(true),
-            ..picture
-        },
+    let selection = selected
+        .as_ref()
+        .map(|it| Selection::clone(&it.0.selection));
+    let mut live = HubState {
+        picture: reader::read(Arc::new(placement), &mut source, clock::now()).0,
         exists: proposal.exists,
-        selection,
-        pending,
-        meant,
+        selection: selection.map_err(Clone::clone),
+        pending: Vec::new(),
+        meant: Vec::new(),
         filter,
-    })
-}
-
-/// The snapshots, policy snapshots and bindings of a placement.
-async fn owned(
-    client: &Client,
-    key: &ObjectKey,
-) -> Result<(Groups, Vec<Arc<PolicySnapshot>>, Vec<Arc<Binding>>), ApiError> {
-    let label = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
-    Ok((
-        Groups::of(&snapshots(client, key, &label).await?),
-        list_all(&api_in(client.clone(), &key.namespace), &label).await?,
-        list_all(&api_in(client.clone(), &key.namespace), &label).await?,
-    ))
-}
-
-/// Lists the member clusters. Like the hub, skips a cluster that can't be decoded, unless the placement is on it.
-async fn clusters(
-    client: &Client,
-    bindings: &[Arc<Binding>],
-) -> Result<Vec<Arc<MemberCluster>>, ApiError> {
-    let mut found = once::list::<MemberCluster>(&Api::all(client.clone()), None).await?;
-    let is_bound = |name: &str| {
-        bindings
-            .iter()
-            .any(|binding| binding.spec.target_cluster == name)
     };
-    found
-        .unreadable
-        .retain(|cluster| is_bound(&cluster.key.name));
-    let clusters: Vec<_> = found.complete()?.into_iter().map(Arc::new).collect();
-    Ok(with_assumed_heartbeats(&clusters, clock::now()))
-}
-
-/// Healthy clusters without labels, one for each binding.
-fn stand_ins(bindings: &[Arc<Binding>], now: Timestamp) -> Vec<Arc<MemberCluster>> {
-    let condition = |type_: &str| Condition {
-        type_: type_.to_owned(),
-        status: Status::True.as_str().to_owned(),
-        reason: String::new(),
-        message: String::new(),
-        observed_generation: None,
-        last_transition_time: Time(now),
-    };
-    let conditions = Some(vec![condition("Joined"), condition("Healthy")]);
-    let agent = AgentStatus {
-        type_: MEMBER_AGENT.to_owned(),
-        conditions: conditions.clone(),
-        last_received_heartbeat: Some(Time(now)),
-    };
-    let stand_in = |name: &String| {
-        let mut cluster = MemberCluster::new(name, Default::default());
-        let status = cluster.status.get_or_insert_default();
-        status.conditions.clone_from(&conditions);
-        status.agent_status = Some(vec![agent.clone()]);
-        Arc::new(cluster)
-    };
-    let names: BTreeSet<&String> = bindings.iter().map(|b| &b.spec.target_cluster).collect();
-    names.into_iter().map(stand_in).collect()
-}
-
-/// The update runs of a placement that are not over. If the user may not read them, the preview omits them.
-async fn runs(client: &Client, key: &ObjectKey, exists: bool) -> Result<Vec<OpenRun>, ApiError> {
-    if !exists {
-        return Ok(Vec::new());
-    }
-    let runs: Vec<Arc<UpdateRun>> =
-        readable(list(&api_in(client.clone(), &key.namespace), None).await)?;
-    let mut open = Vec::new();
-    for run in runs {
-        let is_open = run.metadata.deletion_timestamp.is_none() && !is_over(&run);
-        if placement_of_run(&run) != *key || !is_open {
-            continue;
+    match &selected {
+        Ok((selected, overrides)) => {
+            overrides.put_proposed(live.filter.proposed());
+            add_selection(&mut live, selected, overrides);
         }
-        let requests: Api<ApprovalRequest> = api_in(client.clone(), &key.namespace);
-        let label = format!("{}={}", labels::TARGET_RUN, run.name_any());
-        let requests = readable(list(&requests, Some(&label)).await)?;
-        let name = &run.spec.staged_rollout_strategy_name;
-        let strategy = match is_name(name) {
-            true => match get_live(client, &key.namespace, name).await {
-                Err(ApiError::Rejected(_)) => None,
-                other => other?,
-            },
-            false => None,
-        };
-        open.push(OpenRun {
-            run,
-            requests,
-            strategy,
-            overrides: None,
-            is_stuck: false,
-        });
+        Err(error) => live.picture.unselected = Some(error.clone()),
     }
-    Ok(open)
+    read_new_runs(client, &mut live).await?;
+    Ok(live)
 }
 
-/// Treats a list that is forbidden, or whose kind doesn't exist on this hub, as empty.
-fn readable<K>(found: Result<Vec<K>, ApiError>) -> Result<Vec<K>, ApiError> {
-    match found {
-        Err(ApiError::Rejected(_) | ApiError::NotFound(_)) => Ok(Vec::new()),
-        other => other,
+/// Adds the selected resources, and the overrides for them.
+fn add_selection(live: &mut HubState, selected: &Protected, overrides: &Overrides) {
+    let (picture, key, manifests) = (
+        &live.picture,
+        live.picture.key(),
+        &selected.selection.manifests,
+    );
+    let (resolved, pending) = resolve(picture, overrides, manifests, selected);
+    live.pending = pending;
+    live.meant = overrides.meant(&Placed {
+        key: placement_key(&key),
+        objects: Some(placed(manifests.iter().map(|it| &it.object))),
+        clusters: Vec::new(),
+    });
+    let input = SelectionInput {
+        manifests: manifests.clone(),
+        hash: selected.selection.hash,
+        idle: selected.selection.idle.clone(),
+        kept: selected.kept.clone(),
+        overrides: resolved.with_variants(&key, &picture.groups, manifests, &picture.clusters),
+        // The listed clusters have assumed heartbeats.
+        heartbeats: BTreeMap::new(),
+        // A preview stores no snapshot.
+        places: Places::new(),
+        snapshot_waits: false,
+        refused: None,
+    };
+    reader::add_selection(&mut live.picture, input);
+}
+
+/// Reads the inputs of new update runs, as far as the user may.
+async fn read_new_runs(client: &Client, live: &mut HubState) -> Result<(), ApiError> {
+    let key = live.picture.key();
+    for open in live
+        .picture
+        .runs
+        .iter_mut()
+        .filter(|open| !is_initialized(&open.run))
+    {
+        let name = &open.run.spec.staged_rollout_strategy_name;
+        if is_name(name) {
+            open.strategy = if_permitted(get_live(client, &key.namespace, name).await)?.flatten();
+        }
     }
+    Ok(())
 }
 
 /// Adds the envelopes that the hub's Addons list, so that the preview selects them as the hub does.
@@ -270,36 +170,6 @@ async fn with_renders(client: &Client, filter: ApiFilter) -> Result<ApiFilter, A
             .filter(|it| *placement == ObjectKey::cluster(&it.0));
         own.map(|it| it.1.clone()).collect()
     }))))
-}
-
-/// Lists objects, and skips those that can't be decoded, as the hub does.
-pub(super) async fn list<K>(api: &Api<K>, label: Option<&str>) -> Result<Vec<Arc<K>>, ApiError>
-where
-    K: Resource + Clone + DeserializeOwned + Send + Sync + 'static,
-{
-    let found = once::list(api, label).await?;
-    Ok(found.objects.into_iter().map(Arc::new).collect())
-}
-
-/// Lists objects that must all be readable, because the hub decides nothing without them.
-async fn list_all<K>(api: &Api<K>, label: &str) -> Result<Vec<Arc<K>>, ApiError>
-where
-    K: Resource + Clone + DeserializeOwned + Send + Sync + 'static,
-{
-    let all = once::list(api, Some(label)).await?.complete()?;
-    Ok(all.into_iter().map(Arc::new).collect())
-}
-
-pub(super) async fn snapshots(
-    client: &Client,
-    key: &ObjectKey,
-    label: &str,
-) -> Result<Vec<Arc<SnapshotMeta>>, ApiError> {
-    let api: Api<Snapshot> = api_in(client.clone(), &key.namespace);
-    let params = ListParams::default().labels(label);
-    let found = api.list_metadata(&params).await;
-    let found = found.map_err(ApiError::from_kube)?.items.into_iter();
-    Ok(found.map(|meta| Arc::new(meta_of(meta.metadata))).collect())
 }
 
 /// The namespace that has a copy of the placement's status.
@@ -371,7 +241,8 @@ pub async fn left_out(
         unanswered(&error)
     });
     let label = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
-    let groups = Groups::of(&readable(snapshots(client, &key, &label).await).map_err(failed)?);
+    let stored = if_readable(snapshots(client, &key, &label).await).map_err(failed)?;
+    let groups = Groups::of(&stored.unwrap_or_default());
     let filter = with_renders(client, filter).await.map_err(failed)?;
     let (resources, found, mut all) = find(client, &key, placement, filter, &groups).await?;
     let related = resources.related(&key, &found).await.map_err(failed)?;
@@ -488,29 +359,25 @@ async fn read_overrides(
     listed.map(|()| overrides)
 }
 
-/// The effect of overrides on the selected resources once each override has a snapshot, which ones have none yet, and
-/// which ones may be intended for the placement.
-fn overrides(
+/// The effect of overrides on these resources once each override has a snapshot, and which ones have none yet.
+fn resolve(
+    picture: &Picture,
     overrides: &Overrides,
-    key: &ObjectKey,
-    selection: &Selection,
-    held: &[Arc<Manifest>],
-    bindings: &[Arc<Binding>],
-    clusters: &[Arc<MemberCluster>],
-) -> (Resolved, Vec<String>, Vec<Meant>) {
-    let objects =
-        windlass_render::placed(selection.manifests.iter().map(|manifest| &manifest.object));
-    let (mut resolved, pending) = overrides.resolve_with_pending(key, &objects, bindings, clusters);
-    let held = windlass_render::placed(held.iter().map(|manifest| &manifest.object));
-    for (parent, snapshot) in &overrides.deleted(&resolved, bindings) {
-        if resolved.selects_any(snapshot, &held) {
-            resolved.keep((parent, snapshot), bindings);
+    manifests: &[Arc<Manifest>],
+    selected: &Protected,
+) -> (Resolved, Vec<String>) {
+    let (key, bindings) = (picture.key(), &picture.bindings);
+    let objects = placed(manifests.iter().map(|manifest| &manifest.object));
+    let (mut resolved, pending) =
+        overrides.resolve_with_pending(&key, &objects, bindings, &picture.clusters);
+    if is_protected(&picture.placement) {
+        let held = selected.held();
+        let held = placed(held.iter().map(|manifest| &manifest.object));
+        for (parent, snapshot) in &overrides.deleted(&resolved, bindings) {
+            if resolved.selects_any(snapshot, &held) {
+                resolved.keep((parent, snapshot), bindings);
+            }
         }
     }
-    let placed = Placed {
-        key: placement_key(key),
-        objects: Some(objects),
-        clusters: Vec::new(),
-    };
-    (resolved, pending, overrides.meant(&placed))
+    (resolved, pending)
 }

@@ -15,6 +15,7 @@ mod health;
 mod heartbeats;
 #[doc(hidden)]
 pub mod hooks;
+mod listed;
 mod live;
 pub mod moves;
 pub mod runs;

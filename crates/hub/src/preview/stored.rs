@@ -15,7 +15,7 @@ use windlass_plan::planner::Goal;
 use windlass_plan::render::{self, Origin};
 use windlass_plan::snapshots::{Group, Groups};
 
-use super::live::snapshots;
+use super::listed::snapshots;
 use super::{HubState, variants};
 use crate::caches::scoped::api_in;
 

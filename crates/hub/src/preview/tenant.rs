@@ -18,7 +18,8 @@ use windlass_plan::removal::selected;
 use windlass_plan::selection::error::SelectError;
 use windlass_status::freshness::lag;
 
-use super::live::{Proposal, Sight, read_with};
+use super::listed::Sight;
+use super::live::{Proposal, read_with};
 use super::{HubState, Target, Version, variants};
 
 /// The state of the hub, as far as the user can read it.

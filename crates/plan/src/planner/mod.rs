@@ -28,6 +28,7 @@ mod paused;
 pub mod picture;
 pub mod policy;
 pub mod protection;
+pub mod reader;
 pub mod readiness;
 mod removals;
 mod replicas;

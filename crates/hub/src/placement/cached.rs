@@ -1,0 +1,107 @@
+//! The hub's caches and memory as the source of a placement's picture.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use windlass_aggregator::StatusForm;
+use windlass_api::ObjectKey;
+use windlass_api::eviction::ClusterResourcePlacementDisruptionBudget as Budget;
+use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
+use windlass_api::member::MemberCluster;
+use windlass_api::scoped::{ApprovalRequest, Binding, Placement, PolicySnapshot, UpdateRun};
+use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::reader::PictureSource;
+use windlass_plan::snapshots::Groups;
+
+use super::actor::Actor;
+use super::clusters::Clusters;
+use crate::caches::BY_PLACEMENT;
+
+pub(super) struct CachedPicture<'a> {
+    actor: &'a Actor,
+    key: ObjectKey,
+    /// When the waits in the picture end.
+    pub(super) timers: Vec<Duration>,
+}
+
+impl<'a> CachedPicture<'a> {
+    pub(super) const fn new(actor: &'a Actor, key: ObjectKey) -> Self {
+        Self {
+            actor,
+            key,
+            timers: Vec::new(),
+        }
+    }
+}
+
+impl PictureSource for CachedPicture<'_> {
+    type Extent = Clusters;
+
+    fn groups(&self) -> Groups {
+        self.actor.world.groups_of(&self.key)
+    }
+
+    fn policies(&self) -> Vec<Arc<PolicySnapshot>> {
+        self.actor.world.policies.under(BY_PLACEMENT, &self.key)
+    }
+
+    fn bindings(&self) -> Vec<Arc<Binding>> {
+        self.actor.world.bindings_of(&self.key)
+    }
+
+    fn runs(&self) -> Vec<Arc<UpdateRun>> {
+        self.actor.world.runs.of(&self.key)
+    }
+
+    fn approval_requests(&self, run: &UpdateRun) -> Vec<Arc<ApprovalRequest>> {
+        self.actor.world.runs.requests_for(run)
+    }
+
+    fn evictions(&self) -> Vec<Arc<Eviction>> {
+        self.actor.world.evictions.of(&self.key)
+    }
+
+    fn postpones_evictions(&mut self, picture: &Picture) -> bool {
+        let wait = self.actor.evictions_wait(picture);
+        self.timers.extend(wait);
+        wait.is_some()
+    }
+
+    fn budget(&self) -> Option<Arc<Budget>> {
+        self.actor.world.evictions.budgets.get(&self.key)
+    }
+
+    fn clusters(&self, picture: &Picture) -> (Vec<Arc<MemberCluster>>, Self::Extent) {
+        self.actor.read_clusters(picture)
+    }
+
+    fn unreadable(&self) -> BTreeSet<String> {
+        let unreadable = self.actor.world.clusters.unreadable().into_iter();
+        unreadable.map(|cluster| cluster.key.name).collect()
+    }
+
+    fn unreachable(&self, bindings: &[Arc<Binding>]) -> BTreeSet<String> {
+        self.actor.members.unreachable(bindings)
+    }
+
+    fn unanswered(&self, bindings: &[Arc<Binding>]) -> BTreeSet<String> {
+        self.actor.unanswered(bindings)
+    }
+
+    fn is_current(&self) -> Option<bool> {
+        // This costs requests, so a plan must ask for it.
+        None
+    }
+
+    fn status_waits(&mut self, placement: &Placement) -> bool {
+        self.actor.expect_reports(placement);
+        let wait = self.actor.status_held(&self.key);
+        self.timers.extend(wait);
+        wait.is_some()
+    }
+
+    fn status_form(&self) -> StatusForm {
+        self.actor.status_form
+    }
+}

@@ -1,0 +1,274 @@
+//! Lists from the API server as the source of a placement's picture.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use kube::api::ListParams;
+use kube::{Api, Client, Resource, ResourceExt};
+use serde::de::DeserializeOwned;
+use windlass_aggregator::StatusForm;
+use windlass_api::conditions::Status;
+use windlass_api::eviction::ClusterResourcePlacementDisruptionBudget as Budget;
+use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
+use windlass_api::member::{AgentStatus, MemberCluster};
+use windlass_api::scoped::{
+    ApprovalRequest, Binding, Placement, PolicySnapshot, Snapshot, SnapshotMeta, UpdateRun,
+};
+use windlass_api::{Condition, ObjectKey, Time, labels};
+use windlass_cluster::cache::once;
+use windlass_cluster::error::if_readable;
+use windlass_cluster::{ApiError, clock};
+use windlass_plan::cluster::MEMBER_AGENT;
+use windlass_plan::owner::placement_of_run;
+use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::reader::{PictureSource, unfinished};
+use windlass_plan::snapshots::{Groups, meta_of};
+
+use super::heartbeats::{answers, with_assumed_heartbeats};
+use crate::caches::runs::run_of;
+use crate::caches::scoped::api_in;
+
+/// How much of the hub the user may read.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Sight {
+    Fleet,
+    /// Only the namespace of a ResourcePlacement. Placeholders replace its clusters.
+    Namespace,
+}
+
+/// The objects of a placement, and the clusters. A new placement has no objects.
+#[derive(Default)]
+pub(super) struct ListedPicture {
+    pub(super) groups: Groups,
+    policies: Vec<Arc<PolicySnapshot>>,
+    bindings: Vec<Arc<Binding>>,
+    clusters: Vec<Arc<MemberCluster>>,
+    unreadable: BTreeSet<String>,
+    pub(super) runs: Vec<Arc<UpdateRun>>,
+    requests: Vec<Arc<ApprovalRequest>>,
+}
+
+impl ListedPicture {
+    /// Lists the snapshots, policy snapshots and bindings.
+    pub(super) async fn list_owned(
+        &mut self,
+        client: &Client,
+        key: &ObjectKey,
+    ) -> Result<(), ApiError> {
+        let label = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
+        self.groups = Groups::of(&snapshots(client, key, &label).await?);
+        self.policies = list_all(&api_in(client.clone(), &key.namespace), &label).await?;
+        self.bindings = list_all(&api_in(client.clone(), &key.namespace), &label).await?;
+        Ok(())
+    }
+
+    /// Lists the member clusters. Like the hub, skips a cluster that can't be decoded, unless the placement is on it.
+    pub(super) async fn list_clusters(
+        &mut self,
+        client: &Client,
+        sight: Sight,
+    ) -> Result<(), ApiError> {
+        if sight == Sight::Namespace {
+            self.clusters = stand_ins(&self.bindings, clock::now());
+            return Ok(());
+        }
+        let mut found = once::list::<MemberCluster>(&Api::all(client.clone()), None).await?;
+        self.unreadable = found
+            .unreadable
+            .iter()
+            .map(|it| it.key.name.clone())
+            .collect();
+        let is_bound = |name: &str| {
+            self.bindings
+                .iter()
+                .any(|it| it.spec.target_cluster == name)
+        };
+        found.unreadable.retain(|it| is_bound(&it.key.name));
+        let clusters: Vec<_> = found.complete()?.into_iter().map(Arc::new).collect();
+        self.clusters = with_assumed_heartbeats(&clusters, clock::now());
+        Ok(())
+    }
+
+    /// Lists the update runs and their approval requests. If the user may not read them, the preview omits them.
+    pub(super) async fn list_runs(
+        &mut self,
+        client: &Client,
+        key: &ObjectKey,
+    ) -> Result<(), ApiError> {
+        let runs = list(&api_in(client.clone(), &key.namespace), None).await;
+        self.runs = if_readable(runs)?.unwrap_or_default();
+        self.runs.retain(|run| placement_of_run(run) == *key);
+        for run in unfinished(self.runs.clone()) {
+            let label = format!("{}={}", labels::TARGET_RUN, run.name_any());
+            let requests = list(&api_in(client.clone(), &key.namespace), Some(&label)).await;
+            self.requests
+                .append(&mut if_readable(requests)?.unwrap_or_default());
+        }
+        Ok(())
+    }
+}
+
+impl PictureSource for ListedPicture {
+    /// A preview has all clusters that its user may see.
+    type Extent = ();
+
+    fn groups(&self) -> Groups {
+        self.groups.clone()
+    }
+
+    fn policies(&self) -> Vec<Arc<PolicySnapshot>> {
+        self.policies.clone()
+    }
+
+    fn bindings(&self) -> Vec<Arc<Binding>> {
+        self.bindings.clone()
+    }
+
+    fn runs(&self) -> Vec<Arc<UpdateRun>> {
+        self.runs.clone()
+    }
+
+    fn approval_requests(&self, run: &UpdateRun) -> Vec<Arc<ApprovalRequest>> {
+        let own = self
+            .requests
+            .iter()
+            .filter(|it| run_of(it) == ObjectKey::of(run));
+        own.cloned().collect()
+    }
+
+    fn evictions(&self) -> Vec<Arc<Eviction>> {
+        Vec::new()
+    }
+
+    fn postpones_evictions(&mut self, _: &Picture) -> bool {
+        false
+    }
+
+    fn budget(&self) -> Option<Arc<Budget>> {
+        // It is read with the gates, because they tell whether the placement can move.
+        None
+    }
+
+    fn clusters(&self, _: &Picture) -> (Vec<Arc<MemberCluster>>, Self::Extent) {
+        (self.clusters.clone(), ())
+    }
+
+    fn unreadable(&self) -> BTreeSet<String> {
+        self.unreadable.clone()
+    }
+
+    fn unreachable(&self, _: &[Arc<Binding>]) -> BTreeSet<String> {
+        let silent = self.clusters.iter().filter(|cluster| !answers(cluster));
+        silent.map(|cluster| cluster.name_any()).collect()
+    }
+
+    fn unanswered(&self, _: &[Arc<Binding>]) -> BTreeSet<String> {
+        // Only a hub that has just started waits for answers.
+        BTreeSet::new()
+    }
+
+    fn is_current(&self) -> Option<bool> {
+        // The selection has just been listed.
+        Some(true)
+    }
+
+    fn status_waits(&mut self, _: &Placement) -> bool {
+        false
+    }
+
+    fn status_form(&self) -> StatusForm {
+        // The hub's flag is stored nowhere.
+        StatusForm::default()
+    }
+}
+
+/// Healthy clusters without labels, one for each binding.
+fn stand_ins(bindings: &[Arc<Binding>], now: Timestamp) -> Vec<Arc<MemberCluster>> {
+    let condition = |type_: &str| Condition {
+        type_: type_.to_owned(),
+        status: Status::True.as_str().to_owned(),
+        reason: String::new(),
+        message: String::new(),
+        observed_generation: None,
+        last_transition_time: Time(now),
+    };
+    let conditions = Some(vec![condition("Joined"), condition("Healthy")]);
+    let agent = AgentStatus {
+        type_: MEMBER_AGENT.to_owned(),
+        conditions: conditions.clone(),
+        last_received_heartbeat: Some(Time(now)),
+    };
+    let stand_in = |name: &String| {
+        let mut cluster = MemberCluster::new(name, Default::default());
+        let status = cluster.status.get_or_insert_default();
+        status.conditions.clone_from(&conditions);
+        status.agent_status = Some(vec![agent.clone()]);
+        Arc::new(cluster)
+    };
+    let names: BTreeSet<&String> = bindings.iter().map(|b| &b.spec.target_cluster).collect();
+    names.into_iter().map(stand_in).collect()
+}
+
+/// Lists objects, and skips those that can't be decoded, as the hub does.
+pub(super) async fn list<K>(api: &Api<K>, label: Option<&str>) -> Result<Vec<Arc<K>>, ApiError>
+where
+    K: Resource + Clone + DeserializeOwned + Send + Sync + 'static,
+{
+    let found = once::list(api, label).await?;
+    Ok(found.objects.into_iter().map(Arc::new).collect())
+}
+
+/// Lists objects that must all be readable, because the hub decides nothing without them.
+async fn list_all<K>(api: &Api<K>, label: &str) -> Result<Vec<Arc<K>>, ApiError>
+where
+    K: Resource + Clone + DeserializeOwned + Send + Sync + 'static,
+{
+    let all = once::list(api, Some(label)).await?.complete()?;
+    Ok(all.into_iter().map(Arc::new).collect())
+}
+
+pub(super) async fn snapshots(
+    client: &Client,
+    key: &ObjectKey,
+    label: &str,
+) -> Result<Vec<Arc<SnapshotMeta>>, ApiError> {
+    let api: Api<Snapshot> = api_in(client.clone(), &key.namespace);
+    let params = ListParams::default().labels(label);
+    let found = api.list_metadata(&params).await;
+    let found = found.map_err(ApiError::from_kube)?.items.into_iter();
+    Ok(found.map(|meta| Arc::new(meta_of(meta.metadata))).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+    use windlass_plan::planner::{Goal, reader};
+
+    use super::*;
+
+    fn parse<T: DeserializeOwned>(value: Value) -> Arc<T> {
+        Arc::new(serde_json::from_value(value).unwrap())
+    }
+
+    /// A source with the unfinished run `r`, which has this status.
+    fn with_run(status: &Value) -> ListedPicture {
+        let spec = json!({"placementName": "web", "stagedRolloutStrategyName": "s"});
+        let run = json!({"metadata": {"name": "r"}, "spec": spec, "status": status});
+        ListedPicture {
+            runs: vec![parse(run)],
+            ..ListedPicture::default()
+        }
+    }
+
+    fn picture(source: &mut ListedPicture) -> Picture {
+        let placement = Arc::new(Placement::new("web", Default::default()));
+        reader::read(placement, source, Timestamp::UNIX_EPOCH).0
+    }
+
+    #[test]
+    fn new_version_does_not_get_an_index_that_a_run_uses() {
+        let mut source = with_run(&json!({"resourceSnapshotIndexUsed": "5"}));
+        assert_eq!(Goal::of(&picture(&mut source)).latest.index, 6);
+    }
+}

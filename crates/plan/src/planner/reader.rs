@@ -1,0 +1,275 @@
+//! The one reader of a [`Picture`], for the hub and for previews.
+//!
+//! [`read`] takes the stored objects from a source. The selection costs requests that depend on them, so
+//! [`add_selection`] follows.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use kube_core::ResourceExt;
+use windlass_aggregator::StatusForm;
+use windlass_api::collections::StableSort;
+use windlass_api::conditions::{EvictionCondition, RunCondition};
+use windlass_api::eviction::ClusterResourcePlacementDisruptionBudget as Budget;
+use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
+use windlass_api::member::MemberCluster;
+use windlass_api::names;
+use windlass_api::run::ClusterStatus;
+use windlass_api::scoped::{ApprovalRequest, Binding, Placement, PolicySnapshot, UpdateRun};
+use windlass_render::manifest::Manifest;
+use windlass_rollout::run::is_over;
+use windlass_status::conditions::is_true;
+use windlass_status::digest::Digest;
+use windlass_status::runs::{clusters, index_used, is};
+
+use super::open::{OpenEvictions, OpenRun};
+use super::picture::{Picture, Writes};
+use crate::overrides::resolved::Resolved;
+use crate::packing::Places;
+use crate::snapshots::Groups;
+
+/// The inputs of one placement's picture, from caches or from lists. No method has a default, so that no source can
+/// forget one.
+pub trait PictureSource {
+    /// Tells the caller which part of the fleet the picture has.
+    type Extent;
+
+    /// The placement's resource snapshots.
+    fn groups(&self) -> Groups;
+    /// Its policy snapshots.
+    fn policies(&self) -> Vec<Arc<PolicySnapshot>>;
+    /// Its bindings.
+    fn bindings(&self) -> Vec<Arc<Binding>>;
+    /// Its update runs, including those that have ended.
+    fn runs(&self) -> Vec<Arc<UpdateRun>>;
+    /// The approval requests that matter for a run.
+    fn approval_requests(&self, run: &UpdateRun) -> Vec<Arc<ApprovalRequest>>;
+    /// The placement's evictions, including those that have ended.
+    fn evictions(&self) -> Vec<Arc<Eviction>>;
+    /// Whether the unfinished evictions can't be decided yet. It is asked only if there are any.
+    fn postpones_evictions(&mut self, picture: &Picture) -> bool;
+    /// The placement's disruption budget, for evictions and moves.
+    fn budget(&self) -> Option<Arc<Budget>>;
+    /// The clusters that a picture with these bindings, runs and evictions needs.
+    fn clusters(&self, picture: &Picture) -> (Vec<Arc<MemberCluster>>, Self::Extent);
+    /// The value of [`Picture::unreadable`].
+    fn unreadable(&self) -> BTreeSet<String>;
+    /// The unreachable clusters, at least among those of these bindings.
+    fn unreachable(&self, bindings: &[Arc<Binding>]) -> BTreeSet<String>;
+    /// The value of [`Picture::unanswered`].
+    fn unanswered(&self, bindings: &[Arc<Binding>]) -> BTreeSet<String>;
+    /// The value of [`Picture::is_current`].
+    fn is_current(&self) -> Option<bool>;
+    /// The value of [`Picture::status_waits`].
+    fn status_waits(&mut self, placement: &Placement) -> bool;
+    /// The value of [`Picture::status_form`].
+    fn status_form(&self) -> StatusForm;
+}
+
+/// What a known selection adds to a picture. Each field is that of [`Picture`].
+pub struct SelectionInput {
+    pub manifests: Vec<Arc<Manifest>>,
+    pub hash: Digest,
+    pub idle: Vec<String>,
+    pub kept: Option<String>,
+    pub places: Places,
+    pub overrides: Resolved,
+    pub heartbeats: BTreeMap<String, Timestamp>,
+    pub snapshot_waits: bool,
+    pub refused: Option<String>,
+}
+
+/// Reads a picture without its selection.
+pub fn read<S: PictureSource>(
+    placement: Arc<Placement>,
+    source: &mut S,
+    now: Timestamp,
+) -> (Picture, S::Extent) {
+    let (groups, policies, bindings) = (source.groups(), source.policies(), source.bindings());
+    let mut picture = Picture {
+        unreachable: source.unreachable(&bindings),
+        unanswered: source.unanswered(&bindings),
+        unreadable: source.unreadable(),
+        is_current: source.is_current(),
+        status_form: source.status_form(),
+        status_waits: source.status_waits(&placement),
+        placement,
+        groups,
+        policies,
+        bindings,
+        now,
+        // These depend on the fields above, and follow below.
+        runs: Vec::new(),
+        pinned: BTreeSet::new(),
+        brought: BTreeSet::new(),
+        evictions: OpenEvictions::default(),
+        clusters: Vec::new(),
+        // These come with the selection.
+        unselected: None,
+        manifests: Vec::new(),
+        hash: Digest::of_bytes(b""),
+        idle: Vec::new(),
+        kept: None,
+        places: Places::new(),
+        overrides: Resolved::default(),
+        heartbeats: BTreeMap::new(),
+        snapshot_waits: false,
+        refused: None,
+        // These are the results of what a plan asks for.
+        contents: BTreeMap::new(),
+        writes: Writes::Expected,
+    };
+    let open = |run: Arc<UpdateRun>| OpenRun {
+        requests: source.approval_requests(&run),
+        run,
+        strategy: None,
+        overrides: None,
+        is_stuck: false,
+    };
+    let runs = add_snapshots_of_runs(&mut picture, source.runs());
+    picture.runs = runs.into_iter().map(open).collect();
+    picture.evictions = evictions(&picture, source);
+    let (clusters, extent) = source.clusters(&picture);
+    picture.clusters = clusters;
+    (picture, extent)
+}
+
+/// Reads the parts of a picture again that the writes of a reconcile change.
+pub fn refresh(picture: &mut Picture, source: &impl PictureSource) {
+    picture.groups = source.groups();
+    picture.policies = source.policies();
+    picture.bindings = source.bindings();
+    picture.unreachable = source.unreachable(&picture.bindings);
+    picture.unanswered = source.unanswered(&picture.bindings);
+    add_snapshots_of_runs(picture, source.runs());
+}
+
+/// Completes a picture whose selection is known.
+pub fn add_selection(picture: &mut Picture, selection: SelectionInput) {
+    SelectionInput {
+        manifests: picture.manifests,
+        hash: picture.hash,
+        idle: picture.idle,
+        kept: picture.kept,
+        places: picture.places,
+        overrides: picture.overrides,
+        heartbeats: picture.heartbeats,
+        snapshot_waits: picture.snapshot_waits,
+        refused: picture.refused,
+    } = selection;
+}
+
+fn evictions(picture: &Picture, source: &mut impl PictureSource) -> OpenEvictions {
+    let (known, budget) = (source.evictions(), source.budget());
+    let open = known.iter().filter(|it| !windlass_rollout::is_over(it));
+    let open = Vec::from_iter(open.cloned());
+    let (all, evicted) = match open.is_empty() || source.postpones_evictions(picture) {
+        true => Default::default(),
+        false => (open, known.iter().filter_map(|it| evicted_by(it)).collect()),
+    };
+    OpenEvictions {
+        all,
+        evicted,
+        budget,
+    }
+}
+
+/// UID of the binding that was deleted for a finished eviction.
+fn evicted_by(eviction: &Eviction) -> Option<String> {
+    let status = eviction.status.as_ref()?;
+    let is_executed = is_true(
+        status.conditions.as_deref()?,
+        EvictionCondition::Executed.as_str(),
+    );
+    status.evicting.clone().filter(|_| is_executed)
+}
+
+/// Adds the names of the snapshots that runs refer to. Returns the unfinished runs.
+fn add_snapshots_of_runs(picture: &mut Picture, runs: Vec<Arc<UpdateRun>>) -> Vec<Arc<UpdateRun>> {
+    let placement = picture.placement.name_any();
+    if picture.is_external() {
+        picture.brought = brought(&runs, &placement);
+    }
+    let open = unfinished(runs);
+    picture.pinned = pinned(&open, &placement);
+    open
+}
+
+/// The runs that have not ended, by name.
+#[must_use]
+pub fn unfinished(mut runs: Vec<Arc<UpdateRun>>) -> Vec<Arc<UpdateRun>> {
+    runs.retain(|run| run.metadata.deletion_timestamp.is_none() && !is_over(run));
+    runs.stable_sort_by_key(|run| run.name_any());
+    runs
+}
+
+/// Names of the resource snapshots that unfinished runs roll out, or may roll clusters back to.
+#[must_use]
+pub fn pinned(open: &[Arc<UpdateRun>], placement: &str) -> BTreeSet<String> {
+    let mut names = BTreeSet::new();
+    for run in open {
+        let status = run.status.as_ref();
+        let index = status
+            .and_then(|status| status.resource_snapshot_index_used.as_ref())
+            .or(run.spec.resource_snapshot_index.as_ref());
+        if let Some(index) = index.and_then(|text| text.parse().ok()) {
+            names.insert(names::master_snapshot(placement, index));
+        }
+        for version in clusters(run).filter_map(|cluster| cluster.previous.as_ref()) {
+            names.extend(version.resource_snapshot_name.clone());
+        }
+    }
+    names
+}
+
+/// Names of the resource snapshots that runs have rolled out or found on clusters.
+#[must_use]
+pub fn brought(runs: &[Arc<UpdateRun>], placement: &str) -> BTreeSet<String> {
+    runs.iter()
+        .flat_map(|run| brought_by(run, placement))
+        .collect()
+}
+
+fn brought_by(run: &UpdateRun, placement: &str) -> BTreeSet<String> {
+    let found = clusters(run).filter_map(|cluster| cluster.previous.as_ref());
+    // Remove duplicates first, because most clusters had the same snapshot.
+    let found: BTreeSet<&str> = found
+        .filter_map(|version| version.resource_snapshot_name.as_deref())
+        .collect();
+    let has_started = |cluster: &ClusterStatus| is(&cluster.conditions, RunCondition::Started);
+    let used = index_used(run).filter(|_| clusters(run).any(has_started));
+    let used = used.map(|index| names::master_snapshot(placement, index));
+    found.into_iter().map(str::to_owned).chain(used).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn run_snapshots_include_the_target_once_a_cluster_starts() {
+        let cluster = |conditions: serde_json::Value| {
+            json!({"clusterName": "east", "conditions": conditions,
+                "previous": {"resourceSnapshotName": "web-2-snapshot"}})
+        };
+        let started = json!([{"type": "Started", "status": "True", "reason": "R", "message": "",
+            "lastTransitionTime": "2026-01-01T00:00:00Z"}]);
+        for (clusters, expected) in [
+            (vec![], &[][..]),
+            (vec![cluster(json!([]))], &["web-2-snapshot"]),
+            (
+                vec![cluster(json!([])), cluster(started)],
+                &["web-2-snapshot", "web-5-snapshot"],
+            ),
+        ] {
+            let run: UpdateRun = serde_json::from_value(json!({"metadata": {"name": "r"}, "spec": {"placementName": "web", "stagedRolloutStrategyName": "s"},
+                "status": {"resourceSnapshotIndexUsed": "5", "stagesStatus": [{"stageName": "s", "clusters": clusters}]}}))
+            .unwrap();
+            let found = brought_by(&run, "web");
+            assert_eq!(found.iter().collect::<Vec<_>>(), expected);
+        }
+    }
+}
