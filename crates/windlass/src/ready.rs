@@ -273,8 +273,6 @@ fn compared(
     // A version that has failed may be available everywhere, or be blocked, so the plan need not show that stall.
     let is_stall_current = match GateReason::parse(&reported.reason) {
         Some(GateReason::VersionNotRolledOut) => is_latest_tried(&state.picture, &plan.latest),
-        // Only the hub knows which clusters lack the latest version of a dependency.
-        Some(GateReason::DependencyFailed) => planned.state != State::Ready,
         _ => known.is_none() && planned.state != State::Ready,
     };
     if gates::is_stall(&reported) && is_stall_current {

@@ -4,6 +4,7 @@ mod auto_runs;
 mod decisions;
 mod dependencies;
 mod new_clusters;
+mod previews;
 mod restarts;
 mod wanted;
 mod windows;
@@ -39,6 +40,8 @@ pub(crate) fn tests() -> Vec<Group> {
         windows::window_applies_to_its_stages_and_clusters,
         windows::window_takes_its_time_zone_from_a_label,
         dependencies::upgrade_waits_for_the_newer_version_of_a_dependency,
+        previews::plan_shows_the_clusters_that_wait_for_an_upgrade_along_a_chain,
+        previews::tenant_sees_the_lag_of_a_dependency_or_gets_a_warning,
         decisions::rollback_of_a_rolling_update_never_passes_a_freeze_forward,
         decisions::paused_rolling_update_gives_a_new_cluster_the_version_that_runs,
         decisions::pause_lets_a_deselected_cluster_go,
@@ -52,6 +55,7 @@ pub(crate) fn tests() -> Vec<Group> {
     // A hub process can crash at a write, and has threads for several runs at once.
     let processes = scenarios! { || set_up(fleets::joined("classes", &MEMBERS));
         restarts::each_version_gets_one_run_wherever_the_hub_dies,
+        previews::wait_is_stalled_only_until_a_failed_dependency_is_fixed,
     }
     .together(concurrent![
         auto_runs::each_version_of_resources_or_overrides_gets_one_run,

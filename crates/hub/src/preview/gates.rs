@@ -1,9 +1,10 @@
 //! Reads what the class and the dependencies of a placement refer to. Objects that are applied with the placement
 //! replace those on the hub.
 //!
-//! The hub's own code decides what is needed: [`Gates::from_source`] runs on what is known, and each object that it asks for
-//! in vain is read. So a placement without a class and dependencies causes no request.
+//! The hub's own code decides what is needed: [`Gates::from_source`] runs on what is known, and each object that it
+//! asks for in vain is read. So a placement without a class and dependencies causes no request.
 
+mod lag;
 mod source;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,6 +26,7 @@ use windlass_health::Rules;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::planner::forecast;
+use windlass_plan::planner::gates::lag::Lag;
 use windlass_plan::planner::gates::{GateSource, Gates};
 use windlass_plan::workloads::Workloads;
 
@@ -101,6 +103,10 @@ pub struct GateState {
     /// The placement that the gates are for.
     own: Option<ObjectKey>,
     dependents: Vec<ObjectKey>,
+    /// By dependency.
+    pub(super) lags: BTreeMap<ObjectKey, Arc<Lag>>,
+    /// Whether the placement is read for one that depends on it.
+    is_dependency: bool,
     /// What the gates have asked for.
     asked: Mutex<BTreeSet<Item>>,
     warnings: Vec<String>,
@@ -117,38 +123,18 @@ pub async fn read(
     live: &mut HubState,
     proposed: Proposed,
 ) -> Result<GateState, ApiError> {
-    let (mut state, mut done) = GateState::of(live, &proposed);
     assume_namespace(live, &proposed.placements);
-    let mut refused = BTreeMap::new();
-    loop {
-        let _ = Gates::from_source(&live.picture, &state);
-        let asked = std::mem::take(state.asked.get_mut());
-        let missing: Vec<Item> = asked.difference(&done).cloned().collect();
-        if missing.is_empty() {
-            // An earlier round may have asked for an alternative that is not needed after all.
-            refused.retain(|item, _| asked.contains(item));
-            state.leave_out(live, &refused);
-            state.workloads =
-                match Which::of(&live.picture, state.may_divide(&live.picture.placement)) {
-                    Some(which) => division::read(client, live, which).await?,
-                    None => Some(Arc::default()),
-                };
-            if forecast::can_move(&live.picture, &Gates::from_source(&live.picture, &state)) {
-                state
-                    .warnings
-                    .extend(stored::read_for_moves(client, live).await?);
-            }
-            return Ok(state);
-        }
-        for item in missing {
-            match state.fetch(client, &item, &proposed).await {
-                Ok(()) | Err(ApiError::NotFound(_)) => {}
-                Err(ApiError::Rejected(why)) => drop(refused.insert(item.clone(), why)),
-                Err(error) => return Err(error),
-            }
-            done.insert(item);
-        }
+    let mut state = GateState::default();
+    let refused = state.fetch_all(client, live, &proposed).await?;
+    state.leave_out(live, &refused);
+    state.read_workloads(client, live).await?;
+    if forecast::can_move(&live.picture, &Gates::from_source(&live.picture, &state)) {
+        state
+            .warnings
+            .extend(stored::read_for_moves(client, live).await?);
     }
+    state.read_lags(client, live, &proposed).await?;
+    Ok(state)
 }
 
 /// A ClusterResourcePlacement that is applied together with a ResourcePlacement may bring its namespace.
@@ -215,34 +201,72 @@ impl GateState {
         self.hides_run
     }
 
-    /// The state with the proposed objects, and the items that need no request.
-    fn of(live: &HubState, proposed: &Proposed) -> (Self, BTreeSet<Item>) {
-        let (mut state, mut done) = (Self::default(), BTreeSet::new());
-        state.own = Some(live.picture.key());
-        state.classes.clone_from(&proposed.classes);
+    /// Reads what the gates ask for. Returns the items that the user may not read, each with the reason.
+    async fn fetch_all(
+        &mut self,
+        client: &Client,
+        live: &HubState,
+        proposed: &Proposed,
+    ) -> Result<BTreeMap<Item, String>, ApiError> {
+        let (mut done, mut refused) = (self.add_proposed(live, proposed), BTreeMap::new());
+        loop {
+            let _ = Gates::from_source(&live.picture, self);
+            let asked = std::mem::take(self.asked.get_mut());
+            let missing: Vec<Item> = asked.difference(&done).cloned().collect();
+            if missing.is_empty() {
+                // An earlier round may have asked for an alternative that is not needed after all.
+                refused.retain(|item, _| asked.contains(item));
+                return Ok(refused);
+            }
+            for item in missing {
+                match self.fetch(client, &item, proposed).await {
+                    Ok(()) | Err(ApiError::NotFound(_)) => {}
+                    Err(ApiError::Rejected(why)) => drop(refused.insert(item.clone(), why)),
+                    Err(error) => return Err(error),
+                }
+                done.insert(item);
+            }
+        }
+    }
+
+    async fn read_workloads(
+        &mut self,
+        client: &Client,
+        live: &mut HubState,
+    ) -> Result<(), ApiError> {
+        self.workloads = match Which::of(&live.picture, self.may_divide(&live.picture.placement)) {
+            Some(which) => division::read(client, live, which).await?,
+            None => Some(Arc::default()),
+        };
+        Ok(())
+    }
+
+    /// Adds the proposed objects. Returns the items that need no request.
+    fn add_proposed(&mut self, live: &HubState, proposed: &Proposed) -> BTreeSet<Item> {
+        let mut done = BTreeSet::new();
+        self.own = Some(live.picture.key());
+        self.classes.clone_from(&proposed.classes);
         done.extend(proposed.classes.keys().cloned().map(Item::Class));
         for strategy in &proposed.strategies {
             let key = ObjectKey::of(strategy);
-            state
-                .strategies
+            self.strategies
                 .insert(key.clone(), Arc::new(strategy.clone()));
             done.insert(Item::Strategy(key));
         }
         for addon in &proposed.addons {
-            state.addons.insert(addon.name_any(), addon.clone());
+            self.addons.insert(addon.name_any(), addon.clone());
             done.insert(Item::Addon(addon.name_any()));
         }
         for placement in proposed.placements.iter().chain([&*live.picture.placement]) {
             let key = ObjectKey::of(placement);
-            state
-                .placements
+            self.placements
                 .insert(key.clone(), Arc::new(placement.clone()));
             done.insert(Item::Placement(key));
         }
         if !live.exists {
             done.insert(Item::Runs(live.picture.key()));
         }
-        (state, done)
+        done
     }
 
     async fn fetch(

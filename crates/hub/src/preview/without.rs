@@ -74,6 +74,8 @@ impl End {
     pub fn show_to(&self, own: &Placement, live: &mut HubState, gates: &mut GateState) {
         if let Some(known) = gates.bindings.get_mut(&ObjectKey::of(own)) {
             known.clone_from(&self.bindings);
+            // The lag describes the bindings before the simulation.
+            gates.lags.remove(&ObjectKey::of(own));
         }
         if dependents::may_place(own, &live.picture.key().namespace) {
             dependents::add_namespace(live, &|name| self.effect.copies.iter().any(|it| it == name));

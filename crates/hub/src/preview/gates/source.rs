@@ -78,12 +78,12 @@ impl GateSource for GateState {
         None
     }
 
-    fn lag(&self, _: &ObjectKey) -> Arc<Lag> {
-        Arc::default()
+    fn lag(&self, dependency: &ObjectKey) -> Arc<Lag> {
+        self.lags.get(dependency).cloned().unwrap_or_default()
     }
 
     fn has_dependents(&self) -> bool {
-        false
+        self.is_dependency
     }
 
     fn brake(&self, picture: &Picture) -> Brake {
