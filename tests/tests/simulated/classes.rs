@@ -42,6 +42,7 @@ pub(crate) fn tests() -> Vec<Group> {
         dependencies::upgrade_waits_for_the_newer_version_of_a_dependency,
         previews::plan_shows_the_clusters_that_wait_for_an_upgrade_along_a_chain,
         previews::tenant_sees_the_lag_of_a_dependency_or_gets_a_warning,
+        previews::plan_uses_the_last_valid_spec_of_an_invalid_class,
         decisions::rollback_of_a_rolling_update_never_passes_a_freeze_forward,
         decisions::paused_rolling_update_gives_a_new_cluster_the_version_that_runs,
         decisions::pause_lets_a_deselected_cluster_go,

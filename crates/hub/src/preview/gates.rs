@@ -13,6 +13,7 @@ use std::sync::Arc;
 use kube::{Api, Client, ResourceExt};
 use parking_lot::Mutex;
 use windlass_api::addon::Addon;
+use windlass_api::class::status::StoredClass;
 use windlass_api::class::{CLASS, DEPENDS_ON, GateReason, PlacementClass, class_of};
 use windlass_api::names::is_object_name;
 use windlass_api::overrides::{ClusterResourceOverrideSnapshot, ResourceOverrideSnapshot};
@@ -76,6 +77,8 @@ impl Proposed {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Item {
     Class(String),
+    /// The last valid form of the invalid class with this name.
+    LastValidClass(String),
     Placement(ObjectKey),
     Addon(String),
     Bindings(ObjectKey),
@@ -92,6 +95,7 @@ enum Item {
 #[derive(Default)]
 pub struct GateState {
     pub(super) classes: BTreeMap<String, Result<Arc<Class>, Problem>>,
+    last_valid_classes: BTreeMap<String, Arc<Class>>,
     pub(super) placements: BTreeMap<ObjectKey, Arc<Placement>>,
     addons: BTreeMap<String, Addon>,
     pub(super) bindings: BTreeMap<ObjectKey, Vec<Arc<Binding>>>,
@@ -281,6 +285,16 @@ impl GateState {
                 let class = class(client, name).await?;
                 self.classes.insert(name.clone(), class);
             }
+            Item::LastValidClass(name) => {
+                // The class on the hub may be valid, because the mistake may be in a file.
+                let stored = get::<StoredClass>(&Api::all(client), name).await?;
+                let forms = stored
+                    .iter()
+                    .flat_map(|it| [Some(it.class()), it.last_valid()]);
+                let valid = forms.flatten().find_map(|it| validate(it).ok());
+                self.last_valid_classes
+                    .extend(valid.map(|it| (name.clone(), it)));
+            }
             Item::Placement(key) => {
                 let found = get(&api_in(client, &key.namespace), &key.name).await?;
                 let found = after_addons(key, found, &proposed.addons);
@@ -338,6 +352,9 @@ impl GateState {
                         "can't read PlacementClass {name}, so this preview ignores its gates and automatic runs"
                     )
                 }
+                Item::LastValidClass(name) => format!(
+                    "can't read PlacementClass {name}, so this preview ignores its last valid spec"
+                ),
                 Item::Placement(_) | Item::Addon(_) if !lacks_dependency => continue,
                 Item::Placement(_) | Item::Addon(_) | Item::Bindings(_) => {
                     if placement.annotations_mut().remove(DEPENDS_ON).is_none() {
@@ -367,8 +384,13 @@ impl GateState {
 
     /// Whether the placement's class divides replicas, or can't be used.
     fn may_divide(&self, placement: &Placement) -> bool {
-        let class = class_of(placement).map(|name| self.class(name));
-        class.is_some_and(|class| !class.is_ok_and(|class| class.spec().replicas.is_none()))
+        let usable = |name| {
+            self.class(name)
+                .ok()
+                .or_else(|| self.last_valid_class(name))
+        };
+        let class = class_of(placement).map(usable);
+        class.is_some_and(|class| class.is_none_or(|it| it.spec().replicas.is_some()))
     }
 
     fn ask(&self, item: Item) {

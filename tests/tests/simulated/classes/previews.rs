@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use windlass_tests::manifests::Placement;
 use windlass_tests::{Fleet, eventually, manifests};
 
-use super::{App, BAD, EXTERNAL, MEMBERS, ROLLING};
+use super::{App, BAD, EXTERNAL, MEMBERS, ROLLING, class};
 
 fn plan(app: App<'_>, args: &[&str]) -> Value {
     let text = app.try_windlass(&[&["plan", "-o", "json"], args].concat());
@@ -130,4 +130,19 @@ pub fn wait_is_stalled_only_until_a_failed_dependency_is_fixed(fleet: &mut Fleet
     let error = wait(db, "4");
     fleet.start_hub();
     assert!(error.contains("is not ready after"), "{error}");
+}
+
+pub fn plan_uses_the_last_valid_spec_of_an_invalid_class(fleet: &Fleet) {
+    let app = App::new(fleet, "last-valid").place("windlass.dev/class: last-valid", ROLLING);
+    for (zone, reason) in [
+        ("Europe/London", "ClassValid"),
+        ("Mars/Base", "ClassInvalid"),
+    ] {
+        let window = format!("{{kind: Deny, end: '2999-01-01', timeZone: {zone}}}");
+        class(fleet, app.name, &format!("windows: [{window}]"));
+        fleet.wait_for_reason("placementclass last-valid", "Valid", reason);
+    }
+    let gates = &plan(app, &[app.name])["gates"];
+    assert_eq!(gates["problems"][0]["reason"], "ClassInvalid");
+    assert_eq!(gates["closedWindow"]["opensAt"], "2999-01-01T00:00:00Z");
 }

@@ -74,8 +74,9 @@ impl GateSource for GateState {
         self.override_snapshots.get(key).cloned()
     }
 
-    fn last_valid_class(&self, _: &str) -> Option<Arc<Class>> {
-        None
+    fn last_valid_class(&self, name: &str) -> Option<Arc<Class>> {
+        self.ask(Item::LastValidClass(name.to_owned()));
+        self.last_valid_classes.get(name).cloned()
     }
 
     fn lag(&self, dependency: &ObjectKey) -> Arc<Lag> {
