@@ -23,6 +23,7 @@ use windlass_plan::cluster::MEMBER_AGENT;
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::planner::picture::Picture;
 use windlass_plan::planner::reader::{PictureSource, unfinished};
+use windlass_plan::record::{EVICTED, EVICTING, REPLICAS};
 use windlass_plan::snapshots::{Groups, meta_of};
 
 use super::heartbeats::{answers, with_assumed_heartbeats};
@@ -47,6 +48,7 @@ pub(super) struct ListedPicture {
     unreadable: BTreeSet<String>,
     pub(super) runs: Vec<Arc<UpdateRun>>,
     requests: Vec<Arc<ApprovalRequest>>,
+    evictions: Vec<Arc<Eviction>>,
 }
 
 impl ListedPicture {
@@ -107,6 +109,23 @@ impl ListedPicture {
         }
         Ok(())
     }
+
+    /// Lists the evictions, if the user may. Before its verdict, an eviction affects only bindings with these records.
+    pub(super) async fn list_evictions(
+        &mut self,
+        client: &Client,
+        key: &ObjectKey,
+    ) -> Result<(), ApiError> {
+        let may_be_affected =
+            |it: &Arc<Binding>| REPLICAS.is_set(it) || EVICTING.is_set(it) || EVICTED.is_set(it);
+        if key.namespace.is_empty() && self.bindings.iter().any(may_be_affected) {
+            self.evictions =
+                if_readable(list(&Api::all(client.clone()), None).await)?.unwrap_or_default();
+            self.evictions
+                .retain(|it| it.spec.placement_name == key.name);
+        }
+        Ok(())
+    }
 }
 
 impl PictureSource for ListedPicture {
@@ -138,7 +157,7 @@ impl PictureSource for ListedPicture {
     }
 
     fn evictions(&self) -> Vec<Arc<Eviction>> {
-        Vec::new()
+        self.evictions.clone()
     }
 
     fn postpones_evictions(&mut self, _: &Picture) -> bool {

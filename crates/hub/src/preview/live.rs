@@ -81,6 +81,7 @@ pub(super) async fn read_with(
     };
     if proposal.exists {
         source.list_runs(client, &key).await?;
+        source.list_evictions(client, &key).await?;
     }
     let selection = selected
         .as_ref()

@@ -1,6 +1,6 @@
 //! Replicas move to a cluster with KubeFleet's agent, which decides when they are available.
 
-use serde_json::json;
+use serde_json::{Value, json};
 use windlass_tests::agents::{Agents, Behaviour};
 use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
@@ -72,6 +72,10 @@ fn deselected_and_evicted_clusters_keep_their_replicas_until_others_run_them(fle
         "spec": {"placementName": "moved", "clusterName": MEMBERS[0]}}));
     work_has("8");
     assert_eq!(app.count(MEMBERS[0]), "4");
+    let plan: Value = serde_json::from_str(&app.windlass("plan moved -o json")).unwrap();
+    let shares = plan["replicas"][0]["clusters"].as_array().unwrap();
+    let successor = shares.iter().find(|it| it["name"] == "agent-1").unwrap();
+    assert_eq!(successor["after"], 8, "{plan}");
     agents.behave("agent-1", Behaviour::Good);
     is_removed(MEMBERS[0]);
 }

@@ -96,8 +96,8 @@ impl GateSource for GateState {
         BTreeSet::new()
     }
 
-    fn open_evictions(&self, _: &Picture) -> Vec<Arc<Eviction>> {
-        Vec::new()
+    fn open_evictions(&self, picture: &Picture) -> Vec<Arc<Eviction>> {
+        picture.evictions.all.clone()
     }
 
     fn previous_plan(&self) -> PreviousPlan {
