@@ -6,15 +6,17 @@ use std::sync::Arc;
 
 use kube::{Client, ResourceExt};
 use windlass_api::ObjectKey;
-use windlass_api::scoped::{ApprovalRequest, UpdateRun};
+use windlass_api::class::class_of;
+use windlass_api::names::is_name;
+use windlass_api::scoped::{ApprovalRequest, Placement, UpdateRun, UpdateStrategy};
 use windlass_cluster::cache::OnChange;
-use windlass_cluster::{CacheOptions, CacheSet, Index};
+use windlass_cluster::{ApiError, CacheOptions, CacheSet, Index};
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::planner::reader;
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::runs::{clusters, index_used, tasks};
 
-use super::scoped::ScopedCache;
+use super::scoped::{ScopedCache, get_live};
 use super::{BY_OVERRIDE, BY_PLACEMENT, indexed};
 
 /// Index of approval requests: their run.
@@ -148,6 +150,26 @@ impl Runs {
     /// Removes a deleted approval request from the cache, without waiting for the watch.
     pub fn observe_request_deleted(&self, request: &ApprovalRequest) {
         self.requests.observe_deleted(request);
+    }
+}
+
+/// Reads the strategy of a new run from the API server.
+pub(crate) async fn strategy_of(
+    client: &Client,
+    placement: &Placement,
+    run: &UpdateRun,
+) -> Result<Option<UpdateStrategy>, ApiError> {
+    let name = &run.spec.staged_rollout_strategy_name;
+    if !is_name(name) {
+        return Ok(None);
+    }
+    let namespace = run.metadata.namespace.as_deref().unwrap_or_default();
+    match get_live(client, namespace, name).await? {
+        // The rollback of an automatic run needs its strategy even if the class is broken.
+        None if !namespace.is_empty() && class_of(placement).is_some() => {
+            get_live(client, "", name).await
+        }
+        found => Ok(found),
     }
 }
 

@@ -5,12 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::{Resource, ResourceExt};
-use windlass_api::class::class_of;
 use windlass_api::collections::CollectMap;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
-use windlass_api::names::{is_name, master_snapshot};
+use windlass_api::names::master_snapshot;
 use windlass_api::run::UpdateRunStatus;
-use windlass_api::scoped::{Placement, Scope, UpdateRun, UpdateStrategy};
+use windlass_api::scoped::{Scope, UpdateRun, UpdateStrategy};
 use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::overrides::resolved::Resolved;
@@ -23,6 +22,7 @@ use windlass_status::conditions::NewCondition;
 
 use super::actor::{Actor, until};
 use super::state::State;
+use crate::caches::runs::strategy_of;
 use crate::caches::scoped::get_live;
 use crate::installed::{crd_of, missing_field};
 use crate::queues::Checks;
@@ -49,7 +49,7 @@ impl Actor {
         picture: &Picture,
         run: &UpdateRun,
     ) -> Result<(Option<UpdateStrategy>, Option<Resolved>), ApiError> {
-        let strategy = self.strategy_of(&picture.placement, run).await?;
+        let strategy = strategy_of(self.writer.client(), &picture.placement, run).await?;
         let index = named_index(run).and_then(|index| index.parse().ok());
         let index = index.filter(|index| picture.groups.complete().contains(index));
         let overrides = match index {
@@ -78,25 +78,6 @@ impl Actor {
             open.requests = self.world.runs.requests_for(run);
             true
         });
-    }
-
-    async fn strategy_of(
-        &self,
-        placement: &Placement,
-        run: &UpdateRun,
-    ) -> Result<Option<UpdateStrategy>, ApiError> {
-        let name = &run.spec.staged_rollout_strategy_name;
-        if !is_name(name) {
-            return Ok(None);
-        }
-        let namespace = run.metadata.namespace.as_deref().unwrap_or_default();
-        match get_live(self.writer.client(), namespace, name).await? {
-            // The rollback of an automatic run needs its strategy even if the class is broken.
-            None if !namespace.is_empty() && class_of(placement).is_some() => {
-                get_live(self.writer.client(), "", name).await
-            }
-            found => Ok(found),
-        }
     }
 
     /// Writes everything that must be written before bindings change, in order. It uses the approval requests in the

@@ -9,7 +9,6 @@ use kube::{Api, Client, ResourceExt};
 use tokio::sync::Notify;
 use windlass_api::addon::Addon;
 use windlass_api::collections::StableSort;
-use windlass_api::names::is_name;
 use windlass_api::scoped::Placement;
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_api::{ObjectKey, labels};
@@ -36,7 +35,7 @@ use super::HubState;
 use super::listed::{ListedPicture, Sight, list, snapshots};
 use crate::caches::addons::name_of;
 use crate::caches::overrides::Overrides;
-use crate::caches::scoped::get_live;
+use crate::caches::runs::strategy_of;
 use crate::select::{Reader, Resources, remembered, unanswered, waiting_in};
 
 /// How long to wait at most for the lists that the selectors need.
@@ -137,17 +136,14 @@ fn add_selection(live: &mut HubState, selected: &Protected, overrides: &Override
 
 /// Reads the inputs of new update runs, as far as the user may.
 async fn read_new_runs(client: &Client, live: &mut HubState) -> Result<(), ApiError> {
-    let key = live.picture.key();
     for open in live
         .picture
         .runs
         .iter_mut()
         .filter(|open| !is_initialized(&open.run))
     {
-        let name = &open.run.spec.staged_rollout_strategy_name;
-        if is_name(name) {
-            open.strategy = if_permitted(get_live(client, &key.namespace, name).await)?.flatten();
-        }
+        let strategy = strategy_of(client, &live.picture.placement, &open.run).await;
+        open.strategy = if_permitted(strategy)?.flatten();
     }
     Ok(())
 }

@@ -146,3 +146,29 @@ pub fn plan_uses_the_last_valid_spec_of_an_invalid_class(fleet: &Fleet) {
     assert_eq!(gates["problems"][0]["reason"], "ClassInvalid");
     assert_eq!(gates["closedWindow"]["opensAt"], "2999-01-01T00:00:00Z");
 }
+
+/// The message that `plan` predicts for a run of index 0 that the hub has not seen. The run has these annotations.
+fn first_step(fleet: &mut Fleet, name: &str, annotations: &str) -> String {
+    class(fleet, name, "");
+    let app = team(fleet, name);
+    place_in(app, "app", &format!("windlass.dev/class: {name}"), EXTERNAL);
+    fleet.wait_for_reason(&format!("-n {name} rp app"), "ClassReady", "ClassValid");
+    fleet.kill_hub();
+    let run = format!(
+        "{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: StagedUpdateRun,
+          metadata: {{name: new, namespace: {name}, annotations: {{{annotations}}}}},
+          spec: {{placementName: app, resourceSnapshotIndex: '0', stagedRolloutStrategyName: plain, state: Initialize}}}}"
+    );
+    fleet.apply("hub", &run);
+    let shown = plan(App { fleet, name }, &["app", "-n", name]);
+    fleet.start_hub();
+    let message = shown["decided"]["updateRuns"][0]["message"].as_str();
+    message.unwrap().to_owned()
+}
+
+pub fn plan_finds_the_cluster_scoped_strategy_of_a_new_run(fleet: &mut Fleet) {
+    let predicted = first_step(fleet, "new-run", "");
+    eventually(&format!("the run reports: {predicted}"), || {
+        fleet.condition("-n new-run sur new", "Initialized", "message") == predicted
+    });
+}
