@@ -58,6 +58,7 @@ pub(crate) fn tests() -> Vec<Group> {
         restarts::each_version_gets_one_run_wherever_the_hub_dies,
         previews::wait_is_stalled_only_until_a_failed_dependency_is_fixed,
         previews::plan_finds_the_cluster_scoped_strategy_of_a_new_run,
+        previews::plan_resolves_the_earlier_overrides_that_a_new_run_asks_for,
     }
     .together(concurrent![
         auto_runs::each_version_of_resources_or_overrides_gets_one_run,

@@ -9,7 +9,8 @@ use kube::{Api, Client, ResourceExt};
 use tokio::sync::Notify;
 use windlass_api::addon::Addon;
 use windlass_api::collections::StableSort;
-use windlass_api::scoped::Placement;
+use windlass_api::names::master_snapshot;
+use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::error::{if_permitted, if_readable};
@@ -17,9 +18,11 @@ use windlass_cluster::{ApiError, CacheSet, Discovery, clock};
 use windlass_plan::identifier::identifier_in;
 use windlass_plan::overrides::resolved::{Resolved, placement_key};
 use windlass_plan::packing::Places;
+use windlass_plan::planner::history::overrides_for;
 use windlass_plan::planner::picture::Picture;
 use windlass_plan::planner::protection::{Protected, is_protected};
 use windlass_plan::planner::reader::{self, SelectionInput};
+use windlass_plan::planner::runs::named_index;
 use windlass_plan::planner::status_copy::{Target, problem, target};
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::left_out::{LeftOut, Reason, note};
@@ -33,6 +36,7 @@ use windlass_rollout::run::is_initialized;
 
 use super::HubState;
 use super::listed::{ListedPicture, Sight, list, snapshots};
+use super::stored::content;
 use crate::caches::addons::name_of;
 use crate::caches::overrides::Overrides;
 use crate::caches::runs::strategy_of;
@@ -97,10 +101,20 @@ pub(super) async fn read_with(
         Ok((selected, overrides)) => {
             overrides.put_proposed(live.filter.proposed());
             add_selection(&mut live, selected, overrides);
+            let mut runs = live.picture.runs.clone();
+            for open in runs.iter_mut().filter(|open| !is_initialized(&open.run)) {
+                let current =
+                    named_overrides(client, &live, &open.run, overrides, selected).await?;
+                let all = source.runs.iter().map(|run| &**run).collect();
+                let find = |key: &ObjectKey| overrides.version(key);
+                open.overrides =
+                    current.map(|it| overrides_for(&live.picture, (&open.run, all), it, &find));
+            }
+            live.picture.runs = runs;
         }
         Err(error) => live.picture.unselected = Some(error.clone()),
     }
-    read_new_runs(client, &mut live).await?;
+    read_strategies(client, &mut live).await?;
     Ok(live)
 }
 
@@ -134,8 +148,8 @@ fn add_selection(live: &mut HubState, selected: &Protected, overrides: &Override
     reader::add_selection(&mut live.picture, input);
 }
 
-/// Reads the inputs of new update runs, as far as the user may.
-async fn read_new_runs(client: &Client, live: &mut HubState) -> Result<(), ApiError> {
+/// Reads the strategies of new update runs, as far as the user may.
+async fn read_strategies(client: &Client, live: &mut HubState) -> Result<(), ApiError> {
     for open in live
         .picture
         .runs
@@ -146,6 +160,25 @@ async fn read_new_runs(client: &Client, live: &mut HubState) -> Result<(), ApiEr
         open.strategy = if_permitted(strategy)?.flatten();
     }
     Ok(())
+}
+
+/// The current overrides for the snapshot that a run names; none unless the user can read such a snapshot.
+async fn named_overrides(
+    client: &Client,
+    live: &HubState,
+    run: &UpdateRun,
+    overrides: &Overrides,
+    selected: &Protected,
+) -> Result<Option<Resolved>, ApiError> {
+    let (picture, key) = (&live.picture, live.picture.key());
+    let index = named_index(run).and_then(|index| index.parse().ok());
+    let named = index.and_then(|index| picture.groups.by_name(&master_snapshot(&key.name, index)));
+    let Some((index, group)) = named.filter(|(_, group)| group.is_complete()) else {
+        return Ok(None);
+    };
+    let content = if_readable(content(client, live, index, group).await)?;
+    let resolved = content.map(|it| resolve(picture, overrides, &it.manifests, selected).0);
+    Ok(resolved.map(|it| it.with_variants(&key, &picture.groups, &[], &picture.clusters)))
 }
 
 /// Adds the envelopes that the hub's Addons list, so that the preview selects them as the hub does.

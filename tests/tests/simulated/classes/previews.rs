@@ -172,3 +172,12 @@ pub fn plan_finds_the_cluster_scoped_strategy_of_a_new_run(fleet: &mut Fleet) {
         fleet.condition("-n new-run sur new", "Initialized", "message") == predicted
     });
 }
+
+pub fn plan_resolves_the_earlier_overrides_that_a_new_run_asks_for(fleet: &mut Fleet) {
+    let predicted = first_step(
+        fleet,
+        "new-rollback",
+        "windlass.dev/overrides-before: absent",
+    );
+    assert!(predicted.contains("names absent"), "{predicted}");
+}
