@@ -98,10 +98,8 @@ impl Runs {
     #[must_use]
     pub fn requests_for(&self, run: &UpdateRun) -> Vec<Arc<ApprovalRequest>> {
         let mut requests = self.requests_of(&ObjectKey::of(run));
-        let stages = run.status.iter().flat_map(|status| &status.stages_status);
-        let tasks = stages.flatten().flat_map(tasks);
         let namespace = run.metadata.namespace.as_deref().unwrap_or_default();
-        for name in tasks.filter_map(|task| task.approval_request_name.as_ref()) {
+        for name in request_names(run) {
             let is_known = |known: &Arc<ApprovalRequest>| known.name_any() == *name;
             if !requests.iter().any(is_known) {
                 requests.extend(self.requests.get(&ObjectKey::namespaced(namespace, name)));
@@ -171,6 +169,13 @@ pub(crate) async fn strategy_of(
         }
         found => Ok(found),
     }
+}
+
+/// The names that a run uses for its approval requests.
+pub(crate) fn request_names(run: &UpdateRun) -> impl Iterator<Item = &String> {
+    let stages = run.status.iter().flat_map(|status| &status.stages_status);
+    let tasks = stages.flatten().flat_map(tasks);
+    tasks.filter_map(|task| task.approval_request_name.as_ref())
 }
 
 /// The run that a request belongs to.

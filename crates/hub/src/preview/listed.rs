@@ -27,7 +27,7 @@ use windlass_plan::record::{EVICTED, EVICTING, REPLICAS};
 use windlass_plan::snapshots::{Groups, meta_of};
 
 use super::heartbeats::{answers, with_assumed_heartbeats};
-use crate::caches::runs::run_of;
+use crate::caches::runs::{request_names, run_of};
 use crate::caches::scoped::api_in;
 
 /// How much of the hub the user may read.
@@ -101,11 +101,9 @@ impl ListedPicture {
         let runs = list(&api_in(client.clone(), &key.namespace), None).await;
         self.runs = if_readable(runs)?.unwrap_or_default();
         self.runs.retain(|run| placement_of_run(run) == *key);
-        for run in unfinished(self.runs.clone()) {
-            let label = format!("{}={}", labels::TARGET_RUN, run.name_any());
-            let requests = list(&api_in(client.clone(), &key.namespace), Some(&label)).await;
-            self.requests
-                .append(&mut if_readable(requests)?.unwrap_or_default());
+        if !unfinished(self.runs.clone()).is_empty() {
+            let requests = list(&api_in(client.clone(), &key.namespace), None).await;
+            self.requests = if_readable(requests)?.unwrap_or_default();
         }
         Ok(())
     }
@@ -149,11 +147,11 @@ impl PictureSource for ListedPicture {
     }
 
     fn approval_requests(&self, run: &UpdateRun) -> Vec<Arc<ApprovalRequest>> {
-        let own = self
-            .requests
-            .iter()
-            .filter(|it| run_of(it) == ObjectKey::of(run));
-        own.cloned().collect()
+        let matters = |it: &&Arc<ApprovalRequest>| {
+            run_of(it) == ObjectKey::of(run)
+                || request_names(run).any(|name| *name == it.name_any())
+        };
+        self.requests.iter().filter(matters).cloned().collect()
     }
 
     fn evictions(&self) -> Vec<Arc<Eviction>> {
@@ -289,5 +287,23 @@ mod tests {
     fn new_version_does_not_get_an_index_that_a_run_uses() {
         let mut source = with_run(&json!({"resourceSnapshotIndexUsed": "5"}));
         assert_eq!(Goal::of(&picture(&mut source)).latest.index, 6);
+    }
+
+    #[test]
+    fn run_sees_its_own_approval_requests_and_those_that_take_its_names() {
+        let task = json!({"type": "Approval", "approvalRequestName": "taken"});
+        let stage = json!({"stageName": "s", "clusters": [], "afterStageTaskStatus": [task]});
+        let mut source = with_run(&json!({"stagesStatus": [stage]}));
+        for (name, run) in [("own", "r"), ("taken", "other"), ("unrelated", "other")] {
+            let spec = json!({"parentStageRollout": run, "targetStage": "s"});
+            source
+                .requests
+                .push(parse(json!({"metadata": {"name": name}, "spec": spec})));
+        }
+        let requests = picture(&mut source).runs.remove(0).requests;
+        assert_eq!(
+            Vec::from_iter(requests.iter().map(|it| it.name_any())),
+            ["own", "taken"]
+        );
     }
 }
