@@ -174,6 +174,7 @@ fn mistyped_name_is_held_across_a_restart_until_it_is_corrected(fleet: &mut Flee
     assert!(app.held().contains("ConfigMap shop/b, Namespace shop"));
     let (code, text) = run(fleet, "windlass wait shop --timeout 30s");
     assert!(code == Some(4) && text.contains(&annotation), "{text}");
+    assert!(!text.contains("selectors are invalid"), "{text}");
 
     fleet.kill_hub();
     fleet.start_hub();

@@ -111,6 +111,7 @@ pub struct GateState {
     pub(super) lags: BTreeMap<ObjectKey, Arc<Lag>>,
     /// Whether the placement is read for one that depends on it.
     is_dependency: bool,
+    is_edit_held: bool,
     /// What the gates have asked for.
     asked: Mutex<BTreeSet<Item>>,
     warnings: Vec<String>,
@@ -175,7 +176,8 @@ pub async fn read_visible(
     // A user who can't read the clusters has only placeholders for them, on which no gate can be judged.
     if visible.refusal.is_none() {
         let placement = Arc::clone(&live.picture.placement);
-        let state = read(client, live, Proposed::default()).await?;
+        let mut state = read(client, live, Proposed::default()).await?;
+        state.is_edit_held = visible.is_edit_held;
         let has_class = class_of(&*live.picture.placement) == class_of(&*placement);
         live.picture.placement = placement;
         gates = state

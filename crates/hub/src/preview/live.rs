@@ -61,14 +61,35 @@ pub struct Proposal {
 /// # Errors
 /// The hub did not answer. A failed selection is part of the result.
 pub async fn read(client: &Client, proposal: Proposal) -> Result<HubState, ApiError> {
-    read_with(client, proposal, Sight::Fleet).await
+    Ok(read_with(client, proposal, Sight::Fleet).await?.state)
+}
+
+/// A [`HubState`], with what that released type has no field for.
+pub(super) struct LiveState {
+    pub(super) state: HubState,
+    pub(super) is_edit_held: bool,
+}
+
+/// Why a preview has no selection.
+struct NoSelection {
+    error: SelectError,
+    is_edit_held: bool,
+}
+
+impl From<SelectError> for NoSelection {
+    fn from(error: SelectError) -> Self {
+        Self {
+            error,
+            is_edit_held: false,
+        }
+    }
 }
 
 pub(super) async fn read_with(
     client: &Client,
     proposal: Proposal,
     sight: Sight,
-) -> Result<HubState, ApiError> {
+) -> Result<LiveState, ApiError> {
     let placement = proposal.placement;
     let key = ObjectKey::of(&placement);
     let mut source = ListedPicture::default();
@@ -78,9 +99,10 @@ pub(super) async fn read_with(
     source.list_clusters(client, sight).await?;
     let filter = with_renders(client, proposal.filter).await?;
     let selected = selected(client, &key, &placement, filter.clone(), &source.groups).await?;
+    let is_edit_held = selected.as_ref().is_err_and(|it| it.is_edit_held);
     let selected = match selected {
         Ok(selected) => Ok((selected, read_overrides(client, sight, &key).await?)),
-        Err(error) => Err(error),
+        Err(why) => Err(why.error),
     };
     if proposal.exists {
         source.list_runs(client, &key).await?;
@@ -115,7 +137,10 @@ pub(super) async fn read_with(
         Err(error) => live.picture.unselected = Some(error.clone()),
     }
     read_strategies(client, &mut live).await?;
-    Ok(live)
+    Ok(LiveState {
+        state: live,
+        is_edit_held,
+    })
 }
 
 /// Adds the selected resources, and the overrides for them.
@@ -227,16 +252,16 @@ async fn selected(
     placement: &Placement,
     filter: ApiFilter,
     groups: &Groups,
-) -> Result<Result<Protected, SelectError>, ApiError> {
+) -> Result<Result<Protected, NoSelection>, ApiError> {
     if placement.metadata.deletion_timestamp.is_some() {
         // The kinds of the selected resources may no longer exist.
         let message = "the placement is being deleted".to_owned();
-        return Ok(Err(SelectError::User(message)));
+        return Ok(Err(SelectError::User(message).into()));
     }
     let copied_to = copied_to(client, placement).await?;
     Ok(match problem(placement, copied_to.as_deref()) {
-        Some(message) => Err(SelectError::User(message)),
-        None => select(client, key, placement, filter, groups).await,
+        Some(message) => Err(SelectError::User(message).into()),
+        None => select_or_hold(client, key, placement, filter, groups).await,
     })
 }
 
@@ -248,11 +273,25 @@ pub(super) async fn select(
     filter: ApiFilter,
     groups: &Groups,
 ) -> Result<Protected, SelectError> {
+    let selected = select_or_hold(client, key, placement, filter, groups).await;
+    selected.map_err(|why| why.error)
+}
+
+async fn select_or_hold(
+    client: &Client,
+    key: &ObjectKey,
+    placement: &Placement,
+    filter: ApiFilter,
+    groups: &Groups,
+) -> Result<Protected, NoSelection> {
     let (resources, found, _) = find(client, key, placement, filter, groups).await?;
     let latest = groups.latest().map(|(_, group)| group);
     let held = resources.held_edit(placement, latest, &found).await;
     if let Some(message) = held.map_err(|error| unanswered(&error))? {
-        return Err(SelectError::User(message));
+        return Err(NoSelection {
+            error: SelectError::User(message),
+            is_edit_held: true,
+        });
     }
     let completed = complete(&resources, placement, found, groups).await;
     Ok(completed.map_err(|error| unanswered(&error))?.0)

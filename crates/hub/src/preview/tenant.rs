@@ -19,7 +19,7 @@ use windlass_plan::selection::error::SelectError;
 use windlass_status::freshness::lag;
 
 use super::listed::Sight;
-use super::live::{Proposal, read_with};
+use super::live::{LiveState, Proposal, read_with};
 use super::{HubState, Target, Version, variants};
 
 /// The state of the hub, as far as the user can read it.
@@ -29,6 +29,7 @@ pub struct Visible {
     pub state: HubState,
     /// Why only the namespace was read; none if everything was.
     pub refusal: Option<String>,
+    pub(super) is_edit_held: bool,
 }
 
 /// The effects of a change that don't depend on the clusters.
@@ -59,20 +60,28 @@ pub async fn read(client: &Client, proposal: Proposal) -> Result<Visible, ApiErr
     let refusal = match read_with(client, proposal.clone(), Sight::Fleet).await {
         Err(ApiError::Rejected(why)) if is_namespaced => Some(why),
         whole => {
-            return whole.map(|state| Visible {
-                state,
+            return whole.map(|live| Visible {
+                state: live.state,
+                is_edit_held: live.is_edit_held,
                 refusal: None,
             });
         }
     };
-    let mut state = read_with(client, proposal, Sight::Namespace).await?;
+    let LiveState {
+        mut state,
+        is_edit_held,
+    } = read_with(client, proposal, Sight::Namespace).await?;
     let policy = PlacementPolicy {
         placement_type: Some(PlacementType::PickFixed),
         cluster_names: Some(current_clusters(&state)),
         ..PlacementPolicy::default()
     };
     Arc::make_mut(&mut state.picture.placement).spec.policy = Some(policy);
-    Ok(Visible { state, refusal })
+    Ok(Visible {
+        state,
+        refusal,
+        is_edit_held,
+    })
 }
 
 fn current_clusters(state: &HubState) -> Vec<String> {

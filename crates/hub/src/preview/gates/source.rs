@@ -109,6 +109,6 @@ impl GateSource for GateState {
     }
 
     fn is_edit_held(&self) -> bool {
-        false
+        self.is_edit_held
     }
 }
