@@ -39,8 +39,6 @@ pub struct Input<'a> {
     /// The class and the dependencies. If they lack a class that the placement names, no count changes and nothing moves.
     pub(super) gates: &'a Gates,
     others: Option<&'a OtherClusters>,
-    /// Whether the selection counts as unknown because an edit is held ([`crate::selection::emptied`]).
-    pub is_edit_held: bool,
 }
 
 impl<'a> Input<'a> {
@@ -52,7 +50,6 @@ impl<'a> Input<'a> {
             whole,
             gates,
             others: None,
-            is_edit_held: false,
         }
     }
 
