@@ -10,9 +10,11 @@ use windlass_cluster::ApiError;
 use windlass_plan::overrides::missing::Missing;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::named_by;
+use windlass_plan::planner::reader;
 use windlass_plan::works::plan::DesiredWorks;
 
 use crate::caches::overrides::Overrides;
+use crate::caches::runs::Runs;
 use crate::pull::deliver::{Delivered, Pull, Removing};
 
 impl Overrides {
@@ -28,6 +30,21 @@ impl Overrides {
     pub fn versions_for(&self, binding: &Binding) -> Vec<Result<Version, Missing>> {
         let keys = named_by(&binding.spec).into_iter();
         keys.map(|key| self.version_for(binding, key)).collect()
+    }
+}
+
+impl Runs {
+    /// Names of the resource snapshots that a run of the placement needs: the one that it rolls out, and those that
+    /// clusters may be rolled back to.
+    #[must_use]
+    pub fn pinned(&self, placement: &ObjectKey) -> BTreeSet<String> {
+        reader::pinned(&self.open(placement), &placement.name)
+    }
+
+    /// Names of the resource snapshots that runs of the placement have rolled out or found on clusters.
+    #[must_use]
+    pub fn brought(&self, placement: &ObjectKey) -> BTreeSet<String> {
+        reader::brought(&self.of(placement), &placement.name)
     }
 }
 

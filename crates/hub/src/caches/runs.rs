@@ -108,19 +108,6 @@ impl Runs {
         requests
     }
 
-    /// Names of the resource snapshots that a run of the placement needs: the one that it rolls out, and those that
-    /// clusters may be rolled back to.
-    #[must_use]
-    pub fn pinned(&self, placement: &ObjectKey) -> BTreeSet<String> {
-        reader::pinned(&self.open(placement), &placement.name)
-    }
-
-    /// Names of the resource snapshots that runs of the placement have rolled out or found on clusters.
-    #[must_use]
-    pub fn brought(&self, placement: &ObjectKey) -> BTreeSet<String> {
-        reader::brought(&self.of(placement), &placement.name)
-    }
-
     /// Whether any update run refers to this override snapshot.
     #[must_use]
     pub fn name_override(&self, snapshot: &ObjectKey) -> bool {
