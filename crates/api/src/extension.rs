@@ -3,12 +3,13 @@
 //!
 //! In JSON and in the CRDs, these are ordinary fields of the status. In memory, the status of a binding or a placement
 //! carries them in one reserved entry of its conditions, so they pass through every released type and function. That
-//! entry is never serialized with the status.
+//! entry is never serialized with the status. An AppliedWork has no conditions, so `ExtendedAppliedWork` wraps it.
 
 pub mod binding;
 pub mod placement;
 #[cfg(test)]
 mod tests;
+pub mod work;
 
 use k8s_openapi::jiff::Timestamp;
 use schemars::generate::SchemaSettings;

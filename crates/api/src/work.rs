@@ -1,8 +1,14 @@
 //! AppliedWork: the owner and the inventory of one placement's objects on a member.
 
+mod extended;
+
 use kube_derive::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+#[doc(hidden)]
+pub use self::extended::ExtendedAppliedWork;
+use crate::extension;
 
 /// AppliedWork owns the objects that a placement put on this cluster.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
@@ -29,11 +35,12 @@ pub struct AppliedWorkSpec {
 /// Inventory of applied objects.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
+#[schemars(transform = extension::add_to_schema::<extension::work::AppliedWorkExtension>)]
 pub struct AppliedWorkStatus {
     /// Every object that was, or is about to be, applied.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub applied_resources: Option<Vec<AppliedResourceMeta>>,
-    /// Extension: digest of the desired state that was applied in full (hex SHA-256).
+    /// Extension: the values of appliedVersion, joined with slashes. Earlier releases read only this.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub digest: Option<String>,
 }

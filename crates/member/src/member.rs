@@ -96,7 +96,7 @@ impl Member {
     #[must_use]
     pub fn has_applied(&self, work: &str, digest: &str) -> bool {
         let work = self.works.cached(work);
-        work.is_some_and(|work| Record::of(&work).digest.as_deref() == Some(digest))
+        work.is_some_and(|work| Record::read(&work).digest.as_deref() == Some(digest))
     }
 
     /// Whether a manifest is a CustomResourceDefinition that the cluster has got, according to the cache. A delivery
@@ -126,7 +126,7 @@ impl Member {
     /// # Errors
     /// The cluster did not answer.
     pub async fn placement_of(&self, work: &str) -> Result<Option<ObjectKey>, ApiError> {
-        Ok(whose(&self.works.find_or_empty(work).await?))
+        Ok(whose(&*self.works.find_or_empty(work).await?))
     }
 
     /// The plural name of an object's kind, if the cluster has that kind.
@@ -151,7 +151,7 @@ impl Member {
     pub fn applied_revision(&self, parent: &Parent, uid: &str) -> Option<Revision> {
         let names = [parent.usual_name(), parent.hashed_name()];
         names.into_iter().find_map(|name| {
-            let record = Record::of(&*self.works.cached(&name)?);
+            let record = Record::read(&*self.works.cached(&name)?);
             let revision = record.digest.and(record.revision);
             revision.filter(|revision| revision.placement_uid == uid)
         })

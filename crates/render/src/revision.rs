@@ -4,12 +4,15 @@
 //! cluster back nor delete objects that it does not know. So an AppliedWork records the placement's UID, and the index
 //! and hash of its snapshot. Before the hub changes anything, [`judge`] compares them with the hub's snapshots.
 
+mod legacy;
+
 use std::collections::BTreeMap;
 use std::fmt;
 
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
-use windlass_api::work::AppliedWork;
+use windlass_api::extension::work::{AppliedCounts, AppliedRevision, AppliedVersion};
+use windlass_api::work::{AppliedWork, ExtendedAppliedWork};
 use windlass_status::digest::Digest;
 
 /// How many characters of a snapshot's hash are recorded. This is enough to tell one placement's snapshots apart.
@@ -34,11 +37,7 @@ pub struct Revision {
     pub generation: i64,
 }
 
-/// The parsed `status.digest` of an AppliedWork, in the format `DIGEST/UID/INDEX/HASH/BINDING/GENERATION`.
-///
-/// `DIGEST` is empty until the version is fully applied. The suffix `/taking` means that the placement is still taking
-/// over another placement's objects. With divided replicas, [`Counts`] follow that place. Earlier hub versions wrote
-/// only the digest.
+/// What an AppliedWork records about the version on its cluster. Its text form is the `status.digest`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Record {
     /// Digest of the desired state that was applied completely.
@@ -48,9 +47,6 @@ pub struct Record {
     /// The placement is taking over existing objects, and has not finished yet.
     pub is_taking: bool,
 }
-
-/// The suffix that encodes [`Record::is_taking`].
-const TAKING: &str = "taking";
 
 impl Record {
     /// Creates a record, and shortens the snapshot's hash and the binding's UID.
@@ -69,22 +65,49 @@ impl Record {
     /// Parses the `status.digest` of an AppliedWork. If the index is missing or invalid, the record has no revision.
     #[must_use]
     pub fn parse(text: &str) -> Self {
-        let mut parts = text.split('/');
-        let digest = parts.next().filter(|digest| !digest.is_empty());
-        let mut next = || parts.next().unwrap_or_default().to_owned();
-        let (placement_uid, index, hash) = (next(), next(), next());
-        let (binding, generation, ended) = (next(), next(), next());
-        let revision = index.parse().ok().map(|index| Revision {
-            placement_uid,
-            index,
-            hash,
-            binding,
-            generation: generation.parse().unwrap_or_default(),
-        });
+        Self::of_version(legacy::parse(text))
+    }
+
+    /// Reads the record of an AppliedWork. It is empty if there is none.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn read(work: &ExtendedAppliedWork) -> Self {
+        Self::of_version(version_of(work).unwrap_or_default())
+    }
+
+    fn of_version(version: AppliedVersion) -> Self {
         Self {
-            digest: digest.map(str::to_owned),
-            revision,
-            is_taking: ended == TAKING,
+            digest: version.digest,
+            revision: version.revision.map(|it| Revision {
+                placement_uid: it.placement_uid,
+                index: it.index,
+                hash: it.hash,
+                binding: it.binding_uid,
+                generation: it.binding_generation,
+            }),
+            is_taking: version.taking_over,
+        }
+    }
+
+    /// The stored form of this record. Only a record with a revision can have counts.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn into_version(self, counts: Option<&Counts>) -> AppliedVersion {
+        AppliedVersion {
+            digest: self.digest,
+            revision: self.revision.map(|it| AppliedRevision {
+                placement_uid: it.placement_uid,
+                index: it.index,
+                hash: it.hash,
+                binding_uid: it.binding,
+                binding_generation: it.generation,
+            }),
+            taking_over: self.is_taking,
+            replica_counts: counts.cloned().map(|it| AppliedCounts {
+                serial: it.serial,
+                digest: it.counts,
+                content_digest: it.content,
+            }),
         }
     }
 
@@ -97,12 +120,26 @@ impl Record {
         }
         self
     }
+}
 
-    /// Reads the record of an AppliedWork. The record is empty if `status.digest` is not set.
-    #[must_use]
-    pub fn of(work: &AppliedWork) -> Self {
-        text_of(work).map(Self::parse).unwrap_or_default()
+/// The version that an AppliedWork records. Every release writes `status.digest`, so that counts if the field differs.
+#[doc(hidden)]
+#[must_use]
+pub fn version_of(work: &ExtendedAppliedWork) -> Option<AppliedVersion> {
+    let text = text_of(work)?;
+    let field = work.extension.applied_version.clone();
+    let field = field.filter(|it| legacy::text(it) == text);
+    Some(field.unwrap_or_else(|| legacy::parse(text)))
+}
+
+/// Records a version in an AppliedWork.
+#[doc(hidden)]
+pub fn set_version(work: &mut ExtendedAppliedWork, version: Option<AppliedVersion>) {
+    // The text of an unchanged version must stay, because a user may have allowed the hub to replace exactly that.
+    if version != version_of(work) {
+        work.work.status.get_or_insert_default().digest = version.as_ref().map(legacy::text);
     }
+    work.extension.applied_version = version;
 }
 
 /// Returns the unparsed record of an AppliedWork.
@@ -113,22 +150,7 @@ pub fn text_of(work: &AppliedWork) -> Option<&str> {
 
 impl fmt::Display for Record {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.digest.as_deref().unwrap_or_default())?;
-        if let Some(revision) = &self.revision {
-            write!(
-                f,
-                "/{}/{}/{}/{}/{}",
-                revision.placement_uid,
-                revision.index,
-                revision.hash,
-                revision.binding,
-                revision.generation
-            )?;
-        }
-        match self.is_taking {
-            true => write!(f, "/{TAKING}"),
-            false => Ok(()),
-        }
+        f.write_str(&legacy::text(&self.clone().into_version(None)))
     }
 }
 
@@ -146,9 +168,6 @@ pub struct Counts {
 }
 
 impl Counts {
-    /// The position among the parts of a record.
-    const PART: usize = 7;
-
     /// Shortens the digests.
     #[must_use]
     pub fn new(serial: u64, counts: Digest, content: Digest) -> Self {
@@ -164,23 +183,8 @@ impl Counts {
 
     /// The counts in the text of a record.
     #[must_use]
-    pub fn of(record: &str) -> Option<Self> {
-        let mut parts = record.split('/').nth(Self::PART)?.split('.');
-        Some(Self {
-            serial: parts.next()?.parse().ok()?,
-            counts: parts.next()?.to_owned(),
-            content: parts.next()?.to_owned(),
-        })
-    }
-
-    /// The text of a record that has a revision, with these counts. Earlier releases ignore them.
-    #[must_use]
-    pub fn after(&self, record: &Record) -> String {
-        let gap = if record.is_taking { "" } else { "/" };
-        format!(
-            "{record}{gap}/{}.{}.{}",
-            self.serial, self.counts, self.content
-        )
+    pub fn of(record: &str) -> Option<AppliedCounts> {
+        legacy::parse(record).replica_counts
     }
 }
 
@@ -262,7 +266,7 @@ pub enum Unknown {
 /// | no version | ours |
 #[must_use]
 pub fn judge(work: &AppliedWork, desired: Digest, known: &Known) -> Standing {
-    judge_with(work, desired, known, None)
+    judge_with(&work.clone().into(), desired, known, None)
 }
 
 /// As [`judge`], for a desired state with divided replicas. Counts from a later state of the binding are an unknown
@@ -270,13 +274,15 @@ pub fn judge(work: &AppliedWork, desired: Digest, known: &Known) -> Standing {
 #[doc(hidden)]
 #[must_use]
 pub fn judge_with(
-    work: &AppliedWork,
+    work: &ExtendedAppliedWork,
     desired: Digest,
     known: &Known,
     counts: Option<&Counts>,
 ) -> Standing {
     let text = text_of(work);
-    let record = Record::of(work);
+    let mut version = version_of(work).unwrap_or_default();
+    let counts = version.replica_counts.take().zip(counts);
+    let record = Record::of_version(version);
     let entries = work
         .status
         .as_ref()
@@ -294,11 +300,10 @@ pub fn judge_with(
         (None, None) => is_older(work, known.created),
     };
     let has = |digest: &Digest| record.digest.as_deref().is_some_and(|text| digest.is(text));
-    let counts = text.and_then(Counts::of).zip(counts);
     let has_content = record.digest.is_some()
         && counts
             .iter()
-            .any(|(has, wanted)| has.content == wanted.content);
+            .any(|(has, wanted)| has.content_digest == wanted.content);
     if has(&desired) || known.equal.iter().any(has) || has_content {
         return if is_foreign {
             Standing::Taken
@@ -329,11 +334,11 @@ impl Known {
     }
 
     /// Whether a restore has undone the recorded counts. A later generation may have started the serial again.
-    fn has_lost(&self, revision: &Revision, recorded: &Counts, wanted: &Counts) -> bool {
+    fn has_lost(&self, revision: &Revision, recorded: &AppliedCounts, wanted: &Counts) -> bool {
         self.has_binding_of(revision)
             && revision.generation >= self.wanted.generation
             && recorded.serial >= wanted.serial
-            && recorded.counts != wanted.counts
+            && recorded.digest != wanted.counts
     }
 
     fn has(&self, revision: &Revision) -> bool {

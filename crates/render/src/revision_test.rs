@@ -1,3 +1,4 @@
+use serde_json::json;
 use windlass_api::Time;
 use windlass_api::work::{AppliedResourceMeta, AppliedWorkStatus};
 
@@ -293,17 +294,55 @@ fn counts_from_a_later_state_of_the_binding_are_kept() {
             ..revision(uid, 3, "cccccccc")
         };
         let record = Record::new(Some(digest("old")), &revision);
-        let text = recorded.after(&record);
+        let mut current = ExtendedAppliedWork::from(work(None));
+        set_version(&mut current, Some(record.into_version(Some(&recorded))));
+        let without_field = current.work.clone().into();
+        for work in [current, without_field] {
+            let found = judge_with(&work, digest("wanted"), &known(), Some(&wanted));
+            assert_eq!(found, expected, "{work:?}");
+        }
+    }
+}
+
+#[test]
+fn version_is_also_written_in_the_form_that_earlier_releases_read() {
+    let revision = json!({"placementUID": "u", "index": 5, "hash": "h", "bindingUID": "b", "bindingGeneration": 7});
+    let counts = json!({"serial": 2, "digest": "c", "contentDigest": "o"});
+    for (field, text) in [
+        (json!({"digest": "d"}), "d"),
+        (json!({"digest": "d", "revision": revision}), "d/u/5/h/b/7"),
+        (
+            json!({"revision": revision, "takingOver": true}),
+            "/u/5/h/b/7/taking",
+        ),
+        (
+            json!({"revision": revision, "replicaCounts": counts}),
+            "/u/5/h/b/7//2.c.o",
+        ),
+        (
+            json!({"revision": revision, "replicaCounts": counts, "takingOver": true}),
+            "/u/5/h/b/7/taking/2.c.o",
+        ),
+    ] {
+        let mut written = ExtendedAppliedWork::default();
+        set_version(&mut written, serde_json::from_value(field.clone()).unwrap());
         assert_eq!(
-            (Record::parse(&text), Counts::of(&text)),
-            (record, Some(recorded))
+            json!(written)["status"],
+            json!({"appliedVersion": field, "digest": text})
         );
-        let found = judge_with(
-            &work(Some(&text)),
-            digest("wanted"),
-            &known(),
-            Some(&wanted),
-        );
-        assert_eq!(found, expected, "{text}");
+        assert_eq!(json!(version_of(&work(Some(text)).into())), field);
+    }
+}
+
+#[test]
+fn stale_field_is_ignored_and_corrected_by_the_next_write() {
+    for text in [Some("e/u/6/h/b/8"), Some("e/u/6/h"), None] {
+        let mut stale = ExtendedAppliedWork::from(work(text));
+        stale.extension.applied_version = Some(legacy::parse("d/u/5/h/b/7"));
+        let version = version_of(&stale);
+        assert_eq!(version, text.map(legacy::parse));
+        set_version(&mut stale, version.clone());
+        assert_eq!(text_of(&stale), text);
+        assert_eq!(stale.extension.applied_version, version);
     }
 }

@@ -3,6 +3,7 @@ use serde_json::json;
 use super::*;
 use crate::binding::BindingStatus;
 use crate::placement::PlacementStatus;
+use crate::work::{AppliedWork, ExtendedAppliedWork};
 
 fn condition(type_: &str) -> Value {
     json!({"type": type_, "status": "True", "reason": "R", "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"})
@@ -77,4 +78,15 @@ fn status_is_not_written_only_to_add_a_field_with_a_legacy_form() {
     let mut later = status("A", None);
     pack(&json!({"laterField": 1}), &mut later.conditions);
     assert!(!later.is_stored_as(&status("A", None)));
+}
+
+#[test]
+fn extended_applied_work_adds_only_its_field_to_the_released_form() {
+    let mut stored = json!(AppliedWork::new("w", Default::default()));
+    assert_eq!(round_trip::<ExtendedAppliedWork>(&stored), stored);
+    stored["status"] = json!({"appliedResources": [{"ordinal": 0}], "digest": "d"});
+    let released = stored.clone();
+    stored["status"]["appliedVersion"] = json!({"digest": "d"});
+    assert_eq!(round_trip::<ExtendedAppliedWork>(&stored), stored);
+    assert_eq!(round_trip::<AppliedWork>(&stored), released);
 }

@@ -4,14 +4,18 @@ use std::sync::Arc;
 
 use dashmap::DashMap;
 use kube::runtime::watcher;
-use kube::{Api, ResourceExt};
+use kube::{Api, Resource, ResourceExt};
+use windlass_api::extension::work::AppliedVersion;
 use windlass_api::names::member_namespace;
-use windlass_api::work::{AppliedResourceMeta, AppliedWork, AppliedWorkSpec, AppliedWorkStatus};
+use windlass_api::work::{
+    AppliedResourceMeta, AppliedWork, AppliedWorkSpec, AppliedWorkStatus, ExtendedAppliedWork,
+};
 use windlass_api::{ObjectKey, hooks};
 use windlass_cluster::cache::Similar;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change};
 use windlass_render::hooks::record::HookRecord;
 use windlass_render::parent::{Parent, Rival, whose};
+use windlass_render::revision::{set_version, text_of};
 
 use crate::client::writer::MemberWriter;
 use crate::rules::marks::state_of_meta;
@@ -21,7 +25,7 @@ use crate::watch::placed::SYNC_TIMEOUT;
 
 pub(crate) struct Works {
     writer: MemberWriter,
-    cache: Cache<AppliedWork>,
+    cache: Cache<ExtendedAppliedWork>,
     pub first_list: FirstLists,
     /// The resourceVersion that this engine last wrote, by the object's UID.
     own: Arc<DashMap<String, String>>,
@@ -38,7 +42,7 @@ impl Works {
         let first_list = FirstLists::default();
         let (listed, waker) = (first_list.clone(), echoes.clone());
         let options = CacheOptions {
-            on_change: Arc::new(move |change: &Change<AppliedWork>| {
+            on_change: Arc::new(move |change: &Change<ExtendedAppliedWork>| {
                 if listed.is_seen_anyway(change) {
                     return;
                 }
@@ -93,7 +97,7 @@ impl Works {
     }
 
     /// The AppliedWork of that name, only from the cache.
-    pub fn cached(&self, name: &str) -> Option<Arc<AppliedWork>> {
+    pub fn cached(&self, name: &str) -> Option<Arc<ExtendedAppliedWork>> {
         self.note_use();
         self.cache.get(&ObjectKey::cluster(name))
     }
@@ -105,12 +109,15 @@ impl Works {
     }
 
     /// The AppliedWork of that name, from the cache if that is reliable.
-    pub async fn find(&self, name: &str) -> Result<Option<AppliedWork>, ApiError> {
+    pub async fn find(&self, name: &str) -> Result<Option<ExtendedAppliedWork>, ApiError> {
         Ok(self.find_shared(name).await?.map(Arc::unwrap_or_clone))
     }
 
     /// As [`Self::find`], without a copy.
-    pub async fn find_shared(&self, name: &str) -> Result<Option<Arc<AppliedWork>>, ApiError> {
+    pub async fn find_shared(
+        &self,
+        name: &str,
+    ) -> Result<Option<Arc<ExtendedAppliedWork>>, ApiError> {
         if !self.cache.is_synced() && self.cache.last_error().is_none() {
             // If the list takes too long, the AppliedWork is read from the server.
             drop(tokio::time::timeout(SYNC_TIMEOUT, self.cache.wait_synced()).await);
@@ -122,9 +129,9 @@ impl Works {
     }
 
     /// The AppliedWork of that name from the server.
-    pub async fn read(&self, name: &str) -> Result<Option<AppliedWork>, ApiError> {
+    pub async fn read(&self, name: &str) -> Result<Option<ExtendedAppliedWork>, ApiError> {
         self.note_use();
-        let work = self.writer.get::<AppliedWork>(None, name).await?;
+        let work = self.writer.get::<ExtendedAppliedWork>(None, name).await?;
         match (&work, self.cached(name)) {
             (Some(work), _) => self.store(work.clone()),
             (None, Some(gone)) => self.cache.observe_deleted(&gone),
@@ -134,13 +141,13 @@ impl Works {
     }
 
     /// The AppliedWork of that name, or an empty one that is not stored.
-    pub async fn find_or_empty(&self, name: &str) -> Result<AppliedWork, ApiError> {
+    pub async fn find_or_empty(&self, name: &str) -> Result<ExtendedAppliedWork, ApiError> {
         let found = if self.may_exist(name) {
             self.find(name).await?
         } else {
             None
         };
-        Ok(found.unwrap_or_else(|| AppliedWork::new(name, AppliedWorkSpec::default())))
+        Ok(found.unwrap_or_else(|| AppliedWork::new(name, AppliedWorkSpec::default()).into()))
     }
 
     /// Name of a placement's AppliedWork on this cluster.
@@ -152,7 +159,7 @@ impl Works {
             Some(Rival::Wins) => return Ok(hashed),
             Some(Rival::Possible | Rival::Present) => {}
         }
-        let has = |work: Option<AppliedWork>| work.and_then(|work| whose(&work));
+        let has = |work: Option<ExtendedAppliedWork>| work.and_then(|work| whose(&work));
         if has(self.find(&hashed).await?).as_ref() == Some(&parent.placement) {
             return Ok(hashed);
         }
@@ -165,11 +172,11 @@ impl Works {
     /// Returns the given AppliedWork, labelled with its placement, or creates one if there is none.
     pub async fn own_or_create(
         &self,
-        known: Option<AppliedWork>,
+        known: Option<ExtendedAppliedWork>,
         parent: &Parent,
         name: &str,
         namespace: &str,
-    ) -> Result<AppliedWork, ApiError> {
+    ) -> Result<ExtendedAppliedWork, ApiError> {
         if let Some(work) = known {
             if whose(&work).is_none() || parent.rival == Some(Rival::Loses) {
                 return self.marked(work, parent).await;
@@ -182,7 +189,7 @@ impl Works {
         };
         let mut work = AppliedWork::new(name, spec);
         parent.mark(&mut work.metadata);
-        let work = self.writer.create(&work).await?;
+        let work = self.writer.create(&ExtendedAppliedWork::from(work)).await?;
         self.observe(work.clone());
         Ok(work)
     }
@@ -191,11 +198,11 @@ impl Works {
     /// the AppliedWork.
     pub async fn marked(
         &self,
-        mut work: AppliedWork,
+        mut work: ExtendedAppliedWork,
         parent: &Parent,
-    ) -> Result<AppliedWork, ApiError> {
+    ) -> Result<ExtendedAppliedWork, ApiError> {
         if parent.rival.is_some() && whose(&work).as_ref() != Some(&parent.placement) {
-            parent.mark(&mut work.metadata);
+            parent.mark(work.meta_mut());
             work = self.writer.replace(&work).await?;
             self.observe(work.clone());
         }
@@ -205,18 +212,22 @@ impl Works {
     /// Replaces the inventory and the record of an AppliedWork.
     pub async fn put_status(
         &self,
-        work: &AppliedWork,
+        work: &ExtendedAppliedWork,
         applied_resources: Option<Vec<AppliedResourceMeta>>,
-        digest: Option<String>,
-    ) -> Result<AppliedWork, ApiError> {
-        let changed = AppliedWork {
-            metadata: work.metadata.clone(),
-            spec: work.spec.clone(),
-            status: Some(AppliedWorkStatus {
-                applied_resources,
-                digest,
-            }),
+        version: Option<AppliedVersion>,
+    ) -> Result<ExtendedAppliedWork, ApiError> {
+        let mut changed = ExtendedAppliedWork {
+            work: AppliedWork {
+                metadata: work.metadata.clone(),
+                spec: work.spec.clone(),
+                status: Some(AppliedWorkStatus {
+                    applied_resources,
+                    digest: text_of(work).map(str::to_owned),
+                }),
+            },
+            extension: work.extension.clone(),
         };
+        set_version(&mut changed, version);
         let live = self.writer.replace_status(&changed).await?;
         self.observe(live.clone());
         Ok(live)
@@ -225,7 +236,7 @@ impl Works {
     /// Stores the progress of the hooks in an AppliedWork, unless it is there already.
     pub async fn put_hooks(
         &self,
-        work: &mut AppliedWork,
+        work: &mut ExtendedAppliedWork,
         record: &HookRecord,
     ) -> Result<(), ApiError> {
         if HookRecord::of(work).as_ref() != Some(record) {
@@ -240,12 +251,12 @@ impl Works {
     }
 
     /// Adds a write response to the cache without waking a Work.
-    pub fn observe(&self, work: AppliedWork) {
+    pub fn observe(&self, work: ExtendedAppliedWork) {
         self.echoes.written(&work.name_any(), &work.metadata);
         self.store(work);
     }
 
-    fn store(&self, work: AppliedWork) {
+    fn store(&self, work: ExtendedAppliedWork) {
         let (uid, version) = state_of_meta(&work.metadata);
         self.own.insert(uid.clone(), version);
         self.cache.observe(work);

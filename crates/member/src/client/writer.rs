@@ -5,7 +5,7 @@ use kube::core::{ApiResource, DynamicObject};
 use kube::{Client, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
 use windlass_api::names::SERVICE_ACCOUNT;
-use windlass_api::work::AppliedWork;
+use windlass_api::work::{AppliedWork, ExtendedAppliedWork};
 use windlass_cluster::{ApiError, Propagation, Writer};
 use windlass_render::deletion::Permit;
 use windlass_render::manifest::ManifestId;
@@ -99,31 +99,34 @@ impl MemberWriter {
         self.0.get(namespace, name).await
     }
 
-    pub async fn create(&self, work: &AppliedWork) -> ApiResult<AppliedWork> {
+    pub async fn create(&self, work: &ExtendedAppliedWork) -> ApiResult<ExtendedAppliedWork> {
         self.0.create(work).await
     }
 
-    pub async fn replace(&self, work: &AppliedWork) -> ApiResult<AppliedWork> {
+    pub async fn replace(&self, work: &ExtendedAppliedWork) -> ApiResult<ExtendedAppliedWork> {
         self.0.replace(work).await
     }
 
-    pub async fn replace_status(&self, work: &AppliedWork) -> ApiResult<AppliedWork> {
+    pub async fn replace_status(
+        &self,
+        work: &ExtendedAppliedWork,
+    ) -> ApiResult<ExtendedAppliedWork> {
         self.0.replace_status(work).await
     }
 
     pub async fn add_finalizer(
         &self,
-        work: &AppliedWork,
+        work: &ExtendedAppliedWork,
         name: &str,
-    ) -> ApiResult<Option<AppliedWork>> {
+    ) -> ApiResult<Option<ExtendedAppliedWork>> {
         self.0.add_finalizer(work, name).await
     }
 
     pub async fn remove_finalizers(
         &self,
-        work: &AppliedWork,
+        work: &ExtendedAppliedWork,
         names: &[&str],
-    ) -> ApiResult<Option<AppliedWork>> {
+    ) -> ApiResult<Option<ExtendedAppliedWork>> {
         self.0.remove_finalizers(work, names).await
     }
 

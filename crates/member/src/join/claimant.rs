@@ -117,8 +117,9 @@ impl Claimant {
                 true => self.works.read(NAME).await?.map(Arc::new),
                 false => self.works.find_shared(NAME).await?,
             };
-            let claim = read.as_deref().and_then(Claim::of);
-            let version = read.as_deref().and_then(version);
+            let read = read.as_deref().map(|it| &it.work);
+            let claim = read.and_then(Claim::of);
+            let version = read.and_then(version);
             let signed_at = signed.load(Ordering::SeqCst);
             // If an older signature than this process' own is back, the cluster's API server was restored.
             let is_later = version.is_none_or(|version| version > signed_at);
@@ -150,7 +151,7 @@ impl Claimant {
             }
             let mut next = next(me, verdict, claim.as_ref(), cluster);
             next.leaves = intent == Intent::Leave;
-            let is_written = Box::pin(self.put_claim(&next, read.as_deref())).await?;
+            let is_written = Box::pin(self.put_claim(&next, read)).await?;
             if !is_written {
                 bypass_cache = true;
             } else if verdict == Verdict::Sign && claim.is_some_and(|old| !old.session.is_empty()) {
@@ -167,7 +168,7 @@ impl Claimant {
             Some(_) => None,
             None => self.account().await?,
         };
-        let (work, writer) = (next.onto(read, owner), &self.connection.writer);
+        let (work, writer) = (next.onto(read, owner).into(), &self.connection.writer);
         let written = match read {
             Some(_) => writer.replace(&work).await,
             None => writer.create(&work).await,

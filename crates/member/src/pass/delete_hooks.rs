@@ -8,7 +8,7 @@ use futures::future::BoxFuture;
 use kube::ResourceExt;
 use windlass_api::hooks::SKIP_DELETE_HOOKS;
 use windlass_api::placement::ApplyStrategy;
-use windlass_api::work::AppliedWork;
+use windlass_api::work::ExtendedAppliedWork;
 use windlass_render::hooks::record::HookRecord;
 use windlass_render::hooks::{Event, State};
 use windlass_render::manifest::Manifest;
@@ -37,13 +37,17 @@ pub(crate) struct DeleteHooks<'a> {
 }
 
 impl Preparation for DeleteHooks<'_> {
-    fn prepare<'a>(&'a self, work: AppliedWork, demand: &'a dyn Demand) -> BoxFuture<'a, Prepared> {
+    fn prepare<'a>(
+        &'a self,
+        work: ExtendedAppliedWork,
+        demand: &'a dyn Demand,
+    ) -> BoxFuture<'a, Prepared> {
         self.step(work, demand).boxed()
     }
 }
 
 impl DeleteHooks<'_> {
-    async fn step(&self, mut work: AppliedWork, demand: &dyn Demand) -> Prepared {
+    async fn step(&self, mut work: ExtendedAppliedWork, demand: &dyn Demand) -> Prepared {
         let Some(mut record) = HookRecord::of(&work) else {
             return Ok(Continue(work));
         };
@@ -84,7 +88,12 @@ impl DeleteHooks<'_> {
         }
     }
 
-    async fn run(&self, work: AppliedWork, last: HookRecord, demand: &dyn Demand) -> Prepared {
+    async fn run(
+        &self,
+        work: ExtendedAppliedWork,
+        last: HookRecord,
+        demand: &dyn Demand,
+    ) -> Prepared {
         let Self {
             connection,
             works,
@@ -137,7 +146,7 @@ impl DeleteHooks<'_> {
 }
 
 /// The stored hooks as a desired state.
-fn stored(work: &AppliedWork, record: &HookRecord, demand: &dyn Demand) -> Desired {
+fn stored(work: &ExtendedAppliedWork, record: &HookRecord, demand: &dyn Demand) -> Desired {
     let manifest = |object: &serde_json::Value| Arc::new(Manifest::of_snapshot(object.clone()));
     Desired {
         parent: Parent {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::ResourceExt;
-use windlass_api::work::AppliedWork;
+use windlass_api::work::ExtendedAppliedWork;
 use windlass_cluster::ApiError;
 use windlass_render::data::{DataReport, Dropped};
 use windlass_render::parent::whose;
@@ -340,7 +340,7 @@ impl Pass<'_> {
         }
     }
 
-    fn standing(&self, work: &AppliedWork) -> Standing {
+    fn standing(&self, work: &ExtendedAppliedWork) -> Standing {
         let counts = self.demand.and_then(|it| it.counts());
         let judged = |known| judge_with(work, self.desired.digest, known, counts);
         self.known.map_or(Standing::Ours, judged)
@@ -353,7 +353,7 @@ impl Pass<'_> {
     }
 
     /// The AppliedWork for the desired state, or the outcome to report if it can't be created.
-    async fn work_for(&self) -> Result<Result<AppliedWork, Outcome>, ApiError> {
+    async fn work_for(&self) -> Result<Result<ExtendedAppliedWork, Outcome>, ApiError> {
         let (name, namespace) = (&self.desired.work_name, &self.desired.work_namespace);
         let work = ensure_work(&self.remover, &self.desired.parent, name, namespace).await?;
         let refused = |message, retry| Ok(Err(Outcome::unsupported(message, Some(retry))));
@@ -372,13 +372,13 @@ impl Pass<'_> {
     }
 }
 
-fn kept(work: &AppliedWork, why: Unknown) -> Passed {
+fn kept(work: &ExtendedAppliedWork, why: Unknown) -> Passed {
     let record = text_of(work).unwrap_or_default().to_owned();
     Err(Kept { why, record })
 }
 
 /// Makes all manifests wait while their AppliedWork is being deleted.
-fn ending(work: &AppliedWork, mut items: Vec<Item<'_>>) -> Outcome {
+fn ending(work: &ExtendedAppliedWork, mut items: Vec<Item<'_>>) -> Outcome {
     let message = format!(
         "AppliedWork {} is being deleted on the cluster; waiting for the deletion to finish",
         work.name_any()

@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use kube::ResourceExt;
+use windlass_api::extension::work::AppliedVersion;
 use windlass_api::placement::ApplyStrategyType;
-use windlass_api::work::{AppliedResourceMeta, AppliedWork};
+use windlass_api::work::{AppliedResourceMeta, ExtendedAppliedWork};
 use windlass_render::deletion::Cause;
 use windlass_render::manifest::ManifestId;
-use windlass_render::revision::{Record, Revision, text_of};
+use windlass_render::revision::{Record, Revision, version_of};
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 
@@ -16,7 +17,7 @@ use crate::removal::demand::{Alone, Demand};
 use crate::rules::inventory::{Inventory, inventory_of};
 
 pub(crate) struct PassFacts {
-    pub work: AppliedWork,
+    pub work: ExtendedAppliedWork,
     pub work_uid: String,
     pub inventory: Inventory,
     pub apply: EffectiveApply,
@@ -34,7 +35,7 @@ pub(crate) struct PassFacts {
 }
 
 impl PassFacts {
-    pub fn new(desired: &Desired, revision: Option<Revision>, work: AppliedWork) -> Self {
+    pub fn new(desired: &Desired, revision: Option<Revision>, work: ExtendedAppliedWork) -> Self {
         Self {
             work_uid: work.uid().unwrap_or_default(),
             inventory: inventory_of(&work),
@@ -72,40 +73,39 @@ impl PassFacts {
     /// The record to write after everything is applied. An equal record stays as it is, so a snapshot with the same
     /// content costs no write. A record without a version gets one: otherwise a hub that is restored from a backup
     /// would not detect that the cluster has a later version.
-    pub fn record(&self) -> String {
-        let text = text_of(&self.work).unwrap_or_default();
-        let digest = self.digest.to_string();
-        let known = Record::parse(text);
-        let is_recorded = known.digest.as_ref() == Some(&digest) && known.revision.is_some();
+    pub fn record(&self) -> AppliedVersion {
+        let digest = Some(self.digest.to_string());
+        let known = version_of(&self.work).unwrap_or_default();
+        let is_recorded = known.digest == digest && known.revision.is_some();
         match &self.revision {
-            None => digest,
-            Some(_) if !self.is_taken && is_recorded => text.to_owned(),
-            Some(revision) => self.text(&Record::new(Some(self.digest), revision)),
+            None => AppliedVersion {
+                digest,
+                ..AppliedVersion::default()
+            },
+            Some(_) if !self.is_taken && is_recorded => known,
+            Some(revision) => {
+                Record::new(Some(self.digest), revision).into_version(self.demand.counts())
+            }
         }
     }
 
     /// The record to write while some objects are not applied yet, because the cluster no longer has the complete
     /// earlier version.
-    pub fn begun(&self) -> Option<String> {
+    pub fn begun(&self) -> Option<AppliedVersion> {
         let Some(revision) = &self.revision else {
-            return text_of(&self.work).map(str::to_owned);
+            return version_of(&self.work);
         };
         let mut record = Record::new(None, revision);
         record.is_taking = self.is_taken;
-        Some(self.text(&record))
-    }
-
-    fn text(&self, record: &Record) -> String {
-        let counts = self.demand.counts();
-        counts.map_or_else(|| record.to_string(), |it| it.after(record))
+        Some(record.into_version(self.demand.counts()))
     }
 
     /// Whether the AppliedWork names neither the desired state nor the attempt to reach it.
     pub fn is_unannounced(&self) -> bool {
-        let has_digest = Record::of(&self.work)
+        let has_digest = Record::read(&self.work)
             .digest
             .is_some_and(|it| self.digest.is(&it));
-        !has_digest && text_of(&self.work) != self.begun().as_deref()
+        !has_digest && version_of(&self.work) != self.begun()
     }
 
     /// Whether an apply takes over fields that others own. The API's client-side apply takes over every field in the

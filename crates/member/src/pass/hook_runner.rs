@@ -45,7 +45,7 @@ impl HookRunner<'_> {
         let mut hooks = match last {
             Some(last) if last.content == content => Hooks::take(items, last, facts),
             last => {
-                let applied = Record::of(&facts.work);
+                let applied = Record::read(&facts.work);
                 let was_removed = last.as_ref().is_some_and(|it| it.event == Event::Delete);
                 let before = match was_removed || applied == Record::default() {
                     true => self.found(items).await?,

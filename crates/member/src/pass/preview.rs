@@ -72,7 +72,7 @@ impl Previewer<'_> {
     pub async fn all_objects(&self) -> Result<Vec<ObjectPreview>, ApiError> {
         let facts = self.preview_facts().await?;
         let mut objects = self.preview_items(&facts).await?;
-        let record = Record::of(&facts.work);
+        let record = Record::read(&facts.work);
         if record
             .revision
             .is_some_and(|known| known.placement_uid != self.placement_uid)

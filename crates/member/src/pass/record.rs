@@ -1,10 +1,11 @@
 //! Keeps the AppliedWork up to date before and after the writes of a pass.
 
 use kube::ResourceExt;
+use windlass_api::extension::work::AppliedVersion;
 use windlass_api::work::{AppliedResourceMeta, AppliedWorkStatus, Origin};
 use windlass_cluster::ApiError;
 use windlass_render::manifest::ManifestId;
-use windlass_render::revision::text_of;
+use windlass_render::revision::version_of;
 use windlass_status::defaults::EffectiveApply;
 
 use crate::client::works::Works;
@@ -65,14 +66,14 @@ pub(crate) async fn write_ahead_of_hooks(
     facts: &mut PassFacts,
 ) -> Result<(), ApiError> {
     if note_objects(items, facts) {
-        put_inventory(works, text_of(&facts.work).map(str::to_owned), facts).await?;
+        put_inventory(works, version_of(&facts.work), facts).await?;
     }
     Ok(())
 }
 
 async fn put_inventory(
     works: &Works,
-    record: Option<String>,
+    record: Option<AppliedVersion>,
     facts: &mut PassFacts,
 ) -> Result<(), ApiError> {
     let entries = facts.inventory.clone().into_status();
@@ -147,14 +148,15 @@ pub(crate) async fn record_result(
     let complete = items.iter().all(|item| item.problem.is_none()) && is_released();
     let is_same =
         facts.inventory.entries() == previous.applied_resources.as_deref().unwrap_or_default();
-    let digest = match (complete, is_same) {
+    let recorded = version_of(&facts.work);
+    let version = match (complete, is_same) {
         (true, _) => Some(facts.record()),
-        (false, true) => previous.digest.clone(),
+        (false, true) => recorded.clone(),
         (false, false) => facts.begun(),
     };
-    if !is_same || digest != previous.digest {
+    if !is_same || version != recorded {
         let entries = facts.inventory.clone().into_status();
-        works.put_status(&facts.work, entries, digest).await?;
+        works.put_status(&facts.work, entries, version).await?;
     }
     Ok(())
 }
@@ -206,6 +208,6 @@ pub(crate) fn writes(items: &[Item<'_>], facts: &PassFacts) -> bool {
     let is_complete = items.iter().all(|item| item.problem.is_none());
     items.iter().any(applies)
         || !never_created(items, facts).is_empty()
-        || is_complete && text_of(&facts.work) != Some(&facts.record())
+        || is_complete && version_of(&facts.work) != Some(facts.record())
         || !facts.surplus(items.iter().map(Item::id)).is_empty()
 }

@@ -141,7 +141,7 @@ impl Examiner<'_> {
                 is_marked || must_be_marked || is_moved || is_container(&found.id)
             }
         };
-        let record = Record::of(self.task.work);
+        let record = Record::read(self.task.work);
         let is_created = found.object.entry.origin != Some(Origin::Adopted) && !record.is_taking;
         let creator = record
             .revision

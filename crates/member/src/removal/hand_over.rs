@@ -10,10 +10,10 @@ use futures::FutureExt;
 use kube::ResourceExt;
 use kube::core::{ApiResource, DynamicObject};
 use windlass_api::ObjectKey;
-use windlass_api::work::{AppliedResourceMeta, AppliedWork};
+use windlass_api::work::{AppliedResourceMeta, ExtendedAppliedWork};
 use windlass_cluster::{ApiError, clock};
 use windlass_render::parent::whose;
-use windlass_render::revision::text_of;
+use windlass_render::revision::version_of;
 
 use crate::client::connection::Connection;
 use crate::client::works::{Works, belongs_to_another};
@@ -46,7 +46,7 @@ impl HandOver<'_> {
     /// concurrent change, and the next pass decides again.
     pub async fn run(
         &self,
-        from: &AppliedWork,
+        from: &ExtendedAppliedWork,
         heir: &ObjectKey,
         demand: &dyn Demand,
         objects: &[Bequest<'_>],
@@ -93,11 +93,11 @@ impl HandOver<'_> {
     /// Adds the objects to the receiving placement's inventory; none if its AppliedWork can't take them.
     async fn list_bequests(
         &self,
-        work: AppliedWork,
+        work: ExtendedAppliedWork,
         heir: &ObjectKey,
         namespace: &str,
         objects: &[Bequest<'_>],
-    ) -> Result<Option<AppliedWork>, ApiError> {
+    ) -> Result<Option<ExtendedAppliedWork>, ApiError> {
         if work.metadata.deletion_timestamp.is_some()
             || belongs_to_another(&work, namespace).is_some()
             || whose(&work).is_some_and(|placement| placement != *heir)
@@ -110,18 +110,19 @@ impl HandOver<'_> {
         let inherited = Vec::from_iter(objects.iter().map(inherit));
         let mut entries = inventory.without(&ids).into_status().unwrap_or_default();
         entries.extend(inherited);
-        let digest = text_of(&work).map(str::to_owned);
         // This is written even if nothing changes. It fails if the cached AppliedWork no longer exists; an owner
         // reference to that would let the cluster delete the objects.
-        let written = self.works.put_status(&work, Some(entries), digest);
+        let written = self
+            .works
+            .put_status(&work, Some(entries), version_of(&work));
         written.await.map(Some)
     }
 
     async fn move_to(
         &self,
         object: &Bequest<'_>,
-        from: &AppliedWork,
-        to: &AppliedWork,
+        from: &ExtendedAppliedWork,
+        to: &ExtendedAppliedWork,
     ) -> Result<bool, ApiError> {
         let id = id_of(object.entry);
         // During a migration, the heir may already belong to KubeFleet's agent.

@@ -2,7 +2,7 @@
 //! runs only if all of them go.
 
 use kube::ResourceExt;
-use windlass_api::work::{AppliedResourceMeta, AppliedWork};
+use windlass_api::work::{AppliedResourceMeta, ExtendedAppliedWork};
 use windlass_cluster::ApiError;
 use windlass_render::deletion::{Hold, Protection, Verdict, is_container, is_workload};
 use windlass_render::hooks::Hook;
@@ -32,7 +32,7 @@ pub(crate) enum Outlook {
 /// Asks the cluster and the placements about the workloads of an AppliedWork. Without any, its other objects count.
 pub(crate) async fn outlook(
     connection: &Connection,
-    work: &AppliedWork,
+    work: &ExtendedAppliedWork,
     demand: &dyn Demand,
 ) -> Result<Outlook, ApiError> {
     let (inventory, uid) = (inventory_of(work), work.uid().unwrap_or_default());

@@ -64,7 +64,7 @@ pub(crate) async fn preview_removal(
     let Some(work) = remover.works.find(name).await? else {
         return Ok(Vec::new());
     };
-    let is_taking = Record::of(&work).is_taking;
+    let is_taking = Record::read(&work).is_taking;
     let namespace = member_namespace(&remover.connection.cluster);
     if let Some(message) = belongs_to_another(&work, &namespace).filter(|_| !is_taking) {
         return Err(ApiError::Rejected(message));

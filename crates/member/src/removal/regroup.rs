@@ -10,7 +10,7 @@ use std::collections::HashSet;
 use futures::FutureExt;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::core::DynamicObject;
-use windlass_api::work::{AppliedResourceMeta, AppliedWork};
+use windlass_api::work::{AppliedResourceMeta, AppliedWork, ExtendedAppliedWork};
 use windlass_cluster::ApiError;
 use windlass_render::manifest::ManifestId;
 use windlass_render::parent::Parent;
@@ -75,7 +75,7 @@ impl Regrouper<'_> {
     async fn set_owner_version(
         &self,
         entry: &AppliedResourceMeta,
-        work: &AppliedWork,
+        work: &ExtendedAppliedWork,
         version: OwnerVersion,
     ) -> Result<(), ApiError> {
         let found = match self.connection.locate(entry).await {
@@ -107,7 +107,7 @@ impl Regrouper<'_> {
     }
 
     /// The AppliedWork of that name from the server, if it exists and belongs to this cluster.
-    async fn own_work(&self, name: &str) -> Result<Option<AppliedWork>, ApiError> {
+    async fn own_work(&self, name: &str) -> Result<Option<ExtendedAppliedWork>, ApiError> {
         let work = self.works.read(name).await?;
         match work
             .as_ref()
@@ -119,7 +119,7 @@ impl Regrouper<'_> {
     }
 
     /// The AppliedWork of that name. It belongs to the placement from now on, regardless of its earlier owner.
-    async fn made_work(&self, name: &str) -> Result<AppliedWork, ApiError> {
+    async fn made_work(&self, name: &str) -> Result<ExtendedAppliedWork, ApiError> {
         match self.own_work(name).await? {
             Some(work) => self.works.marked(work, self.parent).await,
             None => ensure_work(&self.remover, self.parent, name, self.namespace).await,
@@ -129,11 +129,11 @@ impl Regrouper<'_> {
     /// Moves entries and their objects. Returns the updated source.
     async fn shift(
         &self,
-        source: AppliedWork,
-        target: AppliedWork,
+        source: ExtendedAppliedWork,
+        target: ExtendedAppliedWork,
         entries: Vec<AppliedResourceMeta>,
         version: OwnerVersion,
-    ) -> Result<AppliedWork, ApiError> {
+    ) -> Result<ExtendedAppliedWork, ApiError> {
         let listed = entries_of(&target, |_| true);
         let all = joined(listed.clone(), &entries);
         let target = if all == listed {
@@ -151,9 +151,9 @@ impl Regrouper<'_> {
     /// Records an inventory unless it is unchanged. The complete earlier state no longer counts as applied.
     async fn list(
         &self,
-        work: &AppliedWork,
+        work: &ExtendedAppliedWork,
         entries: Vec<AppliedResourceMeta>,
-    ) -> Result<AppliedWork, ApiError> {
+    ) -> Result<ExtendedAppliedWork, ApiError> {
         let entries = (!entries.is_empty()).then_some(entries);
         let status = work.status.clone().unwrap_or_default();
         if status.applied_resources == entries && status.digest.is_none() {

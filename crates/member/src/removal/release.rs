@@ -11,7 +11,7 @@ use std::time::Duration;
 use kube::ResourceExt;
 use parking_lot::Mutex;
 use windlass_api::finalizers;
-use windlass_api::work::{AppliedResourceMeta, AppliedWork};
+use windlass_api::work::{AppliedResourceMeta, ExtendedAppliedWork};
 use windlass_cluster::{ApiError, clock};
 use windlass_render::manifest::ManifestId;
 use windlass_render::parent::Parent;
@@ -32,7 +32,7 @@ const MAX_PASSES: usize = 4;
 /// Maximum number of attempts if a change conflicts with another writer.
 const TRIES: usize = 5;
 
-pub(super) fn is_held(work: &AppliedWork) -> bool {
+pub(super) fn is_held(work: &ExtendedAppliedWork) -> bool {
     finalizers::has(work, FINALIZER)
 }
 
@@ -92,10 +92,11 @@ pub(crate) async fn ensure_work(
     parent: &Parent,
     name: &str,
     namespace: &str,
-) -> Result<AppliedWork, ApiError> {
+) -> Result<ExtendedAppliedWork, ApiError> {
     let works = remover.works;
-    let is_being_released =
-        |work: &mut AppliedWork| work.metadata.deletion_timestamp.is_some() && is_held(work);
+    let is_being_released = |work: &mut ExtendedAppliedWork| {
+        work.metadata.deletion_timestamp.is_some() && is_held(work)
+    };
     // If the cache is behind, the creation fails.
     if !works.may_exist(name) {
         match works.own_or_create(None, parent, name, namespace).await {
@@ -115,7 +116,7 @@ pub(crate) async fn ensure_work(
 /// Releases all objects of an AppliedWork, and deletes it. Safe to repeat. Returns the objects that stay.
 pub(super) async fn release_all(
     remover: &Remover<'_>,
-    work: AppliedWork,
+    work: ExtendedAppliedWork,
     fate: Fate<'_>,
 ) -> Result<(RemovalStep, Vec<AppliedResourceMeta>), ApiError> {
     let (writer, works) = (&remover.connection.writer, remover.works);
@@ -151,7 +152,11 @@ pub(super) async fn release_all(
 }
 
 /// Starts to delete an AppliedWork. A finalizer keeps it until [`remove_finalizer`].
-async fn hold(writer: &MemberWriter, works: &Works, work: &AppliedWork) -> Result<(), ApiError> {
+async fn hold(
+    writer: &MemberWriter,
+    works: &Works,
+    work: &ExtendedAppliedWork,
+) -> Result<(), ApiError> {
     if work.metadata.deletion_timestamp.is_some() {
         return Ok(());
     }

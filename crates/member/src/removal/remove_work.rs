@@ -5,12 +5,12 @@ use std::ops::ControlFlow;
 use futures::future::BoxFuture;
 use kube::ResourceExt;
 use windlass_api::names::member_namespace;
-use windlass_api::work::{AppliedWork, RemovalMode};
+use windlass_api::work::{ExtendedAppliedWork, RemovalMode};
 use windlass_cluster::ApiError;
 use windlass_cluster::discovery::KnownKind;
 use windlass_render::data::DataReport;
 use windlass_render::parent::whose;
-use windlass_render::revision::{Record, text_of};
+use windlass_render::revision::{Record, version_of};
 
 use crate::client::connection::Connection;
 use crate::client::works::{Works, belongs_to_another};
@@ -22,11 +22,15 @@ use crate::rules::inventory::{Inventory, id_of, inventory_of};
 use crate::watch::watchers::Watchers;
 
 /// The AppliedWork to go on with, or what the removal waits for.
-pub(crate) type Prepared = Result<ControlFlow<RemovalStep, AppliedWork>, ApiError>;
+pub(crate) type Prepared = Result<ControlFlow<RemovalStep, ExtendedAppliedWork>, ApiError>;
 
 /// What must happen before a removal deletes its first object.
 pub(crate) trait Preparation: Sync {
-    fn prepare<'a>(&'a self, work: AppliedWork, demand: &'a dyn Demand) -> BoxFuture<'a, Prepared>;
+    fn prepare<'a>(
+        &'a self,
+        work: ExtendedAppliedWork,
+        demand: &'a dyn Demand,
+    ) -> BoxFuture<'a, Prepared>;
 }
 
 /// Removes a placement from the cluster.
@@ -79,7 +83,7 @@ impl WorkRemover<'_> {
         if whose(&work).is_some_and(|owner| owner != *demand.placement()) {
             return Ok(Removal::Done.into());
         }
-        let record = Record::of(&work);
+        let record = Record::read(&work);
         let is_others = is_of_another(&record, uid);
         // Until a take-over is complete, the inventory contains objects that existed before.
         let keep = matches!(mode, RemovalMode::Abandon | RemovalMode::Leave)
@@ -122,7 +126,7 @@ impl WorkRemover<'_> {
     /// Deletes the objects of an AppliedWork, then the AppliedWork.
     async fn delete_all(
         &self,
-        work: AppliedWork,
+        work: ExtendedAppliedWork,
         demand: &dyn Demand,
     ) -> Result<RemovalStep, ApiError> {
         let name = &work.name_any();
@@ -142,9 +146,8 @@ impl WorkRemover<'_> {
             });
             if !removed.gone.is_empty() {
                 // The inventory then lists only what is left, so the next step needs fewer requests.
-                let digest = text_of(&work).map(str::to_owned);
                 self.works
-                    .put_status(&work, left.into_status(), digest)
+                    .put_status(&work, left.into_status(), version_of(&work))
                     .await?;
             }
             let removal = Removal::Waiting {
@@ -158,8 +161,10 @@ impl WorkRemover<'_> {
         match writer.delete_work(&work, &left).await {
             // `install::guard` lets a user delete only an empty AppliedWork. Controllers are exempt, and skip this write.
             Err(ApiError::Rejected(_)) if left.entries().is_empty() && !removed.gone.is_empty() => {
-                let digest = text_of(&work).map(str::to_owned);
-                let work = self.works.put_status(&work, None, digest).await?;
+                let work = self
+                    .works
+                    .put_status(&work, None, version_of(&work))
+                    .await?;
                 writer.delete_work(&work, &left).await?;
             }
             result => result?,

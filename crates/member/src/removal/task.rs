@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use windlass_api::names::ADDON_PLACEMENT_PREFIX;
-use windlass_api::work::AppliedWork;
+use windlass_api::work::ExtendedAppliedWork;
 use windlass_cluster::ApiError;
 use windlass_render::data::Retained;
 use windlass_render::deletion::{Hold, Rollout};
@@ -65,7 +65,7 @@ impl<'a> Fate<'a> {
 /// One step of a removal.
 #[derive(Clone, Copy)]
 pub(crate) struct Task<'a> {
-    pub work: &'a AppliedWork,
+    pub work: &'a ExtendedAppliedWork,
     pub fate: Fate<'a>,
     /// The digest under which failures are stored.
     pub about: Digest,
@@ -73,7 +73,7 @@ pub(crate) struct Task<'a> {
 
 impl<'a> Task<'a> {
     /// The task for all objects of an AppliedWork.
-    pub fn for_all(work: &'a AppliedWork, fate: Fate<'a>) -> Self {
+    pub fn for_all(work: &'a ExtendedAppliedWork, fate: Fate<'a>) -> Self {
         let about = Digest::of_bytes(b"removal");
         Self { work, fate, about }
     }
