@@ -218,13 +218,11 @@ impl Delivery {
         });
         let reading = read(&seen.collect::<Vec<_>>(), only_compares(desired));
         let about = About::Given(sending.digest, &sending.content);
-        let fill = |report: &mut Report<'_>| {
-            report.reading(reading, &[]);
-            report.keep_rules();
-            report.keep_replicas();
-            report.keep_version_kept();
-        };
-        let late = self.await_status(sending.binding, about, fill).await?;
+        let late = self
+            .await_status(sending.binding, |terms, it| {
+                terms.unanswered(it, about, reading)
+            })
+            .await?;
         Ok(Next::Event.sooner(late))
     }
 

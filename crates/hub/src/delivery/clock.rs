@@ -26,7 +26,7 @@ impl Delivery {
         about: About<'_>,
         fill: impl FnOnce(&mut Report<'_>),
     ) -> Result<Option<Duration>, ApiError> {
-        let (status, again) = self.next_status(binding, about, fill);
+        let (status, again) = self.next_status(binding, |terms, it| terms.status(it, about, fill));
         self.put(binding, status, true).await?;
         Ok(again)
     }
@@ -36,10 +36,9 @@ impl Delivery {
     pub(super) async fn await_status(
         &self,
         binding: &Binding,
-        about: About<'_>,
-        fill: impl FnOnce(&mut Report<'_>),
+        build: impl FnOnce(&Terms, &Binding) -> (BindingStatus, Wake),
     ) -> Result<Option<Duration>, ApiError> {
-        let (status, again) = self.next_status(binding, about, fill);
+        let (status, again) = self.next_status(binding, build);
         let stored = binding.status.as_ref();
         let is_news = status.failed_placements.is_some()
             || has_timed_out(&status)
@@ -57,13 +56,12 @@ impl Delivery {
     fn next_status(
         &self,
         binding: &Binding,
-        about: About<'_>,
-        fill: impl FnOnce(&mut Report<'_>),
+        build: impl FnOnce(&Terms, &Binding) -> (BindingStatus, Wake),
     ) -> (BindingStatus, Option<Duration>) {
         let awaited = self.world.awaited.of(binding);
         let binding = awaited.as_ref().unwrap_or(binding);
         let terms = self.terms(binding);
-        let (mut status, wake) = terms.status(binding, about, fill);
+        let (mut status, wake) = build(&terms, binding);
         self.note_running(binding, &mut status);
         (status, self.until(binding, wake, terms.now))
     }

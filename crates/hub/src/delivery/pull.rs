@@ -103,7 +103,10 @@ impl Delivery {
                 };
                 let late = match is_complete {
                     true => self.write_status(binding, about, fill).await?,
-                    false => self.await_status(binding, about, fill).await?,
+                    false => {
+                        self.await_status(binding, |terms, it| terms.status(it, about, fill))
+                            .await?
+                    }
                 };
                 let next = match copied {
                     Some(Err(error)) => Next::Backoff(error.retry_after()),

@@ -15,6 +15,7 @@ use super::report::Report;
 use super::{health_rules, kept, proven, refused};
 pub use crate::compat::clock::*;
 use crate::content::Content;
+use crate::works::read::Reading;
 
 /// The content that a binding's status describes, and whether it was delivered.
 #[derive(Clone, Copy)]
@@ -49,6 +50,13 @@ impl<'a> About<'a> {
     }
 }
 
+/// What has happened to the version on a cluster, as far as the hub knows.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum VersionOnCluster {
+    Delivered,
+    Unchanged,
+}
+
 /// The inputs for checking whether a binding has timed out.
 pub struct Terms {
     /// How long the cluster may take to become ready; `None` means no limit.
@@ -67,8 +75,40 @@ impl Terms {
         about: About<'_>,
         fill: impl FnOnce(&mut Report<'_>),
     ) -> (BindingStatus, Wake) {
-        let mut status = refused::filled(binding, about.observed(), self.now, fill);
-        if !matches!(about, About::Given(..)) {
+        let status = refused::filled(binding, about.observed(), self.now, fill);
+        let cluster = match about {
+            About::Given(..) => VersionOnCluster::Delivered,
+            _ => VersionOnCluster::Unchanged,
+        };
+        self.complete(binding, about, cluster, status)
+    }
+
+    /// As [`Self::status`], while the Windlass agent has not answered its order. Its last report still holds.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn unanswered(
+        &self,
+        binding: &Binding,
+        about: About<'_>,
+        reading: Reading,
+    ) -> (BindingStatus, Wake) {
+        let status = refused::filled(binding, about.observed(), self.now, |report| {
+            report.reading(reading, &[]);
+            report.keep_rules();
+            report.keep_replicas();
+        });
+        self.complete(binding, about, VersionOnCluster::Unchanged, status)
+    }
+
+    /// Adds what still holds of the previous status, and the clock.
+    fn complete(
+        &self,
+        binding: &Binding,
+        about: About<'_>,
+        cluster: VersionOnCluster,
+        mut status: BindingStatus,
+    ) -> (BindingStatus, Wake) {
+        if cluster == VersionOnCluster::Unchanged {
             kept::carry_over(binding, &mut status);
         }
         health_rules::carry_over(binding, &mut status);

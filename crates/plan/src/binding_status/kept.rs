@@ -121,12 +121,6 @@ pub fn explain(binding: &Binding, placement: &ObjectKey, kept: &Kept) -> String 
 }
 
 impl Report<'_> {
-    /// Keeps the condition VersionKept while the hub waits for the Windlass agent, whose silence changes nothing.
-    #[doc(hidden)]
-    pub fn keep_version_kept(&mut self) {
-        carry_over(self.binding, &mut self.status);
-    }
-
     /// Reports that the cluster keeps a version that the hub does not know.
     pub fn version_kept(&mut self, kept: &Kept, message: String) {
         self.sync_kept(message);

@@ -263,8 +263,7 @@ impl Report<'_> {
     }
 
     /// Keeps the last report while the hub waits for the Windlass agent.
-    #[doc(hidden)]
-    pub fn keep_replicas(&mut self) {
+    pub(super) fn keep_replicas(&mut self) {
         let last = condition(self.binding, REPLICAS_AVAILABLE).cloned();
         self.status.conditions.get_or_insert_default().extend(last);
         self.status
