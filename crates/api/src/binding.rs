@@ -5,12 +5,14 @@ use kube_derive::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::extension::binding::BindingExtension;
+use crate::extension::{self, ExtendedStatus, has_same_conditions, packed};
 use crate::placement::{
     ApplyStrategy, DiffedResourcePlacement, DriftedResourcePlacement, FailedResourcePlacement,
     LeftoverResourcePlacement, NamespacedName,
 };
+use crate::schema;
 use crate::snapshot::ClusterDecision;
-use crate::{extension, schema};
 
 /// ClusterResourceBinding records which snapshot of a placement one cluster runs, and its status there.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
@@ -120,7 +122,7 @@ impl From<BindingState> for String {
 /// Status of the placement on the cluster. Only the delivery controller writes it.
 #[derive(Serialize, Deserialize, Clone, Debug, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-#[schemars(transform = extension::add_to_schema::<extension::binding::BindingExtension>)]
+#[schemars(transform = extension::add_to_schema::<BindingExtension>)]
 pub struct BindingStatus {
     /// Objects that failed to apply or to become available.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -163,4 +165,35 @@ pub struct BindingStatus {
     /// VersionKept is True.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub kept_version: Option<String>,
+}
+
+impl ExtendedStatus for BindingStatus {
+    type Extension = BindingExtension;
+
+    fn entries(&self) -> &[Condition] {
+        self.conditions.as_deref().unwrap_or_default()
+    }
+
+    fn entries_mut(&mut self) -> &mut Option<Vec<Condition>> {
+        &mut self.conditions
+    }
+
+    fn eq_without_extension(&self, other: &Self) -> bool {
+        has_same_conditions(self.conditions.as_deref(), other.conditions.as_deref())
+            && self.failed_placements == other.failed_placements
+            && self.drifted_placements == other.drifted_placements
+            && self.diffed_placements == other.diffed_placements
+            && self.leftover_placements == other.leftover_placements
+            && self.observed_digest == other.observed_digest
+            && self.observed_resource_snapshot_name == other.observed_resource_snapshot_name
+            && self.processing_since == other.processing_since
+            && self.processing_digest == other.processing_digest
+            && self.kept_version == other.kept_version
+    }
+}
+
+impl PartialEq for BindingStatus {
+    fn eq(&self, other: &Self) -> bool {
+        self.eq_without_extension(other) && packed(self.entries()) == packed(other.entries())
+    }
 }

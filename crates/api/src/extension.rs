@@ -18,7 +18,6 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value};
 
-use crate::conditions::Status;
 use crate::{Condition, Time};
 
 /// The type of the entry that carries the fields in memory, as JSON.
@@ -77,7 +76,7 @@ fn conditions(entries: &[Condition]) -> impl Iterator<Item = &Condition> {
 }
 
 /// The position of the carrier is not stored, so it must not affect a comparison.
-fn has_same_conditions(one: Option<&[Condition]>, other: Option<&[Condition]>) -> bool {
+pub(crate) fn has_same_conditions(one: Option<&[Condition]>, other: Option<&[Condition]>) -> bool {
     match one.zip(other) {
         Some((one, other)) => conditions(one).eq(conditions(other)),
         None => one == other,
@@ -93,7 +92,7 @@ fn has_stored_fields(new: &[Condition], stored: &[Condition]) -> bool {
     new == stored
 }
 
-fn packed(entries: &[Condition]) -> Option<&str> {
+pub(crate) fn packed(entries: &[Condition]) -> Option<&str> {
     Some(&entries.iter().rfind(|it| is_carrier(it))?.message)
 }
 
@@ -109,7 +108,7 @@ fn pack<E: Serialize + Default + PartialEq>(extension: &E, entries: &mut Option<
     {
         entries.get_or_insert_default().push(Condition {
             type_: CARRIER.to_owned(),
-            status: Status::True.as_str().to_owned(),
+            status: "True".to_owned(),
             reason: "InMemory".to_owned(),
             message,
             observed_generation: None,

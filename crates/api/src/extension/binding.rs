@@ -3,10 +3,6 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{ExtendedStatus, has_same_conditions, packed};
-use crate::Condition;
-use crate::binding::BindingStatus;
-
 /// Maximum number of divided workloads in a status. Their keys also fit into an annotation of the binding, so the list
 /// stays below 400 KiB.
 pub const MAX_WORKLOADS: usize = 1000;
@@ -61,35 +57,4 @@ pub enum Rival {
     Autoscaler,
     /// An override sets the count, and the share replaces that.
     Override,
-}
-
-impl ExtendedStatus for BindingStatus {
-    type Extension = BindingExtension;
-
-    fn entries(&self) -> &[Condition] {
-        self.conditions.as_deref().unwrap_or_default()
-    }
-
-    fn entries_mut(&mut self) -> &mut Option<Vec<Condition>> {
-        &mut self.conditions
-    }
-
-    fn eq_without_extension(&self, other: &Self) -> bool {
-        has_same_conditions(self.conditions.as_deref(), other.conditions.as_deref())
-            && self.failed_placements == other.failed_placements
-            && self.drifted_placements == other.drifted_placements
-            && self.diffed_placements == other.diffed_placements
-            && self.leftover_placements == other.leftover_placements
-            && self.observed_digest == other.observed_digest
-            && self.observed_resource_snapshot_name == other.observed_resource_snapshot_name
-            && self.processing_since == other.processing_since
-            && self.processing_digest == other.processing_digest
-            && self.kept_version == other.kept_version
-    }
-}
-
-impl PartialEq for BindingStatus {
-    fn eq(&self, other: &Self) -> bool {
-        self.eq_without_extension(other) && packed(self.entries()) == packed(other.entries())
-    }
 }

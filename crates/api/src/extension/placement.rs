@@ -3,10 +3,6 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{ExtendedStatus, has_same_conditions, packed};
-use crate::Condition;
-use crate::placement::PlacementStatus;
-
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PlacementExtension {
@@ -31,30 +27,4 @@ pub struct OmittedEntries {
     /// Number of selected resources without an entry.
     #[schemars(with = "u64")]
     pub resources: usize,
-}
-
-impl ExtendedStatus for PlacementStatus {
-    type Extension = PlacementExtension;
-
-    fn entries(&self) -> &[Condition] {
-        self.conditions.as_deref().unwrap_or_default()
-    }
-
-    fn entries_mut(&mut self) -> &mut Option<Vec<Condition>> {
-        &mut self.conditions
-    }
-
-    fn eq_without_extension(&self, other: &Self) -> bool {
-        has_same_conditions(self.conditions.as_deref(), other.conditions.as_deref())
-            && self.observed_generation == other.observed_generation
-            && self.observed_resource_index == other.observed_resource_index
-            && self.placement_statuses == other.placement_statuses
-            && self.selected_resources == other.selected_resources
-    }
-}
-
-impl PartialEq for PlacementStatus {
-    fn eq(&self, other: &Self) -> bool {
-        self.eq_without_extension(other) && packed(self.entries()) == packed(other.entries())
-    }
 }

@@ -4,12 +4,14 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::{extension, schema};
+use crate::extension::placement::PlacementExtension;
+use crate::extension::{self, ExtendedStatus, has_same_conditions, packed};
+use crate::schema;
 
 /// The selected resources and their state, overall and per cluster.
 #[derive(Serialize, Deserialize, Clone, Debug, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-#[schemars(transform = extension::add_to_schema::<extension::placement::PlacementExtension>)]
+#[schemars(transform = extension::add_to_schema::<PlacementExtension>)]
 pub struct PlacementStatus {
     /// The resources of the snapshot that this status describes.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -30,6 +32,32 @@ pub struct PlacementStatus {
     #[schemars(!flatten, with = "Option<Vec<schema::Condition>>")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
+}
+
+impl ExtendedStatus for PlacementStatus {
+    type Extension = PlacementExtension;
+
+    fn entries(&self) -> &[Condition] {
+        self.conditions.as_deref().unwrap_or_default()
+    }
+
+    fn entries_mut(&mut self) -> &mut Option<Vec<Condition>> {
+        &mut self.conditions
+    }
+
+    fn eq_without_extension(&self, other: &Self) -> bool {
+        has_same_conditions(self.conditions.as_deref(), other.conditions.as_deref())
+            && self.observed_generation == other.observed_generation
+            && self.observed_resource_index == other.observed_resource_index
+            && self.placement_statuses == other.placement_statuses
+            && self.selected_resources == other.selected_resources
+    }
+}
+
+impl PartialEq for PlacementStatus {
+    fn eq(&self, other: &Self) -> bool {
+        self.eq_without_extension(other) && packed(self.entries()) == packed(other.entries())
+    }
 }
 
 /// Names one object.
