@@ -37,9 +37,14 @@ pub fn reported(placement: &Placement, found: Readiness) -> Readiness {
 
 /// The readiness while a placement with a class has a run that decides about its version. The status may not show
 /// that run: it may be new, and only automatic runs have a condition.
+///
+/// A run can replace a version that was not rolled out. Any other stall holds the run, too, so it counts once the hub
+/// has seen that run.
 pub fn during_run(picture: &Picture, reported: &Readiness) -> Option<Readiness> {
     class_of(&*picture.placement).filter(|_| is_everywhere(reported) || is_stall(reported))?;
-    let mut runs = picture.runs.iter().map(|open| &open.run);
+    let is_held = is_stall(reported) && reported.reason != GateReason::VersionNotRolledOut.as_str();
+    let runs = picture.runs.iter().map(|open| &open.run);
+    let mut runs = runs.filter(|run| !is_held || run.status.is_none());
     let run = runs.find(|run| run.spec.state == Some(RunState::Run) && !has_ended(run))?;
     let message = format!("Update run {} has not ended", run.metadata.name.as_deref()?);
     let reason = GateReason::RunInProgress.as_str();
@@ -52,7 +57,11 @@ fn is_everywhere(found: &Readiness) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use serde_json::json;
+    use windlass_api::class::CLASS;
+    use windlass_plan::planner::open::OpenRun;
 
     use super::*;
     use crate::testing::placements::{condition, placement};
@@ -79,6 +88,35 @@ mod tests {
             let placement = placement("web", &json!({ "conditions": conditions }));
             let result = reported(&placement, Readiness::new(found.0, found.1, ""));
             assert_eq!(result.state, expected, "{reason} {found:?}");
+        }
+    }
+
+    #[test]
+    fn a_run_does_not_hide_the_stall_that_holds_it() {
+        use State::{Ready, Stalled};
+        // Columns: the status of the placement, whether the hub has seen the run, and whether to wait for the run.
+        for (state, reason, is_seen, waits) in [
+            (Ready, "Available", true, true),
+            (Stalled, "VersionNotRolledOut", true, true),
+            (Stalled, "Paused", false, true),
+            (Stalled, "Paused", true, false),
+            (Stalled, "ClassInvalid", true, false),
+            (Stalled, "DependencyFailed", true, false),
+        ] {
+            let mut placement = Placement::new("web", Default::default());
+            placement.metadata.annotations = Some([(CLASS.to_owned(), "c".to_owned())].into());
+            let run = json!({"metadata": {"name": "r"}, "status": is_seen.then(|| json!({})),
+                "spec": {"placementName": "web", "stagedRolloutStrategyName": "s", "state": "Run"}});
+            let mut picture = Picture::of(Arc::new(placement), jiff::Timestamp::UNIX_EPOCH);
+            picture.runs.push(OpenRun {
+                run: Arc::new(serde_json::from_value(run).unwrap()),
+                requests: Vec::new(),
+                strategy: None,
+                overrides: None,
+                is_stuck: false,
+            });
+            let found = during_run(&picture, &Readiness::new(state, reason, ""));
+            assert_eq!(found.is_some(), waits, "{reason} {is_seen}");
         }
     }
 }
