@@ -18,7 +18,6 @@ use windlass_api::conditions::ManifestReason;
 use windlass_api::placement::ComparisonOption;
 use windlass_cluster::ApiError;
 use windlass_cluster::error::is_schema_mismatch;
-use windlass_render::deletion::is_definition;
 use windlass_render::differences::DiffKind;
 use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
@@ -34,7 +33,6 @@ use crate::rules::additions::Additions;
 use crate::rules::changed_fields::{between, comparable, estimate};
 use crate::rules::field_path::Extent;
 use crate::rules::ignored::REPLICAS;
-use crate::rules::kept_keys;
 use crate::rules::marks::{Marks, as_json, sendable};
 use crate::rules::schema::{Schema, counts_generations};
 use crate::rules::stamps::{Versions, unstamped};
@@ -140,11 +138,8 @@ impl Comparer<'_> {
             &item.kind.as_ref().ok_or_else(changing)?.resource,
         );
         let (writer, mut live) = (&self.connection.writer, Cow::Borrowed(live));
-        // The cache has no managed fields, and no schemas.
-        let is_incomplete = live.metadata.managed_fields.is_none()
-            && (is_definition(id)
-                || item.needs_managers()
-                || kept_keys::needs_managers(item.manifest, &live));
+        let is_incomplete =
+            live.metadata.managed_fields.is_none() && item.needs_uncached_fields(&live);
         let is_forced = matches!(against, Against::DryRun { force: true });
         for attempt in 0..TRIES {
             if attempt > 0 || is_incomplete {

@@ -32,11 +32,6 @@ pub(crate) async fn watch_kinds(
     watches.claim(&desired.work_name, &kinds).await;
 }
 
-fn is_unwatched(watchers: &Watchers, item: &Item<'_>) -> bool {
-    let kind = item.kind.as_ref();
-    kind.is_some_and(|kind| !watchers.placed.is_watched(kind))
-}
-
 /// Evaluates the health rules of a Work. Call it after the writes of a pass.
 pub(crate) fn assess_by_rules(watches: &Watches, work: &str, items: &mut [Item<'_>]) {
     let all = watches.health_rules();
@@ -77,7 +72,7 @@ pub(crate) fn follow_availability(
     hook: Option<WorkloadState>,
 ) {
     for item in items.iter_mut().filter(|item| item.retry.is_none()) {
-        if item.is_unavailable() && is_unwatched(watchers, item) {
+        if item.is_unavailable() && item.is_unwatched(&watchers.placed) {
             item.retry = Some(POLL);
         }
     }
@@ -124,7 +119,7 @@ pub(crate) async fn follow(
         .collect();
     let needs_polling = |item: &Item<'_>| {
         let reports_drift = !item.is_unmarked && (item.is_conditional || item.listed_as.is_some());
-        reports_drift && is_unwatched(watchers, item)
+        reports_drift && item.is_unwatched(&watchers.placed)
     };
     let soon = follow_webhooks(&watchers.unmarked.endpoints, facts.work_name(), items);
     let again = match watchers

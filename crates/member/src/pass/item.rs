@@ -13,7 +13,7 @@ use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, clock};
 use windlass_render::availability::{Availability, HealthRules, assess, holds};
 use windlass_render::deletion::facts::OwnerFacts;
-use windlass_render::deletion::{Cause, is_job, is_kept};
+use windlass_render::deletion::{Cause, is_definition, is_job, is_kept};
 use windlass_render::differences::{DiffKind, FieldDiffs, ObjectDiff};
 use windlass_render::hooks::Hook;
 use windlass_render::manifest::{Manifest, ManifestId, Problem, is_own};
@@ -30,9 +30,11 @@ use crate::rules::filled;
 use crate::rules::ignored::{self, Ignored};
 use crate::rules::inventory::digest_of;
 use crate::rules::jobs::JobState;
+use crate::rules::kept_keys;
 use crate::rules::marks::{annotation, co_owner, has_hash_of, state_of};
 use crate::rules::webhooks::{self, Opening};
 use crate::watch::memory::{Comparison, Memory};
+use crate::watch::placed::Watches;
 
 /// How long to wait for another object before the next pass, if no change is reported.
 pub(crate) const WAIT: Duration = Duration::from_millis(500);
@@ -291,6 +293,20 @@ impl Item<'_> {
     /// Whether [`Self::manifest_for`] needs the managed fields of the live object.
     pub fn needs_managers(&self) -> bool {
         !self.ignored.managers.is_empty() || filled::needs_managers(self.manifest)
+    }
+
+    /// Whether a comparison needs what the cache drops: managed fields, or the schemas of a definition.
+    pub fn needs_uncached_fields(&self, live: &DynamicObject) -> bool {
+        is_definition(self.id())
+            || self.needs_managers()
+            || kept_keys::needs_managers(self.manifest, live)
+    }
+
+    /// Whether the cluster has the object's kind, but no watch reports its changes.
+    pub fn is_unwatched(&self, watches: &Watches) -> bool {
+        self.kind
+            .as_ref()
+            .is_some_and(|kind| !watches.is_watched(kind))
     }
 
     /// Digest of the desired content: the manifest without the fields that the placement leaves to the cluster.

@@ -22,8 +22,7 @@ pub(crate) fn presume(planner: &Planner<'_>, items: &mut [Item<'_>]) {
         || planner.memory.has_refused_namespace()
         || items.iter().any(|item| item.live.is_some());
     // An entry for an object that the hub may not read would block the placement's removal.
-    let mut kinds = items.iter().filter_map(|item| item.kind.as_ref());
-    if expects_objects || !kinds.all(|kind| planner.watches.is_watched(kind)) {
+    if expects_objects || items.iter().any(|item| item.is_unwatched(planner.watches)) {
         return;
     }
     for item in items {

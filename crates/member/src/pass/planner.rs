@@ -71,12 +71,12 @@ impl Planner<'_> {
             .inventory
             .get(item.id())
             .is_some_and(|entry| entry.ordinal == HANDED_OVER);
-        let has_new_keys = |live: &DynamicObject| kept_keys::needs_managers(item.manifest, live);
         let needs_all = is_handed_over
-            || is_definition(item.id())
             || shares_fields(item, self.facts)
-            || item.needs_managers()
-            || item.live.as_deref().is_some_and(has_new_keys);
+            || item
+                .live
+                .as_deref()
+                .is_some_and(|live| item.needs_uncached_fields(live));
         let needs_schema = self.watches.needs_schema(self.facts.work_name(), item.id());
         if let Some(live) = item.live.clone()
             && is_owned_by(&live, &self.facts.work_uid)
