@@ -33,6 +33,7 @@ use crate::installed::{crd_of, is_kind_deleted};
 use crate::worker::Next;
 
 /// The status of a large placement omits details, so it may not change when a binding has finished its deletions.
+/// Nor does any event tell a waiting Addon that its CustomResourceDefinition is being deleted.
 const RECHECK: Duration = Duration::from_secs(20);
 
 impl AddonActor {

@@ -130,17 +130,16 @@ impl Inventory {
         true
     }
 
-    /// The entry for an object that another placement hands over. That one may have taken the object for somebody
-    /// else's, although this placement has created it.
+    /// The entry for an object that another placement hands over. If this placement has created that very object, it
+    /// stays `Created`, even if the other placement has recorded it as adopted.
     pub(crate) fn inherited(
         &self,
         given: &AppliedResourceMeta,
         uid: Option<String>,
     ) -> AppliedResourceMeta {
         let own = self.get(&id_of(given));
-        let own = own.filter(|own| {
-            own.origin == Some(Origin::Created) && own.uid.is_some() && own.uid == uid
-        });
+        let own = own
+            .filter(|own| own.origin == Some(Origin::Created) && !is_intent(own) && own.uid == uid);
         AppliedResourceMeta {
             ordinal: HANDED_OVER,
             origin: own.unwrap_or(given).origin,

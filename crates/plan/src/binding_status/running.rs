@@ -33,9 +33,11 @@ pub fn index(placement: &str, binding: &Binding, fresh: Freshness) -> Option<u64
     names::master_snapshot_index(placement, name)
 }
 
-/// Whether a cluster keeps a version whose index refers to different content on this hub, or may do so at any moment:
-/// the next snapshot can get an index that the hub doesn't have, and no status can change in that same write.
-/// Nor does an index describe a version that the cluster has only begun to apply.
+/// Whether it would mislead to report the index of the version that a cluster keeps. That is so if:
+///
+/// - this hub's snapshot with that index has other content;
+/// - this hub has no such snapshot, so the next one may get that index; or
+/// - the cluster has applied only a part of the version.
 pub(crate) fn is_ambiguous(binding: &Binding, groups: &Groups) -> bool {
     let record = kept_record(binding).map(Record::parse).unwrap_or_default();
     record.revision.is_some_and(|kept| {
