@@ -8,6 +8,7 @@ pub use windlass_api::extension::binding::Rival;
 
 use crate::manifest::ManifestId;
 use crate::object::ObjectId;
+use crate::pointer;
 
 /// What a cluster runs of a placement's workloads.
 #[doc(hidden)]
@@ -55,7 +56,7 @@ pub fn entry<'a>(object: &'a mut Value, pointer: &str) -> Option<&'a mut Value> 
             *parent = Value::Object(Map::new());
         }
         let fields = parent.as_object_mut()?;
-        Some(fields.entry(unescaped(name)).or_insert(Value::Null))
+        Some(fields.entry(pointer::unescape(name)).or_insert(Value::Null))
     })
 }
 
@@ -68,12 +69,8 @@ pub fn copy(pointer: &str, from: &Value, to: &mut Value) {
     } else if let Some((parent, name)) = pointer.rsplit_once('/')
         && let Some(Value::Object(fields)) = to.pointer_mut(parent)
     {
-        fields.remove(&unescaped(name));
+        fields.remove(&pointer::unescape(name));
     }
-}
-
-fn unescaped(name: &str) -> String {
-    name.replace("~1", "/").replace("~0", "~")
 }
 
 /// Whether the pointer of an ignore rule names a field or one of its parents.
