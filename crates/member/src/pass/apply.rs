@@ -13,7 +13,7 @@ use crate::client::applier::{Application, Refusal, quotes_a_secret};
 use crate::client::connection::Connection;
 use crate::pass::facts::PassFacts;
 use crate::pass::item::{COMPARE_INTERVAL, Item, Todo};
-use crate::pass::new_namespaces::{UNUSED_VERSION, retract};
+use crate::pass::new_namespaces::{Interruption, UNUSED_VERSION, retract};
 use crate::pass::overwrite::overwrite;
 use crate::pass::recreate::Rejected;
 use crate::pass::update::{Update, malformed};
@@ -44,7 +44,7 @@ impl WaveApplier<'_> {
     ///
     /// # Errors
     /// The cluster no longer accepts the credentials, or did not create a Namespace that was presumed to be new.
-    pub async fn run(&self, items: &mut [Item<'_>]) -> Result<(), ApiError> {
+    pub async fn run(&self, items: &mut [Item<'_>]) -> Result<(), Interruption> {
         let is_due = |item: &Item<'_>| matches!(item.todo, Todo::Apply(_));
         let mut waves: Vec<u16> = items
             .iter()
@@ -71,7 +71,7 @@ impl WaveApplier<'_> {
         &self,
         item: &mut Item<'_>,
         answer: Result<Applied, Refusal>,
-    ) -> Result<(), ApiError> {
+    ) -> Result<(), Interruption> {
         let Todo::Apply(basis) = std::mem::replace(&mut item.todo, Todo::Nothing) else {
             return Ok(());
         };
@@ -111,7 +111,7 @@ impl WaveApplier<'_> {
                     self.connection.discovery.invalidate();
                 }
                 let message = explain(item.id(), &error);
-                item.fail_write(&self.watchers.memory, self.facts, error, message)
+                Ok(item.fail_write(&self.watchers.memory, self.facts, error, message)?)
             }
         }
     }

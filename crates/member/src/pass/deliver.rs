@@ -27,6 +27,7 @@ use crate::pass::hook_runner::HookRunner;
 use crate::pass::hooks::Hooks;
 use crate::pass::inspect::{Inspector, rule_out_outage};
 use crate::pass::item::{Item, WAIT, items, outcome};
+use crate::pass::new_namespaces::Interruption;
 use crate::pass::outcome::{Desired, Outcome};
 use crate::pass::prune::{dropped_kinds, prune};
 use crate::pass::record::{record_result, rule_out_deletion, write_ahead, writes};
@@ -58,7 +59,7 @@ pub(crate) struct Pass<'a> {
 }
 
 impl Pass<'_> {
-    /// Runs the pass under the Work's lock. Retries once if the AppliedWork may have changed, or a Namespace is not new.
+    /// Runs the pass under the Work's lock. Retries if a Namespace is not new, and if the AppliedWork may have changed.
     pub async fn run(&self) -> Passed {
         let work_lock = self.works.lock(&self.desired.work_name);
         let _guard = work_lock.lock().await;
@@ -68,14 +69,13 @@ impl Pass<'_> {
             .echoes()
             .during(&self.desired.work_name);
         let mut result = self.attempt().await;
-        if self.may_be_outdated(&result) {
-            // The AppliedWork is read again, and everything is checked once more.
-            result = match self.works.read(&self.desired.work_name).await {
-                Ok(_) => self.attempt().await,
-                Err(error) => Err(error),
-            };
+        if matches!(result, Err(Interruption::NamespaceRefused(_))) {
+            result = self.attempt_again().await;
         }
-        match result {
+        if self.may_be_outdated(&result) {
+            result = self.attempt_again().await;
+        }
+        match result.map_err(Interruption::into_error) {
             Ok(passed) => {
                 self.connection.note_contact();
                 passed
@@ -95,15 +95,24 @@ impl Pass<'_> {
         }
     }
 
+    /// Reads the AppliedWork again, and checks everything once more.
+    async fn attempt_again(&self) -> Result<Passed, Interruption> {
+        self.works.read(&self.desired.work_name).await?;
+        self.attempt().await
+    }
+
     /// Whether an attempt may have used an outdated AppliedWork. An attempt that keeps a version writes nothing, so no
     /// conflict would reveal that.
-    fn may_be_outdated(&self, result: &Result<Passed, ApiError>) -> bool {
+    fn may_be_outdated(&self, result: &Result<Passed, Interruption>) -> bool {
         match result {
             Ok(Err(kept)) => self
                 .known
                 .is_some_and(|it| it.kept.as_ref() != Some(&kept.record)),
             Ok(Ok(_)) => false,
-            Err(error) => matches!(error, ApiError::Conflict(_) | ApiError::NotFound(_)),
+            Err(why) => matches!(
+                why,
+                Interruption::Failed(ApiError::Conflict(_) | ApiError::NotFound(_))
+            ),
         }
     }
 
@@ -127,7 +136,7 @@ impl Pass<'_> {
         report_diff(&self.inspector(&facts), items).await.map(Ok)
     }
 
-    async fn attempt(&self) -> Result<Passed, ApiError> {
+    async fn attempt(&self) -> Result<Passed, Interruption> {
         if EffectiveApply::of(Some(&self.desired.strategy)).reports_diff() {
             self.watchers.causes.end(&self.desired.work_name);
             self.watchers.claims.end(&self.desired.work_name);
@@ -136,7 +145,7 @@ impl Pass<'_> {
             let (holdings, dropped) = (None, Some(Dropped::default()));
             self.demand
                 .inspect(|it| it.report_data(DataReport { holdings, dropped }));
-            return self.report_only().await;
+            return Ok(self.report_only().await?);
         }
         // Two copies of a hub with the same desired state don't conflict, because a process signs the claim only if
         // it must write.
@@ -186,7 +195,7 @@ impl Pass<'_> {
         &self,
         mut items: Vec<Item<'m>>,
         mut facts: PassFacts,
-    ) -> Result<Outcome, ApiError> {
+    ) -> Result<Outcome, Interruption> {
         let (connection, works, watchers) = (self.connection, self.works, self.watchers);
         self.inspector(&facts).resolve(&mut items).await?;
         let runner = self.hook_runner();
@@ -211,7 +220,7 @@ impl Pass<'_> {
             return Ok(refused);
         }
         let pruned = self.change(&mut items, hooks.as_mut(), &mut facts).await?;
-        self.report(items, hooks, pruned, &facts).await
+        Ok(self.report(items, hooks, pruned, &facts).await?)
     }
 
     /// Applies the objects between their hooks, prunes obsolete ones, and records the result.
@@ -220,7 +229,7 @@ impl Pass<'_> {
         items: &mut Vec<Item<'m>>,
         mut hooks: Option<&mut Hooks<'m>>,
         facts: &mut PassFacts,
-    ) -> Result<Removed, ApiError> {
+    ) -> Result<Removed, Interruption> {
         let (runner, placed) = (self.hook_runner(), &self.watchers.placed);
         if let Some(hooks) = &mut hooks {
             Box::pin(runner.before(hooks, items, facts)).await?;
@@ -304,7 +313,7 @@ impl Pass<'_> {
     }
 
     /// Writes the objects that need it.
-    async fn write(&self, items: &mut [Item<'_>], facts: &PassFacts) -> Result<(), ApiError> {
+    async fn write(&self, items: &mut [Item<'_>], facts: &PassFacts) -> Result<(), Interruption> {
         let (connection, watchers) = (self.connection, self.watchers);
         let (writer, memory) = (&connection.writer, &*watchers.memory);
         let jobs = JobReplacer {
@@ -328,7 +337,7 @@ impl Pass<'_> {
             facts,
         };
         shared.run(items).await?;
-        take_back(writer, memory, items, facts).await
+        Ok(take_back(writer, memory, items, facts).await?)
     }
 
     fn inspector<'f>(&'f self, facts: &'f PassFacts) -> Inspector<'f> {

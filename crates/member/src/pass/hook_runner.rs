@@ -20,6 +20,7 @@ use crate::pass::hook_objects::{Found, HookObjects, POLL};
 use crate::pass::hooks::{Hooks, Obstacle};
 use crate::pass::inspect::{Inspector, rule_out_outage};
 use crate::pass::item::{Item, Todo};
+use crate::pass::new_namespaces::Interruption;
 use crate::pass::outcome::Desired;
 use crate::pass::record::write_ahead_of_hooks;
 use crate::rules::marks::{annotation, is_going, is_owned_by};
@@ -238,6 +239,7 @@ impl HookRunner<'_> {
         }
         .run(items)
         .await
+        .map_err(Interruption::into_error)
     }
 
     /// Takes the hooks of the current phase one at a time, until one has not succeeded.

@@ -35,9 +35,33 @@ pub(crate) fn presume(planner: &Planner<'_>, items: &mut [Item<'_>]) {
     }
 }
 
-/// Returns the error that restarts a pass whose Namespace was not created. That costs more than a read, and some
-/// clusters get all their Namespaces from another tool. So later deliveries to this cluster read first.
-pub(crate) fn retract(memory: &Memory, item: &Item<'_>) -> ApiError {
+/// Why an attempt to deliver has ended early.
+pub(crate) enum Interruption {
+    /// The cluster did not create a Namespace that was presumed to be new.
+    NamespaceRefused(String),
+    Failed(ApiError),
+}
+
+impl From<ApiError> for Interruption {
+    fn from(error: ApiError) -> Self {
+        Self::Failed(error)
+    }
+}
+
+impl Interruption {
+    /// The error to report if no attempt is left.
+    pub fn into_error(self) -> ApiError {
+        match self {
+            Self::NamespaceRefused(id) => ApiError::Conflict(format!("{id} may exist already")),
+            Self::Failed(error) => error,
+        }
+    }
+}
+
+/// Restarts a pass whose Namespace was not created. That costs more than a read, and some clusters get all their
+/// Namespaces from another tool. So later deliveries to this cluster read first. Any error counts, because a server
+/// that doesn't accept [`UNUSED_VERSION`] may answer with 500.
+pub(crate) fn retract(memory: &Memory, item: &Item<'_>) -> Interruption {
     memory.note_refused_namespace();
-    ApiError::Conflict(format!("{} may exist already", item.id()))
+    Interruption::NamespaceRefused(item.id().to_string())
 }
