@@ -169,6 +169,23 @@ impl Works {
         }
     }
 
+    /// Creates an AppliedWork that the cache lacks, without a read. None if there may be one.
+    pub async fn create_if_new(
+        &self,
+        parent: &Parent,
+        name: &str,
+        namespace: &str,
+    ) -> Result<Option<ExtendedAppliedWork>, ApiError> {
+        if self.may_exist(name) {
+            return Ok(None);
+        }
+        match self.own_or_create(None, parent, name, namespace).await {
+            // The cache is behind.
+            Err(ApiError::AlreadyExists(_)) => Ok(None),
+            created => created.map(Some),
+        }
+    }
+
     /// Returns the given AppliedWork, labelled with its placement, or creates one if there is none.
     pub async fn own_or_create(
         &self,

@@ -12,6 +12,7 @@ use kube::ResourceExt;
 use parking_lot::Mutex;
 use windlass_api::finalizers;
 use windlass_api::work::{AppliedResourceMeta, ExtendedAppliedWork};
+use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, clock};
 use windlass_render::manifest::ManifestId;
 use windlass_render::parent::Parent;
@@ -29,8 +30,6 @@ const FINALIZER: &str = "windlass.dev/release";
 const PAUSE: Duration = Duration::from_millis(300);
 /// Maximum number of passes in a row.
 const MAX_PASSES: usize = 4;
-/// Maximum number of attempts if a change conflicts with another writer.
-const TRIES: usize = 5;
 
 pub(super) fn is_held(work: &ExtendedAppliedWork) -> bool {
     finalizers::has(work, FINALIZER)
@@ -97,12 +96,8 @@ pub(crate) async fn ensure_work(
     let is_being_released = |work: &mut ExtendedAppliedWork| {
         work.metadata.deletion_timestamp.is_some() && is_held(work)
     };
-    // If the cache is behind, the creation fails.
-    if !works.may_exist(name) {
-        match works.own_or_create(None, parent, name, namespace).await {
-            Err(ApiError::AlreadyExists(_)) => {}
-            created => return created,
-        }
+    if let Some(created) = works.create_if_new(parent, name, namespace).await? {
+        return Ok(created);
     }
     let mut known = works.find(name).await?;
     if let Some(work) = known.take_if(is_being_released) {
@@ -172,18 +167,17 @@ pub(super) async fn remove_finalizer(
     works: &Works,
     name: &str,
 ) -> Result<(), ApiError> {
-    let mut conflict = ApiError::transient("it keeps changing");
-    for _ in 0..TRIES {
+    let mut retry = ConflictRetry::immediate();
+    loop {
         // The garbage collector may have changed it in the meantime.
         let Some(work) = works.read(name).await?.filter(is_held) else {
             return Ok(());
         };
         match writer.remove_finalizers(&work, &[FINALIZER]).await {
-            Err(error @ ApiError::Conflict(_)) => conflict = error,
-            result => return result.map(drop),
+            Ok(_) => return Ok(()),
+            Err(error) => retry.after(error).await?,
         }
     }
-    Err(conflict)
 }
 
 /// The entries of objects that stay, with their current UIDs.
