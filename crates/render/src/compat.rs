@@ -14,6 +14,26 @@ impl Record {
 
 pub(crate) mod deletion;
 
+pub(crate) mod immutable {
+    use windlass_api::marks::ALLOW_RECREATE;
+
+    use crate::immutable::{RecreateOption, advise};
+    use crate::manifest::ManifestId;
+
+    /// Appends advice to an API server's message if it is about an immutable field. `applier` is "the hub" or "the
+    /// agent".
+    #[must_use]
+    pub fn with_advice(id: &ManifestId, message: &str, applier: &str) -> String {
+        let refusals = ["with its data", "is not recreated", ALLOW_RECREATE];
+        let is_refused = refusals.iter().any(|it| message.contains(it));
+        let recreation = match is_refused || applier == "the agent" {
+            true => RecreateOption::RuledOut,
+            false => RecreateOption::NeedsAnnotation,
+        };
+        advise(id, message, applier, recreation)
+    }
+}
+
 pub(crate) mod report {
     use crate::report::Summary;
 

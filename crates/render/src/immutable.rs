@@ -3,6 +3,7 @@
 use serde_json::Value;
 use windlass_api::marks::ALLOW_RECREATE;
 
+pub use crate::compat::immutable::*;
 use crate::deletion::{holds_data, is_job};
 use crate::manifest::ManifestId;
 
@@ -23,9 +24,20 @@ pub fn is_immutable(message: &str) -> bool {
     IMMUTABLE.iter().any(|text| message.contains(text))
 }
 
+/// Whether the annotation `allow-recreate` would let the applier replace an object.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RecreateOption {
+    /// It would, unless the object's kind is never replaced.
+    NeedsAnnotation,
+    /// It would not, or the applier doesn't know it.
+    RuledOut,
+}
+
 /// Appends advice to an API server's message if it is about an immutable field. `applier` is "the hub" or "the agent".
+#[doc(hidden)]
 #[must_use]
-pub fn with_advice(id: &ManifestId, message: &str, applier: &str) -> String {
+pub fn advise(id: &ManifestId, message: &str, applier: &str, recreation: RecreateOption) -> String {
     if !is_immutable(message) {
         return message.to_owned();
     }
@@ -43,11 +55,8 @@ pub fn with_advice(id: &ManifestId, message: &str, applier: &str) -> String {
         ("batch", "Job") => "give the Job a new name, or delete it on the cluster",
         _ => "delete the object on the cluster",
     };
-    let is_ruled_out = ["with its data", "is not recreated", ALLOW_RECREATE]
-        .iter()
-        .any(|it| message.contains(it));
-    // KubeFleet's agent knows no such annotation. The advice is short, because a condition cuts long messages.
-    match is_ruled_out || is_job(id) || applier == "the agent" {
+    // The advice is short, because a condition cuts long messages.
+    match recreation == RecreateOption::RuledOut || is_job(id) {
         true => format!("{message}; {by_hand}, and {applier} will recreate it"),
         false => {
             format!("{message}; annotate the placement with {ALLOW_RECREATE}=true, or {by_hand}")
@@ -88,13 +97,18 @@ mod tests {
                 kind: kind.into(),
                 ..Default::default()
             };
-            let said = with_advice(&id, "field is immutable", "the agent");
+            let said = advise(
+                &id,
+                "field is immutable",
+                "the agent",
+                RecreateOption::RuledOut,
+            );
             assert!(
                 said.starts_with(&format!("field is immutable; {advice}")),
                 "{said}"
             );
             assert_eq!(
-                with_advice(&id, "quota exceeded", "the agent"),
+                advise(&id, "quota exceeded", "the agent", RecreateOption::RuledOut),
                 "quota exceeded"
             );
         }

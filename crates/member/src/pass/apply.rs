@@ -6,7 +6,7 @@ use futures::FutureExt;
 use kube::core::DynamicObject;
 use windlass_cluster::{ApiError, clock};
 use windlass_render::deletion::is_definition;
-use windlass_render::immutable::with_advice;
+use windlass_render::immutable::{RecreateOption, advise};
 use windlass_render::manifest::ManifestId;
 
 use crate::client::applier::{Application, Refusal, quotes_a_secret};
@@ -15,7 +15,7 @@ use crate::pass::facts::PassFacts;
 use crate::pass::item::{COMPARE_INTERVAL, Item, Todo};
 use crate::pass::new_namespaces::{Interruption, UNUSED_VERSION, retract};
 use crate::pass::overwrite::overwrite;
-use crate::pass::recreate::Rejected;
+use crate::pass::recreate::{NotApplied, Rejected};
 use crate::pass::update::{Update, malformed};
 use crate::rules::daemon_sets;
 use crate::rules::field_path::Extent;
@@ -70,7 +70,7 @@ impl WaveApplier<'_> {
     fn settle(
         &self,
         item: &mut Item<'_>,
-        answer: Result<Applied, Refusal>,
+        answer: Result<Applied, NotApplied>,
     ) -> Result<(), Interruption> {
         let Todo::Apply(basis) = std::mem::replace(&mut item.todo, Todo::Nothing) else {
             return Ok(());
@@ -100,24 +100,30 @@ impl WaveApplier<'_> {
                 Ok(())
             }
             Err(_) if basis.is_presumed => Err(retract(&self.watchers.memory, item)),
-            Err(Refusal::Raced) => {
+            Err(NotApplied {
+                refusal: Refusal::Raced,
+                ..
+            }) => {
                 item.wait(
                     "the object has changed or is being replaced on the cluster; the hub will retry".to_owned(),
                 );
                 Ok(())
             }
-            Err(Refusal::Answer(error)) => {
+            Err(NotApplied {
+                refusal: Refusal::Answer(error),
+                recreation,
+            }) => {
                 if is_unknown_kind(&error) {
                     self.connection.discovery.invalidate();
                 }
-                let message = explain(item.id(), &error);
+                let message = explain_with(item.id(), &error, recreation);
                 Ok(item.fail_write(&self.watchers.memory, self.facts, error, message)?)
             }
         }
     }
 
     /// Drops the schemas of a definition at once. They are large, and each answer stays in memory until the pass ends.
-    async fn apply_and_trim(&self, item: &Item<'_>) -> Result<Applied, Refusal> {
+    async fn apply_and_trim(&self, item: &Item<'_>) -> Result<Applied, NotApplied> {
         let mut live = self.apply(item).await?;
         let has_other_writers = is_written_by_others(&live);
         let placed = &self.watchers.placed;
@@ -130,11 +136,11 @@ impl WaveApplier<'_> {
         })
     }
 
-    async fn apply(&self, item: &Item<'_>) -> Result<DynamicObject, Refusal> {
+    async fn apply(&self, item: &Item<'_>) -> Result<DynamicObject, NotApplied> {
         let (Some(kind), Todo::Apply(basis)) =
             (item.kind.as_ref().map(|kind| &kind.resource), &item.todo)
         else {
-            return Err(Refusal::Raced);
+            return Err(Refusal::Raced.into());
         };
         let (id, force, work) = (item.id(), self.facts.takes_fields(), &self.facts.work);
         let Some(live) = item.live.as_deref().filter(|_| !basis.absent) else {
@@ -149,7 +155,7 @@ impl WaveApplier<'_> {
                 migration: basis.migration.as_ref(),
                 force,
             };
-            return overwrite(self.connection, item, &application).await;
+            return Ok(overwrite(self.connection, item, &application).await?);
         };
         let mut update = Update::new(&self.connection.writer, kind, item, work, live);
         update.migration = basis.migration.as_ref();
@@ -168,7 +174,7 @@ impl WaveApplier<'_> {
         };
         match answer {
             Err(Refusal::Answer(ApiError::Conflict(why))) if why.contains(MODIFIED) => {
-                Err(Refusal::Raced)
+                Err(Refusal::Raced.into())
             }
             Err(Refusal::Answer(ApiError::Rejected(why))) => {
                 let rejected = Rejected {
@@ -180,7 +186,7 @@ impl WaveApplier<'_> {
                 };
                 Err(Box::pin(rejected.settle(why)).await?)
             }
-            answer => answer,
+            answer => Ok(answer?),
         }
     }
 
@@ -218,6 +224,10 @@ fn is_unknown_kind(error: &ApiError) -> bool {
 
 /// The server's message with the next step, and without secret values.
 pub(crate) fn explain(id: &ManifestId, error: &ApiError) -> String {
+    explain_with(id, error, RecreateOption::NeedsAnnotation)
+}
+
+fn explain_with(id: &ManifestId, error: &ApiError, recreation: RecreateOption) -> String {
     let message = error.message();
     if quotes_a_secret(id, message) {
         return "the manifest does not match the schema of a Secret; its values must be base64-encoded strings".to_owned();
@@ -234,7 +244,7 @@ pub(crate) fn explain(id: &ManifestId, error: &ApiError) -> String {
                  manifest"
             )
         }
-        _ => with_advice(id, message, "the hub"),
+        _ => advise(id, message, "the hub", recreation),
     }
 }
 

@@ -12,7 +12,7 @@ use windlass_render::deletion::facts::SurveyFacts;
 use windlass_render::deletion::{Permit, Verdict, is_job};
 use windlass_render::fields::annotation;
 use windlass_render::generated::Generated;
-use windlass_render::immutable::is_immutable;
+use windlass_render::immutable::{RecreateOption, is_immutable};
 
 use crate::client::applier::{Application, Refusal};
 use crate::client::connection::Connection;
@@ -21,6 +21,21 @@ use crate::pass::facts::PassFacts;
 use crate::pass::item::Item;
 use crate::rules::marks::{as_json, has_hash_of};
 use crate::rules::schema::Schema;
+
+/// Why an object was not applied, and whether recreating it is worth suggesting.
+pub(crate) struct NotApplied {
+    pub refusal: Refusal,
+    pub recreation: RecreateOption,
+}
+
+impl<T: Into<Refusal>> From<T> for NotApplied {
+    fn from(refusal: T) -> Self {
+        Self {
+            refusal: refusal.into(),
+            recreation: RecreateOption::NeedsAnnotation,
+        }
+    }
+}
 
 /// An update that a cluster has rejected.
 pub(crate) struct Rejected<'a> {
@@ -33,8 +48,14 @@ pub(crate) struct Rejected<'a> {
 
 impl Rejected<'_> {
     /// Deletes the object if that helps and is allowed. Otherwise returns what to report.
-    pub async fn settle(&self, why: String) -> Result<Refusal, ApiError> {
-        let refused = |why| Ok(Refusal::Answer(ApiError::Rejected(why)));
+    pub async fn settle(&self, why: String) -> Result<NotApplied, ApiError> {
+        let refused = |why| Ok(ApiError::Rejected(why).into());
+        let ruled_out = |why| {
+            Ok(NotApplied {
+                refusal: ApiError::Rejected(why).into(),
+                recreation: RecreateOption::RuledOut,
+            })
+        };
         let is_worded = is_immutable(&why);
         let may_help =
             is_worded || why.contains(" is invalid: ") && self.refusal_as_new().await?.is_none();
@@ -49,18 +70,18 @@ impl Rejected<'_> {
             .taken(self.item.id(), self.live)
             .await?;
         let Some(permit) = self.permit(taken.clone()).await else {
-            return refused(match taken.claims.first() {
-                Some((claim, _)) => {
-                    format!("{why}; deleting it also deletes {claim}, with its data")
-                }
+            return match taken.claims.first() {
+                Some((claim, _)) => ruled_out(format!(
+                    "{why}; deleting it also deletes {claim}, with its data"
+                )),
                 None if self.is_allowed() || self.facts.demand.allows_recreation() => {
-                    format!("{why}; {NOT_COVERED}")
+                    ruled_out(format!("{why}; {NOT_COVERED}"))
                 }
-                None => why,
-            });
+                None => refused(why),
+            };
         };
         if is_worded && let Some(refusal) = self.refusal_as_new().await? {
-            return refused(format!(
+            return ruled_out(format!(
                 "{why}; it is not recreated, because the cluster would refuse the new one: {refusal}"
             ));
         }
@@ -70,7 +91,7 @@ impl Rejected<'_> {
             false => writer.delete(kind, &permit).await?,
         }
         self.facts.demand.deleted(&permit);
-        Ok(Refusal::Raced)
+        Ok(Refusal::Raced.into())
     }
 
     /// Whether the new object would take over the running Pods, so that they need not stop.

@@ -27,7 +27,7 @@ use windlass_api::placement::{
 use windlass_api::pull::{ManifestCondition, WorkResourceIdentifier};
 use windlass_api::{Condition, text};
 use windlass_render::differences::redact;
-use windlass_render::immutable::with_advice;
+use windlass_render::immutable::{RecreateOption, advise};
 use windlass_status::conditions::{find, status};
 
 use super::meta::WorkMeta;
@@ -352,7 +352,9 @@ fn failed(seen: &[Seen<'_>], stages: &[Stage]) -> Vec<FailedResourcePlacement> {
         let mut condition = condition.clone();
         text::drop_dumps(&mut condition.message);
         if condition.type_ == Stage::Applied.as_str() {
-            condition.message = with_advice(&id_of(&identifier), &condition.message, "the agent");
+            // KubeFleet's agent never recreates an object.
+            let (id, message) = (id_of(&identifier), &condition.message);
+            condition.message = advise(&id, message, "the agent", RecreateOption::RuledOut);
         }
         Some(FailedResourcePlacement {
             identifier,
