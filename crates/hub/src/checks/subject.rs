@@ -18,7 +18,7 @@ use windlass_gates::check::{Check, Coverage, STUCK_AFTER};
 use windlass_plan::binding_status::kept::kept_record;
 use windlass_plan::cluster::is_push;
 use windlass_plan::owner::placement_of_run;
-use windlass_plan::planner::gates::{check_name, dry_check_name, is_rollback};
+use windlass_plan::planner::gates::{is_rollback, metric_check_name};
 use windlass_plan::planner::runs::measured::{CopyHealth, MeasuredPlacement, Stages};
 use windlass_plan::record::FAILED_OVER;
 use windlass_plan::removal::selected;
@@ -55,13 +55,8 @@ pub(super) struct Subject<'a> {
 /// The run whose plan asks for this object. A run has one such object per stage and check, so others cause no query.
 pub(super) fn run_for(world: &World, object: &MetricCheck) -> Option<Arc<UpdateRun>> {
     let (run, spec) = (world.runs.get(&run_of(object))?, &object.spec);
-    let name = if spec.dry_run {
-        dry_check_name
-    } else {
-        check_name
-    };
-    let is_its_own = run.metadata.uid.as_ref() == Some(&spec.run_uid)
-        && object.name_any() == name(&run, &spec.stage_name, &spec.check_name);
+    let name = metric_check_name(&run, &spec.stage_name, &spec.check_name, spec.dry_run);
+    let is_its_own = run.metadata.uid.as_ref() == Some(&spec.run_uid) && object.name_any() == name;
     is_its_own.then_some(run)
 }
 

@@ -29,7 +29,7 @@ use self::hold::{Change, Hold, Upgrade};
 use self::lag::Lag;
 pub use self::read::clusters_with_a_version;
 use self::report::Report;
-pub use self::runs::{check_name, dry_check_name, has_verdict, is_rollback};
+pub use self::runs::{check_name, has_verdict, is_rollback, metric_check_name};
 pub use self::source::{GateSource, PreviousPlan};
 use super::picture::Picture;
 use super::slots;

@@ -87,11 +87,12 @@ pub fn check_name(run: &UpdateRun, stage: &str, check: &str) -> String {
     format!("{}-{stage}-{check}-{}", run.name_any(), &suffix[..6])
 }
 
-/// As [`check_name`], for a dry run. If the check gets its effect during a run, it is measured anew.
+/// As [`check_name`]. A dry run has another name, so a check that gets its effect during a run is measured anew.
 #[doc(hidden)]
 #[must_use]
-pub fn dry_check_name(run: &UpdateRun, stage: &str, check: &str) -> String {
-    format!("{}-dry", check_name(run, stage, check))
+pub fn metric_check_name(run: &UpdateRun, stage: &str, check: &str, is_dry_run: bool) -> String {
+    let suffix = if is_dry_run { "-dry" } else { "" };
+    check_name(run, stage, check) + suffix
 }
 
 /// Whether a check has let its stage go on, or has stopped it. A dry run does neither, so it only has to exist.

@@ -16,7 +16,7 @@ use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::runs::{find, index_used, is, is_changed};
 
 use crate::planner::gates::auto_run_record::is_catch_up;
-use crate::planner::gates::runs::{check_name, dry_check_name, has_verdict};
+use crate::planner::gates::runs::{has_verdict, metric_check_name};
 use crate::planner::slots;
 pub use crate::planner::slots::CopyHealth;
 use crate::record::{BindingRecord, FAILED_OVER};
@@ -171,10 +171,7 @@ pub(super) fn check_object<'a>(
 }
 
 pub(super) fn object_name(run: &UpdateRun, stage: &str, check: &Check) -> String {
-    match check.is_dry_run() {
-        true => dry_check_name(run, stage, check.name()),
-        false => check_name(run, stage, check.name()),
-    }
+    metric_check_name(run, stage, check.name(), check.is_dry_run())
 }
 
 #[cfg(test)]
@@ -183,6 +180,7 @@ mod tests {
     use windlass_gates::Class;
 
     use super::*;
+    use crate::planner::gates::check_name;
 
     /// A stage that has changed the cluster of the same name.
     fn stage(name: &str) -> Value {
