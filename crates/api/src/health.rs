@@ -5,7 +5,6 @@ use k8s_openapi::jiff::Timestamp;
 use kube_core::ResourceExt;
 
 use crate::Condition;
-use crate::labels::{DELIVERY, DELIVERY_PUSH};
 use crate::member::MemberCluster;
 use crate::moves::LOST;
 
@@ -65,12 +64,8 @@ pub fn are_nodes_down(cluster: &MemberCluster) -> bool {
 /// over. An agent that reports invalid credentials is on another cluster, which says nothing for the right one.
 #[must_use]
 pub fn is_locked_out(cluster: &MemberCluster) -> bool {
-    let is_push = cluster
-        .annotations()
-        .get(DELIVERY)
-        .is_some_and(|it| it == DELIVERY_PUSH);
     let invalid = condition(cluster, "CredentialsValid").filter(|it| it.status == "False");
-    invalid.is_some_and(|it| is_push || it.reason == TOKEN_EXPIRED)
+    invalid.is_some_and(|it| cluster.is_push() || it.reason == TOKEN_EXPIRED)
 }
 
 /// None if nothing speaks against a cluster.

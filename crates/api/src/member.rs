@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
+use kube_core::ResourceExt;
 use kube_derive::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::labels;
 use crate::placement::TaintEffect;
 use crate::schema;
 
@@ -239,4 +241,15 @@ pub struct AgentStatus {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<schema::Time>")]
     pub last_received_heartbeat: Option<Time>,
+}
+
+impl MemberCluster {
+    /// Whether the hub delivers to the cluster itself.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_push(&self) -> bool {
+        self.annotations()
+            .get(labels::DELIVERY)
+            .is_some_and(|mode| mode == labels::DELIVERY_PUSH)
+    }
 }

@@ -2,6 +2,7 @@
 
 pub mod placement;
 
+use windlass_api::member::MemberCluster;
 use windlass_render::data::Retention;
 use windlass_render::deletion::{Cause, Want};
 use windlass_status::digest::Digest;
@@ -9,6 +10,7 @@ use windlass_status::digest::Digest;
 use self::former::Rules;
 use crate::selection::former::{Edition, Former};
 use crate::works::agent::question::Facts;
+use crate::works::agent::{AgentKind, DeliveryKind};
 
 impl Facts {
     /// The facts about an object that is not kept.
@@ -21,6 +23,19 @@ impl Facts {
             keeps_inherited: false,
             retention: Retention::Off,
             is_deleted_on_hub: false,
+        }
+    }
+}
+
+impl AgentKind {
+    /// The agent of a cluster; none in push mode. A restored MemberCluster may have no report, and then the agent's
+    /// account decides.
+    #[must_use]
+    pub fn of_cluster(cluster: &MemberCluster) -> Option<Self> {
+        match DeliveryKind::of(cluster) {
+            DeliveryKind::Push => None,
+            DeliveryKind::WindlassAgent => Some(Self::Windlass),
+            DeliveryKind::KubeFleetAgent => Some(Self::KubeFleet),
         }
     }
 }

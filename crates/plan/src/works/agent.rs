@@ -94,17 +94,6 @@ impl AgentKind {
             },
         )
     }
-
-    /// The agent of a cluster; none in push mode. A restored MemberCluster may have no report, and then the agent's
-    /// account decides.
-    #[must_use]
-    pub fn of_cluster(cluster: &MemberCluster) -> Option<Self> {
-        match DeliveryKind::of(cluster) {
-            DeliveryKind::Push => None,
-            DeliveryKind::WindlassAgent => Some(Self::Windlass),
-            DeliveryKind::KubeFleetAgent => Some(Self::KubeFleet),
-        }
-    }
 }
 
 /// How objects reach a cluster.

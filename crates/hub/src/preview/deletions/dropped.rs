@@ -19,7 +19,7 @@ use windlass_plan::planner::Goal;
 use windlass_plan::planner::bindings::apply_strategy;
 use windlass_plan::removal::causes::{self, ObjectVersion};
 use windlass_plan::removal::{self, Fate};
-use windlass_plan::works::agent::AgentKind;
+use windlass_plan::works::agent::DeliveryKind;
 use windlass_render::data::only_retains;
 use windlass_render::deletion::{Cause, is_job, is_kept};
 use windlass_render::manifest::{Manifest, ManifestId};
@@ -97,7 +97,7 @@ pub(super) fn losses(live: &HubState, earlier: &Earlier) -> (Vec<Loss>, BTreeSet
         let data = Data::of(&live.picture.placement, binding, live.picture.now);
         let mut loss = loss(binding, data, &had, change, earlier);
         // KubeFleet's agent never recreates a Job.
-        let reruns = AgentKind::of_cluster(member) != Some(AgentKind::KubeFleet);
+        let reruns = DeliveryKind::of(member) != DeliveryKind::KubeFleetAgent;
         let is_rerun = |one: &Dropped| one.cause == Cause::Replaced && is_job(&one.manifest.id);
         loss.dropped.retain(|one| reruns || !is_rerun(one));
         losses.extend((!loss.dropped.is_empty() || !loss.taken_back.is_empty()).then_some(loss));
