@@ -7,6 +7,7 @@ use dashmap::DashMap;
 use kube::ResourceExt;
 use kube::core::ApiResource;
 use windlass_api::ObjectKey;
+use windlass_cluster::error::if_permitted;
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::catalog::{Catalog, Listed};
 use windlass_render::deletion::keeps;
@@ -57,14 +58,10 @@ impl History {
             return Ok(*known);
         }
         let kind = ApiResource::from_gvk(&id.gvk());
-        let is_kept = match writer
-            .get_dyn(&kind, id.namespace.as_deref(), &id.name)
-            .await
-        {
-            Ok(Some(object)) => keeps(|key| object.annotations().get(key).map(String::as_str)),
-            Ok(None) | Err(ApiError::Rejected(_)) => false,
-            Err(error) => return Err(error),
-        };
+        let read = writer.get_dyn(&kind, id.namespace.as_deref(), &id.name);
+        let object = if_permitted(read.await)?.flatten();
+        let is_kept =
+            object.is_some_and(|it| keeps(|key| it.annotations().get(key).map(String::as_str)));
         remembered.kept.insert(id.clone(), is_kept);
         Ok(is_kept)
     }

@@ -10,6 +10,7 @@ use windlass_api::moves::Route;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
+use windlass_cluster::error::if_readable;
 use windlass_gates::dependencies::{Placements, depends_on};
 use windlass_plan::planner::gates::clusters_with_a_version;
 
@@ -37,28 +38,21 @@ impl Placements for All {
     }
 }
 
-/// The objects that the user may list.
-fn visible<T>(listed: Result<Vec<T>, ApiError>) -> Result<Vec<T>, ApiError> {
-    match listed {
-        Err(ApiError::Rejected(_) | ApiError::NotFound(_)) => Ok(Vec::new()),
-        other => other,
-    }
-}
-
 /// The placements that depend on this one, as far as the user may see them.
 pub(super) async fn of(client: &Client, key: &ObjectKey) -> Result<Vec<ObjectKey>, ApiError> {
-    let mut found: Vec<Arc<Placement>> = visible(list(&api_in(client.clone(), ""), None).await)?;
+    let mut found: Vec<Arc<Placement>> =
+        if_readable(list(&api_in(client.clone(), ""), None).await)?.unwrap_or_default();
     let namespaced = match key.namespace.is_empty() {
         true => Api::all_with(client.clone(), &Scope::Namespaced),
         false => api_in(client.clone(), &key.namespace),
     };
-    found.extend(visible(list(&namespaced, None).await)?);
+    found.extend(if_readable(list(&namespaced, None).await)?.unwrap_or_default());
     let mut all = All::default();
     if found
         .iter()
         .any(|it| dependencies_of(&**it).next().is_some())
     {
-        all.addons = visible(list(&Api::all(client.clone()), None).await)?;
+        all.addons = if_readable(list(&Api::all(client.clone()), None).await)?.unwrap_or_default();
         all.placements
             .extend(found.into_iter().map(|it| (ObjectKey::of(&*it), it)));
     }
@@ -82,7 +76,8 @@ pub async fn warnings(
     for dependent in of(client, key).await? {
         let label = format!("{}={}", labels::PARENT_PLACEMENT, dependent.name);
         let bindings: Vec<Arc<Binding>> =
-            visible(list(&api_in(client.clone(), &dependent.namespace), Some(&label)).await)?;
+            if_readable(list(&api_in(client.clone(), &dependent.namespace), Some(&label)).await)?
+                .unwrap_or_default();
         let runs_on = |cluster: &String| clusters_with_a_version(&bindings).any(|it| it == cluster);
         warnings.extend(routes.iter().filter(|it| runs_on(&it.from)).map(|Route { from, .. }| {
             format!("the copy on cluster {from} stays while placement {dependent} runs there, because that depends on it")

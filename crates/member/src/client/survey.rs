@@ -8,6 +8,7 @@ use kube::Api;
 use kube::api::ListParams;
 use kube::core::{ApiResource, DynamicObject};
 use windlass_cluster::ApiError;
+use windlass_cluster::error::if_permitted;
 use windlass_render::data::Volumes;
 use windlass_render::deletion::facts::{SurveyFacts, Surveyed};
 use windlass_render::deletion::{Contents, holds_data, is_container, is_definition, is_workload};
@@ -59,10 +60,9 @@ impl<'a> Survey<'a> {
         let uid = live.metadata.uid.as_deref().unwrap_or_default();
         let object = &live.data;
         let candidate = Candidate { id, uid, object };
-        let mut all = match self.volumes_near(id, live).await {
+        let Some(mut all) = if_permitted(self.volumes_near(id, live).await)? else {
             // The hub's rights on the cluster are limited, so only the kind can tell.
-            Err(ApiError::Rejected(_)) => return Ok(by_kind(id, live)),
-            all => all?,
+            return Ok(by_kind(id, live));
         };
         // Tracing for a ClusterRole would read the owners of every claim on the cluster.
         let reach = match id.namespace {
@@ -94,10 +94,7 @@ impl<'a> Survey<'a> {
         let namespace = namespace.or_else(|| is_namespace.then(|| id.name.clone()));
         let volumes = match namespace {
             Some(_) => Arc::default(),
-            None => match self.list(VOLUME, None).await {
-                Err(ApiError::Rejected(_)) => Arc::default(),
-                listed => listed?,
-            },
+            None => if_permitted(self.list(VOLUME, None).await)?.unwrap_or_default(),
         };
         let claims = self.list(CLAIM, namespace).await?;
         let claims = claims.iter().filter_map(|it| Volume::of(CLAIM, it));
@@ -204,11 +201,7 @@ pub(crate) async fn trace(
         let remembered = known.lock().get(&owner.uid).cloned();
         let found = match remembered {
             Some(found) => found,
-            None => match owners_of(connection, &owner).await {
-                Ok(found) => Some(found),
-                Err(ApiError::Rejected(_)) => None,
-                Err(error) => return Err(error),
-            },
+            None => if_permitted(owners_of(connection, &owner).await)?,
         };
         known.lock().insert(owner.uid, found.clone());
         volume.has_unknown_owners |= found.is_none();

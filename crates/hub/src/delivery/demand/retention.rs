@@ -5,6 +5,7 @@ use kube::ResourceExt;
 use kube::api::ListParams;
 use kube::core::DynamicObject;
 use windlass_cluster::ApiError;
+use windlass_cluster::error::if_readable;
 use windlass_member::demand::Assessment;
 use windlass_plan::removal::{self, causes};
 use windlass_render::data::Retention;
@@ -85,15 +86,12 @@ impl FleetDemand {
             ..ListParams::default()
         };
         let listed = api.list_metadata(&params).await;
-        match listed.map_err(ApiError::from_kube) {
-            Ok(list) => {
-                let alive = list
-                    .iter()
-                    .filter(|it| it.metadata.deletion_timestamp.is_none());
-                Ok(Some(alive.map(ResourceExt::name_any).collect()))
-            }
-            Err(ApiError::Rejected(_) | ApiError::NotFound(_)) => Ok(None),
-            Err(error) => Err(error),
-        }
+        let listed = if_readable(listed.map_err(ApiError::from_kube))?;
+        Ok(listed.map(|list| {
+            let alive = list
+                .iter()
+                .filter(|it| it.metadata.deletion_timestamp.is_none());
+            alive.map(ResourceExt::name_any).collect()
+        }))
     }
 }

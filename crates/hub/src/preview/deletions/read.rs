@@ -13,6 +13,7 @@ use windlass_api::placement::ResourceSelectorTerm;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP};
 use windlass_cluster::cache::once;
+use windlass_cluster::error::if_readable;
 use windlass_cluster::{ApiError, Discovery, clock};
 use windlass_plan::render;
 use windlass_plan::selection::proposed::Proposed;
@@ -92,7 +93,7 @@ async fn find_deleted(
             deleted.insert(id.clone());
             continue;
         }
-        match permitted(is_deleted(client, &discovery, id).await)? {
+        match if_readable(is_deleted(client, &discovery, id).await)? {
             Some(true) => drop(deleted.insert(id.clone())),
             None => drop(unread.insert(id.clone())),
             Some(false) => {}
@@ -136,14 +137,6 @@ fn named(names: &BTreeSet<impl Display>) -> String {
     windlass_api::text::some_of(names, NAMED)
 }
 
-/// Turns a forbidden or not-found error into `None`.
-fn permitted<T>(answer: Result<T, ApiError>) -> Result<Option<T>, ApiError> {
-    match answer {
-        Err(ApiError::Rejected(_) | ApiError::NotFound(_)) => Ok(None),
-        other => other.map(Some),
-    }
-}
-
 pub(super) async fn earlier(client: &Client, live: &HubState) -> Result<Earlier, ApiError> {
     let picture = &live.picture;
     let bindings = picture.bindings.iter().filter(|b| has_delivered(b));
@@ -162,7 +155,7 @@ pub(super) async fn earlier(client: &Client, live: &HubState) -> Result<Earlier,
         if let Some((index, group)) =
             group.filter(|(_, group)| group.is_complete() && !is_selection)
         {
-            let content = permitted(content(client, live, index, group).await)?;
+            let content = if_readable(content(client, live, index, group).await)?;
             contents.extend(content.map(|content| (name.clone(), content)));
         }
     }
@@ -233,9 +226,9 @@ async fn existing(
     let mut all: Vec<Placement> = Vec::new();
     for scope in Scope::BOTH {
         let api = Api::all_with(client.clone(), &scope);
-        let mut listed = permitted(once::list(&api, None).await)?;
+        let mut listed = if_readable(once::list(&api, None).await)?;
         if listed.is_none() && scope == Scope::Namespaced && !namespace.is_empty() {
-            listed = permitted(once::list(&api_in(client.clone(), &namespace), None).await)?;
+            listed = if_readable(once::list(&api_in(client.clone(), &namespace), None).await)?;
         }
         match (listed, scope) {
             (Some(listed), _) => {
@@ -267,7 +260,7 @@ async fn wanted(
     client: &Client,
     proposal: Proposal,
 ) -> Result<Option<BTreeMap<String, Manifests>>, ApiError> {
-    let Some(state) = permitted(live::read(client, proposal).await)? else {
+    let Some(state) = if_readable(live::read(client, proposal).await)? else {
         return Ok(None);
     };
     if reports_diff(&state) {
