@@ -1,5 +1,6 @@
 //! The invariants of docs/development/architecture.md that a compiler doesn't check.
 
+mod copies;
 mod modules;
 mod tuples;
 
@@ -48,6 +49,8 @@ pub(crate) fn tests() -> Vec<Group> {
         every_tokio_select_is_biased,
         select_check_detects_a_missing_biased_keyword,
         no_message_has_a_plural_suffix_in_parentheses,
+        copies::no_shared_helper_has_a_copy,
+        copies::copies_are_found_only_in_product_code,
         modules::cycles_through_reexports_and_submodules_are_found,
         tuples::only_released_functions_have_tuples_as_parameters,
         tuples::tuple_parameters_are_found_and_other_tuples_are_not,
