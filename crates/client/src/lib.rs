@@ -7,6 +7,8 @@ pub mod comparison;
 pub mod decisions;
 #[doc(hidden)]
 pub mod history;
+#[doc(hidden)]
+pub mod kubernetes;
 pub mod lease;
 pub mod member_clusters;
 pub mod member_credentials;

@@ -8,11 +8,10 @@ pub mod taint;
 use windlass_api::Condition;
 use windlass_api::member::MemberCluster;
 use windlass_client::Failure;
+use windlass_client::kubernetes::{Context, update};
 use windlass_cluster::Writer;
 use windlass_hub::members::claims;
 use windlass_status::conditions;
-
-use crate::kubernetes::{Context, update};
 
 /// Reads a MemberCluster by name, if it exists.
 pub async fn cluster(hub: &Writer, name: &str) -> Result<Option<MemberCluster>, Failure> {

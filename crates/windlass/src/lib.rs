@@ -2,10 +2,10 @@
 
 mod app;
 mod commands;
+mod crds;
 mod exit;
 mod flags;
 mod fleet;
-mod kubernetes;
 mod plans;
 mod ready;
 mod restore;

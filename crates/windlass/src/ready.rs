@@ -17,6 +17,7 @@ use windlass_api::class::GateReason;
 use windlass_api::marks::RESOURCES_MISSING;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, backoff};
+use windlass_client::kubernetes::wait;
 use windlass_client::{Failure, api_failure, objects};
 use windlass_cluster::{ApiError, clock};
 use windlass_hub::ApiFilter;
@@ -34,7 +35,6 @@ use windlass_views::table::line;
 use self::tolerance::{Silence, Tolerance};
 use crate::exit::Exit;
 use crate::flags::values;
-use crate::kubernetes::wait;
 
 const TIMED_OUT: u8 = 3;
 const STALLED: u8 = 4;

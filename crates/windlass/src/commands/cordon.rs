@@ -1,10 +1,10 @@
 //! `windlass cordon`: keeps new placements off a cluster, and evicts nothing.
 
+use windlass_client::kubernetes::connect;
 use windlass_client::{Failure, suggest};
 
 use crate::flags::connection::HubConnection;
 use crate::fleet::taint::cordon;
-use crate::kubernetes::connect;
 use crate::terminal::stdio::print_line;
 
 #[derive(clap::Args)]

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use windlass_client::Failure;
 
-use crate::kubernetes::crds::files;
+use crate::crds::files;
 use crate::terminal::stdio;
 
 #[derive(clap::Args)]

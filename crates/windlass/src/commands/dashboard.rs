@@ -3,6 +3,7 @@
 use std::process::Stdio;
 
 use windlass_client::Failure;
+use windlass_client::kubernetes::connect;
 use windlass_cluster::signals::shutdown_signal;
 use windlass_cluster::{ApiError, clock};
 use windlass_dashboard::Dashboard;
@@ -10,7 +11,6 @@ use windlass_dashboard::Dashboard;
 use crate::exit::Exit;
 use crate::flags::connection::Connection;
 use crate::flags::selection::SelectionFlags;
-use crate::kubernetes::connect;
 use crate::serve::dashboard::bind;
 use crate::terminal::stdio::print_line;
 

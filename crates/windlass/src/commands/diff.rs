@@ -12,6 +12,8 @@ use windlass_aggregator::readiness::{Readiness, State};
 use windlass_api::ObjectKey;
 use windlass_api::text::count;
 use windlass_client::comparison::{Compared, Comparison, Objects, own_credentials, reported};
+use windlass_client::kubernetes::Context;
+use windlass_client::kubernetes::connect::reader;
 use windlass_client::member_clusters::{Members, no_cluster};
 use windlass_client::objects::existing;
 use windlass_client::{Failure, suggest};
@@ -26,8 +28,6 @@ use crate::flags::connection::Connection;
 use crate::flags::members::MemberAccess;
 use crate::flags::reference;
 use crate::flags::selection::SelectionFlags;
-use crate::kubernetes::Context;
-use crate::kubernetes::connect::reader;
 use crate::terminal::stdio;
 
 #[derive(clap::Args)]

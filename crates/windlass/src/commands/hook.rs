@@ -10,13 +10,13 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::Api;
 use kube::api::{ApiResource, DynamicObject};
 use windlass_api::names::HUB_NAMESPACE;
+use windlass_client::kubernetes::{Context, wait};
 use windlass_client::{Failure, objects};
 use windlass_cluster::{Writer, clock};
 use windlass_hub::installed;
 
 use self::finalizers::Successor;
 use crate::flags::connection::Connection;
-use crate::kubernetes::{Context, wait};
 use crate::terminal::stdio::print_line;
 
 /// The name of the hub's Deployment and Lease.

@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use windlass_api::member::{Leaving, MemberCluster};
 use windlass_api::names::AGENTS_NAMESPACE;
 use windlass_api::{ObjectKey, labels};
+use windlass_client::kubernetes::{Context, connect, update, wait};
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{Cache, Change, Writer, clock};
@@ -23,7 +24,6 @@ use crate::flags::values;
 use crate::fleet;
 use crate::fleet::cleanup::clean_up;
 use crate::fleet::join::pull::installed;
-use crate::kubernetes::{Context, connect, update, wait};
 use crate::terminal::stdio::print_line;
 
 /// How often to check for new messages from the hub.

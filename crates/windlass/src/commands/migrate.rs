@@ -7,6 +7,7 @@ use kube::ResourceExt;
 use windlass_api::labels;
 use windlass_api::member::{Identity, MemberCluster};
 use windlass_api::names::member_namespace;
+use windlass_client::kubernetes::{Context, connect, update, wait};
 use windlass_client::{Failure, suggest};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{Writer, clock};
@@ -23,7 +24,6 @@ use crate::fleet::join::identity::Candidate;
 use crate::fleet::join::method::MethodFlags;
 use crate::fleet::join::pull::{self, AgentFlags, Request, Setup, installed};
 use crate::fleet::join::{self, register};
-use crate::kubernetes::{Context, connect, update, wait};
 use crate::terminal::stdio::print_line;
 
 const FIELD_MANAGER: &str = "windlass-migrate";

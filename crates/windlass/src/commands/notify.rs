@@ -3,12 +3,12 @@
 use windlass_api::class::PlacementClass;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::text;
+use windlass_client::kubernetes::{Context, connect};
 use windlass_client::{Failure, suggest};
 use windlass_hub::trial::{Trial, test_receivers};
 use windlass_views::table;
 
 use crate::flags::connection::HubConnection;
-use crate::kubernetes::{Context, connect};
 use crate::terminal::output::Output;
 
 #[derive(clap::Args)]

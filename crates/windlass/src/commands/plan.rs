@@ -9,6 +9,7 @@ use prometheus::Registry;
 use serde_json::Value;
 use windlass_api::ObjectKey;
 use windlass_client::Failure;
+use windlass_client::kubernetes::connect::reader;
 use windlass_client::objects::existing;
 use windlass_client::plan::files::Files;
 use windlass_client::plan::input::Input;
@@ -29,7 +30,6 @@ use crate::flags::connection::Connection;
 use crate::flags::members::MemberAccess;
 use crate::flags::reference;
 use crate::flags::selection::SelectionFlags;
-use crate::kubernetes::connect::reader;
 use crate::plans::{Format, Shown};
 
 #[derive(clap::Args)]

@@ -12,6 +12,7 @@ use windlass_api::conditions::Status;
 use windlass_api::moves::{MoveCondition, MoveState, REBALANCE, Rebalance};
 use windlass_api::scoped::Placement;
 use windlass_api::{Condition, ObjectKey, text};
+use windlass_client::kubernetes::{update, wait};
 use windlass_client::rebalance::{Move, State, progress, routes};
 use windlass_client::{Failure, api_failure, objects};
 use windlass_cluster::retry::ConflictRetry;
@@ -24,7 +25,6 @@ use windlass_views::table::line;
 use crate::flags::connection::Connection;
 use crate::flags::selection::SelectionFlags;
 use crate::flags::{namespace, reference, values};
-use crate::kubernetes::{update, wait};
 use crate::terminal::output::Output;
 use crate::terminal::stdio::print_line;
 

@@ -13,7 +13,7 @@ use windlass_client::Failure;
 use windlass_sim::{Certificate, Node, Server, Workloads};
 
 use super::join;
-use crate::kubernetes::crds;
+use crate::crds;
 
 /// How many clusters join concurrently.
 const CONCURRENCY: usize = 16;

@@ -4,9 +4,9 @@ use windlass_api::labels;
 use windlass_api::member::{MemberCluster, Taint};
 use windlass_api::placement::TaintEffect;
 use windlass_client::Failure;
+use windlass_client::kubernetes::{Context, update};
 use windlass_cluster::Writer;
 
-use crate::kubernetes::{Context, update};
 use crate::terminal::stdio::print_line;
 
 /// The taint of a cluster that is cordoned.

@@ -5,6 +5,7 @@ use kube::{Client, ResourceExt};
 use serde_json::Value;
 use windlass_api::collections::StableSort;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork};
+use windlass_client::kubernetes::get_object;
 use windlass_client::member_clusters::unanswered;
 use windlass_cluster::{ApiError, Discovery, Writer};
 use windlass_member::extract::manifest_of;
@@ -14,7 +15,6 @@ use windlass_plan::selection::order;
 use windlass_status::digest::Digest;
 
 use super::{Object, entries};
-use crate::kubernetes::get_object;
 
 /// Reads an AppliedWork's objects in the form that they had on the hub, in creation order.
 ///

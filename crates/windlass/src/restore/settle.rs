@@ -9,6 +9,7 @@ use tokio::sync::Notify;
 use windlass_api::ObjectKey;
 use windlass_api::conditions::Stage;
 use windlass_api::scoped::Binding;
+use windlass_client::kubernetes::placement_selector;
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Cache, CacheOptions, Writer};
@@ -21,7 +22,6 @@ use windlass_status::conditions::find;
 use super::Object;
 use super::kept::{Kept, name_of};
 use super::snapshots::content;
-use crate::kubernetes::placement_selector;
 use crate::restore;
 
 /// How long the hub may take to detect that it has the same version as a cluster.

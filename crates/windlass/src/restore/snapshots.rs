@@ -6,6 +6,7 @@ use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt};
 use windlass_api::ObjectKey;
 use windlass_api::scoped::{Binding, Snapshot};
+use windlass_client::kubernetes::placement_selector;
 use windlass_cluster::ApiError;
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
@@ -14,8 +15,6 @@ use windlass_plan::owner::placement_of;
 use windlass_plan::render::{self, Origin};
 use windlass_plan::snapshots::{Groups, meta_of};
 use windlass_status::kubefleet::ResourceHashes;
-
-use crate::kubernetes::placement_selector;
 
 /// The snapshot that a binding names.
 pub fn master_of(binding: &Binding) -> ObjectKey {

@@ -3,9 +3,8 @@
 use kube::{Api, Client, ResourceExt};
 use windlass_api::pull::Work;
 use windlass_api::{ObjectKey, labels, names};
+use windlass_client::kubernetes::placement_selector;
 use windlass_client::objects::list;
-
-use crate::kubernetes::placement_selector;
 
 /// The Works of a placement for a cluster.
 ///

@@ -5,6 +5,7 @@ use std::time::Duration;
 use kube::core::DynamicObject;
 use serde_json::Value;
 use windlass_client::Failure;
+use windlass_client::kubernetes::{Context, wait};
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, Discovery, Writer, clock};
@@ -13,7 +14,6 @@ use windlass_plan::selection::sanitise::sanitise;
 use windlass_plan::selection::written::Written;
 
 use super::Object;
-use crate::kubernetes::{Context, wait};
 use crate::terminal::stdio::print_line;
 
 /// How long to wait for a new CustomResourceDefinition to be established.

@@ -15,6 +15,7 @@ use windlass_api::collections::StableSort;
 use windlass_api::scoped::Scope;
 use windlass_api::{ObjectKey, text};
 use windlass_client::Failure;
+use windlass_client::kubernetes::{Context, dynamic_api};
 use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, clock};
 use windlass_views::table::{cells, table};
@@ -23,7 +24,6 @@ use super::follow;
 use super::list::UnreadableEntry;
 use super::output::{self, Output};
 use super::stdio::{self, Reader};
-use crate::kubernetes::{Context, dynamic_api};
 
 /// One object, rendered in every output format.
 #[derive(Clone, PartialEq)]

@@ -3,9 +3,8 @@
 use kube::core::DynamicObject;
 use serde_json::json;
 use windlass_client::Failure;
+use windlass_client::kubernetes::{Context, resource_of};
 use windlass_cluster::{Writer, files};
-
-use crate::kubernetes::{Context, resource_of};
 
 const APP: &str = include_str!("../../../../../docs/examples/app.yaml");
 const PLACEMENT: &str = include_str!("../../../../../docs/examples/placement.yaml");

@@ -10,18 +10,17 @@ use windlass_api::conditions::Status;
 use windlass_api::member::MemberCluster;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::{ObjectKey, labels, values};
+use windlass_client::kubernetes::update;
 use windlass_cluster::{ApiError, Cache, CacheOptions, CacheSet, Change, Index, Writer, clock};
 use windlass_status::conditions::{self, NewCondition};
 
 use super::decide::{CLUSTER_CHANGED, JoinProof, Member};
 use super::legacy;
 use super::outcome::SourceOutcome;
-use super::settings::CopiedValue;
-use super::settings::{DISCOVERED_FROM, Settings};
+use super::settings::{CopiedValue, DISCOVERED_FROM, Settings};
 use super::source::Source;
 use crate::fleet;
 use crate::fleet::join::unattended::Copied;
-use crate::kubernetes::update;
 
 /// The condition of a MemberCluster that says whether its source still describes it.
 const CONDITION: &str = "Discovered";

@@ -11,13 +11,13 @@ use kube::runtime::watcher;
 use parking_lot::Mutex;
 use prometheus::IntGaugeVec;
 use windlass_api::{ObjectKey, backoff};
+use windlass_client::kubernetes::dynamic_api;
 use windlass_cluster::signal::Signal;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change, Queue, clock};
 
 use super::origin;
 use super::settings::Settings;
 use super::source::{Phase, Source, SourceKind};
-use crate::kubernetes::dynamic_api;
 
 const FIRST_RETRY: Duration = Duration::from_millis(500);
 const LONGEST_RETRY: Duration = Duration::from_secs(30);

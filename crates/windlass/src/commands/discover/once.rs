@@ -7,6 +7,7 @@ use futures::{StreamExt, stream};
 use serde::Serialize;
 use windlass_api::{ObjectKey, text};
 use windlass_client::Failure;
+use windlass_client::kubernetes::{connect, wait};
 use windlass_cluster::{CacheSet, clock};
 use windlass_views::table;
 
@@ -21,7 +22,6 @@ use super::settle::{Discoverer, JOINED, LABELS_COPIED, Memory, Settled, Subject,
 use super::source::{Phase, Source};
 use crate::fleet;
 use crate::fleet::join::unattended::Flags;
-use crate::kubernetes::{connect, wait};
 use crate::terminal::output::Output;
 
 /// How many clusters are contacted at the same time.

@@ -7,6 +7,7 @@ use kube::api::{Api, ApiResource, DynamicObject, ListParams};
 use kube::config::Kubeconfig;
 use kube::{Client, ResourceExt};
 use windlass_api::ObjectKey;
+use windlass_client::kubernetes::dynamic_api;
 use windlass_cluster::cache::once;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, kubeconfig};
@@ -15,7 +16,6 @@ use super::outcome::{SourceOutcome, SourceState};
 use super::settings::Settings;
 use super::source::{Offer, Phase, Source, SourceKind, fingerprint};
 use super::{argo_cd, cluster_api, cluster_profile, name};
-use crate::kubernetes::dynamic_api;
 
 pub enum Origin {
     Server(Client),

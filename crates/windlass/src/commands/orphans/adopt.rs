@@ -11,6 +11,7 @@ use windlass_api::placement::{
 };
 use windlass_api::scoped::Placement;
 use windlass_api::text::some_of;
+use windlass_client::kubernetes::Context;
 use windlass_client::member_clusters::Use;
 use windlass_client::{Failure, suggest};
 use windlass_cluster::{ApiError, Writer, clock};
@@ -20,7 +21,6 @@ use windlass_render::revision::Record;
 
 use super::find::{Orphan, find};
 use super::{FIELD_MANAGER, Which};
-use crate::kubernetes::Context;
 use crate::restore::settle::{KeptRecord, settle};
 use crate::restore::{self, Object, refused};
 use crate::terminal::stdio::print_line;

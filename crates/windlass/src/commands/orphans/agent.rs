@@ -6,6 +6,7 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::{Client, ResourceExt};
 use windlass_agent::copy_name;
 use windlass_api::names::HUB_NAMESPACE;
+use windlass_client::kubernetes::Context;
 use windlass_client::member_clusters::unanswered;
 use windlass_client::{Failure, suggest};
 use windlass_cluster::Writer;
@@ -13,7 +14,6 @@ use windlass_cluster::clock::{self, Instant};
 
 use super::FIELD_MANAGER;
 use super::find::Orphan;
-use crate::kubernetes::Context;
 use crate::restore::works;
 use crate::terminal::stdio::print_line;
 

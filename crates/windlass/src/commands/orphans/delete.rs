@@ -8,6 +8,7 @@ use kube::{Api, Client};
 use tokio::sync::Notify;
 use windlass_api::scoped::Binding;
 use windlass_api::work::RemovalMode;
+use windlass_client::kubernetes::placement_selector;
 use windlass_client::member_clusters::{Use, unanswered};
 use windlass_client::objects::list;
 use windlass_client::{Failure, api_failure};
@@ -19,7 +20,6 @@ use windlass_member::{Member, MemberOptions, Removal, RemovalAction, RemovalPrev
 use super::find::{Orphan, find};
 use super::heirs::Successors;
 use super::{FIELD_MANAGER, Which, agent};
-use crate::kubernetes::placement_selector;
 use crate::terminal::stdio::print_line;
 
 /// The maximum number of concurrent requests.

@@ -11,6 +11,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::names::member_namespace;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::work::{AppliedResourceMeta, AppliedWork};
+use windlass_client::kubernetes::Context;
 use windlass_client::member_clusters::{Members, Use, unanswered};
 use windlass_client::{Failure, objects};
 use windlass_cluster::cache::once;
@@ -24,7 +25,6 @@ use super::FIELD_MANAGER;
 use super::ownership::{self, claimed_by_another};
 use crate::fleet::hub_uid;
 use crate::fleet::join::pull::installed::AgentOwner;
-use crate::kubernetes::Context;
 use crate::restore;
 
 /// How many clusters to query concurrently.

@@ -11,6 +11,7 @@ use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
 use windlass_api::placement::RolloutStrategyType;
 use windlass_api::scoped::{Binding, Placement};
+use windlass_client::kubernetes::Context;
 use windlass_client::member_clusters::{Members, Use};
 use windlass_client::{Failure, suggest};
 use windlass_cluster::clock::{self, Instant};
@@ -29,7 +30,6 @@ use super::differences::work_of;
 use super::source::{self, VersionSource};
 use super::wanted::index_of;
 use super::{Selection, agent, bindings, earlier, totals};
-use crate::kubernetes::Context;
 use crate::restore::kept::{Kept, choose};
 use crate::restore::settle::{
     BindingWatch, ClusterState, KeptRecord, mark, settle, timeout_message,

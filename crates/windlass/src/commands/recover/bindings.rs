@@ -4,13 +4,13 @@ use kube::Client;
 use windlass_api::collections::StableSort;
 use windlass_api::scoped::{Binding, Scope};
 use windlass_api::text::natural;
+use windlass_client::kubernetes::{placement_selector, scoped_apis};
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once::{self, Found};
 use windlass_views::table::by_key;
 
 use super::Selection;
-use crate::kubernetes::{placement_selector, scoped_apis};
 use crate::restore::kept::Kept;
 
 /// The bindings of the chosen placements, for all clusters.

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use kube::Client;
 use tokio::sync::Semaphore;
-use windlass_api::ObjectKey;
-use windlass_api::values;
 use windlass_api::work::AppliedWork;
+use windlass_api::{ObjectKey, values};
+use windlass_client::kubernetes::get_object;
 use windlass_client::member_clusters::{Members, Use, unanswered};
 use windlass_cluster::{Discovery, Writer, clock};
 use windlass_member::inventory::id_of;
@@ -21,7 +21,6 @@ use super::agent;
 use super::compare::{Differences, LiveObject, between};
 use super::source::VersionSource;
 use super::wanted::DesiredManifests;
-use crate::kubernetes::get_object;
 use crate::restore::entries;
 use crate::restore::kept::Kept;
 

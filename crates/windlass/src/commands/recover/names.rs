@@ -7,6 +7,7 @@ use kube::api::ApiResource;
 use windlass_api::ObjectKey;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement, Scope};
+use windlass_client::kubernetes::dynamic_api;
 use windlass_client::member_clusters::no_cluster;
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::ApiError;
@@ -14,7 +15,6 @@ use windlass_cluster::cache::once::Found;
 use windlass_views::naming;
 
 use super::Selection;
-use crate::kubernetes::dynamic_api;
 
 /// Checks that the names on the command line exist. `bindings` belong to the selected placements.
 pub async fn check(hub: &Client, of: &Selection, bindings: &Found<Binding>) -> Result<(), Failure> {

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use kube::Client;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Binding;
+use windlass_client::kubernetes::wait::SYNC_TIMEOUT;
 use windlass_cluster::{CacheSet, clock};
 use windlass_hub::caches::overrides::Overrides;
 use windlass_hub::{ApiFilter, Confinement};
@@ -18,7 +19,6 @@ use windlass_plan::owner::{named_by, placement_of};
 use windlass_plan::render::Refusal;
 use windlass_render::manifest::Manifest;
 
-use crate::kubernetes::wait::SYNC_TIMEOUT;
 use crate::restore::kept::Kept;
 use crate::restore::snapshots::{content, master_of};
 

@@ -8,6 +8,7 @@ use kube::runtime::watcher;
 use kube::{Client, ResourceExt};
 use tokio::sync::watch;
 use windlass_api::scoped::{MetricCheck, Placement, UpdateRun};
+use windlass_client::kubernetes::wait;
 use windlass_client::{Failure, api_failure, checks};
 use windlass_cluster::{ApiError, Cache, CacheOptions, clock};
 use windlass_views::run::may_have_checks;
@@ -16,7 +17,6 @@ use windlass_views::table::line;
 
 use super::Which;
 use super::decide::Either;
-use crate::kubernetes::wait;
 use crate::terminal::stdio::print_line;
 
 /// How long the first output of a watch waits for objects that only add details.

@@ -4,6 +4,7 @@ use kube::Client;
 use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
 use windlass_api::scoped::{Placement, Scope, UpdateRun};
+use windlass_client::kubernetes::scoped_apis;
 use windlass_client::objects::list_metadata;
 use windlass_client::runs::refused;
 use windlass_client::{Failure, api_failure, suggest};
@@ -15,7 +16,6 @@ use windlass_views::run::{text, view};
 
 use super::FIELD_MANAGER;
 use crate::flags::namespace::At;
-use crate::kubernetes::scoped_apis;
 use crate::terminal::list::{UnreadableEntry, print_list};
 use crate::terminal::list_watch::{self, Listing, ObjectRow};
 use crate::terminal::output::Output;

@@ -7,6 +7,7 @@ use kube::Api;
 use tokio::sync::watch;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::{Placement, UpdateRun};
+use windlass_client::kubernetes::wait;
 use windlass_client::{Failure, objects};
 use windlass_cluster::{Cache, clock};
 use windlass_views::naming::run_text;
@@ -16,7 +17,6 @@ use windlass_views::run::view::{self, View};
 use windlass_views::table::line;
 
 use super::checks::{self, DETAILS_TIMEOUT};
-use crate::kubernetes::wait;
 use crate::terminal::follow::{self, Progress};
 use crate::terminal::output::Output;
 use crate::terminal::screen::{ROWS, Screen, Shown};

@@ -5,13 +5,12 @@ use std::collections::BTreeMap;
 use kube::Client;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, text};
+use windlass_client::kubernetes::scoped_apis;
 use windlass_client::objects::list_metadata;
 use windlass_client::{Failure, api_failure};
 use windlass_cluster::cache::once::Found;
 use windlass_cluster::error::if_readable;
 use windlass_plan::owner::placement_of;
-
-use crate::kubernetes::scoped_apis;
 
 /// Counts the bindings of each missing placement. `placements` are those of the namespace; an empty namespace means
 /// both scopes.

@@ -10,6 +10,7 @@ use windlass_api::collections::StableSort;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::text::natural;
+use windlass_client::kubernetes::{Context, dynamic_api, placement_selector};
 use windlass_client::{Failure, objects};
 use windlass_cluster::cache::once::{self, Found};
 use windlass_cluster::discovery::KnownKind;
@@ -20,7 +21,6 @@ use windlass_views::placement::retained;
 use windlass_views::timeouts::{self, Clocks};
 
 use super::target::KindNames;
-use crate::kubernetes::{Context, dynamic_api, placement_selector};
 
 /// Lists the Addons, sorted by name.
 ///

@@ -7,6 +7,7 @@ use kube::Api;
 use tokio::sync::watch;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Placement;
+use windlass_client::kubernetes::wait;
 use windlass_client::{Failure, objects};
 use windlass_cluster::{Cache, clock};
 use windlass_views::naming::placement_text;
@@ -14,7 +15,6 @@ use windlass_views::placement::progress::progress;
 use windlass_views::placement::view::{self, is_complete};
 use windlass_views::placement::{self, of_clusters};
 
-use crate::kubernetes::wait;
 use crate::terminal::follow::{self, Progress};
 use crate::terminal::output::Output;
 use crate::terminal::screen::{ROWS, Screen, Shown};

@@ -8,12 +8,12 @@ use kube::core::ApiResource;
 use windlass_api::member::MemberCluster;
 use windlass_api::names::{HUB_NAMESPACE, SERVICE_ACCOUNT};
 use windlass_client::Failure;
+use windlass_client::kubernetes::Context;
 use windlass_cluster::{ApiError, Propagation, Writer};
 
 use super::claim::Joining;
 use super::identity::stored_secret;
 use super::{earlier_rights_are_gone, wait_for};
-use crate::kubernetes::Context;
 
 /// The hub's account on a member.
 pub struct Account {

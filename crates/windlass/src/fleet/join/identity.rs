@@ -9,6 +9,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::pull::Work;
 use windlass_api::work::AppliedWork;
 use windlass_api::{labels, names};
+use windlass_client::kubernetes::Context;
 use windlass_client::{Failure, suggest};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, Writer, parse_stored_kubeconfig};
@@ -19,7 +20,6 @@ use windlass_plan::works::agent::DeliveryKind;
 
 use super::{FIELD_MANAGER, endpoint};
 use crate::fleet::hub_uid;
-use crate::kubernetes::Context;
 
 /// A cluster that has answered with an administrator's credentials.
 #[derive(Clone)]

@@ -7,6 +7,7 @@ use kube::ResourceExt;
 use serde_json::{Map, Value, json};
 use windlass_api::names::{AGENTS_NAMESPACE, HUB_NAMESPACE, SERVICE_ACCOUNT};
 use windlass_client::Failure;
+use windlass_client::kubernetes::Context;
 use windlass_cluster::Writer;
 use windlass_cluster::kubeconfig::current_cluster;
 use windlass_cluster::providers::CONFIG_EXTENSION;
@@ -16,7 +17,6 @@ use super::address::is_for;
 use super::identity::{Candidate, stored_kubeconfig, stored_secret};
 use crate::exit::Exit;
 use crate::flags::values;
-use crate::kubernetes::Context;
 
 /// The annotation on the hub's Secret or an agent's account that keeps `--short-lived-token` for the next `join`.
 pub const SHORT_LIVED: &str = "windlass.dev/short-lived-token";

@@ -5,6 +5,7 @@ use k8s_openapi::api::core::v1::{Namespace, Secret};
 use kube::ResourceExt;
 use windlass_api::member::{Identity, MemberCluster, MemberClusterSpec};
 use windlass_api::{labels, names};
+use windlass_client::kubernetes::{Context, update};
 use windlass_client::{Failure, api_failure};
 use windlass_cluster::{ApiError, Writer};
 use windlass_hub::members::former::Former;
@@ -15,7 +16,6 @@ use super::Args;
 use super::identity::Candidate;
 use super::marks::flags_of;
 use crate::fleet;
-use crate::kubernetes::{Context, update};
 
 /// The labels and taints that a cluster gets back. A different cluster under the same name gets them only with
 /// `--replace`, because labels determine which Secrets a cluster receives. Without its `uid`, a cluster counts as the

@@ -8,6 +8,7 @@ use kube::ResourceExt;
 use serde_json::Value;
 use windlass_api::work::AppliedWork;
 use windlass_client::Failure;
+use windlass_client::kubernetes::Context;
 use windlass_cluster::Writer;
 use windlass_cluster::kubeconfig::Files;
 use windlass_member::claim::{self, Claim};
@@ -22,7 +23,6 @@ use super::{Args, join_on, rights};
 use crate::exit::Exit;
 use crate::flags::connection::{HubConnection, MemberConnection};
 use crate::fleet;
-use crate::kubernetes::Context;
 
 /// The flags of `join` that apply to many clusters.
 #[derive(clap::Args)]

@@ -11,6 +11,7 @@ use serde_json::Value;
 use windlass_api::member::MemberCluster;
 use windlass_api::names::{self, AGENT, HUB_NAMESPACE};
 use windlass_api::pull::{InternalMemberCluster, InternalMemberClusterStatus};
+use windlass_client::kubernetes::{Context, dynamic_api, wait};
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_plan::works::agent::AgentKind;
@@ -18,7 +19,6 @@ use windlass_plan::works::agent::AgentKind;
 use super::Request;
 use super::manifests::NAME_LABEL;
 use crate::fleet;
-use crate::kubernetes::{Context, dynamic_api, wait};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long the command waits before it reports anything, and how often it then looks at the Pod.

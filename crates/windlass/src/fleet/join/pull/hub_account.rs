@@ -8,6 +8,7 @@ use kube::api::DynamicObject;
 use serde_json::{Value, json};
 use windlass_api::labels;
 use windlass_api::names::{AGENT, AGENTS_NAMESPACE, HUB_NAMESPACE, SERVICE_ACCOUNT};
+use windlass_client::kubernetes::{Context, resource_of, wait};
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::{ApiError, Propagation, Writer, clock};
 use windlass_hub::members::pull::account;
@@ -18,7 +19,6 @@ use super::super::{FIELD_MANAGER, POLL_INTERVAL, READY_TIMEOUT};
 use super::Request;
 use super::hub_address::{Chosen, HubAddress};
 use super::manifests::RBAC;
-use crate::kubernetes::{Context, resource_of, wait};
 
 /// The guard rails protect a namespace with this label. One that a user has created may have other writers.
 const GUARDED: &str = "windlass.dev/agent-accounts";

@@ -9,13 +9,13 @@ use serde_json::{Value, json};
 use windlass_api::collections::CollectMap;
 use windlass_api::names::{AGENT, AGENTS_NAMESPACE};
 use windlass_client::Failure;
+use windlass_client::kubernetes::wait;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, clock, parse_stored_kubeconfig};
 use windlass_member::credentials::{self, Endpoint};
 
 use super::super::{address, endpoint};
 use super::{AgentFlags, Request};
-use crate::kubernetes::wait;
 
 /// The annotations of the agent's account that keep the flags for the next `join`.
 const SERVER: &str = "windlass.dev/hub-server";

@@ -9,13 +9,13 @@ use serde_json::{Value, json};
 use windlass_api::member::MemberCluster;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_client::Failure;
+use windlass_client::kubernetes::{Context, dynamic_api};
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::works::agent::DeliveryKind;
 
 use super::super::identity::second_name;
 use super::Request;
 use crate::fleet;
-use crate::kubernetes::{Context, dynamic_api};
 
 const NEVER_UNINSTALL: &str = "Don't uninstall its Helm chart: that deletes the CRD AppliedWork, and with it all placed \
                                objects. If a GitOps tool manages it, remove it there without pruning";

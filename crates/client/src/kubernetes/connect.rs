@@ -4,10 +4,11 @@ use kube::api::{Api, ListParams};
 use kube::{Client, Resource};
 use prometheus::Registry;
 use serde::de::DeserializeOwned;
-use windlass_client::{Failure, api_failure, connect, suggest};
 use windlass_cluster::client::retrying;
 use windlass_cluster::kubeconfig::{Files, server};
 use windlass_cluster::{ApiError, ConnectOptions, RequestCounter, Writer};
+
+use crate::{Failure, api_failure, connect, suggest};
 
 /// Connects, and checks that the server is a hub.
 pub async fn hub(files: Files, field_manager: &'static str) -> Result<Writer, Failure> {

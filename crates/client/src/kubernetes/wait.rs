@@ -8,9 +8,10 @@ use kube::runtime::watcher;
 use kube::{Api, Resource};
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
-use windlass_client::{Failure, api_failure};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{Cache, CacheOptions, Change, KindOf};
+
+use crate::{Failure, api_failure};
 
 /// How long the first answer to a watch may take.
 pub const SYNC_TIMEOUT: Duration = Duration::from_secs(30);

@@ -1,7 +1,6 @@
 //! Requests to API servers that several commands share.
 
 pub mod connect;
-pub mod crds;
 pub mod update;
 pub mod wait;
 
@@ -9,10 +8,11 @@ use kube::Client;
 use kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind};
 use windlass_api::labels;
 use windlass_api::scoped::Scope;
-use windlass_client::{Failure, api_failure};
 use windlass_cluster::{ApiError, Discovery, Writer};
 use windlass_hub::caches::scoped::{Scoped, api_in};
 use windlass_render::manifest::ManifestId;
+
+use crate::{Failure, api_failure};
 
 /// The API for any kind. An empty namespace means all namespaces, or a cluster-scoped kind.
 pub fn dynamic_api(client: &Client, kind: &ApiResource, namespace: &str) -> Api<DynamicObject> {
