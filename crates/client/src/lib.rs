@@ -19,6 +19,8 @@ pub mod rebalance;
 pub mod retry;
 pub mod rollback;
 pub mod runs;
+#[doc(hidden)]
+pub mod stdio;
 pub mod suggest;
 
 use kube::Client;

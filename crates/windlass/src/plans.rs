@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 
 use prometheus::Registry;
 use serde::Serialize;
-use windlass_client::Failure;
 use windlass_client::plan::review::{Plan, comment};
+use windlass_client::{Failure, stdio};
 use windlass_views::naming::fleet_name;
 use windlass_views::table::line;
 
 use crate::terminal::output::Output;
-use crate::terminal::stdio;
 
 /// Output format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]

@@ -5,4 +5,3 @@ pub mod list;
 pub mod list_watch;
 pub mod output;
 pub mod screen;
-pub mod stdio;

@@ -13,12 +13,11 @@ use kube::api::ApiResource;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Placement, Scope, UpdateRun, UpdateStrategy};
 use windlass_client::kubernetes::dynamic_api;
-use windlass_client::{Failure, objects};
+use windlass_client::{Failure, objects, stdio};
 use windlass_cluster::clock;
 use windlass_views::reference::{PLACEMENTS, RUNS, Reference};
 
 use crate::flags::connection;
-use crate::terminal::stdio;
 
 /// The script sets this variable to the name of its shell.
 const VARIABLE: &str = "WINDLASS_COMPLETE";

@@ -1,11 +1,11 @@
 //! `windlass cordon`: keeps new placements off a cluster, and evicts nothing.
 
 use windlass_client::kubernetes::connect;
+use windlass_client::stdio::print_line;
 use windlass_client::{Failure, suggest};
 
 use crate::flags::connection::HubConnection;
 use crate::fleet::taint::cordon;
-use crate::terminal::stdio::print_line;
 
 #[derive(clap::Args)]
 pub struct Args {

@@ -2,10 +2,9 @@
 
 use std::path::PathBuf;
 
-use windlass_client::Failure;
+use windlass_client::{Failure, stdio};
 
 use crate::crds::files;
-use crate::terminal::stdio;
 
 #[derive(clap::Args)]
 pub struct Args {

@@ -4,6 +4,7 @@ use std::process::Stdio;
 
 use windlass_client::Failure;
 use windlass_client::kubernetes::connect;
+use windlass_client::stdio::print_line;
 use windlass_cluster::signals::shutdown_signal;
 use windlass_cluster::{ApiError, clock};
 use windlass_dashboard::Dashboard;
@@ -12,7 +13,6 @@ use crate::exit::Exit;
 use crate::flags::connection::Connection;
 use crate::flags::selection::SelectionFlags;
 use crate::serve::dashboard::bind;
-use crate::terminal::stdio::print_line;
 
 #[derive(clap::Args)]
 pub struct Args {

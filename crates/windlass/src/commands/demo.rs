@@ -11,6 +11,7 @@ use clap::builder::FalseyValueParser;
 use kube::Client;
 use windlass_api::text;
 use windlass_client::Failure;
+use windlass_client::stdio::print_line;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::signals::shutdown_signal;
 use windlass_cluster::{Writer, clock};
@@ -20,7 +21,6 @@ use self::step::Steps;
 use crate::fleet::simulated::{SimulatedFleet, allow_many_connections, folder, join_all};
 use crate::serve::log::{self, LogFormat};
 use crate::serve::{dashboard, hub};
-use crate::terminal::stdio::print_line;
 
 /// The same manager as `kubectl apply --server-side`, so that users can change the demo's objects without conflicts.
 const FIELD_MANAGER: &str = "kubectl";

@@ -16,7 +16,7 @@ use windlass_client::kubernetes::Context;
 use windlass_client::kubernetes::connect::reader;
 use windlass_client::member_clusters::{Members, no_cluster};
 use windlass_client::objects::existing;
-use windlass_client::{Failure, suggest};
+use windlass_client::{Failure, stdio, suggest};
 use windlass_hub::preview::tenant::{self, Visible};
 use windlass_hub::preview::{self, HubState, Proposal, Target};
 use windlass_member::preview::Question;
@@ -28,7 +28,6 @@ use crate::flags::connection::Connection;
 use crate::flags::members::MemberAccess;
 use crate::flags::reference;
 use crate::flags::selection::SelectionFlags;
-use crate::terminal::stdio;
 
 #[derive(clap::Args)]
 #[command(after_help = "Examples:

@@ -17,6 +17,7 @@ use windlass_api::eviction::{
 use windlass_api::scoped::Binding;
 use windlass_api::{Condition, ObjectKey, backoff, names, text};
 use windlass_client::kubernetes::{Context, connect, wait};
+use windlass_client::stdio::print_line;
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Cache, CacheOptions, Writer};
@@ -32,7 +33,6 @@ use self::survey::{Item, Reason, Remaining, Survey};
 use crate::flags::connection::HubConnection;
 use crate::flags::values;
 use crate::fleet::taint::{cordon, cordon_taint};
-use crate::terminal::stdio::print_line;
 
 const FIELD_MANAGER: &str = "windlass-drain";
 /// The poll interval at the start and after each change.

@@ -11,13 +11,13 @@ use kube::Api;
 use kube::api::{ApiResource, DynamicObject};
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_client::kubernetes::{Context, wait};
+use windlass_client::stdio::print_line;
 use windlass_client::{Failure, objects};
 use windlass_cluster::{Writer, clock};
 use windlass_hub::installed;
 
 use self::finalizers::Successor;
 use crate::flags::connection::Connection;
-use crate::terminal::stdio::print_line;
 
 /// The name of the hub's Deployment and Lease.
 const HUB: &str = windlass_hub::FIELD_MANAGER;

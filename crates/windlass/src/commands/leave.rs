@@ -12,6 +12,7 @@ use windlass_api::member::{Leaving, MemberCluster};
 use windlass_api::names::AGENTS_NAMESPACE;
 use windlass_api::{ObjectKey, labels};
 use windlass_client::kubernetes::{Context, connect, update, wait};
+use windlass_client::stdio::print_line;
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{Cache, Change, Writer, clock};
@@ -24,7 +25,6 @@ use crate::flags::values;
 use crate::fleet;
 use crate::fleet::cleanup::clean_up;
 use crate::fleet::join::pull::installed;
-use crate::terminal::stdio::print_line;
 
 /// How often to check for new messages from the hub.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);

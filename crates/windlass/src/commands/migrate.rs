@@ -8,6 +8,7 @@ use windlass_api::labels;
 use windlass_api::member::{Identity, MemberCluster};
 use windlass_api::names::member_namespace;
 use windlass_client::kubernetes::{Context, connect, update, wait};
+use windlass_client::stdio::print_line;
 use windlass_client::{Failure, suggest};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{Writer, clock};
@@ -24,7 +25,6 @@ use crate::fleet::join::identity::Candidate;
 use crate::fleet::join::method::MethodFlags;
 use crate::fleet::join::pull::{self, AgentFlags, Request, Setup, installed};
 use crate::fleet::join::{self, register};
-use crate::terminal::stdio::print_line;
 
 const FIELD_MANAGER: &str = "windlass-migrate";
 const POLL_INTERVAL: Duration = Duration::from_millis(500);

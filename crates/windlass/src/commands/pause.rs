@@ -3,11 +3,11 @@
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::decisions::{PAUSE_BY, by};
+use windlass_client::stdio::print_line;
 use windlass_client::{Failure, decisions};
 use windlass_views::table::line;
 
 use crate::flags::placement::{UNCONFIRMED, Which};
-use crate::terminal::stdio::print_line;
 
 #[derive(clap::Args)]
 pub struct Args {

@@ -17,7 +17,7 @@ use windlass_api::{ObjectKey, text};
 use windlass_client::kubernetes::connect::{reader, require_hub_for};
 use windlass_client::member_credentials::Credentials;
 use windlass_client::plan::review::{Applying, Plan, Review};
-use windlass_client::{Failure, objects, suggest};
+use windlass_client::{Failure, objects, stdio, suggest};
 use windlass_cluster::{Writer, yaml};
 use windlass_hub::ApiFilter;
 use windlass_views::naming::placement_text;
@@ -31,7 +31,6 @@ use crate::flags::connection::Connection;
 use crate::flags::selection::SelectionFlags;
 use crate::plans::{Format, Shown};
 use crate::ready::Patience;
-use crate::terminal::stdio;
 
 const FIELD_MANAGER: &str = "windlass-place";
 /// A client-side apply copies an object into an annotation, and all of them may have 256 KiB.

@@ -14,6 +14,7 @@ use windlass_api::scoped::Placement;
 use windlass_api::{Condition, ObjectKey, text};
 use windlass_client::kubernetes::{update, wait};
 use windlass_client::rebalance::{Move, State, progress, routes};
+use windlass_client::stdio::print_line;
 use windlass_client::{Failure, api_failure, objects};
 use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, Cache, Writer, clock};
@@ -26,7 +27,6 @@ use crate::flags::connection::Connection;
 use crate::flags::selection::SelectionFlags;
 use crate::flags::{namespace, reference, values};
 use crate::terminal::output::Output;
-use crate::terminal::stdio::print_line;
 
 const FIELD_MANAGER: &str = "windlass-rebalance";
 

@@ -20,6 +20,7 @@ use std::time::Duration;
 use windlass_api::ObjectKey;
 use windlass_client::member_clusters::Members;
 use windlass_client::member_credentials::{Credentials, flag_for};
+use windlass_client::stdio::print_line;
 use windlass_client::{Failure, objects};
 use windlass_cluster::clock;
 use windlass_hub::ApiFilter;
@@ -33,7 +34,6 @@ use crate::flags::selection::SelectionFlags;
 use crate::flags::{namespace, reference, values};
 use crate::restore::kept::Kept;
 use crate::terminal::output::Output;
-use crate::terminal::stdio::print_line;
 
 pub const FIELD_MANAGER: &str = "windlass-recover";
 

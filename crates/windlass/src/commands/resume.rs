@@ -2,13 +2,13 @@
 
 use windlass_api::ObjectKey;
 use windlass_api::class::GateReason;
+use windlass_client::stdio::print_line;
 use windlass_client::{Failure, decisions};
 use windlass_status::decisions::reported_pause;
 use windlass_views::placement::gates::auto_run;
 use windlass_views::table::line;
 
 use crate::flags::placement::{UNCONFIRMED, Which};
-use crate::terminal::stdio::print_line;
 
 #[derive(clap::Args)]
 pub struct Args {

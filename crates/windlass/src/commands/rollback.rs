@@ -6,15 +6,14 @@ use windlass_api::decisions::NOW;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, text};
 use windlass_client::rollback::{Request, Rollback, UnderWay, create, plan, rolling};
+use windlass_client::stdio::print_line;
 use windlass_client::{Failure, decisions, runs};
 use windlass_cluster::Writer;
 use windlass_views::placement::is_external;
 use windlass_views::run::state::Phase;
-use windlass_views::run::view;
-use windlass_views::run::{has_ended, is_under_way};
+use windlass_views::run::{has_ended, is_under_way, view};
 
 use crate::flags::placement::{UNCONFIRMED, Which};
-use crate::terminal::stdio::print_line;
 
 const FIELD_MANAGER: &str = "windlass-rollback";
 

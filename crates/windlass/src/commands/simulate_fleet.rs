@@ -14,10 +14,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use windlass_client::Failure;
+use windlass_client::stdio::print_line;
 use windlass_sim::Certificate;
 
 use crate::fleet::simulated::{SimulatedFleet, allow_many_connections, folder, join_all};
-use crate::terminal::stdio::print_line;
 
 #[derive(clap::Args)]
 pub struct Args {

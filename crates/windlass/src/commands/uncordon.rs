@@ -5,13 +5,13 @@ use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::member::MemberCluster;
 use windlass_api::text;
 use windlass_client::kubernetes::{Context, connect, update};
+use windlass_client::stdio::print_line;
 use windlass_client::{Failure, api_failure, objects, suggest};
 use windlass_cluster::cache::once;
 use windlass_rollout::is_over;
 
 use crate::flags::connection::HubConnection;
 use crate::fleet::taint::cordon_taint;
-use crate::terminal::stdio::print_line;
 
 #[derive(clap::Args)]
 pub struct Args {

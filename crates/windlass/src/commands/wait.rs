@@ -3,13 +3,12 @@
 use futures::TryStreamExt;
 use futures::stream::FuturesUnordered;
 use windlass_api::ObjectKey;
-use windlass_client::Failure;
+use windlass_client::{Failure, stdio};
 
 use crate::flags::connection::Connection;
 use crate::flags::reference;
 use crate::flags::selection::SelectionFlags;
 use crate::ready::Patience;
-use crate::terminal::stdio;
 
 #[derive(clap::Args)]
 #[command(after_help = "Example:

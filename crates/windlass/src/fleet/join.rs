@@ -24,6 +24,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::work::AppliedWork;
 use windlass_api::{labels, names};
 use windlass_client::kubernetes::{Context, connect, resource_of, wait};
+use windlass_client::stdio::print_line;
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, Writer, clock};
@@ -41,7 +42,6 @@ pub use self::rules::rights;
 use super::cleanup;
 use crate::flags::connection::{HubConnection, MemberConnection};
 use crate::flags::values;
-use crate::terminal::stdio::print_line;
 
 const FIELD_MANAGER: &str = "windlass-join";
 /// How long to wait for new rights, kinds and tokens to take effect on a member.

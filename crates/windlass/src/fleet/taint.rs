@@ -5,9 +5,8 @@ use windlass_api::member::{MemberCluster, Taint};
 use windlass_api::placement::TaintEffect;
 use windlass_client::Failure;
 use windlass_client::kubernetes::{Context, update};
+use windlass_client::stdio::print_line;
 use windlass_cluster::Writer;
-
-use crate::terminal::stdio::print_line;
 
 /// The taint of a cluster that is cordoned.
 pub fn cordon_taint() -> Taint {

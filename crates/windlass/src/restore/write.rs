@@ -6,6 +6,7 @@ use kube::core::DynamicObject;
 use serde_json::Value;
 use windlass_client::Failure;
 use windlass_client::kubernetes::{Context, wait};
+use windlass_client::stdio::print_line;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, Discovery, Writer, clock};
@@ -14,7 +15,6 @@ use windlass_plan::selection::sanitise::sanitise;
 use windlass_plan::selection::written::Written;
 
 use super::Object;
-use crate::terminal::stdio::print_line;
 
 /// How long to wait for a new CustomResourceDefinition to be established.
 const CRD_TIMEOUT: Duration = Duration::from_secs(15);

@@ -16,6 +16,7 @@ use windlass_api::scoped::Scope;
 use windlass_api::{ObjectKey, text};
 use windlass_client::Failure;
 use windlass_client::kubernetes::{Context, dynamic_api};
+use windlass_client::stdio::{self, Reader};
 use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, clock};
 use windlass_views::table::{cells, table};
@@ -23,7 +24,6 @@ use windlass_views::table::{cells, table};
 use super::follow;
 use super::list::UnreadableEntry;
 use super::output::{self, Output};
-use super::stdio::{self, Reader};
 
 /// One object, rendered in every output format.
 #[derive(Clone, PartialEq)]

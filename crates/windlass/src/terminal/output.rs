@@ -1,9 +1,7 @@
 //! The formats of `--output`.
 
 use serde::Serialize;
-use windlass_client::Failure;
-
-use super::stdio;
+use windlass_client::{Failure, stdio};
 
 /// Output format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]

@@ -5,9 +5,9 @@ use std::io::IsTerminal;
 use jiff::Timestamp;
 use windlass_api::text;
 use windlass_client::Failure;
+use windlass_client::stdio::{self, Reader};
 
 use super::output::{self, Output};
-use super::stdio::{self, Reader};
 
 /// The default height, if the terminal does not report one.
 const HEIGHT: usize = 24;

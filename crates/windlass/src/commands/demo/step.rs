@@ -13,16 +13,14 @@ use windlass_api::member::MemberCluster;
 use windlass_api::run::{ClusterStatus, StageStatus};
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_api::{ObjectKey, text};
-use windlass_client::Failure;
 use windlass_client::kubernetes::wait;
+use windlass_client::{Failure, stdio};
 use windlass_cluster::{Cache, CacheOptions, clock};
 use windlass_hub::caches::scoped::api_in;
 use windlass_status::processing::reachable_since;
 use windlass_status::runs;
 use windlass_views::placement::{cluster_summary_condition, has_failing_workload, selected};
 use windlass_views::table::line;
-
-use crate::terminal::stdio;
 
 /// The placement with rolling updates.
 const PLACEMENT: &str = "web";

@@ -10,7 +10,7 @@ use tokio::time::timeout;
 use windlass_api::conditions::Status;
 use windlass_api::member::MemberCluster;
 use windlass_api::{ObjectKey, backoff};
-use windlass_client::Failure;
+use windlass_client::{Failure, stdio};
 use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self, Instant};
 
@@ -23,7 +23,6 @@ use super::outcome::{SourceOutcome, SourceState};
 use super::settings::{DISCOVERED_FROM, Mode, Settings};
 use super::source::Source;
 use crate::fleet::join::unattended::{self, Annotation, Flags, Reached};
-use crate::terminal::stdio;
 
 /// The reasons of outcomes that have changed something, or would.
 pub const JOINED: &str = "ClusterJoined";

@@ -10,13 +10,13 @@ use windlass_api::overrides::{ClusterResourceOverride, ResourceOverride};
 use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
 use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_client::kubernetes::{Context, wait};
+use windlass_client::stdio::print_line;
 use windlass_client::{Failure, objects};
 use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, Propagation, Writer, clock};
 
 use super::{POLL_INTERVAL, TIMEOUT};
 use crate::terminal::list_watch::scopes;
-use crate::terminal::stdio::print_line;
 
 /// How many objects to update concurrently. A large fleet has many bindings.
 const PARALLEL: usize = 32;

@@ -15,12 +15,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_client::kubernetes::{Context, update};
+use windlass_client::stdio::print_line;
 use windlass_client::{Failure, objects};
 use windlass_cluster::{Propagation, Writer};
 use windlass_hub::run::KUBEFLEET_LEASE;
 
 use super::{HUB, poll, wait_for_end_of_pods};
-use crate::terminal::stdio::print_line;
 
 /// The annotation that records the replica count of KubeFleet's Deployment before it was stopped.
 const REPLICAS: &str = "windlass.dev/replicas-before-takeover";

@@ -13,6 +13,7 @@ use windlass_api::scoped::Placement;
 use windlass_api::text::some_of;
 use windlass_client::kubernetes::Context;
 use windlass_client::member_clusters::Use;
+use windlass_client::stdio::print_line;
 use windlass_client::{Failure, suggest};
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_hub::ApiFilter;
@@ -23,7 +24,6 @@ use super::find::{Orphan, find};
 use super::{FIELD_MANAGER, Which};
 use crate::restore::settle::{KeptRecord, settle};
 use crate::restore::{self, Object, refused};
-use crate::terminal::stdio::print_line;
 
 pub async fn run(which: &Which, filter: ApiFilter) -> Result<(), Failure> {
     let hub = which.connection.writer(FIELD_MANAGER).await?;

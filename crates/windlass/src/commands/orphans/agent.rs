@@ -8,6 +8,7 @@ use windlass_agent::copy_name;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_client::kubernetes::Context;
 use windlass_client::member_clusters::unanswered;
+use windlass_client::stdio::print_line;
 use windlass_client::{Failure, suggest};
 use windlass_cluster::Writer;
 use windlass_cluster::clock::{self, Instant};
@@ -15,7 +16,6 @@ use windlass_cluster::clock::{self, Instant};
 use super::FIELD_MANAGER;
 use super::find::Orphan;
 use crate::restore::works;
-use crate::terminal::stdio::print_line;
 
 /// The time between two checks. An agent that is connected needs one at most.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);

@@ -11,6 +11,7 @@ use windlass_api::work::RemovalMode;
 use windlass_client::kubernetes::placement_selector;
 use windlass_client::member_clusters::{Use, unanswered};
 use windlass_client::objects::list;
+use windlass_client::stdio::print_line;
 use windlass_client::{Failure, api_failure};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Gate, Writer};
@@ -20,7 +21,6 @@ use windlass_member::{Member, MemberOptions, Removal, RemovalAction, RemovalPrev
 use super::find::{Orphan, find};
 use super::heirs::Successors;
 use super::{FIELD_MANAGER, Which, agent};
-use crate::terminal::stdio::print_line;
 
 /// The maximum number of concurrent requests.
 const CONCURRENCY: usize = 8;

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use windlass_api::scoped::Placement;
 use windlass_api::text;
 use windlass_client::plan::View;
-use windlass_client::{Failure, api_failure};
+use windlass_client::{Failure, api_failure, stdio};
 use windlass_cluster::clock;
 use windlass_hub::preview::{Fate, latest_objects};
 use windlass_plan::identifier::{id_of, identifier_in};
@@ -20,7 +20,6 @@ use windlass_views::table::line;
 
 use super::store::Stored;
 use crate::app::version::{Version, list_of};
-use crate::terminal::stdio;
 
 /// How many objects or clusters the question names.
 const NAMED: usize = 20;

@@ -13,6 +13,7 @@ use windlass_api::placement::RolloutStrategyType;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_client::kubernetes::Context;
 use windlass_client::member_clusters::{Members, Use};
+use windlass_client::stdio::print_line;
 use windlass_client::{Failure, suggest};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::retry::ConflictRetry;
@@ -35,7 +36,6 @@ use crate::restore::settle::{
     BindingWatch, ClusterState, KeptRecord, mark, settle, timeout_message,
 };
 use crate::restore::{self, Object, refused};
-use crate::terminal::stdio::print_line;
 
 /// Makes the hub deliver its version, to as many clusters at once as `maxUnavailable` allows. Waits up to `timeout` for
 /// each group. If the user has `chosen` a cluster, that cluster does not wait for the others.

@@ -3,13 +3,13 @@
 use serde_json::Value;
 use windlass_api::division::DIVIDED_FIELD;
 use windlass_api::scoped::Binding;
+use windlass_client::stdio::print_line;
 use windlass_plan::binding_status::kept::kept_record;
 use windlass_plan::record::{FAILED_OVER, shares_of};
 use windlass_plan::shares::key_of;
 use windlass_render::replicas::divided_field;
 
 use crate::restore::Object;
-use crate::terminal::stdio::print_line;
 
 /// Whether these objects of a cluster include a share.
 pub fn are_divided(objects: &[Object]) -> bool {

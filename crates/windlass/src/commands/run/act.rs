@@ -3,6 +3,7 @@
 use windlass_api::run::{RunState, TaskType};
 use windlass_client::Failure;
 use windlass_client::runs::{approve_request, others, set_state};
+use windlass_client::stdio::{self, print_line};
 use windlass_views::naming::run_text;
 use windlass_views::run::state::{Phase, TaskState};
 use windlass_views::run::step::{over, resuming, stopping};
@@ -10,7 +11,6 @@ use windlass_views::run::view::{self, View};
 use windlass_views::table::line;
 
 use super::{FIELD_MANAGER, Which};
-use crate::terminal::stdio::{self, print_line};
 
 pub async fn stop(of: &Which) -> Result<(), Failure> {
     let hub = of.at.connection.writer(FIELD_MANAGER).await?;

@@ -9,6 +9,7 @@ use kube::{Client, ResourceExt};
 use tokio::sync::watch;
 use windlass_api::scoped::{MetricCheck, Placement, UpdateRun};
 use windlass_client::kubernetes::wait;
+use windlass_client::stdio::print_line;
 use windlass_client::{Failure, api_failure, checks};
 use windlass_cluster::{ApiError, Cache, CacheOptions, clock};
 use windlass_views::run::may_have_checks;
@@ -17,7 +18,6 @@ use windlass_views::table::line;
 
 use super::Which;
 use super::decide::Either;
-use crate::terminal::stdio::print_line;
 
 /// How long the first output of a watch waits for objects that only add details.
 pub const DETAILS_TIMEOUT: Duration = Duration::from_secs(5);

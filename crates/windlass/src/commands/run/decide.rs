@@ -5,6 +5,7 @@ use windlass_api::ObjectKey;
 use windlass_api::class::{class_of, dependencies_of};
 use windlass_api::decisions::{ABORT_BY, GATES_SKIPPED, Gate, SKIP_ENDED, SKIP_LATEST};
 use windlass_api::scoped::{Placement, UpdateRun};
+use windlass_client::stdio::print_line;
 use windlass_client::{Failure, decisions, objects, retry, rollback};
 use windlass_cluster::Writer;
 use windlass_hub::caches::scoped::api_in;
@@ -20,7 +21,6 @@ use windlass_views::table::line;
 use super::FIELD_MANAGER;
 use crate::flags::namespace::At;
 use crate::flags::placement::{self, UNCONFIRMED};
-use crate::terminal::stdio::print_line;
 
 /// Which run or placement a command is about.
 #[derive(clap::Args)]

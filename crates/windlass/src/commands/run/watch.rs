@@ -8,6 +8,7 @@ use tokio::sync::watch;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_client::kubernetes::wait;
+use windlass_client::stdio::Reader;
 use windlass_client::{Failure, objects};
 use windlass_cluster::{Cache, clock};
 use windlass_views::naming::run_text;
@@ -20,7 +21,6 @@ use super::checks::{self, DETAILS_TIMEOUT};
 use crate::terminal::follow::{self, Progress};
 use crate::terminal::output::Output;
 use crate::terminal::screen::{ROWS, Screen, Shown};
-use crate::terminal::stdio::Reader;
 
 /// The run to follow.
 pub struct FollowedRun {

@@ -8,6 +8,7 @@ use tokio::sync::watch;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Placement;
 use windlass_client::kubernetes::wait;
+use windlass_client::stdio::Reader;
 use windlass_client::{Failure, objects};
 use windlass_cluster::{Cache, clock};
 use windlass_views::naming::placement_text;
@@ -18,7 +19,6 @@ use windlass_views::placement::{self, of_clusters};
 use crate::terminal::follow::{self, Progress};
 use crate::terminal::output::Output;
 use crate::terminal::screen::{ROWS, Screen, Shown};
-use crate::terminal::stdio::Reader;
 
 /// How long a placement must stay complete. It may look complete only because the hub has not seen a new change yet.
 const SETTLE: Duration = Duration::from_secs(1);

@@ -19,6 +19,7 @@ use windlass_api::work::AppliedWork;
 use windlass_api::{labels, names};
 use windlass_client::Failure;
 use windlass_client::kubernetes::{connect, update, wait};
+use windlass_client::stdio::print_line;
 use windlass_cluster::kubeconfig::is_insecure;
 use windlass_cluster::{ApiError, Writer, clock, parse_stored_kubeconfig};
 use windlass_member::credentials::Endpoint;
@@ -26,7 +27,6 @@ use windlass_member::install::SERVICE_ACCOUNT;
 
 use super::identity::{Candidate, stored_kubeconfig, stored_secret, uid_of};
 use super::{FIELD_MANAGER, READY_TIMEOUT, endpoint};
-use crate::terminal::stdio::print_line;
 
 /// The annotation on the credentials Secret that records whether flags set the address.
 const CHOSEN: &str = "windlass.dev/address-chosen";

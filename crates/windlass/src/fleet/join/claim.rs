@@ -7,13 +7,13 @@ use windlass_api::names::{AGENT, SERVICE_ACCOUNT};
 use windlass_api::work::AppliedWork;
 use windlass_client::Failure;
 use windlass_client::kubernetes::{Context, update};
+use windlass_client::stdio::print_line;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_member::claim::{self, COPY, Claim};
 
 use super::endpoint;
 use crate::fleet;
-use crate::terminal::stdio::print_line;
 
 /// The hub that a cluster joins.
 #[derive(Clone)]

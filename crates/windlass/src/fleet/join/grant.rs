@@ -17,6 +17,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use windlass_api::names::{self, HUB_NAMESPACE, SERVICE_ACCOUNT};
 use windlass_client::kubernetes::{Context, update, wait};
+use windlass_client::stdio::print_line;
 use windlass_client::{Failure, suggest};
 use windlass_cluster::{Writer, clock};
 use windlass_member::credentials::{TEST_FAILURE, TEST_REQUESTED};
@@ -29,7 +30,6 @@ use super::identity::{Candidate, stored_secret};
 use super::method::{Method, SHORT_LIVED, bound_subjects, is_service_account};
 use super::{POLL_INTERVAL, READY_TIMEOUT, apply, install_on_member, may_join, register};
 use crate::fleet;
-use crate::terminal::stdio::print_line;
 
 /// What the hub gets on a member.
 pub struct Grant<'a> {

@@ -31,6 +31,7 @@ use windlass_api::labels;
 use windlass_api::member::MemberCluster;
 use windlass_api::names::{self, AGENT, AGENTS_NAMESPACE, HUB_NAMESPACE};
 use windlass_client::kubernetes::update;
+use windlass_client::stdio::{self, print_line};
 use windlass_client::{Failure, suggest};
 use windlass_cluster::Writer;
 use windlass_cluster::kubeconfig::Files;
@@ -50,7 +51,6 @@ use super::{Args, address, apply, marks, register};
 use crate::exit::Exit;
 use crate::flags::connection::MemberConnection;
 use crate::fleet;
-use crate::terminal::stdio::{self, print_line};
 
 /// The longest name for which `fleet-member-NAME` is a valid namespace.
 const NAME_LIMIT: usize = 50;

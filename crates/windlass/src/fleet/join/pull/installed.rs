@@ -14,6 +14,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::names::{AGENT, GUARD, HUB_NAMESPACE};
 use windlass_client::Failure;
 use windlass_client::kubernetes::Context;
+use windlass_client::stdio::print_line;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, Propagation, Writer};
 use windlass_member::claim::HUB_UID;
@@ -22,7 +23,6 @@ use windlass_plan::works::agent::AgentKind;
 use super::super::FIELD_MANAGER;
 use super::super::identity::{Candidate, second_name};
 use crate::fleet;
-use crate::terminal::stdio::print_line;
 
 /// The Secret in which the agent stores its renewed token.
 const TOKEN_SECRET: &str = "windlass-agent-token";

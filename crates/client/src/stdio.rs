@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::io::{ErrorKind, IsTerminal, Write};
 
-use windlass_client::Failure;
+use crate::Failure;
 
 /// The name under which the program was started.
 pub fn program() -> String {
