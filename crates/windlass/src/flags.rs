@@ -3,6 +3,7 @@
 pub mod connection;
 pub mod global;
 pub mod hub_flags;
+pub mod join;
 pub mod members;
 pub mod namespace;
 pub mod placement;

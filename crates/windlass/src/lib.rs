@@ -5,11 +5,11 @@ mod commands;
 mod crds;
 mod exit;
 mod flags;
-mod fleet;
 mod plans;
 mod ready;
 mod restore;
 mod serve;
+mod simulated;
 mod terminal;
 #[cfg(test)]
 #[path = "../../views/src/testing/mod.rs"]

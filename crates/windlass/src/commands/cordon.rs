@@ -3,9 +3,9 @@
 use windlass_client::kubernetes::connect;
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, suggest};
+use windlass_lifecycle::taint::cordon;
 
 use crate::flags::connection::HubConnection;
-use crate::fleet::taint::cordon;
 
 #[derive(clap::Args)]
 pub struct Args {

@@ -18,9 +18,9 @@ use windlass_cluster::{Writer, clock};
 use windlass_sim::Certificate;
 
 use self::step::Steps;
-use crate::fleet::simulated::{SimulatedFleet, allow_many_connections, folder, join_all};
 use crate::serve::log::{self, LogFormat};
 use crate::serve::{dashboard, hub};
+use crate::simulated::{SimulatedFleet, allow_many_connections, folder, join_all};
 
 /// The same manager as `kubectl apply --server-side`, so that users can change the demo's objects without conflicts.
 const FIELD_MANAGER: &str = "kubectl";

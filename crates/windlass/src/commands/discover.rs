@@ -43,13 +43,13 @@ use windlass_cluster::kubeconfig::Files;
 
 use self::access::Keys;
 use self::origin::Origin;
-use self::settings::CopiedValue;
-use self::settings::{Mode, Settings};
+use self::settings::{CopiedValue, Mode, Settings};
 use self::source::SourceKind;
 use crate::exit::Exit;
 use crate::flags::connection;
+use crate::flags::join::marks;
+use crate::flags::join::unattended::Flags;
 use crate::flags::providers::ProvidersFile;
-use crate::fleet::join::unattended::{self, Flags};
 use crate::serve::election::Election;
 use crate::serve::listen::{self, Listen};
 use crate::serve::log::{self, LogFlags};
@@ -74,7 +74,7 @@ pub struct Args {
     #[arg(long, short = 'l', value_parser = NonEmptyStringValueParser::new())]
     selector: Option<String>,
     /// Keep this label of a MemberCluster equal to that of its source. Repeat the flag, or separate keys with commas.
-    #[arg(long = "copy-label", value_name = "KEY", value_delimiter = ',', value_parser = unattended::label_key)]
+    #[arg(long = "copy-label", value_name = "KEY", value_delimiter = ',', value_parser = marks::label_key)]
     copied: Vec<String>,
     /// Keep a value of a MemberCluster equal to an annotation of its source: KEY=ANNOTATION, or KEY if both have the
     /// same name. Repeat the flag, or separate entries with commas.
@@ -117,8 +117,8 @@ pub struct Args {
 fn copied_value(text: &str) -> Result<CopiedValue, String> {
     let (key, annotation) = text.split_once('=').unwrap_or((text, text));
     Ok(CopiedValue {
-        key: unattended::value_key(key.trim())?,
-        annotation: unattended::label_key(annotation)?,
+        key: marks::value_key(key.trim())?,
+        annotation: marks::label_key(annotation)?,
     })
 }
 
@@ -198,7 +198,9 @@ impl Args {
 }
 
 pub async fn run(args: Args) -> Result<(), Failure> {
-    args.join.check_files()?;
+    let join = args.join.options();
+    join.check_files()?;
+    args.join.check_hub_server()?;
     let (settings, source) = (args.settings(), args.source_files());
     let keys = Keys {
         providers: args.providers.read()?,
@@ -217,7 +219,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         let output = args.output.unwrap_or(Output::Table);
         return Box::pin(once::run(
             settings,
-            args.join,
+            join,
             origin,
             keys,
             &args.patterns,
@@ -232,5 +234,5 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         metrics: listen::on(args.metrics_bind_address, 8080, Some(8080)),
         election: args.election.timing()?,
     };
-    Box::pin(watch::run(settings, args.join, options)).await
+    Box::pin(watch::run(settings, join, options)).await
 }

@@ -22,6 +22,7 @@ use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Cache, CacheOptions, Writer};
 use windlass_hub::caches::scoped::api_in;
+use windlass_lifecycle::taint::{cordon, cordon_taint};
 use windlass_plan::planner::waiting::wait_reason;
 use windlass_render::data::only_retains;
 use windlass_rollout::is_over;
@@ -32,7 +33,6 @@ use windlass_views::table::line;
 use self::survey::{Item, Reason, Remaining, Survey};
 use crate::flags::connection::HubConnection;
 use crate::flags::values;
-use crate::fleet::taint::{cordon, cordon_taint};
 
 const FIELD_MANAGER: &str = "windlass-drain";
 /// The poll interval at the start and after each change.

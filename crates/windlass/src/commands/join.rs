@@ -2,9 +2,9 @@
 
 use windlass_client::Failure;
 
+pub use crate::flags::join::Args;
+use crate::flags::join::join;
 use crate::flags::values;
-pub use crate::fleet::join::Args;
-use crate::fleet::join::join;
 
 pub async fn run(args: Args) -> Result<(), Failure> {
     values::warn_if_set("take-over", args.take_over);

@@ -18,13 +18,13 @@ use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{Cache, Change, Writer, clock};
 use windlass_hub::members::claims::{CLAIMED, RELEASED, is_the_hub};
 use windlass_hub::members::pull::account;
+use windlass_lifecycle::fleet;
+use windlass_lifecycle::fleet::cleanup::clean_up;
+use windlass_lifecycle::join::pull::installed;
 use windlass_plan::works::agent::DeliveryKind;
 
 use crate::flags::connection::{self, HubConnection};
 use crate::flags::values;
-use crate::fleet;
-use crate::fleet::cleanup::clean_up;
-use crate::fleet::join::pull::installed;
 
 /// How often to check for new messages from the hub.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);

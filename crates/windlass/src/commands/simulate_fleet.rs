@@ -17,7 +17,7 @@ use windlass_client::Failure;
 use windlass_client::stdio::print_line;
 use windlass_sim::Certificate;
 
-use crate::fleet::simulated::{SimulatedFleet, allow_many_connections, folder, join_all};
+use crate::simulated::{SimulatedFleet, allow_many_connections, folder, join_all};
 
 #[derive(clap::Args)]
 pub struct Args {

@@ -8,10 +8,10 @@ use windlass_client::kubernetes::{Context, connect, update};
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, api_failure, objects, suggest};
 use windlass_cluster::cache::once;
+use windlass_lifecycle::taint::cordon_taint;
 use windlass_rollout::is_over;
 
 use crate::flags::connection::HubConnection;
-use crate::fleet::taint::cordon_taint;
 
 #[derive(clap::Args)]
 pub struct Args {

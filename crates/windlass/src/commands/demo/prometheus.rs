@@ -17,7 +17,7 @@ use windlass_cluster::clock;
 use windlass_sim::Server;
 
 use super::app::FAULTY_IMAGE;
-use crate::fleet::simulated::SimulatedFleet;
+use crate::simulated::SimulatedFleet;
 
 /// The error ratios of good and faulty versions. Successive answers cycle through them, as real values vary.
 const GOOD: [&str; 3] = ["0.002", "0.004", "0.003"];

@@ -9,6 +9,8 @@ use windlass_api::{ObjectKey, text};
 use windlass_client::Failure;
 use windlass_client::kubernetes::{connect, wait};
 use windlass_cluster::{CacheSet, clock};
+use windlass_lifecycle::fleet;
+use windlass_lifecycle::join::unattended::UnattendedOptions;
 use windlass_views::table;
 
 use super::access::Keys;
@@ -20,8 +22,6 @@ use super::outcome::{SOURCE_FOUND, SourceOutcome, SourceState};
 use super::settings::{FIELD_MANAGER, Mode, Settings};
 use super::settle::{Discoverer, JOINED, LABELS_COPIED, Memory, Settled, Subject, Turns};
 use super::source::{Phase, Source};
-use crate::fleet;
-use crate::fleet::join::unattended::Flags;
 use crate::terminal::output::Output;
 
 /// How many clusters are contacted at the same time.
@@ -43,7 +43,7 @@ struct SourceRow {
 
 pub async fn run(
     settings: Settings,
-    flags: Flags,
+    join: UnattendedOptions,
     origin: Origin,
     keys: Keys,
     patterns: &[String],
@@ -51,7 +51,7 @@ pub async fn run(
 ) -> Result<(), Failure> {
     let caches = CacheSet::default();
     let rows = async {
-        let hub = hub(&settings, &flags, &caches).await?;
+        let hub = hub(&settings, &join, &caches).await?;
         let sources = select(origin.list(&settings).await?, patterns, &settings)?;
         let turns = Turns::default();
         let discoverer = Discoverer {
@@ -59,7 +59,7 @@ pub async fn run(
             origin,
             keys,
             hub,
-            flags,
+            join,
             turns,
         };
         Ok::<_, Failure>(import(&discoverer, &sources).await)
@@ -69,8 +69,12 @@ pub async fn run(
     print(&rows?, output)
 }
 
-async fn hub(settings: &Settings, flags: &Flags, set: &CacheSet) -> Result<Hub, Failure> {
-    let writer = connect::hub(flags.hub_files(), FIELD_MANAGER).await?;
+async fn hub(
+    settings: &Settings,
+    join: &UnattendedOptions,
+    set: &CacheSet,
+) -> Result<Hub, Failure> {
+    let writer = connect::hub(join.hub.clone(), FIELD_MANAGER).await?;
     let ignore: OnChange = Arc::new(|_| {});
     let caches = Caches::start(writer.client(), set, &settings.id, &ignore);
     let until = clock::monotonic() + wait::SYNC_TIMEOUT;

@@ -13,6 +13,7 @@ use windlass_api::{ObjectKey, backoff};
 use windlass_client::{Failure, stdio};
 use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self, Instant};
+use windlass_lifecycle::join::unattended::{self, Annotation, Reached, UnattendedOptions};
 
 use super::access::{Keys, Route};
 use super::address::{self, Move};
@@ -22,7 +23,6 @@ use super::origin::Origin;
 use super::outcome::{SourceOutcome, SourceState};
 use super::settings::{DISCOVERED_FROM, Mode, Settings};
 use super::source::Source;
-use crate::fleet::join::unattended::{self, Annotation, Flags, Reached};
 
 /// The reasons of outcomes that have changed something, or would.
 pub const JOINED: &str = "ClusterJoined";
@@ -107,7 +107,7 @@ pub struct Discoverer {
     pub origin: Origin,
     pub keys: Keys,
     pub hub: Hub,
-    pub flags: Flags,
+    pub join: UnattendedOptions,
     pub turns: Turns,
 }
 
@@ -410,7 +410,7 @@ impl Discoverer {
                 key: DISCOVERED_FROM,
                 value: settings.mark(&source.key),
             };
-            let joined = self.flags.join(&hub.writer, name, reached, copied, mark);
+            let joined = self.join.join(&hub.writer, name, reached, copied, mark);
             joined.await?;
         }
         let server = &reached.connected.endpoint.server;

@@ -18,6 +18,8 @@ use windlass_cluster::signals::shutdown_signal;
 use windlass_cluster::worker::{self, Next};
 use windlass_cluster::{ApiError, ConnectOptions, Events, Writer, clock, events};
 use windlass_hub::Timing;
+use windlass_lifecycle::fleet;
+use windlass_lifecycle::join::unattended::UnattendedOptions;
 
 use super::access::Keys;
 use super::hub::{Affected, Caches, Hub, OnChange};
@@ -28,8 +30,6 @@ use super::report::{Metrics, Reporter};
 use super::settings::{FIELD_MANAGER, Settings};
 use super::settle::{Discoverer, Memory, Settled, Subject, Turns};
 use super::source::Phase;
-use crate::fleet;
-use crate::fleet::join::unattended::Flags;
 
 const REPORTER: &str = "windlass.dev/discover";
 /// A cluster that does not answer occupies a worker until its timeout, so there are many. An idle one costs nothing.
@@ -45,14 +45,18 @@ pub struct Options {
     pub election: Option<Timing>,
 }
 
-pub async fn run(settings: Settings, flags: Flags, options: Options) -> Result<(), Failure> {
+pub async fn run(
+    settings: Settings,
+    join: UnattendedOptions,
+    options: Options,
+) -> Result<(), Failure> {
     let shutdown = shutdown_signal()?;
     let identity = Identity {
         // This names the Lease. Processes for different inventories must not wait for each other.
         field_manager: format!("{FIELD_MANAGER}-{}", settings.id).leak(),
         reporter: REPORTER,
     };
-    let setup = Setup::connect_to(identity, &flags.hub_files(), ConnectOptions::new("hub")).await?;
+    let setup = Setup::connect_to(identity, &join.hub, ConnectOptions::new("hub")).await?;
     let mut tasks = Tasks::default();
     let (client, events) = source_cluster(&setup, options.source, &mut tasks).await?;
     let metrics = Metrics::new(&setup.registry)?;
@@ -91,7 +95,7 @@ pub async fn run(settings: Settings, flags: Flags, options: Options) -> Result<(
                     caches,
                     uid,
                 },
-                flags,
+                join,
                 turns: Turns::default(),
             },
             inventory: Arc::clone(&inventory),

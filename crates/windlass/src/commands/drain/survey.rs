@@ -275,7 +275,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::fleet::taint::cordon_taint;
+    use windlass_lifecycle::taint::cordon_taint;
 
     fn binding(deleting: bool) -> Binding {
         let mut binding: Binding = serde_json::from_value(json!({

@@ -12,8 +12,8 @@ use serde_json::Value;
 use windlass_client::Failure;
 use windlass_sim::{Certificate, Node, Server, Workloads};
 
-use super::join;
 use crate::crds;
+use crate::flags::join;
 
 /// How many clusters join concurrently.
 const CONCURRENCY: usize = 16;

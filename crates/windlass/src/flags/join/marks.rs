@@ -1,11 +1,7 @@
 //! The flags `--label`, `--value` and `--taint`.
 
-use std::collections::BTreeMap;
-
-use kube::ResourceExt;
-use windlass_api::member::{MemberCluster, Taint};
-use windlass_api::{labels, names, values};
-use windlass_hub::members::former::Former;
+use windlass_api::{labels, names};
+use windlass_lifecycle::join::{Edit, Marks};
 
 /// Maximum length of a value, and of a key without its prefix.
 const MAX_LENGTH: usize = 63;
@@ -14,7 +10,7 @@ const FORM: &str =
     "at most 63 characters (letters, digits, -, _ and .), and begin and end with a letter or digit";
 
 #[derive(clap::Args)]
-pub struct Marks {
+pub struct MarkFlags {
     /// Set a label of the cluster before anything is delivered: KEY=VALUE. KEY- removes one. Other labels stay.
     /// Repeat the flag, or separate labels with commas.
     #[arg(long = "label", env = "WINDLASS_LABEL", value_name = "KEY=VALUE", value_delimiter = ',', value_parser = label)]
@@ -27,52 +23,18 @@ pub struct Marks {
     /// removes one. Other taints stay. Repeat the flag, or separate taints with commas.
     #[arg(long = "taint", env = "WINDLASS_TAINT", value_name = "KEY[=VALUE]", value_delimiter = ',', value_parser = taint)]
     taints: Vec<Edit>,
-    #[arg(skip)]
-    annotation: Option<Annotation>,
 }
 
-/// An annotation that says who has joined a cluster.
-pub struct Annotation {
-    pub key: &'static str,
-    pub value: String,
-}
-
-/// The labels and values that a cluster gets from its source. A key without a text is removed.
-pub struct Copied {
-    pub labels: Vec<(String, Option<String>)>,
-    pub values: Vec<(String, Option<String>)>,
-}
-
-impl Copied {
-    pub fn apply(self, cluster: &mut MemberCluster) {
-        for (key, text) in self.labels {
-            set(cluster.labels_mut(), key, text);
-        }
-        for (key, text) in self.values {
-            set(
-                cluster.annotations_mut(),
-                format!("{}{key}", values::PREFIX),
-                text,
-            );
+impl MarkFlags {
+    pub fn options(&self) -> Marks {
+        Marks {
+            labels: self.labels.clone(),
+            values: self.values.clone(),
+            taints: self.taints.clone(),
+            annotation: None,
         }
     }
-}
 
-fn set(map: &mut BTreeMap<String, String>, key: String, text: Option<String>) {
-    match text {
-        Some(text) => map.insert(key, text),
-        None => map.remove(&key),
-    };
-}
-
-/// A key with its new value. `None` removes the key.
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct Edit {
-    key: String,
-    value: Option<String>,
-}
-
-impl Marks {
     /// Fails if two flags contradict each other.
     pub fn check(&self) -> Result<(), String> {
         for (flag, edits) in [
@@ -100,75 +62,6 @@ impl Marks {
     pub fn has_value(&self, key: &str) -> bool {
         self.values.iter().any(|edit| edit.key == key)
     }
-
-    /// Adds what a source has, and an annotation.
-    pub fn with(&self, copied: Copied, annotation: Annotation) -> Self {
-        let both = |own: &[Edit], added: Vec<_>| {
-            let added = added.into_iter().map(|(key, value)| Edit { key, value });
-            own.iter().cloned().chain(added).collect()
-        };
-        Self {
-            labels: both(&self.labels, copied.labels),
-            values: both(&self.values, copied.values),
-            taints: self.taints.clone(),
-            annotation: Some(annotation),
-        }
-    }
-
-    pub fn apply(&self, cluster: &mut MemberCluster) {
-        if let Some(Annotation { key, value }) = &self.annotation {
-            cluster
-                .annotations_mut()
-                .insert((*key).to_owned(), value.clone());
-        }
-        let pairs = |edits: &[Edit]| edits.iter().cloned().map(|it| (it.key, it.value)).collect();
-        let (labels, values) = (pairs(&self.labels), pairs(&self.values));
-        Copied { labels, values }.apply(cluster);
-        for Edit { key, value } in &self.taints {
-            let wanted = value.as_ref().map(|value| Taint {
-                key: key.clone(),
-                value: (!value.is_empty()).then(|| value.clone()),
-                ..Taint::default()
-            });
-            let mut taints = cluster.spec.taints.take().unwrap_or_default();
-            taints.retain(|taint| taint.key != *key || Some(taint) == wanted.as_ref());
-            let missing = wanted.filter(|wanted| !taints.contains(wanted));
-            taints.extend(missing);
-            cluster.spec.taints = (!taints.is_empty()).then_some(taints);
-        }
-    }
-}
-
-/// The message that a cluster which has come back has its labels and taints again.
-pub fn restored(name: &str, former: &Former) -> String {
-    format!(
-        "hub: {name} has its earlier labels and taints again, unless this command changed them: {}",
-        flags_of(former)
-    )
-}
-
-/// The flags that give a cluster what it had before it left.
-pub fn flags_of(former: &Former) -> String {
-    let values = former
-        .values
-        .iter()
-        .map(|(key, text)| format!(" --value {key}={text:?}"));
-    let all = as_flags(&former.labels, &former.taints) + &String::from_iter(values);
-    all.trim_start().to_owned()
-}
-
-/// The flags that set these labels and taints.
-pub fn as_flags<'a>(
-    labels: impl IntoIterator<Item = (&'a String, &'a String)>,
-    taints: &[Taint],
-) -> String {
-    let labels = labels.into_iter();
-    let labels = labels.map(|(key, value)| format!("--label {key}={value}"));
-    let taints = taints.iter().map(|taint| match &taint.value {
-        Some(value) => format!("--taint {}={value}", taint.key),
-        None => format!("--taint {}", taint.key),
-    });
-    labels.chain(taints).collect::<Vec<_>>().join(" ")
 }
 
 /// Parses the key of a label that a user may set.
@@ -253,19 +146,22 @@ fn is_word(text: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use clap::Parser;
+    use kube::ResourceExt;
+    use windlass_api::member::MemberCluster;
+    use windlass_lifecycle::join::as_flags;
 
     use super::*;
 
     #[derive(Parser)]
     struct Command {
         #[command(flatten)]
-        marks: Marks,
+        marks: MarkFlags,
     }
 
     fn parse(flags: &str) -> Result<Marks, String> {
         let words = ["join"].into_iter().chain(flags.split(' '));
         let command = Command::try_parse_from(words).map_err(|error| error.to_string())?;
-        command.marks.check().map(|()| command.marks)
+        command.marks.check().map(|()| command.marks.options())
     }
 
     #[test]

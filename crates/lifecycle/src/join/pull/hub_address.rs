@@ -15,7 +15,7 @@ use windlass_cluster::{ApiError, clock, parse_stored_kubeconfig};
 use windlass_member::credentials::{self, Endpoint};
 
 use super::super::{address, endpoint};
-use super::{AgentFlags, Request};
+use super::{AgentInstallOptions, Request};
 
 /// The annotations of the agent's account that keep the flags for the next `join`.
 const SERVER: &str = "windlass.dev/hub-server";
@@ -37,15 +37,15 @@ pub(super) struct HubAddress {
 impl HubAddress {
     /// Applies the flags to the hub's kubeconfig. A new server drops a certificate authority that was set earlier.
     pub fn resolve(
-        flags: &AgentFlags,
+        agent: &AgentInstallOptions,
         kubeconfig: &Files,
         account: Option<&ServiceAccount>,
     ) -> Result<Self, Failure> {
         let own = endpoint::of(&kubeconfig.read()?)?;
         let earlier = |key: &str| account?.annotations().get(key).cloned();
-        let file = flags.hub_certificate_authority.as_deref();
+        let file = agent.hub_certificate_authority.as_deref();
         let authority = address::authority("--hub-certificate-authority", file)?;
-        let (server, authority) = match flags.hub_server.clone() {
+        let (server, authority) = match agent.hub_server.clone() {
             Some(server) if earlier(SERVER).as_ref() != Some(&server) => (Some(server), authority),
             _ => (earlier(SERVER), authority.or_else(|| earlier(AUTHORITY))),
         };
@@ -53,7 +53,7 @@ impl HubAddress {
         // The proxy in the kubeconfig is the user's own, at least if it has credentials.
         let is_private = |proxy: &mut String| server.is_some() || proxy.contains('@');
         if endpoint.proxy_url.take_if(is_private).is_some() && server.is_none() {
-            flags.printer()(
+            agent.printer()(
                 "warning: the proxy in the hub's kubeconfig has credentials, so the agent connects without it",
             );
         }

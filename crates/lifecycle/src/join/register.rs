@@ -12,7 +12,7 @@ use windlass_hub::members::former::Former;
 use windlass_hub::members::pull::account;
 use windlass_member::{credentials, install};
 
-use super::Args;
+use super::JoinOptions;
 use super::identity::Candidate;
 use super::marks::flags_of;
 use crate::fleet;
@@ -22,12 +22,13 @@ use crate::fleet;
 /// same if it had the same agent's account, as for a MemberCluster that a user creates.
 pub async fn former(
     hub: &Writer,
-    args: &Args,
+    options: &JoinOptions,
     known: Option<&MemberCluster>,
     uid: Option<&str>,
 ) -> Result<Option<Former>, Failure> {
-    let name = &args.name;
-    if known.is_some_and(|known| args.pull || known.annotations().contains_key(labels::CLUSTER_UID))
+    let name = &options.name;
+    if known
+        .is_some_and(|known| options.pull || known.annotations().contains_key(labels::CLUSTER_UID))
     {
         return Ok(None);
     }
@@ -39,9 +40,9 @@ pub async fn former(
         None => former.identity != account::identity(name),
     };
     match former {
-        Some(other) if !args.replace && is_another(&other) => {
+        Some(other) if !options.replace && is_another(&other) => {
             let had = if uid.is_some() { "had" } else { "may have had" };
-            args.agent.printer()(&format!(
+            options.agent.printer()(&format!(
                 "warning: another cluster {had} the name {name} before, and this one does not get its labels and \
                  taints; to set them, run this command again with: {}",
                 flags_of(&other)
@@ -55,7 +56,7 @@ pub async fn former(
 /// Stores the credentials, and creates or updates the MemberCluster.
 pub async fn register(
     hub: &Writer,
-    args: &Args,
+    options: &JoinOptions,
     candidate: &Candidate,
     secret: &Secret,
     former: Option<&Former>,
@@ -67,27 +68,27 @@ pub async fn register(
         if let Some(former) = former {
             former.restore(cluster);
         }
-        args.marks.apply(cluster);
+        options.marks.apply(cluster);
         *cluster != before
     };
     if candidate.replaces.is_some() {
         // Store the credentials first, so that the new labels place nothing on the old cluster.
         store(hub, secret).await?;
     }
-    let exists = fleet::edit(hub, &args.name, edit).await?.is_some();
+    let exists = fleet::edit(hub, &options.name, edit).await?.is_some();
     if candidate.replaces.is_none() {
         store(hub, secret).await?;
     }
     if !exists {
-        create(hub, args, edit).await?;
+        create(hub, options, edit).await?;
     }
-    forget(hub, args, former).await
+    forget(hub, options, former).await
 }
 
 /// Creates or updates the MemberCluster of a cluster with an agent. `prepare` sets what only the caller knows.
 pub async fn register_agent(
     hub: &Writer,
-    args: &Args,
+    options: &JoinOptions,
     former: Option<&Former>,
     prepare: impl Fn(&mut MemberCluster),
 ) -> Result<(), Failure> {
@@ -97,33 +98,37 @@ pub async fn register_agent(
         if let Some(former) = former {
             former.restore(cluster);
         }
-        args.marks.apply(cluster);
+        options.marks.apply(cluster);
         *cluster != before
     };
-    if fleet::edit(hub, &args.name, &edit).await?.is_none() {
-        create(hub, args, &edit).await?;
+    if fleet::edit(hub, &options.name, &edit).await?.is_none() {
+        create(hub, options, &edit).await?;
     }
-    forget(hub, args, former).await
+    forget(hub, options, former).await
 }
 
 /// Creates the MemberCluster. If somebody else has just done that, edits theirs.
 async fn create(
     hub: &Writer,
-    args: &Args,
+    options: &JoinOptions,
     edit: impl Fn(&mut MemberCluster) -> bool,
 ) -> Result<(), Failure> {
-    let mut new = cluster(args);
+    let mut new = cluster(options);
     edit(&mut new);
     match hub.create(&new).await {
         Ok(_) => Ok(()),
-        Err(ApiError::AlreadyExists(_)) => fleet::edit(hub, &args.name, edit).await.map(drop),
+        Err(ApiError::AlreadyExists(_)) => fleet::edit(hub, &options.name, edit).await.map(drop),
         Err(error) => Err(api_failure("creating the MemberCluster", &error)),
     }
 }
 
-async fn forget(hub: &Writer, args: &Args, former: Option<&Former>) -> Result<(), Failure> {
+async fn forget(
+    hub: &Writer,
+    options: &JoinOptions,
+    former: Option<&Former>,
+) -> Result<(), Failure> {
     if former.is_some() {
-        let forgotten = Former::forget(hub, &args.name).await;
+        let forgotten = Former::forget(hub, &options.name).await;
         forgotten.context("deleting the record of the labels")?;
     }
     Ok(())
@@ -163,7 +168,7 @@ pub(super) async fn renew(hub: &Writer, secret: &Secret) -> Result<(), ApiError>
         .map(drop)
 }
 
-fn cluster(args: &Args) -> MemberCluster {
+fn cluster(options: &JoinOptions) -> MemberCluster {
     let identity = Identity {
         kind: "ServiceAccount".to_owned(),
         name: install::SERVICE_ACCOUNT.to_owned(),
@@ -172,14 +177,14 @@ fn cluster(args: &Args) -> MemberCluster {
     };
     let spec = MemberClusterSpec {
         identity,
-        heartbeat_period_seconds: args.heartbeat_period_seconds,
+        heartbeat_period_seconds: options.heartbeat_period_seconds,
         ..Default::default()
     };
-    let mut cluster = MemberCluster::new(&args.name, spec);
+    let mut cluster = MemberCluster::new(&options.name, spec);
     // Set the label and the finalizer now, which saves the hub a write.
     cluster
         .labels_mut()
-        .insert(labels::MEMBER_NAME.to_owned(), args.name.clone());
+        .insert(labels::MEMBER_NAME.to_owned(), options.name.clone());
     windlass_api::finalizers::add(&mut cluster, labels::MEMBER_FINALIZER);
     cluster
 }

@@ -1,9 +1,6 @@
-//! Code that the commands for member clusters share, including joining.
+//! Reads and edits MemberClusters.
 
 pub mod cleanup;
-pub mod join;
-pub mod simulated;
-pub mod taint;
 
 use windlass_api::Condition;
 use windlass_api::member::MemberCluster;

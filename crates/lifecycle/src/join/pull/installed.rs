@@ -103,7 +103,7 @@ impl AgentOwner {
 }
 
 /// Whether a member that joins in push mode has an agent, which must be uninstalled. Fails if it is still in use.
-pub(in crate::fleet::join) async fn is_left_over(
+pub(in crate::join) async fn is_left_over(
     hub: &Writer,
     member: &Writer,
     name: &str,
@@ -163,7 +163,7 @@ pub async fn uninstall_any(member: &Writer, name: &str) -> Result<bool, Failure>
 }
 
 /// Deletes the agent's objects. The namespace, the CRD, the AppliedWorks and the placed objects stay.
-pub(in crate::fleet::join) async fn uninstall(member: &Writer) -> Result<(), Failure> {
+pub(in crate::join) async fn uninstall(member: &Writer) -> Result<(), Failure> {
     for (group, kind, namespace, name) in PARTS {
         delete(member, &resource(group, kind), namespace, name).await?;
     }

@@ -1,4 +1,4 @@
-//! Gives the hub rights and credentials on a member, or installs an agent there ([`pull`]). `join`, `migrate` and
+//! Gives the hub rights and credentials on a member, or installs an agent there (`pull`). `join`, `migrate` and
 //! simulated fleets use it.
 
 mod account;
@@ -20,9 +20,9 @@ use k8s_openapi::api::rbac::v1::ClusterRole;
 use kube::ResourceExt;
 use kube::api::DynamicObject;
 use serde_json::Value;
+use windlass_api::labels;
 use windlass_api::member::MemberCluster;
 use windlass_api::work::AppliedWork;
-use windlass_api::{labels, names};
 use windlass_client::kubernetes::{Context, connect, resource_of, wait};
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, api_failure, suggest};
@@ -31,17 +31,18 @@ use windlass_cluster::{ApiError, Writer, clock};
 use windlass_member::install;
 use windlass_plan::cluster::is_push;
 
-use self::address::AddressFlags;
-use self::claim::{Joining, Verbosity};
+pub use self::address::AddressOptions;
+use self::claim::Joining;
+pub use self::claim::Verbosity;
 use self::grant::Grant;
 use self::identity::{Access, Candidate};
-use self::marks::Marks;
-use self::method::MethodFlags;
-use self::pull::{AgentFlags, Request, installed};
+pub use self::marks::{Edit, Marks, as_flags};
+pub use self::method::{MethodOptions, Setting};
+pub use self::pull::{AgentInstallOptions, DEFAULT_ACCOUNT};
+use self::pull::{Request, installed};
 pub use self::rules::rights;
-use super::cleanup;
-use crate::flags::connection::{HubConnection, MemberConnection};
-use crate::flags::values;
+pub use self::unattended::UnattendedOptions;
+use crate::fleet::{self, cleanup};
 
 const FIELD_MANAGER: &str = "windlass-join";
 /// How long to wait for new rights, kinds and tokens to take effect on a member.
@@ -49,113 +50,50 @@ const READY_TIMEOUT: Duration = Duration::from_secs(30);
 /// How often to check whether an earlier cluster has left.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-#[derive(clap::Args)]
-pub struct Args {
-    /// Name of the cluster in the fleet.
-    #[arg(value_parser = cluster_name)]
-    name: String,
-    #[command(flatten)]
-    hub: HubConnection,
-    #[command(flatten)]
-    member: MemberConnection,
-    #[command(flatten)]
-    address: AddressFlags,
-    /// Rights of the hub or the agent on the member: all, or a YAML file with a list of RBAC rules or a ClusterRole.
-    /// The minimum rights that it needs are added to those in the file.
-    #[arg(long, env = "WINDLASS_RIGHTS", default_value = "all")]
-    rights: String,
-    /// Take over a cluster that another hub manages. The other hub stops writing there. What runs there stays; this
-    /// hub takes over only what it places itself.
-    #[arg(long)]
+/// How a cluster joins.
+pub struct JoinOptions {
+    pub name: String,
+    pub address: AddressOptions,
+    /// `all`, or the path of a file with RBAC rules.
+    pub rights: String,
+    /// Take over a cluster that another hub manages.
     pub take_over: bool,
-    /// Give the name to this cluster although another cluster has it. This cluster gets the other one's labels, taints
-    /// and placements. What runs on the other cluster stays, and gets no more changes.
-    #[arg(long)]
+    /// Give the name to this cluster although another cluster has it.
     pub replace: bool,
-    #[command(flatten)]
-    marks: Marks,
-    /// How often the cluster's status is refreshed, in seconds.
-    #[arg(long, env = "WINDLASS_HEARTBEAT_PERIOD_SECONDS", value_parser = clap::value_parser!(i32).range(1..=600))]
-    heartbeat_period_seconds: Option<i32>,
-    /// Print only warnings and errors.
-    #[arg(long, short, env = "WINDLASS_QUIET")]
-    quiet: bool,
-    /// Also print the rights that the hub or the agent gets on the member.
-    #[arg(long, short, env = "WINDLASS_VERBOSE", conflicts_with = "quiet")]
-    verbose: bool,
-    /// How long to wait for an earlier cluster of this name that is still leaving, for the agent, and for the
-    /// hub to test a credential provider.
-    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "120s", value_parser = values::seconds)]
-    timeout: Duration,
-    /// Install an agent on the member, which connects to the hub. The hub then needs no access to the member.
-    #[arg(long)]
-    pull: bool,
-    /// With --pull: don't wait until the agent has joined.
-    #[arg(long, requires = "pull")]
-    no_wait: bool,
-    #[command(flatten)]
-    method: MethodFlags,
-    #[command(flatten)]
-    agent: AgentFlags,
+    pub marks: Marks,
+    pub heartbeat_period_seconds: Option<i32>,
+    pub verbosity: Verbosity,
+    pub timeout: Duration,
+    /// Install an agent.
+    pub pull: bool,
+    /// Don't wait until the agent has joined.
+    pub no_wait: bool,
+    pub method: MethodOptions,
+    pub agent: AgentInstallOptions,
 }
 
-impl Args {
-    pub fn check(&self) -> Result<(), Failure> {
-        self.marks.check()?;
-        if self.pull {
-            self.method.check_for_pull()?;
-            return self.agent.check(&self.name, &self.member, &self.address);
-        }
-        self.method.check_for_push()?;
-        self.agent.refuse("--pull")?;
-        self.member.require()
-    }
-
-    fn verbosity(&self) -> Verbosity {
-        match (self.quiet, self.verbose) {
-            (true, _) => Verbosity::Quiet,
-            (false, false) => Verbosity::Steps,
-            (false, true) => Verbosity::Rights,
-        }
-    }
-}
-
-/// Accepts a name that is valid both for a MemberCluster and as a label value.
-fn cluster_name(text: &str) -> Result<String, String> {
-    if text.len() < 64 && names::is_object_name(text) {
-        return Ok(text.to_owned());
-    }
-    Err("a cluster's name must have 1 to 63 characters (a-z, 0-9, - and .), and begin and end with a letter or digit".into())
-}
-
-pub async fn join(args: Args) -> Result<(), Failure> {
-    let hub = args.hub.files();
-    let member = (!args.agent.print).then(|| args.member.files(&hub));
-    join_with(&args, &hub, member.transpose()?.as_ref()).await
-}
-
-/// Joins with these kubeconfigs instead of those in the arguments. `member` is none only with `--print`.
+/// Joins a cluster with these kubeconfigs. `member` is none only with `--print`.
 pub async fn join_with(
-    args: &Args,
+    options: &JoinOptions,
     hub_files: &Files,
     member: Option<&Files>,
 ) -> Result<(), Failure> {
     let hub = &connect::hub(hub_files.clone(), FIELD_MANAGER).await?;
-    join_on(args, hub, hub_files, member.map(Access::Files)).await
+    join_on(options, hub, hub_files, member.map(Access::Files)).await
 }
 
 async fn join_on(
-    args: &Args,
+    options: &JoinOptions,
     hub: &Writer,
     hub_files: &Files,
     member: Option<Access<'_>>,
 ) -> Result<(), Failure> {
-    let name = &args.name;
-    wait_until_left(hub, name, args.timeout, args.agent.printer()).await?;
-    let known = super::cluster(hub, name).await?;
+    let name = &options.name;
+    wait_until_left(hub, name, options.timeout, options.agent.printer()).await?;
+    let known = fleet::cluster(hub, name).await?;
     let known = known.as_ref();
-    if let Some(member) = member.filter(|_| !args.pull) {
-        return Box::pin(join_push(args, hub, hub_files, known, member)).await;
+    if let Some(member) = member.filter(|_| !options.pull) {
+        return Box::pin(join_push(options, hub, hub_files, known, member)).await;
     }
     let request = Request {
         hub,
@@ -163,40 +101,40 @@ async fn join_on(
         name,
         known,
         member,
-        flags: &args.agent,
-        short_lived_token: args.method.short_lived_token,
-        rights: &args.rights,
-        take_over: args.take_over,
-        replace: args.replace,
-        verbosity: args.verbosity(),
+        agent: &options.agent,
+        short_lived_token: options.method.short_lived_token,
+        rights: &options.rights,
+        take_over: options.take_over,
+        replace: options.replace,
+        verbosity: options.verbosity,
     };
-    Box::pin(pull::join(args, request)).await
+    Box::pin(pull::join(options, request)).await
 }
 
 async fn join_push(
-    args: &Args,
+    options: &JoinOptions,
     hub: &Writer,
     hub_files: &Files,
     known: Option<&MemberCluster>,
     member: Access<'_>,
 ) -> Result<(), Failure> {
-    let name = &args.name;
-    known.map_or(Ok(()), |known| refuse_agent(known, args.replace))?;
-    let mut joining = Joining::of(hub, hub_files, name, args.take_over).await?;
-    joining.verbosity = args.verbosity();
-    let rules = rights(&args.rights)?;
-    let candidate = Candidate::check(hub, name, known, member, args.replace).await?;
+    let name = &options.name;
+    known.map_or(Ok(()), |known| refuse_agent(known, options.replace))?;
+    let mut joining = Joining::of(hub, hub_files, name, options.take_over).await?;
+    joining.verbosity = options.verbosity;
+    let rules = rights(&options.rights)?;
+    let candidate = Candidate::check(hub, name, known, member, options.replace).await?;
     // A cluster that changes its mode has both an agent and the hub's account.
     let migrates = known.is_some_and(|it| it.annotations().contains_key(labels::MIGRATE_TO));
-    let has_agent =
-        !migrates && installed::is_left_over(hub, &candidate.member, name, args.take_over).await?;
-    let former = register::former(hub, args, known, Some(&candidate.uid)).await?;
+    let has_agent = !migrates
+        && installed::is_left_over(hub, &candidate.member, name, options.take_over).await?;
+    let former = register::former(hub, options, known, Some(&candidate.uid)).await?;
     let grant = Grant {
         hub,
         name,
         candidate: &candidate,
-        address: args.address.resolve(hub, name, &candidate).await?,
-        method: args.method.resolve(hub, name, &candidate).await?,
+        address: options.address.resolve(hub, name, &candidate).await?,
+        method: options.method.resolve(hub, name, &candidate).await?,
         rules,
     };
     let made = grant.make(&mut joining).await?;
@@ -205,9 +143,9 @@ async fn join_push(
             installed::uninstall(&candidate.member).await?;
             joining.print_line(&format!("{name}: its earlier agent is uninstalled"));
         }
-        register::register(hub, args, &candidate, &made.secret, former.as_ref()).await
+        register::register(hub, options, &candidate, &made.secret, former.as_ref()).await
     };
-    made.finish(&joining, registered.await, args.timeout)
+    made.finish(&joining, registered.await, options.timeout)
         .await?;
     if let Some(former) = former {
         joining.print_line(&marks::restored(name, &former));
@@ -261,7 +199,7 @@ async fn wait_until_left(
     let until = clock::monotonic() + timeout;
     let mut reported = false;
     let left = wait::poll(until, POLL_INTERVAL, async || {
-        let cluster = super::cluster(hub, name).await?;
+        let cluster = fleet::cluster(hub, name).await?;
         if cluster.is_none_or(|cluster| cluster.metadata.deletion_timestamp.is_none()) {
             return Ok(Some(()));
         }
@@ -369,30 +307,4 @@ async fn apply(writer: &Writer, object: Value) -> Result<DynamicObject, Failure>
 async fn wait_for(attempt: impl AsyncFnMut() -> Result<(), ApiError>) -> Result<(), ApiError> {
     let until = clock::monotonic() + READY_TIMEOUT;
     wait::retry(until, Duration::from_millis(100), |_| true, attempt).await
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn cluster_name_must_be_a_valid_name_and_label() {
-        for name in ["a", "member-1", "eu.west-1", &"a".repeat(63)] {
-            assert!(cluster_name(name).is_ok(), "{name}");
-        }
-        for name in [
-            "",
-            "A",
-            "-a",
-            "a-",
-            "a..b",
-            ".a",
-            "a_b",
-            "a b",
-            "é",
-            &"a".repeat(64),
-        ] {
-            assert!(cluster_name(name).is_err(), "{name:?}");
-        }
-    }
 }

@@ -21,7 +21,6 @@ mod preflight;
 
 use std::path::PathBuf;
 
-use clap::builder::NonEmptyStringValueParser;
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::ServiceAccount;
 use kube::ResourceExt;
@@ -29,7 +28,7 @@ use kube::core::ApiResource;
 use serde_json::Value;
 use windlass_api::labels;
 use windlass_api::member::MemberCluster;
-use windlass_api::names::{self, AGENT, AGENTS_NAMESPACE, HUB_NAMESPACE};
+use windlass_api::names::{AGENT, AGENTS_NAMESPACE, HUB_NAMESPACE};
 use windlass_client::kubernetes::update;
 use windlass_client::stdio::{self, print_line};
 use windlass_client::{Failure, suggest};
@@ -47,98 +46,29 @@ use self::kubefleet::KubeFleetAgents;
 use self::manifests::Agent;
 use super::claim::{Joining, Verbosity};
 use super::identity::{Access, Candidate};
-use super::{Args, address, apply, marks, register};
-use crate::exit::Exit;
-use crate::flags::connection::MemberConnection;
+use super::{JoinOptions, apply, marks, register};
 use crate::fleet;
 
-/// The longest name for which `fleet-member-NAME` is a valid namespace.
-const NAME_LIMIT: usize = 50;
 /// The ServiceAccount that every namespace has. It can't be revoked, so no agent may use it.
 pub const DEFAULT_ACCOUNT: &str = "default";
 /// The hub's ServiceAccount in the shipped manifests.
 const HUB_ACCOUNT: &str = "windlass";
 
-#[derive(clap::Args)]
-#[command(next_help_heading = "Options for the agent")]
-pub struct AgentFlags {
-    /// Print the member's manifests instead of applying them, and don't wait. They contain a token. This needs no
-    /// access to the member, and still changes the hub.
-    #[arg(long, conflicts_with = "member_context")]
+/// How to install the agent.
+#[derive(Clone)]
+pub struct AgentInstallOptions {
+    /// Print the member's manifests instead of applying them.
     pub print: bool,
-    /// Image of the agent. Default: the one that the hub runs.
-    #[arg(long, value_parser = image)]
-    pub(super) image: Option<String>,
-    /// Name of a Secret in the member's namespace fleet-system, for pulling the image. You can repeat the flag.
-    #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
-    pub(super) image_pull_secret: Vec<String>,
-    /// URL at which the agent reaches the hub's API server. Default: the one that this flag set earlier, or else the
-    /// one in the hub's kubeconfig.
-    #[arg(long, value_name = "URL", value_parser = address::server)]
-    pub(super) hub_server: Option<String>,
-    /// PEM file with the certificate authority that the agent trusts at that address. Default: the one that this flag
-    /// set earlier, or else the one in the hub's kubeconfig.
-    #[arg(long, value_name = "FILE")]
-    pub(super) hub_certificate_authority: Option<PathBuf>,
+    /// None means the image that the hub runs.
+    pub image: Option<String>,
+    pub image_pull_secret: Vec<String>,
+    /// The URL at which the agent reaches the hub's API server.
+    pub hub_server: Option<String>,
+    /// A PEM file.
+    pub hub_certificate_authority: Option<PathBuf>,
 }
 
-pub(super) fn image(text: &str) -> Result<String, String> {
-    match !text.is_empty() && !text.contains("://") && text.chars().all(|c| c.is_ascii_graphic()) {
-        true => Ok(text.to_owned()),
-        false => Err("use an image such as registry.example.com/windlass:0.1.0".into()),
-    }
-}
-
-impl AgentFlags {
-    /// Fails if one of these flags is given to a command that installs no agent. `needs` says what it requires.
-    pub fn refuse(&self, needs: &str) -> Result<(), Failure> {
-        let flags = [
-            ("print", self.print),
-            ("image", self.image.is_some()),
-            ("image-pull-secret", !self.image_pull_secret.is_empty()),
-            ("hub-server", self.hub_server.is_some()),
-            (
-                "hub-certificate-authority",
-                self.hub_certificate_authority.is_some(),
-            ),
-        ];
-        match flags.iter().find(|(_, is_given)| *is_given) {
-            Some((flag, _)) => Err(Exit::usage(&format!("--{flag} requires {needs}")).into()),
-            None => Ok(()),
-        }
-    }
-
-    /// Checks the arguments of a command that installs the agent.
-    pub fn check(
-        &self,
-        name: &str,
-        member: &MemberConnection,
-        address: &address::AddressFlags,
-    ) -> Result<(), Failure> {
-        let problem = if name.len() > NAME_LIMIT || name.contains('.') {
-            format!(
-                "a cluster with an agent needs a name of at most {NAME_LIMIT} characters without dots, because it gets \
-                 the namespace {} on the hub",
-                names::member_namespace(name)
-            )
-        } else if name == DEFAULT_ACCOUNT {
-            format!(
-                "a cluster with an agent can't have the name {name}, because Kubernetes manages the ServiceAccount \
-                 of that name; choose another name"
-            )
-        } else if address.is_given() {
-            "the hub does not connect to a cluster with an agent, so --server and --certificate-authority have no \
-             effect; to set the hub's address for the agent, use --hub-server and --hub-certificate-authority"
-                .to_owned()
-        } else if !self.print && member.require().is_err() {
-            "choose the member with --member-context or --member-kubeconfig, or print its manifests with --print"
-                .to_owned()
-        } else {
-            return Ok(());
-        };
-        Err(Exit::usage(&problem).into())
-    }
-
+impl AgentInstallOptions {
     /// Prints a line. With `--print`, the standard output has only the manifests.
     pub fn printer(&self) -> fn(&str) {
         match self.print {
@@ -157,7 +87,7 @@ pub struct Request<'a> {
     pub known: Option<&'a MemberCluster>,
     /// None with `--print`.
     pub member: Option<Access<'a>>,
-    pub flags: &'a AgentFlags,
+    pub agent: &'a AgentInstallOptions,
     pub short_lived_token: Option<bool>,
     pub rights: &'a str,
     pub take_over: bool,
@@ -168,7 +98,7 @@ pub struct Request<'a> {
 impl Request<'_> {
     /// Prints a line, even with `--quiet`.
     fn print(&self, line: &str) {
-        self.flags.printer()(line);
+        self.agent.printer()(line);
     }
 
     fn report_step(&self, line: &str) {
@@ -215,7 +145,7 @@ impl<'a> Setup<'a> {
         preflight::check(&request, member, &rules).await?;
         let hub_uid = fleet::hub_uid(hub).await?;
         let account = hub_account::read(hub, name).await?;
-        let address = HubAddress::resolve(request.flags, request.hub_files, account.as_ref())?;
+        let address = HubAddress::resolve(request.agent, request.hub_files, account.as_ref())?;
         let target = match candidate {
             Some(candidate) => {
                 Some(CheckedMember::check(&request, candidate, &hub_uid, &address).await?)
@@ -224,7 +154,7 @@ impl<'a> Setup<'a> {
         };
         let pod = hub_pod(hub).await;
         let text = |path| pod.pointer(path).and_then(Value::as_str).map(str::to_owned);
-        let image = request.flags.image.clone().or_else(|| hub_image(&pod));
+        let image = request.agent.image.clone().or_else(|| hub_image(&pod));
         let setup = Self {
             image: image.unwrap_or_else(|| default_image(&request)),
             hub_account: text("/serviceAccountName").unwrap_or_else(|| HUB_ACCOUNT.to_owned()),
@@ -353,7 +283,7 @@ impl<'a> Setup<'a> {
             kubeconfig: &kubeconfig,
             rules: &self.rules,
             image: &self.image,
-            pull_secrets: &self.request.flags.image_pull_secret,
+            pull_secrets: &self.request.agent.image_pull_secret,
         };
         match &self.target {
             Some(target) => target.install(&self.request, &agent).await?,
@@ -488,13 +418,13 @@ fn default_image(request: &Request<'_>) -> String {
 }
 
 /// Runs `join --pull`.
-pub(super) async fn join(args: &Args, request: Request<'_>) -> Result<(), Failure> {
+pub(super) async fn join(options: &JoinOptions, request: Request<'_>) -> Result<(), Failure> {
     let Request {
         hub, name, known, ..
     } = request;
     known.map_or(Ok(()), refuse_other_mode)?;
     let mut setup = Setup::check(request).await?;
-    let former = register::former(hub, args, known, setup.uid()).await?;
+    let former = register::former(hub, options, known, setup.uid()).await?;
     let identity = account::identity(name);
     let is_takeover = known.is_some_and(|known| !account::is_identity_of(known));
     setup.revoke_other_cluster().await?;
@@ -504,9 +434,9 @@ pub(super) async fn join(args: &Args, request: Request<'_>) -> Result<(), Failur
             cluster.spec.identity = identity.clone();
         }
         let period = &mut cluster.spec.heartbeat_period_seconds;
-        *period = args.heartbeat_period_seconds.or(*period);
+        *period = options.heartbeat_period_seconds.or(*period);
     };
-    register::register_agent(hub, args, former.as_ref(), edit).await?;
+    register::register_agent(hub, options, former.as_ref(), edit).await?;
     if let Some(former) = former {
         setup.request.report_step(&marks::restored(name, &former));
     }
@@ -528,7 +458,7 @@ pub(super) async fn join(args: &Args, request: Request<'_>) -> Result<(), Failur
     if setup.replaces() && known.is_some() {
         setup.request.print(&installed::replaced(name));
     }
-    let Some(target) = setup.target.as_ref().filter(|_| !args.no_wait) else {
+    let Some(target) = setup.target.as_ref().filter(|_| !options.no_wait) else {
         setup.request.report_step(&format!(
             "hub: MemberCluster {name} is in place; it joins when its agent runs. Watch it with: kubectl get \
              membercluster {name}{}",
@@ -539,7 +469,7 @@ pub(super) async fn join(args: &Args, request: Request<'_>) -> Result<(), Failur
     let (member, had_agent) = (&target.candidate.member, target.earlier.is_some());
     let server = &setup.address.endpoint.server;
     arrival
-        .wait(&setup.request, member, had_agent, server, args.timeout)
+        .wait(&setup.request, member, had_agent, server, options.timeout)
         .await?;
     if setup.is_short_lived() {
         hub_account::revoke_lasting_token(&setup.request).await?;

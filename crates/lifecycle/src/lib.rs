@@ -1,0 +1,20 @@
+//! The life cycle of member clusters. Only the `windlass` binary uses this crate, so nothing here is public API.
+//!
+//! The binary has the flags, the prompts and the output formats. Functions here take plain options, and print their
+//! progress through `windlass_client::stdio`.
+//!
+//! | module | what it does |
+//! |---|---|
+//! | `join` | gives the hub credentials on a cluster, or installs an agent there |
+//! | `migrate` | changes a cluster between push mode and pull mode |
+//! | `taint` | cordons and uncordons a cluster |
+//! | `fleet` | reads and edits MemberClusters, for the other modules |
+
+#[doc(hidden)]
+pub mod fleet;
+#[doc(hidden)]
+pub mod join;
+#[doc(hidden)]
+pub mod migrate;
+#[doc(hidden)]
+pub mod taint;
