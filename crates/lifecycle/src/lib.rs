@@ -6,6 +6,7 @@
 //! | module | what it does |
 //! |---|---|
 //! | `join` | gives the hub credentials on a cluster, or installs an agent there |
+//! | `leave` | removes a cluster from the fleet |
 //! | `migrate` | changes a cluster between push mode and pull mode |
 //! | `taint` | cordons and uncordons a cluster |
 //! | `fleet` | reads and edits MemberClusters, for the other modules |
@@ -14,6 +15,8 @@
 pub mod fleet;
 #[doc(hidden)]
 pub mod join;
+#[doc(hidden)]
+pub mod leave;
 #[doc(hidden)]
 pub mod migrate;
 #[doc(hidden)]
