@@ -9,8 +9,11 @@
 //! | `leave` | removes a cluster from the fleet |
 //! | `migrate` | changes a cluster between push mode and pull mode |
 //! | `taint` | cordons and uncordons a cluster |
+//! | `drain` | evicts the placements of a cluster |
 //! | `fleet` | reads and edits MemberClusters, for the other modules |
 
+#[doc(hidden)]
+pub mod drain;
 #[doc(hidden)]
 pub mod fleet;
 #[doc(hidden)]

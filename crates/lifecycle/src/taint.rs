@@ -1,15 +1,19 @@
 //! The taint that `cordon` and `drain` set, and `uncordon` removes.
 
-use windlass_api::labels;
+use kube::{Api, ResourceExt};
+use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::member::{MemberCluster, Taint};
 use windlass_api::placement::TaintEffect;
-use windlass_client::Failure;
+use windlass_api::{labels, text};
 use windlass_client::kubernetes::{Context, update};
 use windlass_client::stdio::print_line;
+use windlass_client::{Failure, api_failure, objects, suggest};
 use windlass_cluster::Writer;
+use windlass_cluster::cache::once;
+use windlass_rollout::is_over;
 
 /// The taint of a cluster that is cordoned.
-pub fn cordon_taint() -> Taint {
+pub(crate) fn cordon_taint() -> Taint {
     Taint {
         key: labels::CORDON_KEY.to_owned(),
         value: Some(labels::CORDON_VALUE.to_owned()),
@@ -39,5 +43,60 @@ pub async fn cordon(hub: &Writer, name: &str, action: &str) -> Result<(), Failur
         labels::CORDON_KEY,
         labels::CORDON_VALUE
     ));
+    Ok(())
+}
+
+/// Removes the taint, and names the evictions from the cluster that still wait.
+pub async fn uncordon(hub: &Writer, name: &str) -> Result<(), Failure> {
+    let clear = |cluster: &mut MemberCluster| {
+        let taints = cluster.spec.taints.get_or_insert_default();
+        let before = taints.len();
+        taints.retain(|has| *has != cordon_taint());
+        let is_less = taints.len() < before;
+        if taints.is_empty() {
+            cluster.spec.taints = None;
+        }
+        is_less
+    };
+    update::change(hub, None, name, clear)
+        .await
+        .context("removing the taint from the MemberCluster")?
+        .ok_or_else(|| format!("{name} is not in the fleet"))?;
+    print_line(&format!(
+        "{name} is not cordoned and accepts placements. Evicted placements return only if they select every cluster \
+         or need more clusters than they have"
+    ));
+    let api: Api<Eviction> = Api::all(hub.client().clone());
+    let all = match once::list(&api, None).await {
+        Ok(all) => all,
+        // The command still succeeds, because the taint is already removed.
+        Err(error) => {
+            let why = api_failure("listing evictions", &error);
+            print_line(&format!(
+                "Can't check whether evictions from it still wait: {why}"
+            ));
+            return Ok(());
+        }
+    };
+    objects::warn_unreadable(&all.unreadable);
+    let waiting: Vec<String> = all
+        .objects
+        .iter()
+        .filter(|eviction| eviction.spec.cluster_name == name && !is_over(eviction))
+        .map(ResourceExt::name_any)
+        .collect();
+    if !waiting.is_empty() {
+        print_line(&format!(
+            "{} from it still {}:\n  kubectl delete crpe {}{}",
+            text::count(waiting.len(), "eviction"),
+            text::agree(
+                waiting.len(),
+                "waits, and will run once it is allowed; to cancel it",
+                "wait, and will run once they are allowed; to cancel them"
+            ),
+            waiting.join(" "),
+            suggest::flags()
+        ));
+    }
     Ok(())
 }

@@ -19,7 +19,7 @@ use windlass_scheduler::tolerates;
 use windlass_status::defaults::placement_type;
 use windlass_views::table::line;
 
-use super::Args;
+use super::DrainOptions;
 
 #[derive(Debug, Default)]
 pub struct Survey {
@@ -124,10 +124,10 @@ impl Remaining {
     }
 
     /// Whether the drain succeeds although this placement remains.
-    pub fn is_ignored(&self, args: &Args) -> bool {
+    pub fn is_ignored(&self, options: &DrainOptions) -> bool {
         match self.why {
-            Reason::Fixed => args.ignore_fixed,
-            Reason::Namespaced => args.ignore_namespaced,
+            Reason::Fixed => options.ignore_fixed,
+            Reason::Namespaced => options.ignore_namespaced,
             Reason::NotDeployed | Reason::Retains(_) => true,
             Reason::ToleratesEverywhere
             | Reason::Returned
@@ -275,7 +275,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use windlass_lifecycle::taint::cordon_taint;
+    use crate::taint::cordon_taint;
 
     fn binding(deleting: bool) -> Binding {
         let mut binding: Binding = serde_json::from_value(json!({
