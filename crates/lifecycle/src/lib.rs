@@ -10,6 +10,8 @@
 //! | `migrate` | changes a cluster between push mode and pull mode |
 //! | `taint` | cordons and uncordons a cluster |
 //! | `drain` | evicts the placements of a cluster |
+//! | `recover` | compares and accepts versions that clusters keep and the hub does not know |
+//! | `restore` | brings objects back from a cluster to the hub, for `recover` and `orphans` |
 //! | `fleet` | reads and edits MemberClusters, for the other modules |
 
 #[doc(hidden)]
@@ -22,5 +24,9 @@ pub mod join;
 pub mod leave;
 #[doc(hidden)]
 pub mod migrate;
+#[doc(hidden)]
+pub mod recover;
+#[doc(hidden)]
+pub mod restore;
 #[doc(hidden)]
 pub mod taint;

@@ -7,7 +7,6 @@ mod exit;
 mod flags;
 mod plans;
 mod ready;
-mod restore;
 mod serve;
 mod simulated;
 mod terminal;

@@ -18,12 +18,12 @@ use windlass_client::{Failure, suggest};
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
+use windlass_lifecycle::restore::settle::{KeptRecord, settle};
+use windlass_lifecycle::restore::{self, Object, refused};
 use windlass_render::revision::Record;
 
 use super::find::{Orphan, find};
 use super::{FIELD_MANAGER, Which};
-use crate::restore::settle::{KeptRecord, settle};
-use crate::restore::{self, Object, refused};
 
 pub async fn run(which: &Which, filter: ApiFilter) -> Result<(), Failure> {
     let hub = which.connection.writer(FIELD_MANAGER).await?;

@@ -18,6 +18,7 @@ use windlass_cluster::cache::once;
 use windlass_cluster::{Unreadable, Writer, clock};
 use windlass_lifecycle::fleet::hub_uid;
 use windlass_lifecycle::join::pull::installed::AgentOwner;
+use windlass_lifecycle::restore;
 use windlass_member::claim;
 use windlass_plan::works::agent::AgentKind;
 use windlass_plan::works::names::placements_of;
@@ -25,7 +26,6 @@ use windlass_render::revision::text_of;
 
 use super::FIELD_MANAGER;
 use super::ownership::{self, claimed_by_another};
-use crate::restore;
 
 /// How many clusters to query concurrently.
 const CONCURRENCY: usize = 16;

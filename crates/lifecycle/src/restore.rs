@@ -18,9 +18,7 @@ use windlass_plan::selection::authored;
 use windlass_render::manifest::{Manifest, ManifestId};
 
 pub use self::check::check;
-
 pub use self::read::{objects, read};
-
 pub use self::write::write;
 
 /// An object as the hub had it.

@@ -162,7 +162,7 @@ fn list(found: &Differences) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::commands::recover::compare::Changed;
+    use crate::recover::compare::Changed;
     use crate::restore::kept::tests::kept;
 
     #[test]
