@@ -11,6 +11,7 @@
 //! | `taint` | cordons and uncordons a cluster |
 //! | `drain` | evicts the placements of a cluster |
 //! | `recover` | compares and accepts versions that clusters keep and the hub does not know |
+//! | `orphans` | finds, adopts and deletes objects that no placement owns |
 //! | `restore` | brings objects back from a cluster to the hub, for `recover` and `orphans` |
 //! | `fleet` | reads and edits MemberClusters, for the other modules |
 
@@ -25,8 +26,9 @@ pub mod leave;
 #[doc(hidden)]
 pub mod migrate;
 #[doc(hidden)]
-pub mod recover;
+pub mod orphans;
 #[doc(hidden)]
-pub mod restore;
+pub mod recover;
+mod restore;
 #[doc(hidden)]
 pub mod taint;

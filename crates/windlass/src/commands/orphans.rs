@@ -1,33 +1,28 @@
 //! `windlass orphans`: lists, deletes or adopts objects on member clusters that no placement owns, for example after
 //! the hub was restored from a backup.
 
-mod adopt;
-mod agent;
-mod delete;
-mod find;
-mod heirs;
-mod ownership;
-
+use std::io::{BufRead, IsTerminal};
 use std::sync::Arc;
 use std::time::Duration;
 
 use serde::Serialize;
 use windlass_api::Time;
-use windlass_client::member_clusters::Members;
+use windlass_client::member_credentials::Credentials;
+use windlass_client::stdio::print_line;
 use windlass_client::{Failure, suggest};
-use windlass_cluster::{Writer, clock};
+use windlass_cluster::clock;
+use windlass_lifecycle::orphans::{
+    COMMAND, FIELD_MANAGER, Orphan, OrphanOptions, OrphanSearch, StaleBinding, Unchecked, adopt,
+    delete, find, members,
+};
 use windlass_views::naming::fleet_name;
 use windlass_views::table::{age, cells, line, table};
 
-use self::find::{Orphan, OrphanSearch, StaleBinding, Unchecked, find};
 use crate::flags::connection::Connection;
 use crate::flags::members::MemberAccess;
 use crate::flags::selection::SelectionFlags;
 use crate::flags::values;
 use crate::terminal::output::Output;
-
-const FIELD_MANAGER: &str = "windlass-orphans";
-const COMMAND: &str = "windlass orphans";
 
 #[derive(clap::Args)]
 #[command(
@@ -99,77 +94,46 @@ struct Which {
 }
 
 impl Which {
-    /// Reads the member clusters, and requires credentials for the chosen one. `action` is the subcommand.
-    async fn members(&self, hub: &Writer, action: &str) -> Result<Arc<Members>, Failure> {
-        let (name, cluster) = (&self.name, self.cluster.as_str());
-        let command = format!(
-            "{COMMAND} {action} {name} --cluster {cluster}{}",
-            suggest::flags()
-        );
-        members(
-            hub,
-            &self.connection,
-            &self.members,
-            Some(cluster),
-            &command,
-        )
-        .await
+    fn options(&self) -> OrphanOptions {
+        OrphanOptions {
+            name: self.name.clone(),
+            cluster: self.cluster.clone(),
+            timeout: self.timeout,
+            member_flags: self.members.flags(),
+        }
     }
 
-    /// Finds the chosen orphan in the results for its cluster.
-    ///
-    /// # Errors
-    /// The orphan does not exist, the cluster could not be checked, or an unreadable object may own the same objects.
-    fn among<'a>(&self, found: &'a OrphanSearch) -> Result<&'a Orphan, Failure> {
-        if let Some(unasked) = found
-            .unasked
-            .iter()
-            .find(|unasked| unasked.cluster == self.cluster)
-        {
-            return Err(unasked.error.clone().into());
-        }
-        if let Some(unreadable) = found.unreadable.first() {
-            return Err(format!(
-                "{}; it may own the same objects, so nothing was changed",
-                line(unreadable)
-            )
-            .into());
-        }
-        let is_match =
-            |orphan: &&Orphan| orphan.cluster == self.cluster && orphan.name == self.name;
-        found.orphans.iter().find(is_match).ok_or_else(|| {
-            format!(
-                "cluster {} has no orphan {}: the AppliedWork does not exist, or it belongs to a binding on the hub; \
-                 to list orphans: windlass orphans --cluster {0}{}{}",
-                self.cluster, self.name, self.members.flags(), suggest::flags()
-            )
-            .into()
-        })
-    }
-}
-
-/// Reads the member clusters. If the command is about one cluster, it must be readable, or the error repeats `command`.
-async fn members(
-    hub: &Writer,
-    connection: &Connection,
-    access: &MemberAccess,
-    cluster: Option<&str>,
-    command: &str,
-) -> Result<Arc<Members>, Failure> {
-    let own = access.credentials(&connection.files(), cluster)?;
-    let members = Members::of(hub.client()).await?.with(own).await?;
-    match cluster.filter(|it| members.has_windlass_agent(it) && members.lacks_credentials(it)) {
-        Some(cluster) => Err(members.ask_for_credentials(&[cluster], command).into()),
-        None => Ok(Arc::new(members)),
+    fn credentials(&self) -> Result<Credentials, Failure> {
+        self.members
+            .credentials(&self.connection.files(), Some(&self.cluster))
     }
 }
 
 pub async fn run(args: Args) -> Result<(), Failure> {
     match args.command {
         None => list(args.list).await,
-        Some(Command::Delete { which, yes }) => delete::run(&which, yes).await,
-        Some(Command::Adopt { which, selection }) => adopt::run(&which, selection.filter()?).await,
+        Some(Command::Delete { which, yes }) => {
+            let hub = which.connection.writer(FIELD_MANAGER).await?;
+            let confirm = (!yes).then_some(confirm as delete::ConfirmDeletion);
+            delete::run(&hub, which.credentials()?, &which.options(), confirm).await
+        }
+        Some(Command::Adopt { which, selection }) => {
+            let filter = selection.filter()?;
+            let hub = which.connection.writer(FIELD_MANAGER).await?;
+            adopt::run(&hub, which.credentials()?, &which.options(), filter).await
+        }
     }
+}
+
+fn confirm() -> Result<bool, Failure> {
+    let input = std::io::stdin();
+    if !input.is_terminal() {
+        return Err("nothing was changed; without a terminal, confirm with --yes".into());
+    }
+    print_line("Continue? (yes/no)");
+    let mut answer = String::new();
+    input.lock().read_line(&mut answer)?;
+    Ok(matches!(answer.trim(), "y" | "yes"))
 }
 
 /// The list of orphans in JSON or YAML output.
@@ -212,7 +176,8 @@ async fn list(args: List) -> Result<(), Failure> {
     let only = args.cluster.as_deref();
     let command = |cluster: &str| format!("{COMMAND} --cluster {cluster}{}", suggest::flags());
     let retry = command(only.unwrap_or_default());
-    let members = members(&hub, &args.connection, &args.members, only, &retry).await?;
+    let own = args.members.credentials(&args.connection.files(), only)?;
+    let members = members(&hub, own, only, &retry).await?;
     let found = find(&hub, Arc::clone(&members), only).await?;
     let lacking: Vec<&str> = found.without_credentials.iter().map(|it| &**it).collect();
     let mut text = text(&found);
@@ -252,25 +217,23 @@ impl<'a> BindingView<'a> {
     }
 }
 
-impl StaleBinding {
-    fn explain(&self) -> String {
-        let Self {
-            kind,
-            binding,
-            cluster,
-            placement,
-        } = self;
-        let within = match binding.namespace.as_str() {
-            "" => String::new(),
-            namespace => format!(" -n {namespace}"),
-        };
-        format!(
-            "placement {placement} does not exist, and cluster {cluster} has none of its objects; to delete its \
-             binding: kubectl delete {kind} {}{within}{}\n",
-            binding.name,
-            suggest::flags()
-        )
-    }
+fn explain(idle: &StaleBinding) -> String {
+    let StaleBinding {
+        kind,
+        binding,
+        cluster,
+        placement,
+    } = idle;
+    let within = match binding.namespace.as_str() {
+        "" => String::new(),
+        namespace => format!(" -n {namespace}"),
+    };
+    format!(
+        "placement {placement} does not exist, and cluster {cluster} has none of its objects; to delete its \
+         binding: kubectl delete {kind} {}{within}{}\n",
+        binding.name,
+        suggest::flags()
+    )
 }
 
 impl<'a> View<'a> {
@@ -317,7 +280,7 @@ fn text(found: &OrphanSearch) -> String {
         text += &table(&rows);
     }
     for idle in &found.idle {
-        text += &idle.explain();
+        text += &explain(idle);
     }
     for Unchecked { cluster, error } in &found.unasked {
         text += &format!("checking {cluster} failed: {}\n", line(error));

@@ -1,6 +1,5 @@
 //! Deletes an orphan's objects from its cluster, by the same rules as when the hub removes a placement.
 
-use std::io::{BufRead, IsTerminal};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,6 +9,7 @@ use windlass_api::scoped::Binding;
 use windlass_api::work::RemovalMode;
 use windlass_client::kubernetes::placement_selector;
 use windlass_client::member_clusters::{Use, unanswered};
+use windlass_client::member_credentials::Credentials;
 use windlass_client::objects::list;
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, api_failure};
@@ -20,36 +20,46 @@ use windlass_member::{Member, MemberOptions, Removal, RemovalAction, RemovalPrev
 
 use super::find::{Orphan, find};
 use super::heirs::Successors;
-use super::{FIELD_MANAGER, Which, agent};
+use super::{OrphanOptions, agent};
 
 /// The maximum number of concurrent requests.
 const CONCURRENCY: usize = 8;
 /// How long to wait before checking again if no event arrives.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-pub async fn run(which: &Which, yes: bool) -> Result<(), Failure> {
-    let hub = which.connection.writer(FIELD_MANAGER).await?;
-    let command = if yes { "delete --yes" } else { "delete" };
-    let members = which.members(&hub, command).await?;
-    let found = find(&hub, Arc::clone(&members), Some(&which.cluster)).await?;
+/// Asks the user whether to go on.
+pub type ConfirmDeletion = fn() -> Result<bool, Failure>;
+
+/// Prints a preview, and deletes the objects unless `confirm` declines.
+pub async fn run(
+    hub: &Writer,
+    own: Credentials,
+    which: &OrphanOptions,
+    confirm: Option<ConfirmDeletion>,
+) -> Result<(), Failure> {
+    let command = confirm.map_or("delete --yes", |_| "delete");
+    let members = which.members(hub, own, command).await?;
+    let found = find(hub, Arc::clone(&members), Some(&which.cluster)).await?;
     let orphan = which.among(&found)?;
     let client = members.connect(&orphan.cluster, Use::Write).await?;
     let heirs = Successors::read(hub.client(), orphan).await?;
     print_line(&deletion_preview(client.clone(), orphan, &heirs).await?);
-    if !yes && !confirm()? {
+    if let Some(confirm) = confirm
+        && !confirm()?
+    {
         print_line("nothing was changed");
         return Ok(());
     }
     let until = clock::monotonic() + which.timeout;
     if members.has_windlass_agent(&orphan.cluster) {
-        agent::dismiss(&hub, &client, orphan, until).await?;
+        agent::dismiss(hub, &client, orphan, until).await?;
     }
     let changed = Arc::new(Notify::new());
     let member = start_engine(client, orphan, Arc::clone(&changed));
     let result = remove(&member, orphan, &heirs, &changed, until).await;
     member.stop();
     result?;
-    delete_bindings(&hub, orphan).await?;
+    delete_bindings(hub, orphan).await?;
     print_line(&format!(
         "{} was deleted from cluster {}",
         orphan.name, orphan.cluster
@@ -118,17 +128,6 @@ fn describe(object: &RemovalPreview) -> String {
         RemovalAction::Skip(why) => format!("keep     {id}: {why}"),
         RemovalAction::Gone => format!("gone     {id}"),
     }
-}
-
-fn confirm() -> Result<bool, Failure> {
-    let input = std::io::stdin();
-    if !input.is_terminal() {
-        return Err("nothing was changed; without a terminal, confirm with --yes".into());
-    }
-    print_line("Continue? (yes/no)");
-    let mut answer = String::new();
-    input.lock().read_line(&mut answer)?;
-    Ok(matches!(answer.trim(), "y" | "yes"))
 }
 
 async fn remove(

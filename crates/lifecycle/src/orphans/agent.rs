@@ -12,10 +12,10 @@ use windlass_client::stdio::print_line;
 use windlass_client::{Failure, suggest};
 use windlass_cluster::Writer;
 use windlass_cluster::clock::{self, Instant};
-use windlass_lifecycle::restore::works;
 
 use super::FIELD_MANAGER;
 use super::find::Orphan;
+use crate::restore::works;
 
 /// The time between two checks. An agent that is connected needs one at most.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);

@@ -12,7 +12,6 @@ use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_client::objects::list;
 use windlass_client::{Failure, api_failure};
 use windlass_hub::ApiFilter;
-use windlass_lifecycle::restore::snapshots::{content, groups};
 use windlass_member::Parent;
 use windlass_member::demand::{Assessment, Demand};
 use windlass_member::inventory::id_of;
@@ -27,6 +26,7 @@ use windlass_render::manifest::ManifestId;
 use windlass_status::defaults::EffectiveApply;
 
 use super::find::Orphan;
+use crate::restore::snapshots::{content, groups};
 
 pub struct Successors {
     /// The placement that the orphan belonged to.

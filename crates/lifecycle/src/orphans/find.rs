@@ -16,9 +16,6 @@ use windlass_client::member_clusters::{Members, Use, unanswered};
 use windlass_client::{Failure, objects};
 use windlass_cluster::cache::once;
 use windlass_cluster::{Unreadable, Writer, clock};
-use windlass_lifecycle::fleet::hub_uid;
-use windlass_lifecycle::join::pull::installed::AgentOwner;
-use windlass_lifecycle::restore;
 use windlass_member::claim;
 use windlass_plan::works::agent::AgentKind;
 use windlass_plan::works::names::placements_of;
@@ -26,6 +23,9 @@ use windlass_render::revision::text_of;
 
 use super::FIELD_MANAGER;
 use super::ownership::{self, claimed_by_another};
+use crate::fleet::hub_uid;
+use crate::join::pull::installed::AgentOwner;
+use crate::restore;
 
 /// How many clusters to query concurrently.
 const CONCURRENCY: usize = 16;

@@ -13,28 +13,33 @@ use windlass_api::scoped::Placement;
 use windlass_api::text::some_of;
 use windlass_client::kubernetes::Context;
 use windlass_client::member_clusters::Use;
+use windlass_client::member_credentials::Credentials;
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, suggest};
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
-use windlass_lifecycle::restore::settle::{KeptRecord, settle};
-use windlass_lifecycle::restore::{self, Object, refused};
 use windlass_render::revision::Record;
 
+use super::OrphanOptions;
 use super::find::{Orphan, find};
-use super::{FIELD_MANAGER, Which};
+use crate::restore::settle::{KeptRecord, settle};
+use crate::restore::{self, Object, refused};
 
-pub async fn run(which: &Which, filter: ApiFilter) -> Result<(), Failure> {
-    let hub = which.connection.writer(FIELD_MANAGER).await?;
-    let members = which.members(&hub, "adopt").await?;
-    let found = find(&hub, Arc::clone(&members), None).await?;
+pub async fn run(
+    hub: &Writer,
+    own: Credentials,
+    which: &OrphanOptions,
+    filter: ApiFilter,
+) -> Result<(), Failure> {
+    let members = which.members(hub, own, "adopt").await?;
+    let found = find(hub, Arc::clone(&members), None).await?;
     let orphan = which.among(&found)?;
     let key = orphan
         .placement
         .as_ref()
         .ok_or_else(|| format!("AppliedWork {} does not name its placement", orphan.name))?;
-    require_new(&hub, key, &orphan.cluster).await?;
+    require_new(hub, key, &orphan.cluster).await?;
     let client = members.connect(&orphan.cluster, Use::Read).await?;
     let objects = restore::read(&orphan.cluster, &client, &orphan.work).await;
     let objects = objects.map_err(|problems| refused(&problems))?;
@@ -57,7 +62,7 @@ pub async fn run(which: &Which, filter: ApiFilter) -> Result<(), Failure> {
     )
     .await
     .map_err(|problems| refused(&problems))?;
-    restore::write(&hub, &objects).await?;
+    restore::write(hub, &objects).await?;
     let created = hub.create(&placement).await;
     created.context(&format!("creating placement {key}"))?;
     print_line(&format!(
@@ -72,7 +77,7 @@ pub async fn run(which: &Which, filter: ApiFilter) -> Result<(), Failure> {
         })
         .collect();
     let until = clock::monotonic() + which.timeout;
-    settle(&hub, key, &records, &objects, &filter, until).await?;
+    settle(hub, key, &records, &objects, &filter, until).await?;
     let names = |of: &[&Orphan]| -> String {
         let names: Vec<&str> = of.iter().map(|orphan| orphan.cluster.as_str()).collect();
         names.join(", ")
