@@ -10,11 +10,14 @@
 //! | `migrate` | changes a cluster between push mode and pull mode |
 //! | `taint` | cordons and uncordons a cluster |
 //! | `drain` | evicts the placements of a cluster |
+//! | `discover` | joins the clusters of an inventory, once or as a controller |
 //! | `recover` | compares and accepts versions that clusters keep and the hub does not know |
 //! | `orphans` | finds, adopts and deletes objects that no placement owns |
 //! | `restore` | brings objects back from a cluster to the hub, for `recover` and `orphans` |
 //! | `fleet` | reads and edits MemberClusters, for the other modules |
 
+#[doc(hidden)]
+pub mod discover;
 #[doc(hidden)]
 pub mod drain;
 #[doc(hidden)]

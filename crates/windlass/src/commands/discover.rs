@@ -1,50 +1,18 @@
 //! `windlass discover`: joins the clusters that Cluster API, Argo CD, ClusterProfiles or a kubeconfig list.
-//!
-//! | module | what it does |
-//! |---|---|
-//! | `cluster_api`, `argo_cd`, `cluster_profile`, `name` | turn an inventory's objects into a `source`; pure |
-//! | `decide` | the next step for a source; pure |
-//! | `origin`, `hub` | the requests to the inventory, and to the hub |
-//! | `access`, `cloud` | choose the credentials for a source, and connect |
-//! | `address` | follows a changed address |
-//! | `settle` | carries out the steps |
-//! | `once` | the import from the command line |
-//! | `inventory`, `report`, `watch` | the long-running process |
-
-mod access;
-mod address;
-mod argo_cd;
-mod cloud;
-mod cluster_api;
-mod cluster_profile;
-mod decide;
-#[cfg(test)]
-mod decide_test;
-mod hub;
-mod inventory;
-mod legacy;
-mod name;
-mod once;
-mod origin;
-mod outcome;
-mod report;
-mod settings;
-mod settle;
-mod source;
-mod watch;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use clap::builder::NonEmptyStringValueParser;
-use windlass_api::names;
+use windlass_api::{names, text};
 use windlass_client::Failure;
 use windlass_cluster::kubeconfig::Files;
+use windlass_lifecycle::discover::once::{self, SourceRow};
+use windlass_lifecycle::discover::{
+    CopiedValue, Keys, Mode, Settings, SourceKind, SourceState, watch,
+};
+use windlass_views::table;
 
-use self::access::Keys;
-use self::origin::Origin;
-use self::settings::{CopiedValue, Mode, Settings};
-use self::source::SourceKind;
 use crate::exit::Exit;
 use crate::flags::connection;
 use crate::flags::join::marks;
@@ -65,7 +33,7 @@ pub struct Args {
     patterns: Vec<String>,
     /// Where the clusters are listed.
     #[arg(long)]
-    from: SourceKind,
+    from: SourceFlag,
     /// Namespaces of the sources. Repeat the flag, or separate them with commas. Default for Argo CD:
     /// argocd.
     #[arg(long = "namespace", short, value_name = "NAMESPACE", value_delimiter = ',', value_parser = namespace)]
@@ -114,6 +82,19 @@ pub struct Args {
     join: Flags,
 }
 
+/// Where clusters are listed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+enum SourceFlag {
+    /// The Clusters of Cluster API.
+    ClusterApi,
+    /// The cluster Secrets of Argo CD.
+    ArgoCd,
+    /// The ClusterProfiles of SIG Multicluster.
+    ClusterProfile,
+    /// The contexts of a kubeconfig. Needs --once.
+    Kubeconfig,
+}
+
 fn copied_value(text: &str) -> Result<CopiedValue, String> {
     let (key, annotation) = text.split_once('=').unwrap_or((text, text));
     Ok(CopiedValue {
@@ -150,14 +131,14 @@ impl Args {
             || self.selector.is_some()
             || self.source_context.is_some();
         let problem = match self.from {
-            SourceKind::ClusterApi if self.namespaces.is_empty() => {
+            SourceFlag::ClusterApi if self.namespaces.is_empty() => {
                 "--from cluster-api needs the namespaces of the Clusters in --namespace"
             }
-            SourceKind::ClusterProfile if self.namespaces.is_empty() => {
+            SourceFlag::ClusterProfile if self.namespaces.is_empty() => {
                 "--from cluster-profile needs the namespaces of the ClusterProfiles in --namespace"
             }
-            SourceKind::Kubeconfig if !self.once => "--from kubeconfig needs --once",
-            SourceKind::Kubeconfig if has_object_flags => {
+            SourceFlag::Kubeconfig if !self.once => "--from kubeconfig needs --once",
+            SourceFlag::Kubeconfig if has_object_flags => {
                 "--namespace, --selector, --copy-label, --copy-value and --source-context don't apply to a kubeconfig; choose \
                  contexts by giving their names as arguments, and set labels with --label"
             }
@@ -171,12 +152,18 @@ impl Args {
 
     fn settings(&self) -> Settings {
         let mut namespaces: BTreeSet<String> = self.namespaces.iter().cloned().collect();
-        if namespaces.is_empty() && self.from == SourceKind::ArgoCd {
+        if namespaces.is_empty() && self.from == SourceFlag::ArgoCd {
             namespaces.insert("argocd".to_owned());
         }
+        let kind = match self.from {
+            SourceFlag::ClusterApi => SourceKind::ClusterApi,
+            SourceFlag::ArgoCd => SourceKind::ArgoCd,
+            SourceFlag::ClusterProfile => SourceKind::ClusterProfile,
+            SourceFlag::Kubeconfig => SourceKind::Kubeconfig,
+        };
         Settings {
-            id: self.id.as_deref().unwrap_or(self.from.as_str()).to_owned(),
-            kind: self.from,
+            id: self.id.as_deref().unwrap_or(kind.as_str()).to_owned(),
+            kind,
             mode: match (self.once, self.dry_run) {
                 (false, _) => Mode::Watch,
                 (true, false) => Mode::Once,
@@ -211,21 +198,8 @@ pub async fn run(args: Args) -> Result<(), Failure> {
             .flatten(),
     };
     if args.once {
-        let config = origin::read(&source.unwrap_or_else(|| args.join.hub_files()))?;
-        let origin = match args.from {
-            SourceKind::Kubeconfig => Origin::Contexts(Box::new(config)),
-            _ => Origin::Server(windlass_client::connect(config).await?),
-        };
-        let output = args.output.unwrap_or(Output::Table);
-        return Box::pin(once::run(
-            settings,
-            join,
-            origin,
-            keys,
-            &args.patterns,
-            output,
-        ))
-        .await;
+        let rows = Box::pin(once::run(settings, join, source, keys, &args.patterns)).await?;
+        return print(&rows, args.output.unwrap_or(Output::Table));
     }
     log::start(args.log.log_format, &args.log.log_level)?;
     let options = watch::Options {
@@ -235,4 +209,33 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         election: args.election.timing()?,
     };
     Box::pin(watch::run(settings, join, options)).await
+}
+
+fn print(rows: &[SourceRow], output: Output) -> Result<(), Failure> {
+    let mut cells = vec![table::cells(["SOURCE", "NAME", "RESULT", "MESSAGE"])];
+    for row in rows {
+        let name = row.name.as_deref().unwrap_or("-");
+        cells.push(
+            [&row.source, name, row.result, &row.message]
+                .map(table::line)
+                .into(),
+        );
+        for warning in &row.warnings {
+            eprintln!("warning: {}: {warning}", table::line(&row.source));
+        }
+    }
+    let text = match rows {
+        [] => "No clusters found\n".to_owned(),
+        _ => table::table(&cells),
+    };
+    let members = rows.iter().filter(|row| row.state == SourceState::Joined);
+    let names = members.filter_map(|row| row.name.as_ref());
+    let names = names.map(|name| format!("membercluster.cluster.kubernetes-fleet.io/{name}"));
+    output.print(&text, &rows, names)?;
+    let failed: Vec<&SourceRow> = rows.iter().filter(|row| row.state.is_problem()).collect();
+    if failed.is_empty() {
+        return Ok(());
+    }
+    let sources = failed.iter().map(|row| table::line(&row.source));
+    Err(format!("can't import {}", text::some_of(sources, 10)).into())
 }

@@ -11,11 +11,11 @@
 
 use windlass_api::ObjectKey;
 use windlass_api::names::HUB_NAMESPACE;
-use windlass_lifecycle::join::pull::DEFAULT_ACCOUNT;
 
 use super::outcome::{SOURCE_FOUND, SourceOutcome, SourceState};
 use super::settings::{DISCOVERED_FROM, Mode, Settings};
 use super::source::{Phase, Source, SourceKind};
+use crate::join::pull::DEFAULT_ACCOUNT;
 
 /// The longest name for which `fleet-member-NAME` is a valid namespace.
 const LONGEST_WITH_AGENT: usize = 50;

@@ -15,7 +15,7 @@ use super::name;
 use super::outcome::SourceOutcome;
 
 /// Where clusters are listed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SourceKind {
     /// The Clusters of Cluster API.
     ClusterApi,

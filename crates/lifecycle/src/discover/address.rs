@@ -13,13 +13,13 @@ use windlass_api::labels;
 use windlass_cluster::Writer;
 use windlass_cluster::kubeconfig::{current_cluster, is_insecure};
 use windlass_cluster::providers::Providers;
-use windlass_lifecycle::join::address::is_chosen;
-use windlass_lifecycle::join::identity::{stored_kubeconfig, stored_secret};
 use windlass_member::credentials::{self, KUBECONFIG_KEY};
 
 use super::access::Route;
 use super::outcome::{SourceOutcome, SourceState};
 use super::settings::Mode;
+use crate::join::address::is_chosen;
+use crate::join::identity::{stored_kubeconfig, stored_secret};
 
 /// The reason if the hub has got a new address, or would.
 pub const FOLLOWED: &str = "AddressFollowed";

@@ -1,4 +1,4 @@
-//! `--once`: imports the sources that exist now, and prints what became of each.
+//! `--once`: imports the sources that exist now, and returns what became of each.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,47 +8,51 @@ use serde::Serialize;
 use windlass_api::{ObjectKey, text};
 use windlass_client::Failure;
 use windlass_client::kubernetes::{connect, wait};
+use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{CacheSet, clock};
-use windlass_lifecycle::fleet;
-use windlass_lifecycle::join::unattended::UnattendedOptions;
-use windlass_views::table;
 
 use super::access::Keys;
 use super::address::FOLLOWED;
 use super::hub::{Caches, Hub, OnChange};
 use super::name;
-use super::origin::Origin;
+use super::origin::{self, Origin};
 use super::outcome::{SOURCE_FOUND, SourceOutcome, SourceState};
 use super::settings::{FIELD_MANAGER, Mode, Settings};
 use super::settle::{Discoverer, JOINED, LABELS_COPIED, Memory, Settled, Subject, Turns};
-use super::source::{Phase, Source};
-use crate::terminal::output::Output;
+use super::source::{Phase, Source, SourceKind};
+use crate::fleet;
+use crate::join::unattended::UnattendedOptions;
 
 /// How many clusters are contacted at the same time.
 const CONCURRENCY: usize = 32;
 
 #[derive(Serialize)]
-struct SourceRow {
-    source: String,
+pub struct SourceRow {
+    pub source: String,
     /// The name in the fleet.
-    name: Option<String>,
-    result: &'static str,
+    pub name: Option<String>,
+    pub result: &'static str,
     reason: &'static str,
-    message: String,
+    pub message: String,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    warnings: Vec<String>,
+    pub warnings: Vec<String>,
     #[serde(skip)]
-    state: SourceState,
+    pub state: SourceState,
 }
 
+/// `source` is the kubeconfig that the sources come from, unless it is the hub's.
 pub async fn run(
     settings: Settings,
     join: UnattendedOptions,
-    origin: Origin,
+    source: Option<Files>,
     keys: Keys,
     patterns: &[String],
-    output: Output,
-) -> Result<(), Failure> {
+) -> Result<Vec<SourceRow>, Failure> {
+    let config = origin::read(source.as_ref().unwrap_or(&join.hub))?;
+    let origin = match settings.kind {
+        SourceKind::Kubeconfig => Origin::Contexts(Box::new(config)),
+        _ => Origin::Server(windlass_client::connect(config).await?),
+    };
     let caches = CacheSet::default();
     let rows = async {
         let hub = hub(&settings, &join, &caches).await?;
@@ -66,7 +70,7 @@ pub async fn run(
     };
     let rows = rows.await;
     caches.stop();
-    print(&rows?, output)
+    rows
 }
 
 async fn hub(
@@ -245,33 +249,4 @@ fn row(source: &Source, settled: Settled, mode: Mode) -> SourceRow {
         warnings: settled.warnings,
         state,
     }
-}
-
-fn print(rows: &[SourceRow], output: Output) -> Result<(), Failure> {
-    let mut cells = vec![table::cells(["SOURCE", "NAME", "RESULT", "MESSAGE"])];
-    for row in rows {
-        let name = row.name.as_deref().unwrap_or("-");
-        cells.push(
-            [&row.source, name, row.result, &row.message]
-                .map(table::line)
-                .into(),
-        );
-        for warning in &row.warnings {
-            eprintln!("warning: {}: {warning}", table::line(&row.source));
-        }
-    }
-    let text = match rows {
-        [] => "No clusters found\n".to_owned(),
-        _ => table::table(&cells),
-    };
-    let members = rows.iter().filter(|row| row.state == SourceState::Joined);
-    let names = members.filter_map(|row| row.name.as_ref());
-    let names = names.map(|name| format!("membercluster.cluster.kubernetes-fleet.io/{name}"));
-    output.print(&text, &rows, names)?;
-    let failed: Vec<&SourceRow> = rows.iter().filter(|row| row.state.is_problem()).collect();
-    if failed.is_empty() {
-        return Ok(());
-    }
-    let sources = failed.iter().map(|row| table::line(&row.source));
-    Err(format!("can't import {}", text::some_of(sources, 10)).into())
 }

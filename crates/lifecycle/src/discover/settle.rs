@@ -13,7 +13,6 @@ use windlass_api::{ObjectKey, backoff};
 use windlass_client::{Failure, stdio};
 use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self, Instant};
-use windlass_lifecycle::join::unattended::{self, Annotation, Reached, UnattendedOptions};
 
 use super::access::{Keys, Route};
 use super::address::{self, Move};
@@ -23,6 +22,7 @@ use super::origin::Origin;
 use super::outcome::{SourceOutcome, SourceState};
 use super::settings::{DISCOVERED_FROM, Mode, Settings};
 use super::source::Source;
+use crate::join::unattended::{self, Annotation, Reached, UnattendedOptions};
 
 /// The reasons of outcomes that have changed something, or would.
 pub const JOINED: &str = "ClusterJoined";

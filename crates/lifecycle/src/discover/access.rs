@@ -20,14 +20,14 @@ use windlass_client::Failure;
 use windlass_cluster::kubeconfig::{self, current_cluster};
 use windlass_cluster::providers::{self, Providers, Tokens, authorized};
 use windlass_cluster::{ConnectError, clock, parse_stored_kubeconfig};
-use windlass_lifecycle::join::identity::Connected;
-use windlass_lifecycle::join::unattended::Reached;
 
 use super::cloud::CloudLogin;
 use super::origin::in_context;
 use super::outcome::{SourceOutcome, SourceState};
 use super::settings::{Mode, Settings};
 use super::source::{Offer, Source, SourceKind};
+use crate::join::identity::Connected;
+use crate::join::unattended::Reached;
 
 /// How long a cluster may take to tell its identity.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);

@@ -18,8 +18,6 @@ use windlass_cluster::signals::shutdown_signal;
 use windlass_cluster::worker::{self, Next};
 use windlass_cluster::{ApiError, ConnectOptions, Events, Writer, clock, events};
 use windlass_hub::Timing;
-use windlass_lifecycle::fleet;
-use windlass_lifecycle::join::unattended::UnattendedOptions;
 
 use super::access::Keys;
 use super::hub::{Affected, Caches, Hub, OnChange};
@@ -30,6 +28,8 @@ use super::report::{Metrics, Reporter};
 use super::settings::{FIELD_MANAGER, Settings};
 use super::settle::{Discoverer, Memory, Settled, Subject, Turns};
 use super::source::Phase;
+use crate::fleet;
+use crate::join::unattended::UnattendedOptions;
 
 const REPORTER: &str = "windlass.dev/discover";
 /// A cluster that does not answer occupies a worker until its timeout, so there are many. An idle one costs nothing.

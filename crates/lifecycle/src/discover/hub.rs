@@ -12,8 +12,6 @@ use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::{ObjectKey, labels, values};
 use windlass_client::kubernetes::update;
 use windlass_cluster::{ApiError, Cache, CacheOptions, CacheSet, Change, Index, Writer, clock};
-use windlass_lifecycle::fleet;
-use windlass_lifecycle::join::unattended::Copied;
 use windlass_status::conditions::{self, NewCondition};
 
 use super::decide::{CLUSTER_CHANGED, JoinProof, Member};
@@ -21,6 +19,8 @@ use super::legacy;
 use super::outcome::SourceOutcome;
 use super::settings::{CopiedValue, DISCOVERED_FROM, Settings};
 use super::source::Source;
+use crate::fleet;
+use crate::join::unattended::Copied;
 
 /// The condition of a MemberCluster that says whether its source still describes it.
 const CONDITION: &str = "Discovered";
