@@ -2,17 +2,17 @@
 //! simulated fleets use it.
 
 mod account;
-pub mod address;
-pub mod claim;
+pub(crate) mod address;
+pub(crate) mod claim;
 mod endpoint;
-pub mod grant;
-pub mod identity;
+pub(crate) mod grant;
+pub(crate) mod identity;
 mod marks;
-pub mod method;
-pub mod pull;
-pub mod register;
+pub(crate) mod method;
+pub(crate) mod pull;
+pub(crate) mod register;
 mod rules;
-pub mod unattended;
+pub(crate) mod unattended;
 
 use std::time::Duration;
 
@@ -40,7 +40,7 @@ pub use self::marks::{Edit, Marks, as_flags};
 pub use self::method::{MethodOptions, Setting};
 pub use self::pull::{AgentInstallOptions, DEFAULT_ACCOUNT};
 use self::pull::{Request, installed};
-pub use self::rules::rights;
+pub(crate) use self::rules::rights;
 pub use self::unattended::UnattendedOptions;
 use crate::fleet::{self, cleanup};
 
@@ -178,7 +178,7 @@ fn refuse_agent(cluster: &MemberCluster, replace: bool) -> Result<(), Failure> {
 }
 
 /// Warns about the apps that remain on a replaced cluster. Does not contact that cluster, which may no longer exist.
-pub fn warn_if_replaced(name: &str, candidate: &Candidate) {
+pub(crate) fn warn_if_replaced(name: &str, candidate: &Candidate) {
     let Some(other) = &candidate.replaces else {
         return;
     };

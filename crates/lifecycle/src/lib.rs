@@ -20,8 +20,7 @@
 pub mod discover;
 #[doc(hidden)]
 pub mod drain;
-#[doc(hidden)]
-pub mod fleet;
+mod fleet;
 #[doc(hidden)]
 pub mod join;
 #[doc(hidden)]

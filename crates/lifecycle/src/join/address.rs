@@ -43,7 +43,7 @@ pub struct AddressOptions {
 
 impl AddressOptions {
     /// Determines the address for the hub. An address that flags set earlier stays if the flags are omitted.
-    pub async fn resolve(
+    pub(crate) async fn resolve(
         &self,
         hub: &Writer,
         name: &str,

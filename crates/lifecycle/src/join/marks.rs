@@ -58,7 +58,7 @@ pub struct Edit {
 
 impl Marks {
     /// Adds what a source has, and an annotation.
-    pub fn with(&self, copied: Copied, annotation: Annotation) -> Self {
+    pub(crate) fn with(&self, copied: Copied, annotation: Annotation) -> Self {
         let both = |own: &[Edit], added: Vec<_>| {
             let added = added.into_iter().map(|(key, value)| Edit { key, value });
             own.iter().cloned().chain(added).collect()

@@ -89,7 +89,7 @@ impl Method {
 impl MethodOptions {
     /// Without flags, the method of the last join stays. A cluster must not get a permanent token because somebody
     /// has forgotten a flag.
-    pub async fn resolve(
+    pub(crate) async fn resolve(
         &self,
         hub: &Writer,
         name: &str,
@@ -145,7 +145,11 @@ impl MethodOptions {
     }
 
     /// For a change to pull mode: the agent gets no permanent token if the hub has had none.
-    pub async fn inherit_from_hub(&mut self, hub: &Writer, name: &str) -> Result<(), Failure> {
+    pub(crate) async fn inherit_from_hub(
+        &mut self,
+        hub: &Writer,
+        name: &str,
+    ) -> Result<(), Failure> {
         let secret = stored_secret(hub, name).await?.unwrap_or_default();
         let is_marked = secret
             .annotations()
@@ -158,7 +162,11 @@ impl MethodOptions {
     }
 
     /// The same for a change to push mode. What an interrupted or cancelled change has stored takes precedence.
-    pub async fn inherit_from_agent(&mut self, hub: &Writer, name: &str) -> Result<(), Failure> {
+    pub(crate) async fn inherit_from_agent(
+        &mut self,
+        hub: &Writer,
+        name: &str,
+    ) -> Result<(), Failure> {
         let account = hub
             .get::<ServiceAccount>(Some(AGENTS_NAMESPACE), name)
             .await;

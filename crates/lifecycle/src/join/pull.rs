@@ -70,7 +70,7 @@ pub struct AgentInstallOptions {
 
 impl AgentInstallOptions {
     /// Prints a line. With `--print`, the standard output has only the manifests.
-    pub fn printer(&self) -> fn(&str) {
+    pub(crate) fn printer(&self) -> fn(&str) {
         match self.print {
             true => stdio::print_note,
             false => print_line,

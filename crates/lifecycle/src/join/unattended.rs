@@ -68,7 +68,7 @@ impl UnattendedOptions {
     }
 
     /// Joins a cluster. An existing MemberCluster must have the annotation `mark`.
-    pub async fn join(
+    pub(crate) async fn join(
         &self,
         hub: &Writer,
         name: &str,
