@@ -17,7 +17,7 @@ use windlass_client::{Failure, objects};
 use windlass_cluster::cache::once;
 use windlass_cluster::{Unreadable, Writer, clock};
 use windlass_member::claim;
-use windlass_plan::works::agent::AgentKind;
+use windlass_plan::works::agent::DeliveryKind;
 use windlass_plan::works::names::placements_of;
 use windlass_render::revision::text_of;
 
@@ -83,7 +83,7 @@ pub struct OrphanSearch {
 
 /// KubeFleet's agent deletes orphans itself.
 fn may_have_orphans(cluster: &MemberCluster) -> bool {
-    AgentKind::of_cluster(cluster) != Some(AgentKind::KubeFleet)
+    DeliveryKind::of(cluster) != DeliveryKind::KubeFleetAgent
 }
 
 /// Finds the orphans on all clusters, or on one.
