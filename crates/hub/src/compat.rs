@@ -170,7 +170,25 @@ pub(crate) mod preview {
 }
 
 pub(crate) mod deletions {
-    use windlass_render::deletion::{Case, Cause};
+    use windlass_plan::works::agent::DeliveryKind;
+    use windlass_plan::works::retain::expected_contents;
+    use windlass_render::deletion::{Case, Cause, Contents, is_kept};
+    use windlass_render::manifest::Manifest;
+
+    /// Whether any of the objects that a placement drops leaves something behind in a Namespace or
+    /// CustomResourceDefinition.
+    pub fn contents_among<'a>(
+        container: &Manifest,
+        dropped: impl Iterator<Item = &'a Manifest>,
+    ) -> Contents {
+        let (kept, others): (Vec<_>, Vec<_>) = dropped.partition(|it| is_kept(&it.object));
+        expected_contents(
+            container,
+            kept.into_iter(),
+            others.into_iter(),
+            DeliveryKind::Push,
+        )
+    }
 
     /// Why [`decide`](windlass_render::deletion::decide) releases an object.
     #[must_use]

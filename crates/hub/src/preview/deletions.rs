@@ -16,17 +16,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::Serialize;
-use serde_json::Value;
 use windlass_api::collections::StableSort;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Placement;
-use windlass_api::{ObjectKey, Time, labels};
+use windlass_api::{ObjectKey, Time};
 use windlass_plan::identifier::identifier_of;
-use windlass_plan::works::retain::contains;
+use windlass_plan::works::retain::{contains, expected_contents};
 use windlass_render::deletion::facts::{DeletionFacts, HubFacts};
 use windlass_render::deletion::{
-    Cause, Contents, Hold, Protection, Verdict, Want, holds_data, is_container, is_job, is_kept,
-    verdict,
+    Cause, Contents, Hold, Protection, Verdict, Want, is_container, is_job, is_kept, verdict,
 };
 use windlass_render::manifest::{Manifest, ManifestId};
 
@@ -235,7 +233,8 @@ fn wants_by_object<'a>(all: &[(&ObjectKey, &'a Manifests)]) -> BTreeMap<Identity
 /// The known contents of a Namespace or CustomResourceDefinition.
 fn contents(container: &Manifest, loss: &Loss, wanted: &[(&ObjectKey, &Manifests)]) -> Contents {
     let dropped = loss.dropped.iter().map(|dropped| &*dropped.manifest);
-    match contents_among(container, dropped) {
+    let kept = dropped.clone().filter(|it| is_kept(&it.object));
+    match expected_contents(container, kept, dropped, loss.data.delivery) {
         Contents::Nothing => {
             let mut wanted = wanted.iter().flat_map(|(_, manifests)| manifests.iter());
             let inside = wanted.find(|manifest| contains(container, &manifest.id));
@@ -245,35 +244,6 @@ fn contents(container: &Manifest, loss: &Loss, wanted: &[(&ObjectKey, &Manifests
         }
         known => known,
     }
-}
-
-/// Whether any of the objects that a placement drops leaves something behind in a Namespace or
-/// CustomResourceDefinition.
-pub fn contents_among<'a>(
-    container: &Manifest,
-    mut dropped: impl Iterator<Item = &'a Manifest>,
-) -> Contents {
-    let stays = |inner: &Manifest| {
-        contains(container, &inner.id)
-            && (is_kept(&inner.object) || leaves_claims(inner) && !allows_cascade(container))
-    };
-    match dropped.any(stays) {
-        true => Contents::Staying,
-        false => Contents::Nothing,
-    }
-}
-
-fn allows_cascade(container: &Manifest) -> bool {
-    container.object["metadata"]["annotations"][labels::ALLOW_CASCADE] == "true"
-}
-
-/// Whether an object is a StatefulSet whose claims outlive it.
-fn leaves_claims(manifest: &Manifest) -> bool {
-    let Manifest { id, object, .. } = manifest;
-    let templates = object.pointer("/spec/volumeClaimTemplates/0");
-    (id.group.as_str(), id.kind.as_str()) == ("apps", "StatefulSet")
-        && templates.is_some_and(Value::is_object)
-        && !holds_data(id, object)
 }
 
 fn taken_back() -> Effect {

@@ -25,6 +25,7 @@ use windlass_render::succession::Succession;
 use windlass_render::volumes::is_volume;
 use windlass_status::conditions::find;
 
+use super::agent::DeliveryKind;
 use super::meta::{WorkMeta, named, parent_of};
 use super::plan::{Act, DesiredWorks, Group, Plan, envelope_of, objects_of};
 
@@ -251,21 +252,39 @@ fn failing(work: &WorkMeta, stage: Stage) -> Vec<ManifestId> {
 #[must_use]
 pub fn contents<'a>(
     container: &Manifest,
-    mut staying: impl Iterator<Item = &'a Arc<Manifest>>,
+    staying: impl Iterator<Item = &'a Arc<Manifest>>,
     dropped: &[Arc<Manifest>],
 ) -> Contents {
-    let is_inside = |manifest: &Manifest| contains(container, &manifest.id);
+    let (staying, dropped) = (staying.map(|it| &**it), dropped.iter().map(|it| &**it));
+    expected_contents(container, staying, dropped, DeliveryKind::KubeFleetAgent)
+}
+
+/// Whether the manifests that stay, or those that are dropped, leave something in a Namespace or CRD that keeps it.
+#[doc(hidden)]
+#[must_use]
+pub fn expected_contents<'a, 'b>(
+    container: &Manifest,
+    mut staying: impl Iterator<Item = &'a Manifest>,
+    mut dropped: impl Iterator<Item = &'b Manifest>,
+    delivery: DeliveryKind,
+) -> Contents {
+    let may_cascade = container.object["metadata"]["annotations"][labels::ALLOW_CASCADE] == "true";
     let leaves_claims = |manifest: &Manifest| {
-        let templates = manifest.object["spec"]["volumeClaimTemplates"].as_array();
+        let spec = &manifest.object["spec"];
+        let loses_claims = match delivery {
+            // Nobody checks the cluster, so only the policy of Kubernetes' own kind is trusted.
+            DeliveryKind::KubeFleetAgent => holds_data(&manifest.id, &manifest.object),
+            DeliveryKind::Push | DeliveryKind::WindlassAgent => {
+                may_cascade
+                    || spec["persistentVolumeClaimRetentionPolicy"]["whenDeleted"] == "Delete"
+            }
+        };
         manifest.id.kind == "StatefulSet"
-            && templates.is_some_and(|templates| !templates.is_empty())
-            && !holds_data(&manifest.id, &manifest.object)
+            && spec["volumeClaimTemplates"].get(0).is_some()
+            && !loses_claims
     };
-    match staying.any(|manifest| is_inside(manifest))
-        || dropped
-            .iter()
-            .any(|manifest| is_inside(manifest) && leaves_claims(manifest))
-    {
+    let is_inside = |manifest: &Manifest| contains(container, &manifest.id);
+    match staying.any(is_inside) || dropped.any(|it| is_inside(it) && leaves_claims(it)) {
         true => Contents::Staying,
         false => Contents::Nothing,
     }

@@ -94,10 +94,11 @@ pub(super) fn losses(live: &HubState, earlier: &Earlier) -> (Vec<Loss>, BTreeSet
         let had: Vec<_> = versions
             .map(|content| (content, delivered(live, member, binding, content)))
             .collect();
-        let data = Data::of(&live.picture.placement, binding, live.picture.now);
+        let delivery = DeliveryKind::of(member);
+        let data = Data::of(&live.picture.placement, binding, delivery, live.picture.now);
         let mut loss = loss(binding, data, &had, change, earlier);
         // KubeFleet's agent never recreates a Job.
-        let reruns = DeliveryKind::of(member) != DeliveryKind::KubeFleetAgent;
+        let reruns = delivery != DeliveryKind::KubeFleetAgent;
         let is_rerun = |one: &Dropped| one.cause == Cause::Replaced && is_job(&one.manifest.id);
         loss.dropped.retain(|one| reruns || !is_rerun(one));
         losses.extend((!loss.dropped.is_empty() || !loss.taken_back.is_empty()).then_some(loss));

@@ -9,6 +9,7 @@ use windlass_api::labels::{DELETE_RETAINED, KEEP};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_plan::content::Content;
 use windlass_plan::removal::{self, causes};
+use windlass_plan::works::agent::DeliveryKind;
 use windlass_render::data::{DEFAULT_RETENTION, DataRecord, Retained, Retention, Volumes, advice};
 use windlass_render::deletion::facts::{
     DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts,
@@ -20,6 +21,7 @@ use super::identity;
 
 /// What the hub knows about the data on one cluster.
 pub(super) struct Data {
+    pub delivery: DeliveryKind,
     record: DataRecord,
     placement: Arc<Placement>,
     binding: Arc<Binding>,
@@ -27,8 +29,14 @@ pub(super) struct Data {
 }
 
 impl Data {
-    pub fn of(placement: &Arc<Placement>, binding: &Arc<Binding>, now: Timestamp) -> Self {
+    pub fn of(
+        placement: &Arc<Placement>,
+        binding: &Arc<Binding>,
+        delivery: DeliveryKind,
+        now: Timestamp,
+    ) -> Self {
         Self {
+            delivery,
             record: DataRecord::of(binding),
             placement: Arc::clone(placement),
             binding: Arc::clone(binding),

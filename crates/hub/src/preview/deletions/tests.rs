@@ -1,9 +1,9 @@
 use kube::ResourceExt;
-use serde_json::json;
-use windlass_api::Time;
+use serde_json::{Value, json};
 use windlass_api::binding::BindingState;
 use windlass_api::collections::CollectMap;
 use windlass_api::scoped::Binding;
+use windlass_api::{Time, labels};
 use windlass_plan::content::Content;
 use windlass_plan::overrides::permission;
 use windlass_plan::overrides::resolved::Resolved;
@@ -98,6 +98,12 @@ impl Scene {
     fn deselect_b(&mut self) {
         let policy = self.placement().spec.policy.as_mut().unwrap();
         policy.cluster_names = Some(vec!["a".to_owned()]);
+    }
+
+    fn deliver_to_b(&mut self, mode: &str) {
+        let b = Arc::make_mut(&mut self.live.picture.clusters[1]);
+        b.annotations_mut()
+            .insert(labels::DELIVERY.into(), mode.into());
     }
 
     fn binding_b(&mut self) -> &mut Binding {
@@ -503,5 +509,29 @@ fn a_deletion_on_the_hub_skips_the_retention_only_if_the_object_was_selected_dir
         let dropped = losses.iter().flat_map(|loss| &loss.dropped);
         let origins = dropped.flat_map(|it| &it.origins).map(|id| &*id.name);
         assert_eq!(Vec::from_iter(origins), expected, "{before:?}");
+    }
+}
+
+#[test]
+fn the_claims_of_a_stateful_set_keep_its_namespace_as_the_delivery_does() {
+    let (gone, stays) = ("delete web b deselected DATA", "keep web b deselected");
+    for (mode, version, policy, cascade, expected) in [
+        ("push", "apps/v1", "Retain", "true", gone),
+        ("pull", "apps/v1", "Retain", "true", stays),
+        ("pull", "apps/v1", "Delete", "false", gone),
+        ("push", "example.com/v1", "Retain", "false", stays),
+        ("push", "example.com/v1", "Delete", "false", gone),
+        ("pull", "example.com/v1", "Delete", "false", stays),
+    ] {
+        let (mut home, mut set) = (namespace(), object("StatefulSet", "db"));
+        home["metadata"]["annotations"] = json!({labels::ALLOW_CASCADE: cascade});
+        set["apiVersion"] = json!(version);
+        set["spec"] = json!({"volumeClaimTemplates": [{}],
+            "persistentVolumeClaimRetentionPolicy": {"whenDeleted": policy}});
+        let mut scene = Scene::of(&[home, set]);
+        scene.deliver_to_b(mode);
+        scene.deselect_b();
+        let found = scene.lines().into_iter().find(|it| it.contains(" web "));
+        assert_eq!(found.unwrap(), expected, "{mode} {version} {policy}");
     }
 }
