@@ -28,6 +28,21 @@ pub struct Listed {
     pub source_uid: Option<String>,
 }
 
+impl Listed {
+    /// What the manifest itself says. Only a [`Catalog`] also checks the placement's scope.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of(manifest: &Manifest) -> Self {
+        Self {
+            is_allowed: manifest.problem.is_none(),
+            is_kept: is_kept(&manifest.object),
+            holds_data: holds_data(&manifest.id, &manifest.object),
+            is_enveloped: manifest.envelope.is_some(),
+            source_uid: manifest.source.as_ref().map(|source| source.uid.clone()),
+        }
+    }
+}
+
 /// The objects in one version of a placement, with the facts that decide whether they may be deleted.
 #[derive(Debug, Default)]
 pub struct Catalog(HashMap<ManifestId, Listed>);
@@ -64,10 +79,7 @@ impl Catalog {
             let is_refused = refusal(scope, filter.confinement(), &part).is_some();
             all.entry(id.any_version()).or_insert_with(|| Listed {
                 is_allowed: manifest.problem.is_none() && !is_refused,
-                is_kept: is_kept(object),
-                holds_data: holds_data(id, object),
-                is_enveloped: manifest.envelope.is_some(),
-                source_uid: manifest.source.as_ref().map(|source| source.uid.clone()),
+                ..Listed::of(manifest)
             });
         }
         Self(all)

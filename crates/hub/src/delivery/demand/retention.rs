@@ -48,7 +48,7 @@ impl FleetDemand {
             .last_version(&self.placement, id, |_, _| true)
             .await?;
         // The newest snapshot proves nothing: the hub may see the deletion of an envelope before that of its Namespace.
-        if last.is_none_or(|last| last.listed.is_enveloped) {
+        if !causes::was_on_hub(last.as_ref().map(|it| &it.listed)) {
             return Ok(false);
         }
         let mut remembered = world.history.lock(&self.placement).await;

@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use windlass_api::ObjectKey;
 use windlass_api::labels::{DELETE_RETAINED, KEEP};
 use windlass_api::scoped::{Binding, Placement};
+use windlass_plan::catalog::Listed;
 use windlass_plan::content::Content;
 use windlass_plan::removal::{self, causes};
 use windlass_plan::works::agent::DeliveryKind;
@@ -73,7 +74,7 @@ impl Data {
         origins.retain(|origin| {
             let mut all = versions.iter().flat_map(|it| it.manifests.iter());
             let last = all.find(|it| identity(&it.id) == identity(origin));
-            last.is_some_and(|it| it.envelope.is_none())
+            causes::was_on_hub(last.map(|it| Listed::of(it)).as_ref())
         });
         origins
     }
