@@ -73,9 +73,8 @@ impl Delivery {
             }
             Ok(Delivered::Waits(moment)) => Ok(Next::After(moment)),
             Ok(Delivered::Reported(reading)) => {
-                let binding = &*self
-                    .record_data(binding, Some(&verdicts.report(None)))
-                    .await?;
+                let data = verdicts.report_with_holders(&vetted.desired, binding);
+                let binding = &*self.record_data(binding, Some(&data)).await?;
                 let copied = if self.is_mirrored(&content.placement) {
                     let works = self.pull.current(cluster, &vetted.desired);
                     let statuses = report_back::of_works(&works, manifests);

@@ -9,13 +9,14 @@ use std::time::Duration;
 
 use kube::ResourceExt;
 use windlass_api::labels::RETAINED_SINCE;
+use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::{ApiError, clock};
 use windlass_member::demand::Demand;
 use windlass_plan::planner::status::selected_before;
 use windlass_plan::works::plan::DesiredWorks;
 use windlass_plan::works::retain::{self, Carried};
-use windlass_render::data::{DataReport, Dropped, Remains, Retained};
+use windlass_render::data::{DataRecord, DataReport, Dropped, Holdings, Remains, Retained};
 use windlass_render::deletion::facts::{DeletionFacts, ObjectFacts, OwnerFacts, SurveyFacts};
 use windlass_render::deletion::{
     Cause, Contents, Hold, Permit, Rollout, Verdict, is_container, verdict,
@@ -134,6 +135,19 @@ impl Verdicts {
         DataReport {
             holdings: None,
             dropped: Some(Dropped::new(self.retained.clone(), remains)),
+        }
+    }
+
+    /// What is retained, and what would be. Without that record, a preview can't know whether the hub retains at all.
+    pub fn report_with_holders(&self, works: &DesiredWorks, binding: &Binding) -> DataReport {
+        let holdings = Holdings {
+            holders: retain::holders(works),
+            // Moves decide by this, and only a cluster can report it.
+            has_volumes: DataRecord::of(binding).has_volumes,
+        };
+        DataReport {
+            holdings: Some(holdings),
+            ..self.report(None)
         }
     }
 

@@ -22,7 +22,7 @@ use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, Time};
 use windlass_plan::identifier::identifier_of;
 use windlass_plan::works::retain::{contains, expected_contents};
-use windlass_render::deletion::facts::{DeletionFacts, HubFacts};
+use windlass_render::deletion::facts::{DeletionFacts, HubFacts, SurveyFacts};
 use windlass_render::deletion::{
     Cause, Contents, Hold, Protection, Verdict, Want, is_container, is_job, is_kept, verdict,
 };
@@ -181,7 +181,12 @@ fn verdicts(placement: &Placement, losses: &[Loss], others: &[Other]) -> Vec<Del
             .filter_map(|other| Some((&other.key, other.wanted.get(&loss.cluster)?)));
         let all: Vec<_> = theirs.chain([(&key, &loss.remaining)]).collect();
         let wants = wants_by_object(&all);
-        for dropped in &loss.dropped {
+        let (containers, objects): (Vec<_>, Vec<_>) = loss
+            .dropped
+            .iter()
+            .partition(|it| is_container(&it.manifest.id));
+        let mut staying = Vec::new();
+        for dropped in objects.into_iter().chain(containers) {
             let (manifest, id) = (&*dropped.manifest, &dropped.manifest.id);
             let hub = HubFacts {
                 cause: dropped.cause,
@@ -196,8 +201,10 @@ fn verdicts(placement: &Placement, losses: &[Loss], others: &[Other]) -> Vec<Del
                 true => contents(manifest, loss, &all),
                 false => Contents::Unknown,
             };
-            let facts = loss.data.facts(&key, manifest, hub, contents);
+            let survey = SurveyFacts::assumed(loss.data.volumes(manifest, &staying), contents);
+            let facts = loss.data.facts(&key, manifest, hub, survey);
             let (effect, span) = effect(dropped, &facts);
+            staying.extend((effect.action != Action::Delete).then_some(id));
             let entry = clusters.entry((id, effect));
             entry.or_default().add(&loss.cluster, span);
         }

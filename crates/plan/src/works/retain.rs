@@ -17,7 +17,7 @@ use windlass_api::collections::StableSort;
 use windlass_api::conditions::{ManifestReason, Stage};
 use windlass_api::pull::{ManifestCondition, Work};
 use windlass_api::{ObjectKey, labels, names};
-use windlass_render::data::Volumes;
+use windlass_render::data::{Holder, Volumes};
 use windlass_render::deletion::{self, Contents, Rollout, holds_data, is_container, is_workload};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::parent::unique;
@@ -309,6 +309,22 @@ pub fn volumes(manifest: &Manifest, others: &[Arc<Manifest>]) -> Volumes {
         true => Volumes::Bound,
         false => Volumes::None,
     }
+}
+
+/// The objects in the Works that declare a claim or a volume, sorted.
+#[doc(hidden)]
+#[must_use]
+pub fn holders(works: &DesiredWorks) -> Vec<Holder> {
+    let mut all = Vec::new();
+    for manifest in works.groups.iter().flat_map(|group| &group.manifests) {
+        let volumes = volumes(manifest, &[]);
+        if volumes != Volumes::None {
+            let id = manifest.id.clone();
+            all.push(Holder { id, volumes });
+        }
+    }
+    all.stable_sort_by(|a, b| a.id.cmp(&b.id));
+    all
 }
 
 /// Whether a dropped workload may hold what a desired one needs. An agent does not report why a workload fails.

@@ -34,6 +34,9 @@ fn has_removed_nothing(agents: &Agents, app: &str) -> bool {
 
 fn a_dropped_claim_stays_in_its_work_until_it_is_confirmed(Fixture { fleet, .. }: &Fixture) {
     place(fleet, "drop");
+    let get = "get clusterresourcebindings -l kubernetes-fleet.io/parent-CRP=drop -o json";
+    let binding = fleet.kubectl("hub", get);
+    assert!(binding.contains("retentionSeconds"), "{binding}");
     write(fleet, "drop", &[]);
     has(fleet, "drop", "data drop");
     reports(

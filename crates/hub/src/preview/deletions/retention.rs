@@ -11,11 +11,12 @@ use windlass_plan::catalog::Listed;
 use windlass_plan::content::Content;
 use windlass_plan::removal::{self, causes};
 use windlass_plan::works::agent::DeliveryKind;
+use windlass_plan::works::retain::contains;
 use windlass_render::data::{DEFAULT_RETENTION, DataRecord, Retained, Retention, Volumes, advice};
 use windlass_render::deletion::facts::{
     DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts,
 };
-use windlass_render::deletion::{Cause, Contents, Hold, Protection, Rollout, Verdict};
+use windlass_render::deletion::{Cause, Hold, Protection, Rollout, Verdict, is_container};
 use windlass_render::manifest::{Manifest, ManifestId};
 
 use super::identity;
@@ -79,16 +80,30 @@ impl Data {
         origins
     }
 
+    /// What would be deleted with an object. `staying` are the dropped objects that are not deleted before it.
+    pub fn volumes(&self, manifest: &Manifest, staying: &[&ManifestId]) -> Volumes {
+        let of = |id: &ManifestId| {
+            self.find(id)
+                .map_or_else(|| self.record.volumes_of(id), |_| Volumes::Bound)
+        };
+        let own = of(&manifest.id);
+        // Only the apply engine reports what a Namespace holds.
+        if self.delivery != DeliveryKind::KubeFleetAgent || !is_container(&manifest.id) {
+            return own;
+        }
+        let inside = staying.iter().copied().filter(|id| contains(manifest, id));
+        inside.map(of).fold(own, Volumes::max)
+    }
+
     /// The facts that the cluster is expected to find at the end of the rollout.
     pub fn facts<'a>(
         &self,
         placement: &'a ObjectKey,
         manifest: &'a Manifest,
         hub: HubFacts,
-        contents: Contents,
+        survey: SurveyFacts,
     ) -> DeletionFacts<'a> {
         let (id, retained) = (&manifest.id, self.find(&manifest.id));
-        let volumes = retained.map_or_else(|| self.record.volumes_of(id), |_| Volumes::Bound);
         let mut object = ObjectFacts::of(id, &manifest.object);
         // The annotation is on the live object, not in the manifest.
         object.retained_since = retained.map(|it| it.since);
@@ -99,7 +114,7 @@ impl Data {
             hub,
             // A plan reads no cluster.
             owners: OwnerFacts::ASSUMED,
-            survey: SurveyFacts::assumed(volumes, contents),
+            survey,
             // These only delay a deletion, and a plan shows the result.
             rollout: Rollout::Available,
             may_go_first: false,

@@ -535,3 +535,25 @@ fn the_claims_of_a_stateful_set_keep_its_namespace_as_the_delivery_does() {
         assert_eq!(found.unwrap(), expected, "{mode} {version} {policy}");
     }
 }
+
+#[test]
+fn with_kubefleets_agent_a_declared_claim_and_its_namespace_wait_only_if_the_hub_retains() {
+    let holders = json!([{"id": Manifest::of_snapshot(claim()).id, "volumes": "Bound"}]);
+    let record = |seconds: u64| json!({"holders": holders, "retentionSeconds": seconds});
+    let retained = ["retain web b deselected", "retain data b deselected"];
+    let deleted = [
+        "delete web b deselected DATA",
+        "delete data b deselected DATA",
+    ];
+    for (record, expected) in [
+        (record(60), retained),
+        (record(0), deleted),
+        (json!({}), deleted),
+    ] {
+        let mut scene = Scene::of(&[namespace(), claim()]);
+        scene.deliver_to_b("pull");
+        record_on_b(&mut scene, &record);
+        scene.deselect_b();
+        assert_eq!(scene.lines(), expected, "{record}");
+    }
+}
