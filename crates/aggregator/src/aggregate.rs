@@ -6,7 +6,8 @@ use jiff::Timestamp;
 use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Reason, Stage, Status, placement_scheduled};
-use windlass_api::extension::placement::OmittedEntries;
+use windlass_api::extension::placement::{OmittedEntries, PlacementExtension};
+use windlass_api::extension::{Extended, Extensible};
 use windlass_api::placement::{
     PerClusterPlacementStatus, PlacementPolicy, PlacementStatus, PlacementType, ResourceIdentifier,
     RolloutStrategyType,
@@ -45,6 +46,10 @@ pub struct Aggregate {
     pub completed: bool,
 }
 
+impl Extensible for Aggregate {
+    type Extension = PlacementExtension;
+}
+
 /// Number of selected clusters, by state. Each is counted once.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
@@ -78,6 +83,17 @@ pub fn aggregate_with(
     unreachable: &Unreachable<'_>,
     now: Timestamp,
 ) -> Aggregate {
+    aggregate_extended(view, unreachable, now).released
+}
+
+/// As [`aggregate_with`], with the further fields of the status.
+#[doc(hidden)]
+#[must_use]
+pub fn aggregate_extended(
+    view: &AggregateView<'_>,
+    unreachable: &Unreachable<'_>,
+    now: Timestamp,
+) -> Extended<Aggregate> {
     match view.scheduling {
         Scheduling::InvalidSelectors(message) => {
             let message = format!("The resource selectors are invalid: {message}");
@@ -98,8 +114,7 @@ pub fn aggregate_with(
             );
             let mut out = unscheduled(view, kept, Status::Unknown, message, now);
             out.fill_resources(view, view.latest.map(|latest| latest.resources), &[]);
-            out.record_omissions(view, None, now);
-            out
+            out.record_omissions(view, None, now)
         }
         Scheduling::Decided { message, .. } if names_nobody(view.policy) => {
             // Keep the notes about omissions, and replace the rest of the message.
@@ -153,10 +168,11 @@ fn standing(
     scheduled: Status,
     message: &str,
     now: Timestamp,
-) -> Aggregate {
+) -> Extended<Aggregate> {
     let Some(generation) = view.in_force else {
         let kept = view.previous.cloned().unwrap_or_default();
-        return unscheduled(view, kept, scheduled, message.to_owned(), now);
+        let omitted = omissions::omitted(&kept, &PlacementExtension::default());
+        return unscheduled(view, kept, scheduled, message.to_owned(), now).with_omitted(omitted);
     };
     let scheduled = not_done(view, scheduled, message.to_owned());
     let view = AggregateView {
@@ -198,7 +214,7 @@ fn decided(
     unreachable: &Unreachable<'_>,
     scheduled: NewCondition<'_>,
     now: Timestamp,
-) -> Aggregate {
+) -> Extended<Aggregate> {
     let (chosen, refused) = split(view.decisions);
     let previous = Previous::of(view.previous);
     let clusters: Vec<Cluster<'_>> = chosen
@@ -253,8 +269,7 @@ fn decided(
     let entries: Vec<Ranked> = entries.chain(slots).collect();
     out.fill_resources(view, resources, &entries);
     let available = out.fill_entries(view, entries);
-    out.record_omissions(view, available, now);
-    out
+    out.record_omissions(view, available, now)
 }
 
 /// Copies the condition that says why a workload is not available.
@@ -489,11 +504,11 @@ impl Aggregate {
     }
 
     fn record_omissions(
-        &mut self,
+        mut self,
         view: &AggregateView<'_>,
         available: Option<usize>,
         now: Timestamp,
-    ) {
+    ) -> Extended<Self> {
         let omitted = OmittedEntries {
             clusters: self.omitted_clusters,
             available,
@@ -507,6 +522,13 @@ impl Aggregate {
             omissions::record(&mut self.status, omitted, view.generation, previous, now);
             order(view.scope, self.status.conditions.get_or_insert_default());
         }
+        self.with_omitted(omitted)
+    }
+
+    fn with_omitted(self, omitted: OmittedEntries) -> Extended<Self> {
+        let mut extended = Extended::from(self);
+        extended.extension.omitted = (omitted != OmittedEntries::default()).then_some(omitted);
+        extended
     }
 }
 

@@ -29,6 +29,8 @@ pub mod summary;
 mod view;
 mod words;
 
+#[doc(hidden)]
+pub use aggregate::aggregate_extended;
 pub use aggregate::{Aggregate, Counts, aggregate_with, omitted_clusters, order};
 pub use cluster::is_change_pending;
 pub use compat::root::*;

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::extension::binding::BindingExtension;
-use crate::extension::{self, ExtendedStatus, has_same_conditions, packed};
+use crate::extension::{self, Extensible, ExtensibleStatus};
 use crate::placement::{
     ApplyStrategy, DiffedResourcePlacement, DriftedResourcePlacement, FailedResourcePlacement,
     LeftoverResourcePlacement, NamespacedName,
@@ -120,7 +120,7 @@ impl From<BindingState> for String {
 }
 
 /// Status of the placement on the cluster. Only the delivery controller writes it.
-#[derive(Serialize, Deserialize, Clone, Debug, Default, JsonSchema)]
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(transform = extension::add_to_schema::<BindingExtension>)]
 pub struct BindingStatus {
@@ -142,9 +142,7 @@ pub struct BindingStatus {
     pub leftover_placements: Option<Vec<LeftoverResourcePlacement>>,
     /// RolloutStarted, Overridden, WorkSynchronized, Applied, Available, DiffReported.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[serde(flatten, serialize_with = "extension::serialize::<BindingStatus, _>")]
-    #[serde(deserialize_with = "extension::deserialize::<BindingStatus, _>")]
-    #[schemars(!flatten, with = "Option<Vec<schema::Condition>>")]
+    #[schemars(with = "Option<Vec<schema::Condition>>")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
     /// Extension: digest (hex SHA-256) of the desired state that this status describes.
@@ -167,33 +165,8 @@ pub struct BindingStatus {
     pub kept_version: Option<String>,
 }
 
-impl ExtendedStatus for BindingStatus {
+impl Extensible for BindingStatus {
     type Extension = BindingExtension;
-
-    fn entries(&self) -> &[Condition] {
-        self.conditions.as_deref().unwrap_or_default()
-    }
-
-    fn entries_mut(&mut self) -> &mut Option<Vec<Condition>> {
-        &mut self.conditions
-    }
-
-    fn eq_without_extension(&self, other: &Self) -> bool {
-        has_same_conditions(self.conditions.as_deref(), other.conditions.as_deref())
-            && self.failed_placements == other.failed_placements
-            && self.drifted_placements == other.drifted_placements
-            && self.diffed_placements == other.diffed_placements
-            && self.leftover_placements == other.leftover_placements
-            && self.observed_digest == other.observed_digest
-            && self.observed_resource_snapshot_name == other.observed_resource_snapshot_name
-            && self.processing_since == other.processing_since
-            && self.processing_digest == other.processing_digest
-            && self.kept_version == other.kept_version
-    }
 }
 
-impl PartialEq for BindingStatus {
-    fn eq(&self, other: &Self) -> bool {
-        self.eq_without_extension(other) && packed(self.entries()) == packed(other.entries())
-    }
-}
+impl ExtensibleStatus for BindingStatus {}

@@ -1,149 +1,159 @@
 //! The fields of statuses that were added after their Rust types were released. Those types can't gain a field
 //! (docs/development/design.md#facts-and-messages).
 //!
-//! In JSON and in the CRDs, these are ordinary fields of the status. In memory, the status of a binding or a placement
-//! carries them in one reserved entry of its conditions, so they pass through every released type and function. That
-//! entry is never serialized with the status. An AppliedWork has no conditions, so `ExtendedAppliedWork` wraps it.
+//! In JSON and in the CRDs, these are ordinary fields of the status. The released types drop them, and [`Extended`] has
+//! them beside the released value.
 
 pub mod binding;
 pub mod placement;
+mod split;
 #[cfg(test)]
 mod tests;
 pub mod work;
 
-use k8s_openapi::jiff::Timestamp;
+use std::borrow::Cow;
+use std::fmt::Debug;
+use std::sync::Arc;
+
+use kube_core::{ObjectMeta, Resource};
 use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, Schema};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use serde_json::{Map, Value};
-
-use crate::{Condition, Time};
-
-/// The type of the entry that carries the fields in memory, as JSON.
-const CARRIER: &str = "windlass.dev/extension";
+use serde_json::Value;
 
 /// The fields whose facts are also in a reason, for earlier releases. The hub works with a CRD that lacks them, and
 /// doesn't write a status only to add them. It refuses to start without any other field.
 pub(crate) const WITH_LEGACY_FORM: [&str; 3] =
     ["observedReplicas", "omitted", "failedResourceIndex"];
 
-/// A released status with further fields.
-pub trait ExtendedStatus {
+/// A released type whose stored form has further fields: a status, or something that contains one.
+pub trait Extensible {
     /// The further fields. Each must be optional.
-    type Extension: Serialize + DeserializeOwned + Default + PartialEq;
+    type Extension: Serialize
+        + DeserializeOwned
+        + Clone
+        + Debug
+        + Default
+        + PartialEq
+        + Send
+        + Sync
+        + 'static;
+}
 
-    /// The conditions, including the carrier.
-    fn entries(&self) -> &[Condition];
+impl<T: Extensible> Extensible for Arc<T> {
+    type Extension = T::Extension;
+}
 
-    fn entries_mut(&mut self) -> &mut Option<Vec<Condition>>;
+/// A status. Its further fields are stored next to its own.
+pub trait ExtensibleStatus: Extensible + Serialize + DeserializeOwned + PartialEq {}
 
-    /// Whether the released fields are equal.
-    fn eq_without_extension(&self, other: &Self) -> bool;
+/// A released value with its further fields.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Extended<T: Extensible> {
+    pub released: T,
+    pub extension: T::Extension,
+}
 
-    fn extension(&self) -> Self::Extension {
-        unpack(self.entries())
+impl<T: Extensible> Extended<T> {
+    pub const fn new(released: T, extension: T::Extension) -> Self {
+        Self {
+            released,
+            extension,
+        }
     }
 
-    fn update_extension(&mut self, update: impl FnOnce(&mut Self::Extension)) {
-        let mut extension = self.extension();
-        update(&mut extension);
-        pack(&extension, self.entries_mut());
-    }
-
-    /// Whether writing this status over `stored` would tell readers nothing new. An earlier release may have written
-    /// `stored`, or its CRD may drop fields.
-    fn is_stored_as(&self, stored: &Self) -> bool {
-        self.eq_without_extension(stored) && has_stored_fields(self.entries(), stored.entries())
-    }
-}
-
-/// Whether an entry of a status's conditions is the carrier. Code that takes conditions of any type must skip it.
-#[must_use]
-pub fn is_carrier(entry: &Condition) -> bool {
-    entry.type_ == CARRIER
-}
-
-/// The conditions as the API server has them.
-#[must_use]
-pub fn without_carrier(mut entries: Vec<Condition>) -> Vec<Condition> {
-    entries.retain(|it| !is_carrier(it));
-    entries
-}
-
-fn conditions(entries: &[Condition]) -> impl Iterator<Item = &Condition> {
-    entries.iter().filter(|it| !is_carrier(it))
-}
-
-/// The position of the carrier is not stored, so it must not affect a comparison.
-pub(crate) fn has_same_conditions(one: Option<&[Condition]>, other: Option<&[Condition]>) -> bool {
-    match one.zip(other) {
-        Some((one, other)) => conditions(one).eq(conditions(other)),
-        None => one == other,
+    /// The same further fields with another released value.
+    pub fn map<U: Extensible<Extension = T::Extension>>(
+        self,
+        convert: impl FnOnce(T) -> U,
+    ) -> Extended<U> {
+        Extended::new(convert(self.released), self.extension)
     }
 }
 
-fn has_stored_fields(new: &[Condition], stored: &[Condition]) -> bool {
-    if packed(new) == packed(stored) {
-        return true;
+impl<T: Extensible> From<T> for Extended<T> {
+    fn from(released: T) -> Self {
+        Self::new(released, T::Extension::default())
     }
-    let [mut new, stored] = [new, stored].map(unpack::<Map<String, Value>>);
+}
+
+impl<T: ExtensibleStatus> Extended<T> {
+    /// Whether writing this status over the stored one would tell readers nothing new. An earlier release may have
+    /// written that, or its CRD may drop fields.
+    pub fn is_stored_as(&self, released: &T, extension: &T::Extension) -> bool {
+        self.released == *released
+            && (self.extension == *extension || adds_only_legacy_facts(&self.extension, extension))
+    }
+}
+
+fn adds_only_legacy_facts<E: Serialize>(new: &E, stored: &E) -> bool {
+    let [Ok(Value::Object(mut new)), Ok(Value::Object(stored))] =
+        [new, stored].map(serde_json::to_value)
+    else {
+        return false;
+    };
     new.retain(|name, _| stored.contains_key(name) || !WITH_LEGACY_FORM.contains(&name.as_str()));
     new == stored
 }
 
-pub(crate) fn packed(entries: &[Condition]) -> Option<&str> {
-    Some(&entries.iter().rfind(|it| is_carrier(it))?.message)
+/// Serializes a status with its further fields, without a copy of either.
+#[derive(Serialize)]
+pub(crate) struct MergedStatus<'a, T, E> {
+    #[serde(flatten)]
+    pub released: &'a T,
+    #[serde(flatten)]
+    pub extension: &'a E,
 }
 
-fn unpack<E: DeserializeOwned + Default>(entries: &[Condition]) -> E {
-    let extension = packed(entries).and_then(|text| serde_json::from_str(text).ok());
-    extension.unwrap_or_default()
-}
-
-fn pack<E: Serialize + Default + PartialEq>(extension: &E, entries: &mut Option<Vec<Condition>>) {
-    *entries = entries.take().map(without_carrier);
-    if *extension != E::default()
-        && let Ok(message) = serde_json::to_string(extension)
-    {
-        entries.get_or_insert_default().push(Condition {
-            type_: CARRIER.to_owned(),
-            status: "True".to_owned(),
-            reason: "InMemory".to_owned(),
-            message,
-            observed_generation: None,
-            last_transition_time: Time(Timestamp::UNIX_EPOCH),
-        });
+impl<T: ExtensibleStatus> Serialize for Extended<T> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Self {
+            released,
+            extension,
+        } = self;
+        MergedStatus {
+            released,
+            extension,
+        }
+        .serialize(serializer)
     }
 }
 
-/// The part of a stored status that its field `conditions` holds in memory.
-#[derive(Serialize, Deserialize)]
-struct StoredEntries<C, E> {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    conditions: Option<Vec<C>>,
-    #[serde(flatten)]
-    extension: E,
+impl<'de, T: ExtensibleStatus> Deserialize<'de> for Extended<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let (released, extension) = split::deserialize(deserializer)?;
+        Ok(Self::new(released, extension))
+    }
 }
 
-pub(crate) fn serialize<T: ExtendedStatus, S: Serializer>(
-    entries: &Option<Vec<Condition>>,
-    serializer: S,
-) -> Result<S::Ok, S::Error> {
-    let entries = entries.as_deref();
-    let stored = StoredEntries {
-        conditions: entries.map(|all| Vec::from_iter(conditions(all))),
-        extension: unpack::<T::Extension>(entries.unwrap_or_default()),
-    };
-    stored.serialize(serializer)
-}
+impl<K: Extensible + Resource> Resource for Extended<K> {
+    type DynamicType = K::DynamicType;
+    type Scope = K::Scope;
 
-pub(crate) fn deserialize<'de, T: ExtendedStatus, D: Deserializer<'de>>(
-    deserializer: D,
-) -> Result<Option<Vec<Condition>>, D::Error> {
-    let mut stored = StoredEntries::<Condition, T::Extension>::deserialize(deserializer)?;
-    pack(&stored.extension, &mut stored.conditions);
-    Ok(stored.conditions)
+    fn kind(type_: &K::DynamicType) -> Cow<'_, str> {
+        K::kind(type_)
+    }
+
+    fn group(type_: &K::DynamicType) -> Cow<'_, str> {
+        K::group(type_)
+    }
+
+    fn version(type_: &K::DynamicType) -> Cow<'_, str> {
+        K::version(type_)
+    }
+
+    fn plural(type_: &K::DynamicType) -> Cow<'_, str> {
+        K::plural(type_)
+    }
+
+    fn meta(&self) -> &ObjectMeta {
+        self.released.meta()
+    }
+
+    fn meta_mut(&mut self) -> &mut ObjectMeta {
+        self.released.meta_mut()
+    }
 }
 
 /// Adds the fields of `E` to the schema of a status.

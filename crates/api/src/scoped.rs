@@ -3,6 +3,8 @@
 //!
 //! An object with a namespace has the namespaced kind, and an object without one has the cluster-scoped kind.
 
+mod extended;
+
 use std::borrow::Cow;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;

@@ -115,9 +115,10 @@ impl View {
             others.push(other);
         }
         let visible = tenant::read(client, proposal).await;
-        let visible = visible.map_err(|error| api_failure("reading the hub", &error))?;
-        let mut live = visible.state;
-        let (gates, about_gates) = read_gates(client, &mut live, input.for_gates, &others).await?;
+        let mut visible = visible.map_err(|error| api_failure("reading the hub", &error))?;
+        let (gates, about_gates) =
+            read_gates(client, &mut visible, input.for_gates, &others).await?;
+        let live = visible.state;
         warnings.extend(about_gates);
         let mut view = match visible.refusal {
             None => Self::of_fleet(client, live, gates, others, own).await?,
@@ -276,20 +277,22 @@ impl View {
 /// What the placement's gates refer to, and the warnings about them and about the other objects in the manifest.
 async fn read_gates(
     client: &Client,
-    live: &mut HubState,
+    visible: &mut tenant::Visible,
     Others {
         mut proposed,
         mut warnings,
     }: Others,
     placements: &[Proposal],
 ) -> Result<(GateState, Vec<String>), Failure> {
+    let live = &mut visible.state;
     proposed.placements = placements.iter().map(|it| it.placement.clone()).collect();
     // If there are decisions, the gates report the placement's own class.
     let reported = class_of(&*live.picture.placement).filter(|_| live.selection.is_ok());
     let invalid = proposed.invalid_classes();
     let invalid = invalid.filter(|(name, _)| reported != Some(*name));
     warnings.extend(invalid.map(|(_, why)| why));
-    let gates = preview::gates::read(client, live, proposed).await;
+    let gates =
+        preview::gates::read_extended(client, live, visible.extensions.clone(), proposed).await;
     let gates = gates.map_err(|error| api_failure("reading the hub", &error))?;
     warnings.extend_from_slice(gates.warnings());
     Ok((gates, warnings))

@@ -84,9 +84,8 @@ pub async fn routes(
         error => api_failure("reading the hub", &error),
     }
     };
-    let mut live = preview::read(client, proposal).await.map_err(failed)?;
-    let gates = preview::gates::read(client, &mut live, Default::default()).await;
-    let gates = gates.map_err(failed)?;
+    let read = preview::gates::read_with_state(client, proposal, Default::default()).await;
+    let (mut live, gates) = read.map_err(failed)?;
     let routes = preview::moves::rebalance(client, &mut live, &gates, allow_volumes).await;
     let (routes, mut warnings) = (routes.map_err(failed)??, gates.warnings().to_vec());
     if !routes.is_empty() {

@@ -17,6 +17,7 @@
 
 mod content;
 mod delta;
+mod extended;
 mod feed;
 mod field;
 mod object;
@@ -151,6 +152,8 @@ where
 /// The objects of one watch, by key and by index. Clones share the cache.
 pub struct Cache<K> {
     content: Arc<SharedStore>,
+    /// Whether it also keeps the fields that `K` lacks.
+    is_extended: bool,
     trim: Option<fn(&mut K)>,
 }
 
@@ -158,6 +161,7 @@ impl<K> Clone for Cache<K> {
     fn clone(&self) -> Self {
         Self {
             content: Arc::clone(&self.content),
+            is_extended: self.is_extended,
             trim: self.trim,
         }
     }
@@ -233,6 +237,7 @@ where
             indexes.push(index.name);
         }
         Self {
+            is_extended: false,
             trim: options.trim,
             content: SharedStore::new(name, Arc::new(options), indexes, codec),
         }
@@ -398,7 +403,10 @@ where
     ///
     /// Use this only for objects that the watch covers: nothing would ever remove another one.
     pub fn observe(&self, object: K) {
-        let object = trimmed(object, self.trim);
+        let mut object = trimmed(object, self.trim);
+        if self.is_extended {
+            object = extended::with_cached_extension(&self.content, object);
+        }
         self.content.put(object, store::ObjectOrigin::Own);
     }
 

@@ -2,7 +2,9 @@
 
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::Event;
+use kube::Api;
 use kube::ResourceExt;
+use kube::runtime::watcher;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository};
 use windlass_api::conditions::{SCHEDULED, Stage};
 use windlass_api::member::MemberCluster;
@@ -10,6 +12,7 @@ use windlass_api::scoped::{
     Binding, MetricCheck, Placement, PolicySnapshot, SnapshotMeta, UpdateRun,
 };
 use windlass_api::{Condition, ObjectKey, labels};
+use windlass_cluster::{Cache, CacheOptions};
 use windlass_plan::owner::{placement_of, placement_of_run};
 use windlass_plan::record::{FAILED_OVER, REPLICAS};
 use windlass_render::data::DataRecord;
@@ -47,6 +50,14 @@ impl Watched for Placement {
 }
 
 impl Watched for Binding {
+    fn start_cache(
+        api: Api<Self>,
+        config: watcher::Config,
+        options: CacheOptions<Self>,
+    ) -> Cache<Self> {
+        Cache::start_extended("dashboard", api, config, options, None)
+    }
+
     fn trim(&mut self) {
         (self.metadata.finalizers, self.metadata.owner_references) = (None, None);
         // Every binding of an app with data has a record, but pages show only what is retained.

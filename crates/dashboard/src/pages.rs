@@ -16,6 +16,7 @@ use windlass_client::objects::current;
 use windlass_cluster::{Cache, clock};
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::Scoped;
+use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::planner::picture::Picture;
 use windlass_plan::snapshots::Groups;
 use windlass_render::manifest::ManifestId;
@@ -232,9 +233,9 @@ async fn of_tab(
         Tab::Scheduling => reader.scoped::<Binding>(&key.namespace).await,
         _ => reader.scoped_or_loading(&key.namespace).await,
     };
-    let bindings = reader
+    let (bindings, extensions) = reader
         .optional("Timeouts and clusters that the status omits", bindings)
-        .map(|all| all.by_index(BY_PARENT, &key.to_string()))
+        .map(|all| BindingExtensions::split(all.extended_by_index(BY_PARENT, &key.to_string())))
         .unwrap_or_default();
     let mut picture = Picture::of(placement, clock::now());
     let runs = match picture.is_external() {
@@ -251,7 +252,12 @@ async fn of_tab(
     }
     (picture.clusters, picture.bindings) = (clusters, bindings);
     shared(move || {
-        let placed = Placed::new(Arc::clone(&picture.placement), &picture.bindings, &runs);
+        let placed = Placed::extended(
+            Arc::clone(&picture.placement),
+            &picture.bindings,
+            &extensions,
+            &runs,
+        );
         let context = ClusterContext::of(&picture.placement, &picture.bindings, &picture.clusters);
         let overview = placed.overview(&context);
         let body = match tab {

@@ -8,16 +8,26 @@ use std::sync::Arc;
 use dashmap::DashMap;
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingStatus;
+use windlass_api::extension::Extended;
 use windlass_api::scoped::Binding;
 
 /// The UID and the unwritten status of each binding. Clones share their state.
 #[derive(Clone, Default)]
-pub(crate) struct Awaited(Arc<DashMap<ObjectKey, (Option<String>, BindingStatus)>>);
+pub(crate) struct Awaited(Arc<DashMap<ObjectKey, AwaitedStatus>>);
+
+#[derive(Clone, PartialEq)]
+struct AwaitedStatus {
+    uid: Option<String>,
+    status: Extended<BindingStatus>,
+}
 
 impl Awaited {
     /// Records the unwritten status of a binding. Returns whether it has changed.
-    pub(crate) fn set(&self, binding: &Binding, status: &BindingStatus) -> bool {
-        let new = (binding.metadata.uid.clone(), status.clone());
+    pub(crate) fn set(&self, binding: &Binding, status: &Extended<BindingStatus>) -> bool {
+        let new = AwaitedStatus {
+            uid: binding.metadata.uid.clone(),
+            status: status.clone(),
+        };
         self.0.insert(ObjectKey::of(binding), new.clone()) != Some(new)
     }
 
@@ -27,23 +37,23 @@ impl Awaited {
     }
 
     /// A copy of the binding with its unwritten status, or `None` if there is no such status.
-    pub(crate) fn of(&self, binding: &Binding) -> Option<Binding> {
+    pub(crate) fn of(&self, binding: &Binding) -> Option<Extended<Binding>> {
         let known = self.0.get(&ObjectKey::of(binding))?;
-        let (uid, status) = known.value();
-        (*uid == binding.metadata.uid).then(|| Binding {
-            status: Some(status.clone()),
+        let with_status = |status| Binding {
+            status: Some(status),
             ..binding.clone()
-        })
+        };
+        (known.uid == binding.metadata.uid).then(|| known.status.clone().map(with_status))
     }
 
     /// Replaces the stored statuses of these bindings with their unwritten ones, if any.
-    pub(crate) fn complete(&self, bindings: &mut [Arc<Binding>]) {
+    pub(crate) fn complete(&self, bindings: &mut [Extended<Arc<Binding>>]) {
         if self.0.is_empty() {
             return;
         }
         for binding in bindings {
-            if let Some(awaited) = self.of(binding) {
-                *binding = Arc::new(awaited);
+            if let Some(awaited) = self.of(&binding.released) {
+                *binding = awaited.map(Arc::new);
             }
         }
     }

@@ -11,6 +11,7 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::runtime::watcher;
 use kube::{Api, Client, ResourceExt};
 use windlass_api::class::class_of;
+use windlass_api::extension::Extended;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement, PolicySnapshot, SnapshotMeta};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
@@ -115,16 +116,22 @@ impl World {
                 on_change: triggers.binding(),
             };
             let similar = Similar::ByLabel(labels::PARENT_PLACEMENT);
-            Cache::start_packed("bindings", api, all(), options, similar)
+            Cache::start_extended("bindings", api, all(), options, Some(similar))
         });
         let restores = Restores::default();
-        let placements = ScopedCache::start("placements", client, caches, || CacheOptions {
-            trim: Some(tighten_placement),
-            on_change: restores.before(triggers.placement(bindings.clone(), addons.clone())),
-            indexes: vec![Index {
-                name: BY_CLASS,
-                values: |object| class_of(object).into_iter().map(str::to_owned).collect(),
-            }],
+        let placements = ScopedCache::start_each(client, caches, |api| {
+            let options = CacheOptions {
+                trim: Some(tighten_placement),
+                on_change: restores.before(triggers.placement(bindings.clone(), addons.clone())),
+                indexes: vec![Index {
+                    name: BY_CLASS,
+                    values: |object| class_of(object).into_iter().map(str::to_owned).collect(),
+                }],
+            };
+            Cache::start_extended("placements", api, all(), options, None)
+        });
+        let copies = indexed(triggers.status_copy(), BY_NAME, |copy| {
+            vec![copy.name_any()]
         });
         let clusters = triggers.cluster(placements.clone(), bindings.clone());
         let clusters = options(addons.and_variants(&queues, clusters));
@@ -152,13 +159,15 @@ impl World {
                 all().labels(labels::CREDENTIALS_CLUSTER),
                 options(triggers.credentials()),
             ),
-            copies: caches.start(
+            copies: caches.add(
                 "status copies",
-                Api::all(client.clone()),
-                all(),
-                indexed(triggers.status_copy(), BY_NAME, |copy| {
-                    vec![copy.name_any()]
-                }),
+                Cache::start_extended(
+                    "status copies",
+                    Api::all(client.clone()),
+                    all(),
+                    copies,
+                    None,
+                ),
             ),
             placements,
             clusters: caches.start("member clusters", Api::all(client.clone()), all(), clusters),
@@ -183,7 +192,16 @@ impl World {
     /// Bindings of a placement, by name. Those that wait for their agents have a status that is not written.
     #[must_use]
     pub fn bindings_of(&self, placement: &ObjectKey) -> Vec<Arc<Binding>> {
-        let mut bindings = self.bindings.under(BY_PLACEMENT, placement);
+        let all = self.extended_bindings_of(placement).into_iter();
+        all.map(|it| it.released).collect()
+    }
+
+    /// Like [`Self::bindings_of`], with the further fields of their statuses.
+    pub(crate) fn extended_bindings_of(
+        &self,
+        placement: &ObjectKey,
+    ) -> Vec<Extended<Arc<Binding>>> {
+        let mut bindings = self.bindings.extended_under(BY_PLACEMENT, placement);
         self.awaited.complete(&mut bindings);
         bindings
     }

@@ -4,7 +4,6 @@
 use serde::Serialize;
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::STATUS_REPORTED_BACK;
-use windlass_api::extension::is_carrier;
 use windlass_api::placement::{
     DiffedResourcePlacement, DriftedResourcePlacement, FailedResourcePlacement,
     LeftoverResourcePlacement, PatchDetail,
@@ -163,9 +162,8 @@ pub fn bare(mut status: BindingStatus, why: &str) -> Option<BindingStatus> {
     if !lists.contains(&true) {
         return None;
     }
-    let list = status.conditions.iter_mut().flatten().rev();
+    let mut list = status.conditions.iter_mut().flatten().rev();
     let last = list
-        .filter(|condition| !is_carrier(condition))
         .find(|condition| ![STATUS_REPORTED_BACK, DIFF_INCOMPLETE].contains(&&*condition.type_));
     if let Some(last) = last {
         let why = shortened(why, MESSAGE);

@@ -2,8 +2,7 @@
 //! message of Scheduled repeat them for users.
 
 use windlass_api::conditions::Status;
-use windlass_api::extension::ExtendedStatus;
-use windlass_api::extension::placement::OmittedEntries;
+use windlass_api::extension::placement::{OmittedEntries, PlacementExtension};
 use windlass_api::placement::PlacementStatus;
 use windlass_api::{Condition, text};
 
@@ -13,25 +12,28 @@ use crate::legacy;
 /// Condition of a placement whose status omits clusters or resources.
 const STATUS_TRUNCATED: &str = "StatusTruncated";
 
-fn omitted(status: &PlacementStatus) -> OmittedEntries {
-    let Some(truncated) = find(status.entries(), STATUS_TRUNCATED) else {
+/// What a written status omits.
+#[doc(hidden)]
+#[must_use]
+pub fn omitted(status: &PlacementStatus, extension: &PlacementExtension) -> OmittedEntries {
+    let conditions = status.conditions.as_deref().unwrap_or_default();
+    let Some(truncated) = find(conditions, STATUS_TRUNCATED) else {
         return legacy::omitted_in_notes(status);
     };
     let is_current = |it: &OmittedEntries| legacy::omitted_reason(*it) == truncated.reason;
-    let field = status.extension().omitted.filter(is_current);
+    let field = extension.omitted.filter(is_current);
     field.unwrap_or_else(|| legacy::omitted_in_reason(&truncated.reason))
 }
 
-/// Removes the record of what a status omits.
+/// Removes the condition that says what a status omits.
 #[doc(hidden)]
 pub fn clear(status: &mut PlacementStatus) {
-    status.update_extension(|it| it.omitted = None);
     if let Some(list) = &mut status.conditions {
         remove(list, STATUS_TRUNCATED);
     }
 }
 
-/// Records what a status omits, after [`clear`]. `previous` has the conditions of the last status.
+/// Adds the condition that says what a status omits, after [`clear`]. `previous` has the conditions of the last status.
 #[doc(hidden)]
 pub fn record(
     status: &mut PlacementStatus,
@@ -49,7 +51,6 @@ pub fn record(
     };
     let list = status.conditions.get_or_insert_default();
     list.push(new.build(previous, now));
-    status.update_extension(|it| it.omitted = Some(omitted));
 }
 
 /// The note that `count` clusters or resources have no entry.
@@ -68,20 +69,20 @@ pub fn available_note(count: usize) -> String {
 /// How many selected clusters have no entry in a written status.
 #[must_use]
 pub fn omitted_clusters(status: &PlacementStatus) -> usize {
-    omitted(status).clusters
+    omitted(status, &PlacementExtension::default()).clusters
 }
 
 /// How many selected resources are not in the list of a written status.
 #[must_use]
 pub fn omitted_resources(status: &PlacementStatus) -> usize {
-    omitted(status).resources
+    omitted(status, &PlacementExtension::default()).resources
 }
 
 /// How many of the omitted clusters are available and reachable. `None` if the status does not say so, because the
 /// placement is complete or an earlier release wrote the status.
 #[must_use]
 pub fn omitted_available(status: &PlacementStatus) -> Option<usize> {
-    omitted(status).available
+    omitted(status, &PlacementExtension::default()).available
 }
 
 /// How many clusters are selected, with or without an entry.

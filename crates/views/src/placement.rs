@@ -19,7 +19,6 @@ use windlass_api::collections::StableSort;
 use windlass_api::conditions::{
     SCALED_TO_ZERO, SCHEDULED, Stage, placement_deleting, placement_scheduled,
 };
-use windlass_api::extension::is_carrier;
 use windlass_api::marks::RESOURCES_MISSING;
 use windlass_api::placement::{PerClusterPlacementStatus, RolloutStrategyType};
 use windlass_api::scoped::{Placement, Scope};
@@ -343,11 +342,7 @@ pub fn of_placement(placement: &Placement) -> Option<&Condition> {
     let (conditions, scope) = (conditions(placement), Scope::of(placement));
     if placement.metadata.deletion_timestamp.is_some() {
         let deleting = find(conditions, placement_deleting(scope));
-        return deleting.or_else(|| {
-            conditions
-                .iter()
-                .rfind(|it| !is_summary(it) && !is_carrier(it))
-        });
+        return deleting.or_else(|| conditions.iter().rfind(|condition| !is_summary(condition)));
     }
     let stages = chain(move |stage| stage.placement_type(scope));
     summary_condition(conditions, once(placement_scheduled(scope)).chain(stages))

@@ -1,11 +1,14 @@
 //! The status of a placement on a large fleet.
 
 use windlass_aggregator::{Aggregate, Budget, is_change_pending, unlisted_objects};
-use windlass_api::extension::{ExtendedStatus, is_carrier};
+use windlass_api::extension::Extended;
+use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::placement::PerClusterPlacementStatus as Entry;
 use windlass_api::raw::stored_size;
 use windlass_api::scoped::Scope;
-use windlass_status::omissions::{omitted_available, omitted_resources, selected_clusters};
+use windlass_status::omissions::{
+    omitted, omitted_available, omitted_resources, selected_clusters,
+};
 use windlass_status::transitions::of_placement;
 
 use crate::common::World;
@@ -14,16 +17,26 @@ const AVAILABLE: &str = "snap=1 RS=T OV=T WS=T AP=T AV=T";
 const FAILED: &str = "snap=1 RS=T OV=T WS=T AP=F failed";
 
 /// Aggregates a fleet of `size` clusters. The last cluster is in state `last`, all others are in state `most`.
-fn run(mut world: World, size: usize, name_length: usize, [most, last]: [&str; 2]) -> Aggregate {
+fn run_extended(
+    mut world: World,
+    size: usize,
+    name_length: usize,
+    [most, last]: [&str; 2],
+) -> Extended<Aggregate> {
     let names = Vec::from_iter((0..size).map(|number| format!("{number:0name_length$}")));
     for (at, name) in names.iter().enumerate() {
         let state = if at + 1 == size { last } else { most };
         world = world.bound(&format!("{name} {state}"));
     }
     world.budget = Budget::for_clusters(names.iter().map(String::as_str), 5_000);
-    let result = world.run(1_000);
-    assert!(stored_size(&result.status) + 5_000 <= world.budget.total);
+    let result = world.run_extended(1_000);
+    let status = result.clone().map(|it| it.status);
+    assert!(stored_size(&status) + 5_000 <= world.budget.total);
     result
+}
+
+fn run(world: World, size: usize, name_length: usize, states: [&str; 2]) -> Aggregate {
+    run_extended(world, size, name_length, states).released
 }
 
 fn entries(result: &Aggregate) -> &[Entry] {
@@ -156,22 +169,27 @@ fn failing_cluster_keeps_its_details_despite_many_selected_resources() {
 fn omissions_are_counted_without_messages_and_in_statuses_of_earlier_releases() {
     let mut world = World::rolling("1");
     world.more_resources = 5_000;
-    let result = run(world, 5_000, 12, [AVAILABLE, FAILED]);
+    let Extended {
+        released: result,
+        extension,
+    } = run_extended(world, 5_000, 12, [AVAILABLE, FAILED]);
     assert!(result.omitted_clusters > 0 && result.omitted_resources > 0);
-    let field = result.status.extension().omitted.unwrap();
+    let field = extension.omitted.unwrap();
     assert_eq!(field.clusters, result.omitted_clusters);
     let (mut wordless, mut only_notes) = (result.status.clone(), result.status);
-    let conditions = wordless.conditions.iter_mut().flatten();
-    for condition in conditions.filter(|it| !is_carrier(it)) {
+    for condition in wordless.conditions.iter_mut().flatten() {
         condition.message.clear();
     }
-    let (mut only_reason, mut stale) = (wordless.clone(), wordless.clone());
-    only_reason.update_extension(|it| it.omitted = None);
-    stale.update_extension(|it| it.omitted = Some(Default::default()));
-    only_notes.update_extension(|it| it.omitted = None);
+    let stale = PlacementExtension {
+        omitted: Some(Default::default()),
+        ..Default::default()
+    };
+    for extension in [extension, stale] {
+        assert_eq!(omitted(&wordless, &extension), field);
+    }
     let conditions = only_notes.conditions.as_mut().unwrap();
     assert_eq!(conditions.pop().unwrap().type_, "StatusTruncated");
-    for status in [wordless, only_reason, stale, only_notes] {
+    for status in [wordless, only_notes] {
         assert_eq!(selected_clusters(&status), 5_000);
         assert_eq!(omitted_available(&status), Some(result.omitted_clusters));
         assert_eq!(omitted_resources(&status), result.omitted_resources);

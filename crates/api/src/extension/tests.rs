@@ -1,8 +1,9 @@
 use serde_json::json;
 
 use super::*;
-use crate::binding::BindingStatus;
 use crate::placement::PlacementStatus;
+use crate::scoped::{Binding, Placement};
+use crate::status_copy::ClusterResourcePlacementStatus;
 use crate::work::{AppliedWork, ExtendedAppliedWork};
 
 fn condition(type_: &str) -> Value {
@@ -13,51 +14,38 @@ fn round_trip<T: Serialize + DeserializeOwned>(stored: &Value) -> Value {
     json!(serde_json::from_str::<T>(&stored.to_string()).unwrap())
 }
 
-fn status(type_: &str, failed_index: Option<u64>) -> PlacementStatus {
+fn status(type_: &str, failed_index: Option<u64>) -> Extended<PlacementStatus> {
     let stored = json!({"conditions": [condition(type_)], "failedResourceIndex": failed_index});
     serde_json::from_value(stored).unwrap()
 }
 
+/// Checks that `Extended<K>` keeps these fields of a status, and that `K` drops them.
+fn assert_extends<K>(mut stored: Value, status: &str, mut fields: Value)
+where
+    K: Extensible + Serialize + DeserializeOwned,
+    Extended<K>: Serialize + DeserializeOwned,
+{
+    assert_eq!(round_trip::<Extended<K>>(&stored), stored);
+    stored[status] = json!({"conditions": [condition("A")]});
+    let released = stored.clone();
+    fields["conditions"] = json!([condition("A")]);
+    stored[status] = fields;
+    let extended = stored.clone();
+    stored[status]["unknownField"] = json!([1]);
+    assert_eq!(round_trip::<Extended<K>>(&stored), extended);
+    assert_eq!(round_trip::<K>(&stored), released);
+}
+
 #[test]
-fn released_types_keep_the_further_fields() {
+fn extended_objects_add_only_their_fields_to_the_released_form() {
     let workload = json!({"key": "Deployment.apps/a/b", "replicas": 2, "conflict": "Autoscaler"});
-    for stored in [
-        json!({}),
-        json!({"conditions": []}),
-        json!({"conditions": [condition("A")], "observedDigest": "d", "observedReplicas": {"divided": [workload]}}),
-    ] {
-        assert_eq!(round_trip::<BindingStatus>(&stored), stored);
-    }
-    let stored = json!({"conditions": [condition("A")], "failedResourceIndex": 0,
-        "omitted": {"clusters": 2, "resources": 0}});
-    assert_eq!(round_trip::<PlacementStatus>(&stored), stored);
-}
-
-#[test]
-fn status_without_further_fields_has_only_its_conditions() {
-    let mut cleared = status("A", Some(1));
-    cleared.update_extension(|it| it.failed_resource_index = None);
-    for status in [cleared, status("A", None)] {
-        assert_eq!(json!(status.conditions), json!([condition("A")]));
-    }
-}
-
-#[test]
-fn carrier_that_a_program_has_stored_as_a_condition_is_ignored() {
-    let stored = json!({"conditions": status("A", Some(1)).conditions, "laterField": 1});
-    assert_eq!(
-        round_trip::<PlacementStatus>(&stored),
-        json!({"conditions": [condition("A")]})
-    );
-}
-
-#[test]
-fn equality_depends_on_the_fields_and_not_on_the_position_of_the_carrier() {
-    let mut moved = status("A", Some(1));
-    moved.conditions.as_mut().unwrap().reverse();
-    assert_eq!(moved, status("A", Some(1)));
-    assert_ne!(moved, status("A", Some(2)));
-    assert_ne!(moved, status("A", None));
+    let fields = json!({"observedReplicas": {"divided": [workload]}});
+    assert_extends::<Binding>(json!(Binding::default()), "status", fields);
+    let fields = json!({"failedResourceIndex": 0, "omitted": {"clusters": 2, "resources": 0}});
+    assert_extends::<Placement>(json!(Placement::default()), "status", fields.clone());
+    let copy =
+        json!({"metadata": {}, "sourceStatus": {}, "lastUpdatedTime": "2026-01-01T00:00:00Z"});
+    assert_extends::<ClusterResourcePlacementStatus>(copy, "sourceStatus", fields);
 }
 
 #[test]
@@ -70,14 +58,15 @@ fn status_is_not_written_only_to_add_a_field_with_a_legacy_form() {
         (status("A", None), status("A", Some(1)), false),
     ] {
         assert_eq!(
-            new.is_stored_as(&stored),
+            new.is_stored_as(&stored.released, &stored.extension),
             is_stored,
             "{new:?} over {stored:?}"
         );
     }
-    let mut later = status("A", None);
-    pack(&json!({"laterField": 1}), &mut later.conditions);
-    assert!(!later.is_stored_as(&status("A", None)));
+    assert!(!adds_only_legacy_facts(
+        &json!({"laterField": 1}),
+        &json!({})
+    ));
 }
 
 #[test]

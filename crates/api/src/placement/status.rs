@@ -5,11 +5,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::extension::placement::PlacementExtension;
-use crate::extension::{self, ExtendedStatus, has_same_conditions, packed};
+use crate::extension::{self, Extensible, ExtensibleStatus};
 use crate::schema;
 
 /// The selected resources and their state, overall and per cluster.
-#[derive(Serialize, Deserialize, Clone, Debug, Default, JsonSchema)]
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(transform = extension::add_to_schema::<PlacementExtension>)]
 pub struct PlacementStatus {
@@ -27,38 +27,16 @@ pub struct PlacementStatus {
     pub observed_generation: Option<i64>,
     /// Conditions of the placement as a whole.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[serde(flatten, serialize_with = "extension::serialize::<PlacementStatus, _>")]
-    #[serde(deserialize_with = "extension::deserialize::<PlacementStatus, _>")]
-    #[schemars(!flatten, with = "Option<Vec<schema::Condition>>")]
+    #[schemars(with = "Option<Vec<schema::Condition>>")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Option<Vec<Condition>>,
 }
 
-impl ExtendedStatus for PlacementStatus {
+impl Extensible for PlacementStatus {
     type Extension = PlacementExtension;
-
-    fn entries(&self) -> &[Condition] {
-        self.conditions.as_deref().unwrap_or_default()
-    }
-
-    fn entries_mut(&mut self) -> &mut Option<Vec<Condition>> {
-        &mut self.conditions
-    }
-
-    fn eq_without_extension(&self, other: &Self) -> bool {
-        has_same_conditions(self.conditions.as_deref(), other.conditions.as_deref())
-            && self.observed_generation == other.observed_generation
-            && self.observed_resource_index == other.observed_resource_index
-            && self.placement_statuses == other.placement_statuses
-            && self.selected_resources == other.selected_resources
-    }
 }
 
-impl PartialEq for PlacementStatus {
-    fn eq(&self, other: &Self) -> bool {
-        self.eq_without_extension(other) && packed(self.entries()) == packed(other.entries())
-    }
-}
+impl ExtensibleStatus for PlacementStatus {}
 
 /// Names one object.
 #[derive(

@@ -389,9 +389,8 @@ impl Survey<'_> {
         proposed.placements = self.changed.iter().map(|it| it.placement.clone()).collect();
         let has_new_class = class_of(&proposal.placement).is_some_and(|it| proposed.has_class(it));
         let is_changed = has_new_class || self.is_changed(&key);
-        let mut live = preview::read(self.client, proposal).await.map_err(failed)?;
-        let gates = preview::gates::read(self.client, &mut live, proposed).await;
-        let mut gates = gates.map_err(failed)?;
+        let read = preview::gates::read_with_state(self.client, proposal, proposed).await;
+        let (mut live, mut gates) = read.map_err(failed)?;
         for other in self.needed_by(&live.picture.placement, &gates).await? {
             if depth < DEEPEST
                 && let Some(end) = self.end_of(&other, &filter, depth + 1).await

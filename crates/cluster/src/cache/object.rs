@@ -18,6 +18,24 @@ impl<K: Resource + Send + Sync + 'static> Object for K {
     }
 }
 
+/// An object with the fields that its type lacks. An object without any is stored as it is.
+pub(super) struct ExtendedObject {
+    pub(super) released: Arc<dyn Object>,
+    pub(super) extension: Arc<dyn Any + Send + Sync>,
+}
+
+impl ExtendedObject {
+    pub(super) fn of(object: &dyn Object) -> Option<&Self> {
+        <dyn Any>::downcast_ref(object)
+    }
+}
+
+impl Object for ExtendedObject {
+    fn metadata(&self) -> &ObjectMeta {
+        self.released.metadata()
+    }
+}
+
 /// The operations of a cache that depend on the type of its objects.
 pub(super) trait ObjectCodec: Send + Sync {
     /// Decodes and trims an object.
@@ -30,7 +48,10 @@ pub(super) trait ObjectCodec: Send + Sync {
 
 /// The object with its type. This always succeeds for the objects of a `Cache<K>`, because only it adds them.
 pub(super) fn typed<K: Send + Sync + 'static>(object: Arc<dyn Object>) -> Option<Arc<K>> {
-    (object as Arc<dyn Any + Send + Sync>).downcast().ok()
+    let released = ExtendedObject::of(&*object).map(|it| Arc::clone(&it.released));
+    (released.unwrap_or(object) as Arc<dyn Any + Send + Sync>)
+        .downcast()
+        .ok()
 }
 
 /// Removes what no reader of a cache needs.

@@ -88,10 +88,10 @@ pub enum Similar {
 
 /// Encodes and decodes the objects of a cache.
 pub(super) struct Codec {
-    similar: Similar,
-    type_: TypeId,
-    encode: fn(&dyn Object) -> Option<Vec<u8>>,
-    decode: fn(&str) -> serde_json::Result<Arc<dyn Object>>,
+    pub(super) similar: Similar,
+    pub(super) type_: TypeId,
+    pub(super) encode: fn(&dyn Object) -> Option<Vec<u8>>,
+    pub(super) decode: fn(&str) -> serde_json::Result<Arc<dyn Object>>,
 }
 
 impl Codec {

@@ -11,11 +11,11 @@ use windlass_aggregator::{is_change_pending, omitted_clusters};
 use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{ManifestReason, SCHEDULED, Stage};
-use windlass_api::extension::without_carrier;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::PerClusterPlacementStatus as Entry;
 use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_api::{Condition, ObjectKey, text};
+use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::binding_status::running;
 use windlass_render::data::only_retains;
 use windlass_status::conditions::find;
@@ -229,6 +229,16 @@ impl Placed {
         bindings: &[Arc<Binding>],
         runs: &[Arc<UpdateRun>],
     ) -> Self {
+        Self::extended(placement, bindings, &BindingExtensions::default(), runs)
+    }
+
+    /// As [`Self::new`], for a page that shows available replicas.
+    pub fn extended(
+        placement: Arc<Placement>,
+        bindings: &[Arc<Binding>],
+        extensions: &BindingExtensions,
+        runs: &[Arc<UpdateRun>],
+    ) -> Self {
         let (name, is_complete) = (placement.name_any(), view::is_reported_complete(&placement));
         let is_deleting = placement.metadata.deletion_timestamp.is_some();
         let (leaving, staying): (Vec<_>, Vec<_>) = bindings.iter().partition(|binding| {
@@ -261,7 +271,11 @@ impl Placed {
             .collect();
         Self {
             target: run::target(runs, number(observed_index(&placement))),
-            replicas: Replicas::of_placement(&placement, bindings.iter().map(Arc::as_ref)),
+            replicas: Replicas::of_placement(
+                &placement,
+                bindings.iter().map(Arc::as_ref),
+                extensions,
+            ),
             placement,
             restored,
             leaving,
@@ -372,7 +386,7 @@ fn entry_of(placement: &str, binding: &Binding, has_status: bool) -> Entry {
     Entry {
         cluster_name: Some(binding.spec.target_cluster.clone()),
         observed_resource_index: index.map(|index| index.to_string()),
-        conditions: status.conditions.map(without_carrier),
+        conditions: status.conditions,
         failed_placements: status.failed_placements,
         drifted_placements: status.drifted_placements,
         diffed_placements: status.diffed_placements,

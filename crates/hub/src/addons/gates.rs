@@ -13,6 +13,7 @@ use windlass_api::class::{
 use windlass_api::conditions::Status;
 use windlass_api::decisions::{GATES_SKIPPED, PAUSED};
 use windlass_api::division::REPLICAS_DIVIDED;
+use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::hooks::SKIP_DELETE_HOOKS;
 use windlass_api::marks::ALLOW_RECREATE;
 use windlass_api::moves::MoveCondition;
@@ -92,7 +93,11 @@ pub(super) fn unenforced(addon: &Addon, referenced: Option<&Placement>) -> Optio
 }
 
 /// The gate that holds back the snapshot with this index, with the placement's reason and message.
-pub(super) fn blocker(placement: &Placement, index: u64) -> Option<Placed> {
+pub(super) fn blocker(
+    placement: &Placement,
+    extension: &PlacementExtension,
+    index: u64,
+) -> Option<Placed> {
     let status = placement.status.as_ref()?;
     let conditions = status.conditions.as_deref()?;
     let readiness = match find(conditions, State::Ready.as_str()) {
@@ -101,7 +106,7 @@ pub(super) fn blocker(placement: &Placement, index: u64) -> Option<Placed> {
     };
     let reason = GateReason::parse(&readiness.reason)?;
     // A snapshot is written before the status. The failure of an earlier render must not stall this one.
-    let is_earlier = failed_index(status).is_some_and(|failed| failed != index);
+    let is_earlier = failed_index(status, extension).is_some_and(|failed| failed != index);
     if reason == GateReason::VersionNotRolledOut && is_earlier {
         return None;
     }
@@ -116,9 +121,14 @@ pub(super) fn blocker(placement: &Placement, index: u64) -> Option<Placed> {
 
 /// The state of a render that is available on all clusters. Its checks may still measure, or have failed. A gate that
 /// would block the next render appears in the message.
-pub(super) fn unless_unverified(placement: &Placement, index: u64, message: String) -> Placed {
+pub(super) fn unless_unverified(
+    placement: &Placement,
+    extension: &PlacementExtension,
+    index: u64,
+    message: String,
+) -> Placed {
     let unverified = [GateReason::RunInProgress, GateReason::VersionNotRolledOut];
-    let blocker = blocker(placement, index).filter(|placed| match placed {
+    let blocker = blocker(placement, extension, index).filter(|placed| match placed {
         Placed::Waits(why) | Placed::Refused(why) => {
             unverified.iter().any(|it| it.as_str() == why.reason)
         }
@@ -330,7 +340,10 @@ mod tests {
             ("Other", "Other", Placed::Available("up".to_owned())),
         ] {
             let placement = with_false(types, reason, "m");
-            assert_eq!(unless_unverified(&placement, 3, "up".to_owned()), expected);
+            assert_eq!(
+                unless_unverified(&placement, &Default::default(), 3, "up".to_owned()),
+                expected
+            );
         }
     }
 
@@ -358,11 +371,15 @@ mod tests {
         conditions.unwrap()[3].reason = "Index:2".to_owned();
         // The field is current, absent or stale.
         for field in [Some(2), None, Some(3)] {
-            let mut stored = json!(placement.status);
-            stored["failedResourceIndex"] = json!(field);
-            placement.status = serde_json::from_value(stored).unwrap();
-            assert!(matches!(blocker(&placement, 2), Some(Placed::Refused(_))));
-            assert_eq!(blocker(&placement, 3), None);
+            let extension = PlacementExtension {
+                failed_resource_index: field,
+                ..Default::default()
+            };
+            assert!(matches!(
+                blocker(&placement, &extension, 2),
+                Some(Placed::Refused(_))
+            ));
+            assert_eq!(blocker(&placement, &extension, 3), None);
         }
     }
 
@@ -393,7 +410,11 @@ mod tests {
                 "stalled" => Some(Placed::Refused(why)),
                 _ => None,
             };
-            assert_eq!(blocker(&placement, 3), expected, "{types} {message}");
+            assert_eq!(
+                blocker(&placement, &Default::default(), 3),
+                expected,
+                "{types} {message}"
+            );
         }
     }
 }

@@ -13,6 +13,7 @@ use windlass_api::addon::{Addon, RenderedEnvelope};
 use windlass_api::cause::Cause;
 use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::conditions::{Stage, Status, placement_scheduled};
+use windlass_api::extension::Extended;
 use windlass_api::placement::{PlacementStatus, RolloutStrategyType};
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{Condition, ObjectKey, labels};
@@ -212,7 +213,11 @@ fn covers(is: &Value, should: &Value) -> bool {
 pub(super) fn state(world: &World, addon: &Addon, render: &str) -> Placed {
     let name = name_of(addon);
     let key = ObjectKey::cluster(&name);
-    let Some(placement) = world.placements.get(&key) else {
+    let Some(Extended {
+        released: placement,
+        extension,
+    }) = world.placements.get_extended(&key)
+    else {
         return Placed::Progressing(format!(
             "ClusterResourcePlacement {name} has not been created yet."
         ));
@@ -220,12 +225,12 @@ pub(super) fn state(world: &World, addon: &Addon, render: &str) -> Placed {
     let latest = latest(world, addon, render, &key);
     let placed = match (reported(&placement, latest), latest) {
         (waits @ Placed::Progressing(_), Some((index, true))) => {
-            let blocker = gates::blocker(&placement, index);
+            let blocker = gates::blocker(&placement, &extension, index);
             let why = blocker.or_else(|| in_run(&placement));
             why.or_else(|| refused_apart(&placement)).unwrap_or(waits)
         }
         (Placed::Available(message), Some((index, true))) => {
-            gates::unless_unverified(&placement, index, message)
+            gates::unless_unverified(&placement, &extension, index, message)
         }
         (placed, _) => placed,
     };

@@ -8,6 +8,7 @@ use kube::runtime::watcher;
 use kube::{Api, Client, Resource};
 use serde::de::DeserializeOwned;
 use windlass_api::ObjectKey;
+use windlass_api::extension::{Extended, Extensible};
 use windlass_api::scoped::Scope;
 use windlass_cluster::{ApiError, Cache, CacheOptions, CacheSet, Unreadable};
 
@@ -216,5 +217,31 @@ impl<K: Scoped> ScopedCache<K> {
             Scope::Cluster => &self.cluster,
             Scope::Namespaced => &self.namespaced,
         }
+    }
+}
+
+impl<K: Scoped + Extensible> ScopedCache<K> {
+    /// Like [`Self::get`], with the extension.
+    pub(crate) fn get_extended(&self, key: &ObjectKey) -> Option<Extended<Arc<K>>> {
+        self.of(key).get_extended(key)
+    }
+
+    /// Like [`Self::under`], with the extensions.
+    pub(crate) fn extended_under(
+        &self,
+        index: &'static str,
+        key: &ObjectKey,
+    ) -> Vec<Extended<Arc<K>>> {
+        self.of(key).extended_by_index(index, &key.to_string())
+    }
+
+    /// Calls [`Cache::extension_of`] on the cache of the object's scope.
+    pub(crate) fn extension_of(&self, object: &K) -> K::Extension {
+        self.of(&ObjectKey::of(object)).extension_of(object)
+    }
+
+    /// Calls [`Cache::observe_extended`] on the cache of the object's scope.
+    pub(crate) fn observe_extended(&self, object: Extended<K>) {
+        self.of(&ObjectKey::of(&object)).observe_extended(object);
     }
 }

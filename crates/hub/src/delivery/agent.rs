@@ -219,8 +219,8 @@ impl Delivery {
         let reading = read(&seen.collect::<Vec<_>>(), only_compares(desired));
         let about = About::Given(sending.digest, &sending.content);
         let late = self
-            .await_status(sending.binding, |terms, it| {
-                terms.unanswered(it, about, reading)
+            .await_status(sending.binding, |terms, it, extension| {
+                terms.unanswered(it, extension, about, reading)
             })
             .await?;
         Ok(Next::Event.sooner(late))

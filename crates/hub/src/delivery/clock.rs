@@ -5,10 +5,11 @@ use std::time::Duration;
 use jiff::Timestamp;
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingStatus;
-use windlass_api::extension::ExtendedStatus;
+use windlass_api::extension::Extended;
+use windlass_api::extension::binding::BindingExtension;
 use windlass_api::scoped::{Binding, Scope};
 use windlass_cluster::{ApiError, clock};
-use windlass_plan::binding_status::clock::{About, Terms, after_transient_error, timeout_of};
+use windlass_plan::binding_status::clock::{About, Terms, timeout_of};
 use windlass_plan::binding_status::report::Report;
 use windlass_status::defaults::timeout;
 use windlass_status::digest::Digest;
@@ -26,7 +27,9 @@ impl Delivery {
         about: About<'_>,
         fill: impl FnOnce(&mut Report<'_>),
     ) -> Result<Option<Duration>, ApiError> {
-        let (status, again) = self.next_status(binding, |terms, it| terms.status(it, about, fill));
+        let (status, again) = self.next_status(binding, |terms, it, extension| {
+            terms.extended_status(it, extension, about, fill)
+        });
         self.put(binding, status, true).await?;
         Ok(again)
     }
@@ -36,15 +39,15 @@ impl Delivery {
     pub(super) async fn await_status(
         &self,
         binding: &Binding,
-        build: impl FnOnce(&Terms, &Binding) -> (BindingStatus, Wake),
+        build: impl FnOnce(&Terms, &Binding, &BindingExtension) -> (Extended<BindingStatus>, Wake),
     ) -> Result<Option<Duration>, ApiError> {
         let (status, again) = self.next_status(binding, build);
         let stored = binding.status.as_ref();
-        let is_news = status.failed_placements.is_some()
-            || has_timed_out(&status)
+        let is_news = status.released.failed_placements.is_some()
+            || has_timed_out(&status.released)
             || self.members.is_silent(&binding.spec.target_cluster)
             // The stored status claims to be about this version, so it must be corrected.
-            || stored.is_some_and(|stored| stored.observed_digest == status.observed_digest);
+            || stored.is_some_and(|stored| stored.observed_digest == status.released.observed_digest);
         if is_news {
             self.put(binding, status, true).await?;
         } else if self.world.awaited.set(binding, &status) {
@@ -56,13 +59,16 @@ impl Delivery {
     fn next_status(
         &self,
         binding: &Binding,
-        build: impl FnOnce(&Terms, &Binding) -> (BindingStatus, Wake),
-    ) -> (BindingStatus, Option<Duration>) {
+        build: impl FnOnce(&Terms, &Binding, &BindingExtension) -> (Extended<BindingStatus>, Wake),
+    ) -> (Extended<BindingStatus>, Option<Duration>) {
         let awaited = self.world.awaited.of(binding);
-        let binding = awaited.as_ref().unwrap_or(binding);
+        let (binding, extension) = match &awaited {
+            Some(awaited) => (&awaited.released, &awaited.extension),
+            None => (binding, &self.world.bindings.extension_of(binding)),
+        };
         let terms = self.terms(binding);
-        let (mut status, wake) = build(&terms, binding);
-        self.note_running(binding, &mut status);
+        let (mut status, wake) = build(&terms, binding, extension);
+        self.note_running(binding, &mut status.released);
         (status, self.until(binding, wake, terms.now))
     }
 
@@ -75,9 +81,10 @@ impl Delivery {
         error: &ApiError,
     ) -> Result<(), ApiError> {
         let terms = self.terms(binding);
-        match after_transient_error(binding, digest, error.message(), &terms) {
+        let extension = self.world.bindings.extension_of(binding);
+        match terms.after_transient_error(binding, extension, digest, error.message()) {
             Some(status) => {
-                let is_known = has_timed_out(&status);
+                let is_known = has_timed_out(&status.released);
                 self.put(binding, status, is_known).await
             }
             None => Ok(()),
@@ -129,28 +136,31 @@ impl Delivery {
     pub(super) async fn put(
         &self,
         binding: &Binding,
-        status: BindingStatus,
+        status: Extended<BindingStatus>,
         is_known: bool,
     ) -> Result<(), ApiError> {
         let none = BindingStatus::default();
         let previous = binding.status.as_ref().unwrap_or(&none);
-        let write = |status: BindingStatus| {
-            let own = self.world.queues.own.write(binding, &status);
-            let changed = Binding {
+        let extension = self.world.bindings.extension_of(binding);
+        let is_stored =
+            |status: &Extended<BindingStatus>| status.is_stored_as(previous, &extension);
+        let write = |status: Extended<BindingStatus>| {
+            let own = self.world.queues.own.write(binding, &status.released);
+            let changed = status.map(|status| Binding {
                 metadata: binding.metadata.clone(),
                 spec: binding.spec.clone(),
                 status: Some(status),
-            };
+            });
             async move {
                 let live = self.writer.replace_status(&changed).await?;
-                self.world.bindings.observe(live.clone());
+                self.world.bindings.observe_extended(live.clone());
                 drop(own);
-                Ok(live)
+                Ok(live.released)
             }
         };
-        let written = match status.is_stored_as(previous) {
+        let written = match is_stored(&status) {
             true => None,
-            false => send(status, previous, write).await?,
+            false => send(status, is_stored, write).await?,
         };
         if self.world.awaited.forget(&ObjectKey::of(binding)) {
             self.world.triggers.binding_status(parent(binding));

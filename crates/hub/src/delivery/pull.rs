@@ -103,8 +103,10 @@ impl Delivery {
                 let late = match is_complete {
                     true => self.write_status(binding, about, fill).await?,
                     false => {
-                        self.await_status(binding, |terms, it| terms.status(it, about, fill))
-                            .await?
+                        self.await_status(binding, |terms, it, extension| {
+                            terms.extended_status(it, extension, about, fill)
+                        })
+                        .await?
                     }
                 };
                 let next = match copied {

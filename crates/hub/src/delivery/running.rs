@@ -4,6 +4,7 @@
 use kube::ResourceExt;
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{Stage, Status};
+use windlass_api::extension::Extended;
 use windlass_api::labels;
 use windlass_api::names::master_snapshot;
 use windlass_api::scoped::Binding;
@@ -43,6 +44,7 @@ impl Delivery {
             return Ok(());
         }
         status.observed_resource_snapshot_name = name;
+        let status = Extended::new(status, self.world.bindings.extension_of(binding));
         self.put(binding, status, false).await
     }
 

@@ -3,7 +3,7 @@
 use std::future::Future;
 
 use windlass_api::binding::BindingStatus;
-use windlass_api::extension::ExtendedStatus;
+use windlass_api::extension::Extended;
 use windlass_cluster::ApiError;
 use windlass_plan::lists::bare;
 
@@ -14,17 +14,18 @@ use windlass_plan::lists::bare;
 ///
 /// The second attempt failed, too.
 pub async fn send<T, F: Future<Output = Result<T, ApiError>>>(
-    status: BindingStatus,
-    previous: &BindingStatus,
-    write: impl Fn(BindingStatus) -> F,
+    status: Extended<BindingStatus>,
+    is_stored: impl Fn(&Extended<BindingStatus>) -> bool,
+    write: impl Fn(Extended<BindingStatus>) -> F,
 ) -> Result<Option<T>, ApiError> {
     match write(status.clone()).await {
         Ok(live) => Ok(Some(live)),
         Err(error @ ApiError::Rejected(_)) => {
-            let Some(bare) = bare(status, error.message()) else {
+            let Some(bare) = bare(status.released, error.message()) else {
                 return Err(error);
             };
-            if bare.is_stored_as(previous) {
+            let bare = Extended::new(bare, status.extension);
+            if is_stored(&bare) {
                 return Ok(None);
             }
             write(bare).await.map(Some)
@@ -85,7 +86,8 @@ mod tests {
             ("there is no list", &none, &full, false, false, None, 1),
         ] {
             let sent = RefCell::new(Vec::new());
-            let write = |status: BindingStatus| {
+            let write = |status: Extended<BindingStatus>| {
+                let status = status.released;
                 let has_lists = status.failed_placements.is_some();
                 let taken = if has_lists { with_lists } else { without };
                 sent.borrow_mut().push(status.clone());
@@ -97,7 +99,7 @@ mod tests {
                     }
                 }
             };
-            let result = send(given.clone(), previous, write).await;
+            let result = send(given.clone().into(), |it| it.released == *previous, write).await;
             match expected {
                 Some(expected) => assert_eq!(result.unwrap().as_ref(), expected, "{about}"),
                 None => assert!(matches!(result, Err(ApiError::Rejected(_))), "{about}"),

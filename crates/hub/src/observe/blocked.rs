@@ -9,7 +9,6 @@ use windlass_aggregator::reachable::mark_of;
 use windlass_aggregator::summary::Summary;
 use windlass_api::ObjectKey;
 use windlass_api::cause::{Cause, WORKLOAD_FAILING};
-use windlass_api::extension::ExtendedStatus;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::scoped::Placement;
 use windlass_status::conditions::find;
@@ -60,9 +59,7 @@ impl Blocked {
         };
         let before = self.replace(&ObjectKey::of(old), Some(now));
         // After a restart, don't repeat the event that the previous process sent.
-        if before.is_none()
-            && (old.status.iter().any(|it| new.is_stored_as(it)) || is_in_status(old, new))
-        {
+        if before.is_none() && (old.status.as_ref() == Some(new) || is_in_status(old, new)) {
             return None;
         }
         let announced = before.unwrap_or_default().announced;

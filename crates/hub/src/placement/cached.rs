@@ -10,6 +10,7 @@ use windlass_api::eviction::ClusterResourcePlacementDisruptionBudget as Budget;
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{ApprovalRequest, Binding, Placement, PolicySnapshot, UpdateRun};
+use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::planner::picture::Picture;
 use windlass_plan::planner::reader::PictureSource;
 use windlass_plan::snapshots::Groups;
@@ -21,15 +22,21 @@ use crate::caches::BY_PLACEMENT;
 pub(super) struct CachedPicture<'a> {
     actor: &'a Actor,
     key: ObjectKey,
+    bindings: Vec<Arc<Binding>>,
+    pub(super) extensions: BindingExtensions,
     /// When the waits in the picture end.
     pub(super) timers: Vec<Duration>,
 }
 
 impl<'a> CachedPicture<'a> {
-    pub(super) const fn new(actor: &'a Actor, key: ObjectKey) -> Self {
+    pub(super) fn new(actor: &'a Actor, key: ObjectKey) -> Self {
+        let (bindings, extensions) =
+            BindingExtensions::split(actor.world.extended_bindings_of(&key));
         Self {
             actor,
             key,
+            bindings,
+            extensions,
             timers: Vec::new(),
         }
     }
@@ -47,7 +54,7 @@ impl PictureSource for CachedPicture<'_> {
     }
 
     fn bindings(&self) -> Vec<Arc<Binding>> {
-        self.actor.world.bindings_of(&self.key)
+        self.bindings.clone()
     }
 
     fn runs(&self) -> Vec<Arc<UpdateRun>> {

@@ -10,7 +10,7 @@ use std::time::Duration;
 use kube::ResourceExt;
 use kube::core::ObjectMeta;
 use windlass_api::conditions::{Reason, STATUS_SYNCED, Status};
-use windlass_api::extension::ExtendedStatus;
+use windlass_api::extension::Extended;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::scoped::Placement;
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
@@ -62,6 +62,10 @@ fn outcome(
     (condition, again)
 }
 
+fn extended_content(status: &Extended<PlacementStatus>) -> Extended<PlacementStatus> {
+    Extended::new(content(&status.released), status.extension.clone())
+}
+
 impl Actor {
     /// The namespace that has a copy of the placement's status.
     pub(super) fn copied_to(&self, placement: &Placement) -> Option<String> {
@@ -86,12 +90,18 @@ impl Actor {
     }
 
     /// Whether the copy matches the status, if there should be a copy.
-    pub(super) fn is_copied(&self, placement: &Placement, status: &PlacementStatus) -> bool {
+    pub(super) fn is_copied(
+        &self,
+        placement: &Placement,
+        status: &Extended<PlacementStatus>,
+    ) -> bool {
         let Some(key) = self.copy_key(placement) else {
             return true;
         };
-        let copy = self.world.copies.get(&key);
-        copy.is_some_and(|copy| content(status).is_stored_as(&copy.source_status))
+        let copy = self.world.copies.get_extended(&key);
+        copy.is_some_and(|copy| {
+            extended_content(status).is_stored_as(&copy.released.source_status, &copy.extension)
+        })
     }
 
     /// Updates the copy, and reports the result in the status. A failure does not stop anything else. Returns when to
@@ -99,19 +109,24 @@ impl Actor {
     pub(super) async fn copy_status(
         &self,
         placement: &Placement,
-        status: &mut PlacementStatus,
+        status: &mut Extended<PlacementStatus>,
     ) -> Option<Duration> {
         let key = self.copy_key(placement)?;
         let result = if self.is_copied(placement, status) {
             Ok(())
         } else {
-            self.write_copy(placement, &key, content(status)).await
+            self.write_copy(placement, &key, extended_content(status))
+                .await
         };
         if let Err(error) = &result {
             tracing::warn!(copy = %key, error = error.message(), "a status can't be copied");
         }
         let (new, again) = outcome(&key, &result, placement.metadata.generation);
-        set(status.conditions.get_or_insert_default(), new, clock::now());
+        set(
+            status.released.conditions.get_or_insert_default(),
+            new,
+            clock::now(),
+        );
         again
     }
 
@@ -119,7 +134,7 @@ impl Actor {
         &self,
         placement: &Placement,
         key: &ObjectKey,
-        content: PlacementStatus,
+        content: Extended<PlacementStatus>,
     ) -> Result<(), ApiError> {
         let now = Time(clock::now());
         let owner = owner_reference(
@@ -140,16 +155,17 @@ impl Actor {
                     source_status: PlacementStatus::default(),
                     last_updated_time: now.clone(),
                 });
-        let _own = self.world.queues.own.write(&copy, &content);
-        copy.source_status = content;
+        let _own = self.world.queues.own.write(&copy, &content.released);
+        copy.source_status = content.released;
         copy.last_updated_time = now;
         copy.metadata.owner_references = Some(vec![owner]);
+        let copy = Extended::new(copy, content.extension);
         let live = if known.is_some() {
             self.writer.replace(&copy).await?
         } else {
             self.writer.create(&copy).await?
         };
-        self.world.copies.observe(live);
+        self.world.copies.observe_extended(live);
         Ok(())
     }
 }

@@ -18,6 +18,7 @@ use kube::{Api, ResourceExt};
 use windlass_aggregator::readiness::is_summary;
 use windlass_api::addon::Addon;
 use windlass_api::conditions::{Stage, placement_deleting};
+use windlass_api::extension::Extended;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::scoped::{Binding, Placement, PolicySnapshot, Scope};
 use windlass_api::{ObjectKey, finalizers, labels, names, text};
@@ -248,10 +249,11 @@ impl Actor {
                 .status
                 .as_ref()
                 .map(|status| own.write(placement, status));
+            let changed = Extended::new(changed, self.world.placements.extension_of(placement));
             let live = self.writer.replace_status(&changed).await?;
-            let new = live.status.as_ref();
+            let new = live.released.status.as_ref();
             self.world.observer.placement_status(placement, new);
-            self.world.placements.observe(live);
+            self.world.placements.observe_extended(live);
             self.hold_status(&key, size, Duration::ZERO);
         }
         Ok(None)

@@ -38,13 +38,13 @@ impl Actor {
         state: &mut State,
         plan: &mut PlacementPlan,
     ) -> Result<Option<Duration>, ApiError> {
-        let picture = &mut state.picture;
         if evictions::is_final(&plan.evictions) {
+            let picture = &mut state.picture;
             let budget = self.writer.get::<Budget>(None, &picture.key().name).await?;
             picture.evictions.budget = budget.map(Arc::new);
             picture.now = clock::now();
-            self.refresh(picture);
-            if let Some(wait) = self.evictions_wait(picture) {
+            self.refresh(state);
+            if let Some(wait) = self.evictions_wait(&state.picture) {
                 return Ok(Some(wait));
             }
             let gates = self.read_gates(state, None);

@@ -11,6 +11,7 @@ use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStr
 use windlass_cluster::ApiError;
 use windlass_gates::dependencies::{Placements, depends_on};
 use windlass_gates::{Class, Problem};
+use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::brake::Brake;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::planner::gates::lag::Lag;
@@ -56,6 +57,10 @@ impl GateSource for CachedGates<'_> {
             .dependents
             .follow_bindings(self.key, placement);
         self.world.bindings_of(placement)
+    }
+
+    fn binding_extensions(&self) -> BindingExtensions {
+        self.state.extensions.clone()
     }
 
     fn runs(&self, placement: &ObjectKey) -> Vec<Arc<UpdateRun>> {

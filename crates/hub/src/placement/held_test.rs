@@ -22,9 +22,9 @@ use crate::select::Resources;
 use crate::world::World;
 
 /// An actor whose API server does not answer.
-fn actor(registry: &Registry, caches: &CacheSet) -> Actor {
+pub(super) fn actor(server: &str, registry: &Registry, caches: &CacheSet) -> Actor {
     clock::install_crypto();
-    let config = kube::Config::new("http://127.0.0.1:1".parse().unwrap());
+    let config = kube::Config::new(server.parse().unwrap());
     let client = kube::Client::try_from(config).unwrap();
     let queues = Queues::default();
     let events = Events::silent().unwrap();
@@ -67,7 +67,7 @@ fn rolled_up(registry: &Registry) -> u64 {
 async fn status_is_not_computed_while_its_write_is_delayed() {
     let registry = Registry::new();
     let caches = CacheSet::default();
-    let actor = actor(&registry, &caches);
+    let actor = actor("http://127.0.0.1:1", &registry, &caches);
     let placement: Placement = serde_json::from_value(json!({
         "metadata": {"name": "web", "generation": 1}, "spec": {"resourceSelectors": []}}))
     .unwrap();
@@ -87,7 +87,7 @@ async fn status_is_not_computed_while_its_write_is_delayed() {
     clock::sleep(Duration::from_secs(4)).await;
     let mut state = actor.begin(&placement);
     let status = actor.plan(&mut state).await.status.unwrap();
-    let written = actor.write_status(&placement, status).await;
+    let written = actor.write_status(&placement, status.into()).await;
     assert!(written.is_err(), "nobody takes it");
     assert_eq!(rolled_up(&registry), before + 1);
     caches.stop();

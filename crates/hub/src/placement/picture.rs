@@ -6,6 +6,7 @@ use std::time::Duration;
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::class::class_of;
+use windlass_api::extension::Extended;
 use windlass_api::scoped::Placement;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::packing::{Places, needs_places};
@@ -123,6 +124,7 @@ impl Actor {
             related: Vec::new(),
             class: None,
             gated: Default::default(),
+            extensions: source.extensions,
             timers: source.timers,
             failure: None,
             aborted: None,
@@ -337,8 +339,10 @@ impl Actor {
     }
 
     /// Reads the parts of the picture that the writes of a reconcile change.
-    pub(super) fn refresh(&self, picture: &mut Picture) {
-        reader::refresh(picture, &CachedPicture::new(self, picture.key()));
+    pub(super) fn refresh(&self, state: &mut State) {
+        let source = CachedPicture::new(self, state.picture.key());
+        reader::refresh(&mut state.picture, &source);
+        state.extensions = source.extensions;
     }
 
     /// The resources that the placement selects, if its selectors are usable.
@@ -360,7 +364,8 @@ impl Actor {
             let content = self.contents.get(&master).await?;
             Ok(content.map_or_else(Vec::new, |content| content.identifiers()))
         };
-        let before = match remembered(placement, stored).await {
+        let extension = self.world.placements.extension_of(placement);
+        let before = match remembered(placement, &extension, stored).await {
             Ok(before) => before,
             Err(error) => {
                 return Known {
@@ -417,14 +422,14 @@ impl Actor {
     /// triggers the next reconcile.
     pub(super) async fn was_edited(&self, placement: &Placement) -> Result<bool, ApiError> {
         let key = ObjectKey::of(placement);
-        let live = get_live::<Placement>(self.writer.client(), &key.namespace, &key.name);
+        let live = get_live::<Extended<Placement>>(self.writer.client(), &key.namespace, &key.name);
         let Some(live) = live.await? else {
             return Ok(true);
         };
         let intent = |it: &Placement| (it.uid(), it.metadata.generation, protection::level(it));
-        let differs = intent(&live) != intent(placement);
+        let differs = intent(&live.released) != intent(placement);
         if differs {
-            self.world.placements.observe(live);
+            self.world.placements.observe_extended(live);
         }
         Ok(differs)
     }

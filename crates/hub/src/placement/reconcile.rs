@@ -15,6 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::{Api, ResourceExt};
+use windlass_api::extension::Extended;
 use windlass_api::names::is_name;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, labels};
@@ -141,7 +142,7 @@ impl Actor {
             if written.is_ok() && !has_started {
                 return plan;
             }
-            self.refresh(&mut state.picture);
+            self.refresh(state);
             self.refresh_runs(&mut state.picture);
             let Err(failed) = written else { continue };
             match failed {
@@ -252,7 +253,7 @@ impl Actor {
             state.fail("can't remove the request for a rebalance", error);
         }
         if let Err(error) = written {
-            self.refresh(&mut state.picture);
+            self.refresh(&mut state);
             self.refresh_runs(&mut state.picture);
             state.picture.writes = match &error {
                 ApiError::Rejected(why) => Writes::Rejected(why.clone()),
@@ -334,6 +335,7 @@ impl Actor {
         let Some(status) = plan.status.clone() else {
             return Ok(None);
         };
+        let status = Extended::new(status, state.gated.status_extension.clone());
         let placement = Arc::clone(&state.picture.placement);
         let written = match state.content_error.take() {
             // A status that reports why nothing is decided is written even without the content.
@@ -344,11 +346,14 @@ impl Actor {
             Err(ApiError::Rejected(why)) if state.picture.unselected.is_none() => why,
             other => return other,
         };
-        self.refresh(&mut state.picture);
+        self.refresh(state);
         self.refresh_runs(&mut state.picture);
         self.keep_decision(state, lasting(why)).await;
         let again = match self.plan(state).await.status {
-            Some(status) => self.write_status(&placement, status).await?,
+            Some(status) => {
+                let status = Extended::new(status, state.gated.status_extension.clone());
+                self.write_status(&placement, status).await?
+            }
             None => None,
         };
         Ok(Some(again.unwrap_or(REFUSED_RETRY)))

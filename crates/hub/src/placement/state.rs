@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use windlass_cluster::ApiError;
 use windlass_gates::{Class, Problem};
+use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::planner::gates::GatePlan;
 use windlass_plan::planner::picture::Picture;
 use windlass_plan::planner::protection::Protected;
@@ -19,6 +20,8 @@ pub(super) type ReadClass = Result<Arc<Class>, Problem>;
 /// The picture of a reconcile, and when the next one is due.
 pub(super) struct State {
     pub(super) picture: Picture,
+    /// Those of the picture's bindings.
+    pub(super) extensions: BindingExtensions,
     pub(super) clusters: Clusters,
     /// The selected objects, including those that protection adds; `None` if the selection is unknown.
     pub(super) selected: Option<Protected>,

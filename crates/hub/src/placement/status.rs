@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use windlass_api::ObjectKey;
 use windlass_api::conditions::{Stage, placement_scheduled};
-use windlass_api::extension::ExtendedStatus;
+use windlass_api::extension::Extended;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_cluster::{ApiError, clock};
@@ -32,19 +32,23 @@ fn is_rolling(placement: &Placement) -> bool {
             .all(|stage| !is_true(list, stage.placement_type(scope)))
 }
 
-fn has_status(placement: &Placement, status: &PlacementStatus) -> bool {
-    placement.status.iter().any(|it| status.is_stored_as(it))
-}
-
 impl Actor {
+    fn has_status(&self, placement: &Placement, status: &Extended<PlacementStatus>) -> bool {
+        let extension = self.world.placements.extension_of(placement);
+        placement
+            .status
+            .iter()
+            .any(|it| status.is_stored_as(it, &extension))
+    }
+
     /// Writes a status that does not have to wait ([`Self::status_held`]), if it differs. Returns when to continue if
     /// the report is incomplete.
     pub(super) async fn write_status(
         &self,
         placement: &Placement,
-        status: PlacementStatus,
+        status: Extended<PlacementStatus>,
     ) -> Result<Option<Duration>, ApiError> {
-        if has_status(placement, &status) && self.is_copied(placement, &status) {
+        if self.has_status(placement, &status) && self.is_copied(placement, &status) {
             skipped(Skipped::Placement(Scope::of(placement)));
             return Ok(None);
         }
@@ -114,17 +118,17 @@ impl Actor {
     pub(super) async fn put_status(
         &self,
         placement: &Placement,
-        mut status: PlacementStatus,
+        mut status: Extended<PlacementStatus>,
     ) -> Result<(usize, Option<Duration>), ApiError> {
         let again = self.copy_status(placement, &mut status).await;
         let size = serde_json::to_vec(&status).map_or(0, |text| text.len());
-        if !has_status(placement, &status) {
-            let _own = self.world.queues.own.write(placement, &status);
-            let changed = Placement {
+        if !self.has_status(placement, &status) {
+            let _own = self.world.queues.own.write(placement, &status.released);
+            let changed = status.map(|status| Placement {
                 metadata: placement.metadata.clone(),
                 spec: placement.spec.clone(),
                 status: Some(status),
-            };
+            });
             let traces = &self.world.observer.traces;
             let step = traces.step(
                 &ObjectKey::of(placement),
@@ -132,10 +136,10 @@ impl Actor {
                 clock::precise_now(),
             );
             let live = step.finish(self.writer.replace_status(&changed).await)?;
-            let new = live.status.as_ref();
+            let new = live.released.status.as_ref();
             self.world.observer.placement_status(placement, new);
             self.notifier.placement_status(placement, new);
-            self.world.placements.observe(live);
+            self.world.placements.observe_extended(live);
         }
         Ok((size, again))
     }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use futures::{FutureExt, StreamExt, stream};
 use kube::{Api, ResourceExt};
 use windlass_api::ObjectKey;
+use windlass_api::extension::Extended;
 use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
 use windlass_plan::owner::placement_of;
@@ -178,9 +179,9 @@ impl Actor {
     /// longer counts as available.
     pub(super) async fn see_deletion(&self, binding: &Binding) {
         let namespace = binding.metadata.namespace.as_deref().unwrap_or_default();
-        let api: Api<Binding> = api_in(self.writer.client().clone(), namespace);
+        let api: Api<Extended<Binding>> = api_in(self.writer.client().clone(), namespace);
         match api.get_opt(&binding.name_any()).await {
-            Ok(Some(live)) => self.world.bindings.observe(live),
+            Ok(Some(live)) => self.world.bindings.observe_extended(live),
             Ok(None) => {
                 let mut gone = binding.clone();
                 gone.metadata.finalizers = None;

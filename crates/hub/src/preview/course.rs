@@ -1,7 +1,6 @@
 //! How a change would proceed: the rollout, the next steps of update runs, the gates, and the status at the end.
 
 use windlass_api::Condition;
-use windlass_api::extension::without_carrier;
 use windlass_plan::planner::forecast::{self, Forecast};
 use windlass_plan::planner::gates::Gates;
 use windlass_plan::planner::output::PlacementPlan;
@@ -69,5 +68,5 @@ fn without_runs(mut picture: Picture) -> Picture {
 
 fn conditions(plan: &PlacementPlan) -> Vec<Condition> {
     let conditions = plan.status.as_ref().and_then(|it| it.conditions.clone());
-    without_carrier(conditions.unwrap_or_default())
+    conditions.unwrap_or_default()
 }

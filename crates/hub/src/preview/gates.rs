@@ -24,6 +24,7 @@ use windlass_cluster::cache::once;
 use windlass_gates::dependencies::resolve;
 use windlass_gates::{Class, Problem};
 use windlass_health::Rules;
+use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::planner::forecast;
@@ -31,7 +32,8 @@ use windlass_plan::planner::gates::lag::Lag;
 use windlass_plan::planner::gates::{GateSource, Gates};
 use windlass_plan::workloads::Workloads;
 
-use super::listed::list;
+use super::listed::{Sight, list};
+use super::live::{Proposal, read_with};
 use super::tenant::Visible;
 use super::{HubState, dependents, division, stored};
 use crate::addons::gates::copy;
@@ -99,6 +101,8 @@ pub struct GateState {
     pub(super) placements: BTreeMap<ObjectKey, Arc<Placement>>,
     addons: BTreeMap<String, Addon>,
     pub(super) bindings: BTreeMap<ObjectKey, Vec<Arc<Binding>>>,
+    /// Those of the placement's own bindings.
+    extensions: BindingExtensions,
     pub(super) runs: Vec<Arc<UpdateRun>>,
     checks: BTreeMap<ObjectKey, Vec<Arc<MetricCheck>>>,
     pub(super) strategies: BTreeMap<ObjectKey, Arc<UpdateStrategy>>,
@@ -128,8 +132,40 @@ pub async fn read(
     live: &mut HubState,
     proposed: Proposed,
 ) -> Result<GateState, ApiError> {
+    read_extended(client, live, BindingExtensions::default(), proposed).await
+}
+
+/// Reads the state of the hub for a proposed placement, and then its gates.
+///
+/// # Errors
+/// As for [`read`].
+#[doc(hidden)]
+pub async fn read_with_state(
+    client: &Client,
+    proposal: Proposal,
+    proposed: Proposed,
+) -> Result<(HubState, GateState), ApiError> {
+    let mut live = read_with(client, proposal, Sight::Fleet).await?;
+    let gates = read_extended(client, &mut live.state, live.extensions, proposed).await?;
+    Ok((live.state, gates))
+}
+
+/// As [`read`], with [`Visible::extensions`].
+///
+/// # Errors
+/// As for [`read`].
+#[doc(hidden)]
+pub async fn read_extended(
+    client: &Client,
+    live: &mut HubState,
+    extensions: BindingExtensions,
+    proposed: Proposed,
+) -> Result<GateState, ApiError> {
     assume_namespace(live, &proposed.placements);
-    let mut state = GateState::default();
+    let mut state = GateState {
+        extensions,
+        ..GateState::default()
+    };
     let refused = state.fetch_all(client, live, &proposed).await?;
     state.leave_out(live, &refused);
     state.read_workloads(client, live).await?;
@@ -176,7 +212,13 @@ pub async fn read_visible(
     // A user who can't read the clusters has only placeholders for them, on which no gate can be judged.
     if visible.refusal.is_none() {
         let placement = Arc::clone(&live.picture.placement);
-        let mut state = read(client, live, Proposed::default()).await?;
+        let mut state = read_extended(
+            client,
+            live,
+            visible.extensions.clone(),
+            Proposed::default(),
+        )
+        .await?;
         state.is_edit_held = visible.is_edit_held;
         let has_class = class_of(&*live.picture.placement) == class_of(&*placement);
         live.picture.placement = placement;

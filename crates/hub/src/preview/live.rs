@@ -15,6 +15,7 @@ use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::error::{if_permitted, if_readable};
 use windlass_cluster::{ApiError, CacheSet, Discovery, clock};
+use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::identifier::identifier_in;
 use windlass_plan::overrides::resolved::{Resolved, placement_key};
 use windlass_plan::packing::Places;
@@ -67,6 +68,7 @@ pub async fn read(client: &Client, proposal: Proposal) -> Result<HubState, ApiEr
 /// A [`HubState`], with what that released type has no field for.
 pub(super) struct LiveState {
     pub(super) state: HubState,
+    pub(super) extensions: BindingExtensions,
     pub(super) is_edit_held: bool,
 }
 
@@ -139,6 +141,7 @@ pub(super) async fn read_with(
     read_strategies(client, &mut live).await?;
     Ok(LiveState {
         state: live,
+        extensions: source.extensions,
         is_edit_held,
     })
 }
@@ -376,7 +379,8 @@ async fn find(
         let objects = parts.iter().flat_map(|part| &part.spec.selected_resources);
         Ok(objects.map(|object| identifier_in(&object.0)).collect())
     };
-    let before = remembered(placement, stored).await?;
+    // A proposal has only the released type, so the number of omissions comes from its reason.
+    let before = remembered(placement, &Default::default(), stored).await?;
     let selectors = &placement.spec.resource_selectors;
     let until = clock::monotonic() + LONGEST;
     loop {

@@ -11,6 +11,7 @@ use serde::Serialize;
 use serde_json::Value;
 use windlass_api::placement::{PlacementPolicy, PlacementType, ResourceIdentifier};
 use windlass_cluster::ApiError;
+use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::identifier::identifier;
 use windlass_plan::owner::named_by;
 use windlass_plan::planner::Goal;
@@ -29,6 +30,9 @@ pub struct Visible {
     pub state: HubState,
     /// Why only the namespace was read; none if everything was.
     pub refusal: Option<String>,
+    /// Those of the picture's bindings.
+    #[doc(hidden)]
+    pub extensions: BindingExtensions,
     pub(super) is_edit_held: bool,
 }
 
@@ -62,6 +66,7 @@ pub async fn read(client: &Client, proposal: Proposal) -> Result<Visible, ApiErr
         whole => {
             return whole.map(|live| Visible {
                 state: live.state,
+                extensions: live.extensions,
                 is_edit_held: live.is_edit_held,
                 refusal: None,
             });
@@ -69,6 +74,7 @@ pub async fn read(client: &Client, proposal: Proposal) -> Result<Visible, ApiErr
     };
     let LiveState {
         mut state,
+        extensions,
         is_edit_held,
     } = read_with(client, proposal, Sight::Namespace).await?;
     let policy = PlacementPolicy {
@@ -80,6 +86,7 @@ pub async fn read(client: &Client, proposal: Proposal) -> Result<Visible, ApiErr
     Ok(Visible {
         state,
         refusal,
+        extensions,
         is_edit_held,
     })
 }

@@ -3,21 +3,24 @@
 use std::borrow::Cow;
 use std::collections::HashSet;
 
+use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
 use windlass_plan::planner::status::selected_before;
 use windlass_plan::selection::error::SelectError;
-use windlass_status::omissions::omitted_resources;
+use windlass_status::omissions::omitted;
 
 /// The objects that the status lists. If that list was truncated, this awaits `stored`, the objects of the latest
 /// snapshot, and adds those that are missing.
-pub(crate) async fn remembered(
-    placement: &Placement,
+pub(crate) async fn remembered<'a>(
+    placement: &'a Placement,
+    extension: &PlacementExtension,
     stored: impl Future<Output = Result<Vec<ResourceIdentifier>, ApiError>>,
-) -> Result<Cow<'_, [ResourceIdentifier]>, SelectError> {
+) -> Result<Cow<'a, [ResourceIdentifier]>, SelectError> {
     let listed = selected_before(placement);
-    if placement.status.as_ref().map_or(0, omitted_resources) == 0 {
+    let status = placement.status.as_ref();
+    if status.is_none_or(|it| omitted(it, extension).resources == 0) {
         return Ok(Cow::Borrowed(listed));
     }
     let stored = stored.await.map_err(|error| SelectError::Api {

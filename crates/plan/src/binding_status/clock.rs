@@ -3,6 +3,8 @@
 use jiff::{SignedDuration, Timestamp};
 use windlass_aggregator::Mode;
 use windlass_api::binding::BindingStatus;
+use windlass_api::extension::Extended;
+use windlass_api::extension::binding::BindingExtension;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_status::defaults::timeout;
 use windlass_status::digest::Digest;
@@ -75,12 +77,26 @@ impl Terms {
         about: About<'_>,
         fill: impl FnOnce(&mut Report<'_>),
     ) -> (BindingStatus, Wake) {
-        let status = refused::filled(binding, about.observed(), self.now, fill);
+        let (status, wake) =
+            self.extended_status(binding, &BindingExtension::default(), about, fill);
+        (status.released, wake)
+    }
+
+    /// As [`Self::status`], with the further fields. `extension` has those of the binding.
+    #[doc(hidden)]
+    pub fn extended_status(
+        &self,
+        binding: &Binding,
+        extension: &BindingExtension,
+        about: About<'_>,
+        fill: impl FnOnce(&mut Report<'_>),
+    ) -> (Extended<BindingStatus>, Wake) {
+        let status = refused::rebuild(binding, extension, about.observed(), self.now, fill);
         let cluster = match about {
             About::Given(..) => VersionOnCluster::Delivered,
             _ => VersionOnCluster::Unchanged,
         };
-        self.complete(binding, about, cluster, status)
+        self.complete(binding, extension, about, cluster, status)
     }
 
     /// As [`Self::status`], while the Windlass agent has not answered its order. Its last report still holds.
@@ -89,32 +105,76 @@ impl Terms {
     pub fn unanswered(
         &self,
         binding: &Binding,
+        extension: &BindingExtension,
         about: About<'_>,
         reading: Reading,
-    ) -> (BindingStatus, Wake) {
-        let status = refused::filled(binding, about.observed(), self.now, |report| {
+    ) -> (Extended<BindingStatus>, Wake) {
+        let status = refused::rebuild(binding, extension, about.observed(), self.now, |report| {
             report.reading(reading, &[]);
             report.keep_rules();
             report.keep_replicas();
         });
-        self.complete(binding, about, VersionOnCluster::Unchanged, status)
+        self.complete(
+            binding,
+            extension,
+            about,
+            VersionOnCluster::Unchanged,
+            status,
+        )
+    }
+
+    /// As [`after_transient_error`], with the further fields.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn after_transient_error(
+        &self,
+        binding: &Binding,
+        extension: BindingExtension,
+        digest: Digest,
+        why: &str,
+    ) -> Option<Extended<BindingStatus>> {
+        let mut status = binding.status.clone().unwrap_or_default();
+        let observed = status.observed_digest.as_deref();
+        if observed.is_some_and(|observed| digest.is(observed)) && lag(binding) <= 1 {
+            // The earlier message still holds. It is repeated only to report the timeout.
+            if running_since(&status, digest).is_none() || has_timed_out(&status) {
+                return None;
+            }
+            self.time(binding, Some(digest), &mut status);
+            return Some(Extended::new(status, extension));
+        }
+        let about = About::NotTaken(digest);
+        let cluster = &binding.spec.target_cluster;
+        let message = format!("the hub can't work on cluster {cluster}: {why}");
+        let fill = |report: &mut Report<'_>| report.sync_failed(message);
+        let mut synced = refused::rebuild(binding, &extension, about.observed(), self.now, fill);
+        health_rules::carry_over(binding, &mut synced.released);
+        self.time(binding, about.under_way(), &mut synced.released);
+        if has_timed_out(&synced.released) {
+            return Some(synced);
+        }
+        status.processing_since = synced.released.processing_since;
+        status.processing_digest = synced.released.processing_digest;
+        Some(Extended::new(status, extension))
     }
 
     /// Adds what still holds of the previous status, and the clock.
     fn complete(
         &self,
         binding: &Binding,
+        extension: &BindingExtension,
         about: About<'_>,
         cluster: VersionOnCluster,
-        mut status: BindingStatus,
-    ) -> (BindingStatus, Wake) {
+        mut next: Extended<BindingStatus>,
+    ) -> (Extended<BindingStatus>, Wake) {
+        let status = &mut next.released;
         if cluster == VersionOnCluster::Unchanged {
-            kept::carry_over(binding, &mut status);
+            kept::carry_over(binding, status);
         }
-        health_rules::carry_over(binding, &mut status);
-        proven::carry_over(binding, &mut status, self.now);
-        let wake = self.time(binding, about.under_way(), &mut status);
-        (status, wake)
+        health_rules::carry_over(binding, status);
+        proven::carry_over(binding, extension, status, self.now);
+        let wake = self.time(binding, about.under_way(), status);
+        (next, wake)
     }
 
     /// Adds the processing clock and any timeout to an otherwise complete status.
@@ -141,29 +201,8 @@ pub fn after_transient_error(
     why: &str,
     terms: &Terms,
 ) -> Option<BindingStatus> {
-    let mut status = binding.status.clone().unwrap_or_default();
-    let observed = status.observed_digest.as_deref();
-    if observed.is_some_and(|observed| digest.is(observed)) && lag(binding) <= 1 {
-        // The earlier message still holds. It is repeated only to report the timeout.
-        if running_since(&status, digest).is_none() || has_timed_out(&status) {
-            return None;
-        }
-        terms.time(binding, Some(digest), &mut status);
-        return Some(status);
-    }
-    let about = About::NotTaken(digest);
-    let cluster = &binding.spec.target_cluster;
-    let message = format!("the hub can't work on cluster {cluster}: {why}");
-    let fill = |report: &mut Report<'_>| report.sync_failed(message);
-    let mut synced = refused::filled(binding, about.observed(), terms.now, fill);
-    health_rules::carry_over(binding, &mut synced);
-    terms.time(binding, about.under_way(), &mut synced);
-    if has_timed_out(&synced) {
-        return Some(synced);
-    }
-    status.processing_since = synced.processing_since;
-    status.processing_digest = synced.processing_digest;
-    Some(status)
+    let status = terms.after_transient_error(binding, BindingExtension::default(), digest, why);
+    status.map(|it| it.released)
 }
 
 /// How long a placement's clusters may take to become ready; `None` means no limit.
@@ -209,6 +248,8 @@ mod tests {
             previous: &[],
             now: Timestamp::UNIX_EPOCH,
             status: BindingStatus::default(),
+            previous_extension: &Default::default(),
+            extension: Default::default(),
         };
         report.synced();
         let applied = BindingReason::AllWorkHaveBeenApplied;

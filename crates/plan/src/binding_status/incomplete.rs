@@ -90,6 +90,8 @@ mod tests {
             previous: &[],
             now: Timestamp::UNIX_EPOCH,
             status: BindingStatus::default(),
+            previous_extension: &Default::default(),
+            extension: Default::default(),
         };
         fill(&mut report);
         report.status

@@ -3,7 +3,6 @@
 use jiff::Timestamp;
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{Stage, Status};
-use windlass_api::extension::is_carrier;
 use windlass_api::scoped::Binding;
 use windlass_api::{Condition, ObjectKey};
 use windlass_render::revision::{Counts, Kept, Record, Unknown};
@@ -78,7 +77,6 @@ pub fn reported(binding: &Binding) -> Option<Timestamp> {
     let conditions = status.conditions.iter().flatten();
     status.observed_digest.as_ref()?;
     conditions
-        .filter(|condition| !is_carrier(condition))
         .map(|condition| condition.last_transition_time.0)
         .min()
 }
@@ -178,6 +176,8 @@ mod tests {
                 previous: &[],
                 now: jiff::Timestamp::UNIX_EPOCH,
                 status: BindingStatus::default(),
+                previous_extension: &Default::default(),
+                extension: Default::default(),
             };
             report.version_kept(&kept, message);
             binding.status = Some(report.status);

@@ -3,6 +3,8 @@
 mod cause;
 pub mod clock;
 mod differences;
+#[doc(hidden)]
+pub mod extensions;
 pub mod health_rules;
 mod hooks;
 pub mod incomplete;

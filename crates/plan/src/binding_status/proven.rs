@@ -5,6 +5,7 @@ use jiff::Timestamp;
 use windlass_api::Condition;
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{Stage, Status};
+use windlass_api::extension::binding::BindingExtension;
 use windlass_api::scoped::Binding;
 use windlass_status::conditions::{NewCondition, find, is_true, status};
 
@@ -28,7 +29,12 @@ pub fn was_available(binding: &Binding) -> bool {
 
 /// Adds the condition to the next status. Scaling changes the digest but not the generation, and a new policy does the
 /// opposite.
-pub(super) fn carry_over(binding: &Binding, next: &mut BindingStatus, now: Timestamp) {
+pub(super) fn carry_over(
+    binding: &Binding,
+    extension: &BindingExtension,
+    next: &mut BindingStatus,
+    now: Timestamp,
+) {
     let (available, generation) = (Stage::Available.as_str(), binding.metadata.generation);
     let Some(before) = binding
         .status
@@ -37,7 +43,7 @@ pub(super) fn carry_over(binding: &Binding, next: &mut BindingStatus, now: Times
     else {
         return;
     };
-    let is_idle = || Reported::of(binding).is_some_and(|it| it.has_idle_workload());
+    let is_idle = || Reported::of(binding, extension).is_some_and(|it| it.has_idle_workload());
     let proof =
         find(conditions(before), available).filter(|it| status(it) == Status::True && !is_idle());
     let has_digest =

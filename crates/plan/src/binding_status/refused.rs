@@ -4,6 +4,8 @@ use jiff::Timestamp;
 use windlass_api::binding::BindingStatus;
 use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::conditions::{BindingReason, Stage, Status};
+use windlass_api::extension::Extended;
+use windlass_api::extension::binding::BindingExtension;
 use windlass_api::hooks::HOOKS_SUCCEEDED;
 use windlass_api::scoped::Binding;
 use windlass_status::conditions::{find, status as status_of};
@@ -64,6 +66,17 @@ pub fn filled(
     now: Timestamp,
     fill: impl FnOnce(&mut Report<'_>),
 ) -> BindingStatus {
+    rebuild(binding, &BindingExtension::default(), about, now, fill).released
+}
+
+/// As [`filled`], with the further fields.
+pub(super) fn rebuild(
+    binding: &Binding,
+    previous_extension: &BindingExtension,
+    about: Option<(Digest, &str)>,
+    now: Timestamp,
+    fill: impl FnOnce(&mut Report<'_>),
+) -> Extended<BindingStatus> {
     let previous = binding.status.clone().unwrap_or_default();
     let mut conditions = previous.conditions.unwrap_or_default();
     let observed = previous.observed_digest.as_deref();
@@ -77,8 +90,10 @@ pub fn filled(
     let mut report = Report {
         binding,
         previous: &conditions,
+        previous_extension,
         now,
         status: BindingStatus::default(),
+        extension: BindingExtension::default(),
     };
     fill(&mut report);
     let mut status = report.status;
@@ -88,7 +103,7 @@ pub fn filled(
     status.observed_resource_snapshot_name = reached
         .map(|(_, snapshot)| snapshot.to_owned())
         .or(previous.observed_resource_snapshot_name);
-    status
+    Extended::new(status, report.extension)
 }
 
 impl Report<'_> {
@@ -158,6 +173,8 @@ mod tests {
             previous: previous.as_deref().unwrap_or_default(),
             now: Timestamp::from_second(second).unwrap(),
             status: BindingStatus::default(),
+            previous_extension: &Default::default(),
+            extension: Default::default(),
         };
         report.refused(refusal);
         binding.status = Some(report.status);
@@ -172,6 +189,8 @@ mod tests {
             previous: &[],
             now: Timestamp::UNIX_EPOCH,
             status: BindingStatus::default(),
+            previous_extension: &Default::default(),
+            extension: Default::default(),
         };
         if let Some(status) = available {
             report.condition(

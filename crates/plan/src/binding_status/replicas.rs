@@ -8,8 +8,9 @@ use windlass_api::cause::{Cause, WORKLOAD_FAILING};
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::division::COUNT_OVERRIDDEN;
-use windlass_api::extension::ExtendedStatus;
-use windlass_api::extension::binding::{MAX_WORKLOADS, ObservedReplicas, ObservedWorkload};
+use windlass_api::extension::binding::{
+    BindingExtension, MAX_WORKLOADS, ObservedReplicas, ObservedWorkload,
+};
 use windlass_api::scoped::Binding;
 use windlass_api::{Condition, text};
 use windlass_render::cause::{Diagnoses, Diagnosis, Finding};
@@ -88,10 +89,6 @@ pub struct Reported {
     pub short_since: Option<Timestamp>,
 }
 
-fn field(binding: &Binding) -> Option<ObservedReplicas> {
-    binding.status.as_ref()?.extension().observed_replicas
-}
-
 fn condition<'a>(binding: &'a Binding, type_: &str) -> Option<&'a Condition> {
     find(binding.status.as_ref()?.conditions.as_deref()?, type_)
 }
@@ -99,11 +96,12 @@ fn condition<'a>(binding: &'a Binding, type_: &str) -> Option<&'a Condition> {
 impl Reported {
     /// None if the status has no report.
     #[must_use]
-    pub fn of(binding: &Binding) -> Option<Self> {
+    pub fn of(binding: &Binding, extension: &BindingExtension) -> Option<Self> {
         let condition = condition(binding, REPLICAS_AVAILABLE)?;
-        let observed = field(binding)
-            .filter(|it| legacy::reason(it) == condition.reason)
-            .unwrap_or_else(|| legacy::parse(&condition.reason));
+        let observed = match &extension.observed_replicas {
+            Some(field) if legacy::reason(field) == condition.reason => field,
+            _ => &legacy::parse(&condition.reason),
+        };
         let divided = observed.divided.iter();
         Some(Self {
             divided: divided
@@ -222,7 +220,7 @@ impl Report<'_> {
         diagnoses: &Diagnoses,
     ) {
         let all = observed(
-            Reported::of(self.binding).as_ref(),
+            Reported::of(self.binding, self.previous_extension).as_ref(),
             manifests,
             report,
             diagnoses,
@@ -258,16 +256,16 @@ impl Report<'_> {
             Status::True
         };
         self.add(REPLICAS_AVAILABLE, status, &reason, message);
-        self.status
-            .update_extension(|it| it.observed_replicas = Some(stored));
+        self.extension.observed_replicas = Some(stored);
     }
 
     /// Keeps the last report while the hub waits for the Windlass agent.
     pub(super) fn keep_replicas(&mut self) {
         let last = condition(self.binding, REPLICAS_AVAILABLE).cloned();
         self.status.conditions.get_or_insert_default().extend(last);
-        self.status
-            .update_extension(|it| it.observed_replicas = field(self.binding));
+        self.extension
+            .observed_replicas
+            .clone_from(&self.previous_extension.observed_replicas);
     }
 }
 

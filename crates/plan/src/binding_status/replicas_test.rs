@@ -1,9 +1,9 @@
 use serde_json::{Value, json};
 use windlass_api::division::DIVIDED_FIELD;
+use windlass_api::extension::Extended;
 
 use super::*;
-use crate::binding_status::kept;
-use crate::binding_status::refused::filled;
+use crate::binding_status::refused::rebuild;
 
 const NOW: Timestamp = Timestamp::constant(100, 0);
 const RUNNING: Running = Running {
@@ -32,14 +32,24 @@ fn stored(workloads: usize) -> Value {
         others_serve: None,
     };
     let fill = |it: &mut Report<'_>| it.replicas(&manifests, &report, &Diagnoses::new());
-    json!(filled(&Binding::default(), None, NOW, fill))
+    json!(rebuild(
+        &Binding::default(),
+        &BindingExtension::default(),
+        None,
+        NOW,
+        fill
+    ))
 }
 
-fn binding(status: Value) -> Binding {
-    Binding {
-        status: serde_json::from_value(status).unwrap(),
-        ..Binding::default()
-    }
+fn binding(status: Value) -> Extended<Binding> {
+    let mut stored = json!(Binding::default());
+    stored["status"] = status;
+    serde_json::from_value(stored).unwrap()
+}
+
+fn reported(status: Value) -> Reported {
+    let binding = binding(status);
+    Reported::of(&binding.released, &binding.extension).unwrap()
 }
 
 #[test]
@@ -49,7 +59,7 @@ fn replicas_are_read_from_the_reason_if_the_field_is_absent_or_stale() {
     assert_eq!(status["observedReplicas"], field(4));
     for field in [field(4), Value::Null, field(6)] {
         status["observedReplicas"] = field;
-        let reported = Reported::of(&binding(status.clone())).unwrap();
+        let reported = reported(status.clone());
         assert_eq!(reported.get(&key(0)).unwrap().running, RUNNING, "{status}");
     }
 }
@@ -71,17 +81,11 @@ fn reason_has_the_form_that_earlier_releases_read() {
 #[test]
 fn replicas_stay_while_the_agent_has_not_answered() {
     let fill = |it: &mut Report<'_>| it.keep_replicas();
+    let last = binding(stored(2));
     assert_eq!(
-        json!(filled(&binding(stored(2)), None, NOW, fill)),
+        json!(rebuild(&last.released, &last.extension, None, NOW, fill)),
         stored(2)
     );
-}
-
-#[test]
-fn field_does_not_change_the_time_of_the_first_report() {
-    let mut status = stored(1);
-    status["observedDigest"] = json!("d");
-    assert_eq!(kept::reported(&binding(status)), Some(NOW));
 }
 
 #[test]
@@ -89,7 +93,7 @@ fn workloads_that_do_not_fit_into_the_reason_count_as_reported() {
     for (workloads, expected) in [(100, 100), (MAX_WORKLOADS + 1, MAX_WORKLOADS)] {
         let status = stored(workloads);
         assert!(status["conditions"][0]["reason"].as_str().unwrap().len() <= 1024);
-        let reported = Reported::of(&binding(status)).unwrap();
+        let reported = reported(status);
         let found = (0..workloads).filter_map(|it| reported.get(&key(it)));
         assert_eq!(found.count(), expected);
     }

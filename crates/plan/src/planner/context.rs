@@ -97,7 +97,14 @@ impl<'a> Context<'a> {
         policy_snapshot: &'a str,
     ) -> Self {
         let versions = Versions::new(active, latest, &input.gates.earlier_overrides);
-        let read = |binding| StoredBinding::of(active, &versions, binding);
+        let read = |binding: &'a Arc<Binding>| {
+            StoredBinding::of(
+                active,
+                &versions,
+                binding,
+                input.gates.extensions.of(binding),
+            )
+        };
         let named = |it: &'a Arc<MemberCluster>| Some((it.metadata.name.as_deref()?, &**it));
         let mut ending: HashMap<&str, Vec<&Binding>> = HashMap::new();
         for binding in &input.whole.bindings {

@@ -52,7 +52,8 @@ pub fn plan(input: Input<'_>) -> Plan {
     {
         let missing = draft.missing.map(Missing::Content);
         placement.missing = placement.missing.take().or(missing);
-        placement.status = Some(draft.status);
+        placement.status = Some(draft.status.released);
+        plan.gates.status_extension = draft.status.extension;
     }
     plan
 }

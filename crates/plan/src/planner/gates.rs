@@ -19,6 +19,7 @@ use std::sync::Arc;
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::ObjectKey;
 use windlass_api::class::{AutoRun, class_of};
+use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::moves::MoveCondition;
 use windlass_api::scoped::{MetricCheck, UpdateRun, UpdateStrategy};
 use windlass_gates::{Class, Problem};
@@ -33,6 +34,7 @@ pub use self::runs::{check_name, has_verdict, is_rollback, metric_check_name};
 pub use self::source::{GateSource, PreviousPlan};
 use super::picture::Picture;
 use super::slots;
+use crate::binding_status::extensions::BindingExtensions;
 use crate::brake::Brake;
 use crate::move_plan::MovePlan;
 use crate::overrides::version::Version;
@@ -47,6 +49,9 @@ pub struct Gates {
     /// The last valid form of the class, while it is invalid.
     pub(super) last_valid: Option<Arc<Class>>,
     pub(super) decided: Decided,
+    /// Those of the picture's bindings. That released type has no field for them.
+    #[doc(hidden)]
+    pub extensions: BindingExtensions,
     /// Whether the placement has a class, and strategy External.
     pub(super) is_external: bool,
     /// Whether other placements depend on this one.
@@ -140,6 +145,9 @@ pub struct GatePlan {
     pub wake_at: Option<Timestamp>,
     /// Failovers and other moves.
     pub moves: MovePlan,
+    /// The further fields of the planned status.
+    #[doc(hidden)]
+    pub status_extension: PlacementExtension,
     pub(super) report: Report,
 }
 

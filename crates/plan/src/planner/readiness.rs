@@ -27,7 +27,8 @@ use windlass_api::Condition;
 use windlass_api::cause::Cause;
 use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::conditions::{RunCondition, RunReason, Status, placement_scheduled};
-use windlass_api::extension::ExtendedStatus;
+use windlass_api::extension::Extended;
+use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::run::StageStatus;
 use windlass_api::scoped::Scope;
@@ -221,13 +222,12 @@ fn report_failed_index(
     picture: &Picture,
     latest: &LatestSnapshot,
     gates: &Report,
-    status: &mut PlacementStatus,
+    status: &mut Extended<PlacementStatus>,
 ) {
     let failed = GateReason::VersionNotRolledOut.as_str();
-    let list = status.conditions.get_or_insert_default();
+    let list = status.released.conditions.get_or_insert_default();
     if find(list, GateCondition::AutoRun.as_str()).is_none_or(|it| it.reason != failed) {
         conditions::remove(list, failed);
-        status.update_extension(|it| it.failed_resource_index = None);
     } else if gates.auto_run.is_some() {
         let new = conditions::NewCondition {
             type_: failed,
@@ -238,20 +238,22 @@ fn report_failed_index(
         };
         conditions::set(list, new, picture.now);
         windlass_aggregator::order(Scope::of(&*picture.placement), list);
-        status.update_extension(|it| it.failed_resource_index = Some(latest.index));
+        status.extension.failed_resource_index = Some(latest.index);
+    } else if let Some(kept) = find(list, failed) {
+        status.extension.failed_resource_index = legacy::index_in_reason(&kept.reason);
     }
 }
 
 /// The index that the condition AutoRun reports as not rolled out. The hub may have a newer snapshot by now.
 #[doc(hidden)]
 #[must_use]
-pub fn failed_index(status: &PlacementStatus) -> Option<u64> {
-    let list = status.entries();
+pub fn failed_index(status: &PlacementStatus, extension: &PlacementExtension) -> Option<u64> {
+    let list = status.conditions.as_deref()?;
     let Some(failed) = find(list, GateReason::VersionNotRolledOut.as_str()) else {
         return legacy::failed_index(find(list, GateCondition::AutoRun.as_str())?);
     };
     let is_current = |index: &u64| legacy::index_reason(*index) == failed.reason;
-    let field = status.extension().failed_resource_index.filter(is_current);
+    let field = extension.failed_resource_index.filter(is_current);
     field.or_else(|| legacy::index_in_reason(&failed.reason))
 }
 
@@ -260,10 +262,11 @@ pub(super) fn report(
     picture: &Picture,
     plan: &PlacementPlan,
     gates: &Report,
-    status: &mut PlacementStatus,
+    status: &mut Extended<PlacementStatus>,
 ) {
-    gates.write_to(picture, status);
+    gates.write_to(picture, &mut status.released);
     report_failed_index(picture, &plan.latest, gates, status);
+    let status = &mut status.released;
     gates.division.write_to(picture, status);
     super::health_rules::report(picture, status);
     match picture.status_form {

@@ -9,10 +9,11 @@ use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_aggregator::{
     Aggregate, AggregateView, BindingView, Budget, Mode, Scheduling, SnapshotView, StatusForm,
-    aggregate_with, bindings_by_cluster, reachable,
+    aggregate_extended, bindings_by_cluster, reachable,
 };
 use windlass_api::binding::BindingState;
 use windlass_api::conditions::{SCHEDULED, Status};
+use windlass_api::extension::Extended;
 use windlass_api::placement::{PlacementStatus, ResourceIdentifier};
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::snapshot::ClusterDecision;
@@ -52,7 +53,7 @@ const LEFT_NAMED: usize = 5;
 
 /// A status, which may be incomplete.
 pub(super) struct StatusDraft {
-    pub(super) status: PlacementStatus,
+    pub(super) status: Extended<PlacementStatus>,
     /// Name of a snapshot whose content the status shows, and that is missing in the picture.
     pub(super) missing: Option<String>,
 }
@@ -126,10 +127,10 @@ pub(super) fn decided(picture: &Picture, plan: &PlacementPlan, gates: &Report) -
         status_form: picture.status_form,
         run: plan.runs.rolling.as_deref(),
     };
-    let mut status = roll_up(picture, &outcome).status;
-    set_from_bindings(picture, &mut status);
-    set_deletion_held(picture, &mut status);
-    set_retained(picture, gates, &mut status);
+    let mut status = aggregate(picture, &outcome).map(|it| it.status);
+    set_from_bindings(picture, &mut status.released);
+    set_deletion_held(picture, &mut status.released);
+    set_retained(picture, gates, &mut status.released);
     readiness::report(picture, plan, gates, &mut status);
     StatusDraft {
         status,
@@ -156,8 +157,8 @@ pub(super) fn undecided(
     let (placement, latest) = (&picture.placement, &plan.latest);
     let generation = decided_generation(&picture.policies);
     let Some(generation) = generation.filter(|_| !latest.name.is_empty()) else {
-        let mut status = standing(placement, scheduling, picture.status_form, picture.now);
-        set_retained(picture, gates, &mut status);
+        let mut status = extended_standing(placement, scheduling, picture.status_form, picture.now);
+        set_retained(picture, gates, &mut status.released);
         readiness::report(picture, plan, gates, &mut status);
         return StatusDraft {
             status,
@@ -187,13 +188,13 @@ pub(super) fn undecided(
         status_form: picture.status_form,
         run: plan.runs.rolling.as_deref(),
     };
-    let mut status = roll_up(picture, &outcome).status;
-    set_from_bindings(picture, &mut status);
+    let mut status = aggregate(picture, &outcome).map(|it| it.status);
+    set_from_bindings(picture, &mut status.released);
     // Without a selection, the hub can't tell whether objects are still held, so it never clears the condition.
     if picture.kept.is_some() {
-        set_deletion_held(picture, &mut status);
+        set_deletion_held(picture, &mut status.released);
     }
-    set_retained(picture, gates, &mut status);
+    set_retained(picture, gates, &mut status.released);
     readiness::report(picture, plan, gates, &mut status);
     StatusDraft {
         status,
@@ -265,6 +266,10 @@ pub struct Outcome<'a> {
 /// Aggregates the bindings into the placement's status.
 #[must_use]
 pub fn roll_up(picture: &Picture, outcome: &Outcome<'_>) -> Aggregate {
+    aggregate(picture, outcome).released
+}
+
+fn aggregate(picture: &Picture, outcome: &Outcome<'_>) -> Extended<Aggregate> {
     let spec = &picture.placement.spec;
     let mut digests = Digests::default();
     let facts = |binding: &Arc<Binding>| {
@@ -318,7 +323,7 @@ pub fn roll_up(picture: &Picture, outcome: &Outcome<'_>) -> Aggregate {
         StatusForm::Observed(_) => reachable::unreachable(&picture.clusters),
         StatusForm::KubeFleet => BTreeMap::new(),
     };
-    aggregate_with(&view, &unreachable, picture.now)
+    aggregate_extended(&view, &unreachable, picture.now)
 }
 
 /// The mode (apply or report differences) that the status reports. An undecided new generation does not change it,
@@ -457,6 +462,15 @@ pub fn standing(
     status_form: StatusForm,
     now: Timestamp,
 ) -> PlacementStatus {
+    extended_standing(placement, scheduling, status_form, now).released
+}
+
+fn extended_standing(
+    placement: &Arc<Placement>,
+    scheduling: Scheduling<'_>,
+    status_form: StatusForm,
+    now: Timestamp,
+) -> Extended<PlacementStatus> {
     let outcome = Outcome {
         scheduling,
         in_force: None,
@@ -469,7 +483,7 @@ pub fn standing(
         status_form,
         run: None,
     };
-    roll_up(&Picture::of(Arc::clone(placement), now), &outcome).status
+    aggregate(&Picture::of(Arc::clone(placement), now), &outcome).map(|it| it.status)
 }
 
 /// Whether a binding belongs to a selected cluster: selected by the current policy, or by any policy if none is

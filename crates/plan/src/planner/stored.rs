@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use jiff::SignedDuration;
 use windlass_api::division::Share;
+use windlass_api::extension::binding::BindingExtension;
 use windlass_api::scoped::{Binding, UpdateRun};
 use windlass_status::assignment::Assignment;
 use windlass_status::digest::Digest;
@@ -58,7 +59,12 @@ impl Served<'_> {
 }
 
 impl<'a> StoredBinding<'a> {
-    pub fn of(picture: &Picture, versions: &Versions<'_>, binding: &'a Arc<Binding>) -> Self {
+    pub fn of(
+        picture: &Picture,
+        versions: &Versions<'_>,
+        binding: &'a Arc<Binding>,
+        extension: &BindingExtension,
+    ) -> Self {
         let (record, version) = (BindingRecord::of(binding), versions.of_binding(binding));
         let content = version.as_ref().and_then(|version| version.content);
         let digest = content.map(|content| shares::extend(content, record.replicas.as_ref()));
@@ -74,7 +80,7 @@ impl<'a> StoredBinding<'a> {
                 snapshot: status.and_then(|it| it.observed_resource_snapshot_name.as_deref()),
                 readiness: picture.classify(binding, digest),
             },
-            reported: Reported::of(binding),
+            reported: Reported::of(binding, extension),
             last_available: None,
         };
         let earlier = stored.record.last_available.as_ref();

@@ -8,6 +8,7 @@ use windlass_api::binding::BindingState;
 use windlass_api::division::REPLICAS_DIVIDED;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::text;
+use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::binding_status::replicas::Reported;
 use windlass_plan::record::{self, shares_of};
 use windlass_status::conditions::find;
@@ -42,7 +43,7 @@ impl Replicas {
     /// an unreadable record reports that in its status.
     #[must_use]
     pub fn of<'a>(bindings: impl IntoIterator<Item = &'a Binding>) -> Self {
-        Self::read(bindings, &BTreeSet::new())
+        Self::read(bindings, &BindingExtensions::default(), &BTreeSet::new())
     }
 
     /// As [`Self::of`], without the outdated numbers of the clusters that the placement reports as unreachable.
@@ -51,6 +52,7 @@ impl Replicas {
     pub fn of_placement<'a>(
         placement: &Placement,
         bindings: impl IntoIterator<Item = &'a Binding>,
+        extensions: &BindingExtensions,
     ) -> Self {
         let entries = placement
             .status
@@ -59,10 +61,14 @@ impl Replicas {
         let silent = entries
             .filter(|it| mark_of(it).is_some())
             .filter_map(|it| it.cluster_name.as_deref());
-        Self::read(bindings, &silent.collect())
+        Self::read(bindings, extensions, &silent.collect())
     }
 
-    fn read<'a>(bindings: impl IntoIterator<Item = &'a Binding>, silent: &BTreeSet<&str>) -> Self {
+    fn read<'a>(
+        bindings: impl IntoIterator<Item = &'a Binding>,
+        extensions: &BindingExtensions,
+        silent: &BTreeSet<&str>,
+    ) -> Self {
         let mut all: BTreeMap<String, Workload> = BTreeMap::new();
         for binding in bindings {
             let runs = binding.metadata.deletion_timestamp.is_none()
@@ -70,8 +76,8 @@ impl Replicas {
             let Some(shares) = shares_of(binding).filter(|_| runs) else {
                 continue;
             };
-            let reported =
-                Reported::of(binding).filter(|_| !silent.contains(&*binding.spec.target_cluster));
+            let reported = Reported::of(binding, extensions.of(binding))
+                .filter(|_| !silent.contains(&*binding.spec.target_cluster));
             for (key, share) in shares.workloads {
                 let available = reported
                     .as_ref()

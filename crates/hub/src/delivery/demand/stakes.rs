@@ -20,11 +20,12 @@ use windlass_render::data::Retention;
 use windlass_render::deletion::{Cause, Want};
 use windlass_render::manifest::ManifestId;
 use windlass_status::defaults::{EffectiveApply, rollout_type};
-use windlass_status::omissions::omitted_resources;
+use windlass_status::omissions::omitted;
 
 use super::{FleetDemand, Occasion, is_same};
 use crate::caches::addons::name_of;
 use crate::decisions::Decision;
+use crate::world::World;
 
 /// How long a delivery waits for decisions. After that, it reports which placements it waits for, and retries.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -45,7 +46,7 @@ impl FleetDemand {
         let has_charts = world
             .placements
             .get(&self.placement)
-            .is_some_and(|own| may_have_envelopes(&own));
+            .is_some_and(|own| may_have_envelopes(world, &own));
         for placement in world.placements.list() {
             if !self.may_want(&placement, ids, has_charts) {
                 continue;
@@ -80,8 +81,11 @@ impl FleetDemand {
                 == self.placement.namespace;
         let reaches = || ids.iter().any(|id| reach(placement, id) != Reach::No);
         // The chart of an Addon in a selected Namespace may contain objects of any namespace.
-        let may_have_charts =
-            || has_charts && (placement.status.is_none() || may_have_envelopes(placement));
+        let may_have_charts = || {
+            has_charts
+                && (placement.status.is_none()
+                    || may_have_envelopes(&self.delivery.world, placement))
+        };
         let apply = placement
             .spec
             .strategy
@@ -253,13 +257,12 @@ impl FleetDemand {
 }
 
 /// Whether a placement may select envelopes. Also true if its status lists only some resources.
-fn may_have_envelopes(placement: &Placement) -> bool {
+fn may_have_envelopes(world: &World, placement: &Placement) -> bool {
     let mut selected = selected_before(placement).iter();
     selected.any(|object| object.group.as_deref() == Some(PLACEMENT_GROUP))
-        || placement
-            .status
-            .as_ref()
-            .is_some_and(|status| omitted_resources(status) > 0)
+        || placement.status.as_ref().is_some_and(|status| {
+            omitted(status, &world.placements.extension_of(placement)).resources > 0
+        })
 }
 
 fn add_to_all(all: &mut [Assessment], want: &Want) {

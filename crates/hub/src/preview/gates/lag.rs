@@ -82,6 +82,7 @@ async fn lag_of(client: &Client, proposal: Proposal, proposed: &Proposed) -> Res
     }
     let mut state = GateState {
         is_dependency: true,
+        extensions: visible.extensions,
         ..GateState::default()
     };
     let refused = state.fetch_all(client, &live, proposed).await?;

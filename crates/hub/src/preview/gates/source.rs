@@ -8,6 +8,7 @@ use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStrategy};
 use windlass_gates::dependencies::Placements;
 use windlass_gates::{Class, Problem};
+use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::brake::Brake;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::planner::gates::lag::Lag;
@@ -51,6 +52,10 @@ impl GateSource for GateState {
     fn bindings(&self, placement: &ObjectKey) -> Vec<Arc<Binding>> {
         self.ask(Item::Bindings(placement.clone()));
         self.bindings.get(placement).cloned().unwrap_or_default()
+    }
+
+    fn binding_extensions(&self) -> BindingExtensions {
+        self.extensions.clone()
     }
 
     fn runs(&self, placement: &ObjectKey) -> Vec<Arc<UpdateRun>> {

@@ -28,7 +28,10 @@ fn with_note(note: &str) -> Placement {
 #[tokio::test]
 async fn snapshot_completes_a_truncated_status_without_duplicates() {
     let placement = with_note(&omitted_note(2, "resource"));
-    let all = remembered(&placement, async { Ok(accounts(&["a", "b", "c"])) }).await;
+    let all = remembered(&placement, &Default::default(), async {
+        Ok(accounts(&["a", "b", "c"]))
+    })
+    .await;
     assert_eq!(all.unwrap().into_owned(), accounts(&["a", "b", "c"]));
 }
 
@@ -36,7 +39,7 @@ async fn snapshot_completes_a_truncated_status_without_duplicates() {
 async fn unreadable_snapshot_fails_only_a_truncated_status() {
     let outage = || async { Err(ApiError::transient("no answer")) };
     let whole = with_note(&omitted_note(2, "cluster"));
-    let listed = remembered(&whole, outage()).await;
+    let listed = remembered(&whole, &Default::default(), outage()).await;
     assert_eq!(listed.unwrap().into_owned(), accounts(&["a"]));
 
     let truncated = with_note(&omitted_note(2, "resource"));
@@ -44,5 +47,8 @@ async fn unreadable_snapshot_fails_only_a_truncated_status() {
         message: "can't read the latest snapshot: no answer".to_owned(),
         retry: true,
     };
-    assert_eq!(remembered(&truncated, outage()).await, Err(expected));
+    assert_eq!(
+        remembered(&truncated, &Default::default(), outage()).await,
+        Err(expected)
+    );
 }

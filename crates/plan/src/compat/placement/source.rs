@@ -9,6 +9,7 @@ use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStr
 use windlass_gates::dependencies::Placements;
 use windlass_gates::{Class, Problem};
 
+use crate::binding_status::extensions::BindingExtensions;
 use crate::brake::Brake;
 use crate::overrides::version::Version;
 use crate::planner::forecast::{self, Settled};
@@ -124,6 +125,10 @@ impl GateSource for ReleasedSource<'_> {
 
     fn bindings(&self, placement: &ObjectKey) -> Vec<Arc<Binding>> {
         self.0.bindings(placement)
+    }
+
+    fn binding_extensions(&self) -> BindingExtensions {
+        BindingExtensions::default()
     }
 
     fn runs(&self, placement: &ObjectKey) -> Vec<Arc<UpdateRun>> {

@@ -76,6 +76,7 @@ impl Gates {
             } else {
                 Vec::new()
             },
+            extensions: source.binding_extensions(),
             is_edit_held: source.is_edit_held(),
             skips_delay: source.skips_delay(),
             workloads: source.workloads(),

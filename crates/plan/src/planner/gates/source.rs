@@ -11,6 +11,7 @@ use windlass_gates::{Class, Problem};
 
 use super::Due;
 use super::lag::Lag;
+use crate::binding_status::extensions::BindingExtensions;
 use crate::brake::Brake;
 use crate::overrides::version::Version;
 use crate::planner::picture::Picture;
@@ -25,6 +26,8 @@ pub trait GateSource: Placements {
     fn class(&self, name: &str) -> Result<Arc<Class>, Problem>;
     /// The bindings of a placement.
     fn bindings(&self, placement: &ObjectKey) -> Vec<Arc<Binding>>;
+    /// The further fields of the picture's bindings. They must have been read together with those.
+    fn binding_extensions(&self) -> BindingExtensions;
     /// All update runs of a placement, including those that have ended.
     fn runs(&self, placement: &ObjectKey) -> Vec<Arc<UpdateRun>>;
     /// The metric checks of an update run.

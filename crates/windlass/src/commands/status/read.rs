@@ -1,5 +1,7 @@
 //! Reads Addons, objects of other kinds, and the processing clocks and replica counts of a placement.
 
+use std::sync::Arc;
+
 use kube::api::{Api, ApiResource};
 use kube::{Client, ResourceExt};
 use serde_json::Value;
@@ -7,6 +9,7 @@ use windlass_api::ObjectKey;
 use windlass_api::addon::Addon;
 use windlass_api::addon::extended::ExtendedAddon;
 use windlass_api::collections::StableSort;
+use windlass_api::extension::Extended;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::text::natural;
@@ -15,7 +18,8 @@ use windlass_client::{Failure, objects};
 use windlass_cluster::cache::once::{self, Found};
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Discovery};
-use windlass_hub::caches::scoped::api_in;
+use windlass_hub::caches::scoped::{Scoped, api_in};
+use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_views::placement::replicas::{Replicas, is_divided};
 use windlass_views::placement::retained;
 use windlass_views::timeouts::{self, Clocks};
@@ -66,9 +70,15 @@ pub async fn replicas(client: &Client, placement: &Placement) -> Result<Replicas
     if !is_divided(placement) {
         return Ok(Replicas::default());
     }
+    let found = bindings::<Extended<Binding>>(client, placement)
+        .await?
+        .objects;
+    let (bindings, extensions) =
+        BindingExtensions::split(found.into_iter().map(|it| it.map(Arc::new)));
     Ok(Replicas::of_placement(
         placement,
-        &bindings(client, placement).await?.objects,
+        bindings.iter().map(Arc::as_ref),
+        &extensions,
     ))
 }
 
@@ -83,12 +93,14 @@ pub async fn retained(
     if retained::condition(placement).is_none() {
         return Ok(Vec::new());
     }
-    Ok(retained::rows(&bindings(client, placement).await?.objects))
+    Ok(retained::rows(
+        &bindings::<Binding>(client, placement).await?.objects,
+    ))
 }
 
-async fn bindings(client: &Client, placement: &Placement) -> Result<Found<Binding>, ApiError> {
+async fn bindings<K: Scoped>(client: &Client, placement: &Placement) -> Result<Found<K>, ApiError> {
     let namespace = placement.namespace().unwrap_or_default();
-    let api: Api<Binding> = api_in(client.clone(), &namespace);
+    let api: Api<K> = api_in(client.clone(), &namespace);
     once::list(&api, Some(&placement_selector(&placement.name_any()))).await
 }
 
@@ -97,7 +109,7 @@ async fn bindings(client: &Client, placement: &Placement) -> Result<Found<Bindin
 /// # Errors
 /// The bindings or clusters can't be read.
 pub async fn clocks(client: &Client, placement: &Placement) -> Result<Clocks, ApiError> {
-    let found = bindings(client, placement).await?;
+    let found = bindings::<Binding>(client, placement).await?;
     objects::warn_unreadable(&found.unreadable);
     let mut bindings = found.objects;
     if !timeouts::any_running(placement, &bindings) {
