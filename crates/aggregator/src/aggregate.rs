@@ -28,7 +28,7 @@ use crate::short;
 use crate::summary::Report;
 use crate::view::{AggregateView, Mode, Scheduling, StatusForm, unfilled_slots};
 
-/// Bytes reserved for the field, the condition and the notes about omissions, and for field names.
+/// Bytes reserved for the condition and the notes about omissions, and for field names.
 const RESERVE: usize = 512;
 
 /// The result of the roll-up.
@@ -172,7 +172,8 @@ fn standing(
     let Some(generation) = view.in_force else {
         let kept = view.previous.cloned().unwrap_or_default();
         let omitted = omissions::omitted(&kept, &PlacementExtension::default());
-        return unscheduled(view, kept, scheduled, message.to_owned(), now).with_omitted(omitted);
+        return unscheduled(view, kept, scheduled, message.to_owned(), now)
+            .with_omitted(view, omitted);
     };
     let scheduled = not_done(view, scheduled, message.to_owned());
     let view = AggregateView {
@@ -522,13 +523,24 @@ impl Aggregate {
             omissions::record(&mut self.status, omitted, view.generation, previous, now);
             order(view.scope, self.status.conditions.get_or_insert_default());
         }
-        self.with_omitted(omitted)
+        self.with_omitted(view, omitted)
     }
 
-    fn with_omitted(self, omitted: OmittedEntries) -> Extended<Self> {
-        let mut extended = Extended::from(self);
-        extended.extension.omitted = (omitted != OmittedEntries::default()).then_some(omitted);
-        extended
+    /// Adds the field if it fits. Otherwise readers use the reason. A larger reserve would list fewer entries, so an
+    /// upgrade would rewrite the status.
+    fn with_omitted(self, view: &AggregateView<'_>, omitted: OmittedEntries) -> Extended<Self> {
+        if omitted == OmittedEntries::default() {
+            return self.into();
+        }
+        let extension = PlacementExtension {
+            omitted: Some(omitted),
+            ..PlacementExtension::default()
+        };
+        let size = view.budget.rest + stored_size(&self.status) + stored_size(&extension);
+        match size <= view.budget.total {
+            true => Extended::new(self, extension),
+            false => self.into(),
+        }
     }
 }
 

@@ -174,7 +174,7 @@ fn omissions_are_counted_without_messages_and_in_statuses_of_earlier_releases() 
         extension,
     } = run_extended(world, 5_000, 12, [AVAILABLE, FAILED]);
     assert!(result.omitted_clusters > 0 && result.omitted_resources > 0);
-    let field = extension.omitted.unwrap();
+    let field = omitted(&result.status, &extension);
     assert_eq!(field.clusters, result.omitted_clusters);
     let (mut wordless, mut only_notes) = (result.status.clone(), result.status);
     for condition in wordless.conditions.iter_mut().flatten() {
@@ -194,4 +194,21 @@ fn omissions_are_counted_without_messages_and_in_statuses_of_earlier_releases() 
         assert_eq!(omitted_available(&status), Some(result.omitted_clusters));
         assert_eq!(omitted_resources(&status), result.omitted_resources);
     }
+}
+
+#[test]
+fn field_for_omissions_never_takes_a_status_over_its_budget() {
+    let mut world = World::rolling("1").bound(&format!("a {AVAILABLE}"));
+    let mut with_field = 0;
+    for total in (0..4_000).step_by(10) {
+        world.budget = Budget { total, rest: 0 };
+        let status = world.run_extended(1_000).map(|it| it.status);
+        assert!(
+            stored_size(&status) <= total.max(stored_size(&status.released)),
+            "{total}"
+        );
+        assert_eq!(selected_clusters(&status.released), 1);
+        with_field += usize::from(status.extension.omitted.is_some_and(|it| it.clusters == 1));
+    }
+    assert!(with_field > 0);
 }
