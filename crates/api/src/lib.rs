@@ -55,6 +55,10 @@ pub mod profile;
 pub mod pull;
 pub mod quantity;
 pub mod raw;
+#[doc(hidden)]
+pub mod reference;
+#[doc(hidden)]
+pub mod registry;
 pub mod run;
 pub mod runtime;
 pub mod schema;

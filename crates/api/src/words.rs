@@ -1,12 +1,23 @@
 //! Enums whose variants are strings in the API.
 
-/// Declares an enum of API strings.
+/// A variant's string in the API, and its comment.
+pub struct DocumentedWord {
+    pub text: &'static str,
+    pub doc: &'static str,
+}
+
+/// Declares an enum of API strings. If they are conditions or reasons, add the enum to [`crate::reference`].
 macro_rules! words {
-    ($(#[$meta:meta])* $name:ident { $($(#[$vmeta:meta])* $variant:ident = $text:literal,)* }) => {
+    ($(#[$meta:meta])* $name:ident {
+        $($(#[doc = $doc:literal])* $(#[doc($hidden:ident)])* $variant:ident = $text:literal,)*
+    }) => {
         $(#[$meta])*
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-        pub enum $name { $($(#[$vmeta])* $variant,)* }
+        pub enum $name { $($(#[doc = $doc])* $(#[doc($hidden)])* $variant,)* }
         impl $name {
+            #[doc(hidden)]
+            pub const WORDS: &[$crate::words::DocumentedWord] =
+                &[$($crate::words::DocumentedWord { text: $text, doc: concat!($($doc),*) },)*];
             /// The string in the API.
             #[must_use]
             pub const fn as_str(self) -> &'static str {
