@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use windlass_api::registry::reasons;
+
 /// A problem that the user must fix. The hub still retries at the longest delay, so that the repository recovers by
 /// itself after the fix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,13 +29,13 @@ impl Fault {
     #[must_use]
     pub const fn reason(self) -> &'static str {
         match self {
-            Self::AuthenticationFailed => "AuthenticationFailed",
-            Self::SourceNotFound => "SourceNotFound",
-            Self::SourceRejectedRequest => "SourceRejectedRequest",
-            Self::InvalidRepositoryUrl => "InvalidRepositoryURL",
-            Self::UnsupportedRepositoryType => "UnsupportedRepositoryType",
-            Self::InvalidCredentials => "InvalidCredentials",
-            Self::IndexTooLarge => "IndexTooLarge",
+            Self::AuthenticationFailed => reasons::AUTHENTICATION_FAILED,
+            Self::SourceNotFound => reasons::SOURCE_NOT_FOUND,
+            Self::SourceRejectedRequest => reasons::SOURCE_REJECTED_REQUEST,
+            Self::InvalidRepositoryUrl => reasons::INVALID_REPOSITORY_URL,
+            Self::UnsupportedRepositoryType => reasons::UNSUPPORTED_REPOSITORY_TYPE,
+            Self::InvalidCredentials => reasons::INVALID_CREDENTIALS,
+            Self::IndexTooLarge => reasons::INDEX_TOO_LARGE,
         }
     }
 }

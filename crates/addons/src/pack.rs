@@ -19,10 +19,10 @@ use serde_json::{Value, json};
 use windlass_api::collections::CollectMap;
 use windlass_api::names::{is_hub_namespace, is_reserved_namespace};
 use windlass_api::raw::stored_size;
+use windlass_api::registry::keys;
 use windlass_api::text::start_chars;
 use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION, addon, labels};
 use windlass_render::fields::annotation;
-use windlass_render::variants::VARIANTS;
 use windlass_render::{ObjectId, open};
 use windlass_status::Digest;
 
@@ -253,7 +253,7 @@ impl Item {
         let mut key = key(id, id.namespace.filter(|_| is_reserved));
         let mut called = format!("{}/{}/{}", id.group, id.kind, id.name);
         // Each variant has its own form of an object.
-        if let Some(variants) = annotation(object, VARIANTS) {
+        if let Some(variants) = annotation(object, keys::ADDON_VARIANTS) {
             key = format!("{key}_v{:08x}", short_digest(variants));
             called = format!("{called}/{variants}");
         }

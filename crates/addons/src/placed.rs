@@ -23,6 +23,7 @@ use std::time::Duration;
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::addon::AddonStatus;
 use windlass_api::conditions::Status;
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::text;
 use windlass_status::NewCondition;
 use windlass_status::conditions::time;
@@ -34,7 +35,7 @@ use crate::schedule;
 pub use self::clock::{Terms, again};
 
 /// Condition type: the chart is rendered and passed to the placement.
-pub const RENDERED: &str = "Rendered";
+pub const RENDERED: &str = condition_types::RENDERED;
 const FIRST: SignedDuration = SignedDuration::from_secs(5);
 /// The maximum retry delay. It is short because no event reports that the cause of a failure is fixed.
 const LONGEST: SignedDuration = SignedDuration::from_mins(2);
@@ -85,7 +86,7 @@ impl Why {
 }
 
 /// The reason of Ready if the render is available on all reachable clusters, but some clusters are unreachable.
-pub const CLUSTER_UNREACHABLE: &str = "ClusterUnreachable";
+pub const CLUSTER_UNREACHABLE: &str = reasons::CLUSTER_UNREACHABLE;
 
 /// The state of an Addon's placement.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -183,7 +184,7 @@ fn conditions(inputs: &Inputs<'_>) -> Vec<windlass_api::Condition> {
         ExtraCondition::Stalled => all.push(build(STALLED, Status::True, &ready.why)),
         ExtraCondition::Waiting => all.push(build(RECONCILING, Status::True, &ready.why)),
         ExtraCondition::Retrying => {
-            let why = Why::new("ProgressingWithRetry", &ready.why.message);
+            let why = Why::new(reasons::PROGRESSING_WITH_RETRY, &ready.why.message);
             all.push(build(RECONCILING, Status::True, &why));
         }
     }
@@ -231,14 +232,20 @@ fn assess(inputs: &Inputs<'_>) -> (Assessment, Assessment) {
     let ready = match placed {
         Placed::Available(message) => assess(
             Status::True,
-            &Why::new("Available", message),
+            &Why::new(reasons::AVAILABLE, message),
             ExtraCondition::Nothing,
         ),
-        Placed::Progressing(message) => {
-            no("PlacementProgressing", message, ExtraCondition::Waiting)
-        }
-        Placed::Failing(message) => no("PlacementFailing", message, ExtraCondition::Retrying),
-        Placed::Failed(message) => no("PlacementFailed", message, ExtraCondition::Stalled),
+        Placed::Progressing(message) => no(
+            reasons::PLACEMENT_PROGRESSING,
+            message,
+            ExtraCondition::Waiting,
+        ),
+        Placed::Failing(message) => no(
+            reasons::PLACEMENT_FAILING,
+            message,
+            ExtraCondition::Retrying,
+        ),
+        Placed::Failed(message) => no(reasons::PLACEMENT_FAILED, message, ExtraCondition::Stalled),
         Placed::Waits(why) => assess(Status::False, why, ExtraCondition::Waiting),
         Placed::Refused(why) => assess(Status::False, why, ExtraCondition::Stalled),
     };

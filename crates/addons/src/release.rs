@@ -21,10 +21,11 @@ use serde_json::{Value, json};
 use windlass_api::addon::extended::{
     Details, HookPolicy, Options, VariantState, VariantStatus, variant_name,
 };
+use windlass_api::registry::{keys, reasons};
 use windlass_api::text;
 use windlass_render::fields::unannotate;
 use windlass_render::generated::Generated;
-use windlass_render::variants::{Table, VARIANTS, Variant, is_in};
+use windlass_render::variants::{Table, Variant, is_in};
 use windlass_status::Digest;
 
 use self::chart::Chart;
@@ -130,7 +131,8 @@ impl Order<'_> {
         let id = table.id(&variant.rules);
         let own = self.previous.iter().filter(|it| is_in(it, &id));
         let mut own = Vec::from_iter(own.cloned());
-        own.iter_mut().for_each(|it| unannotate(it, VARIANTS));
+        own.iter_mut()
+            .for_each(|it| unannotate(it, keys::ADDON_VARIANTS));
         own
     }
 
@@ -220,7 +222,10 @@ impl Release {
                 "The selectors and variables of spec.clusterValues have more than {} KiB in all variants; use fewer",
                 LARGEST_TABLE / 1024
             );
-            return Err(Outcome::Refused(Why::new("InvalidClusterValues", message)));
+            return Err(Outcome::Refused(Why::new(
+                reasons::INVALID_CLUSTER_VALUES,
+                message,
+            )));
         }
         self.content.objects.push(object);
         let statuses = table.variants.into_iter().map(|it| VariantStatus {

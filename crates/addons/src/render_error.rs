@@ -1,5 +1,6 @@
 //! Errors from rendering or packing a chart, with reasons and messages for conditions.
 
+use windlass_api::registry::reasons;
 use windlass_api::text;
 
 /// Maximum length of a message, in bytes.
@@ -37,17 +38,17 @@ impl RenderFault {
     #[must_use]
     pub const fn reason(self) -> &'static str {
         match self {
-            Self::HelmNotFound => "HelmNotFound",
-            Self::HelmNotUsable => "HelmNotUsable",
-            Self::InvalidRequest => "InvalidRequest",
-            Self::ChartRejected => "ChartRejected",
-            Self::DependenciesMissing => "ChartDependenciesMissing",
-            Self::OutputTooLarge => "RenderTooLarge",
-            Self::ObjectRejected => "ObjectRejected",
-            Self::ObjectTooLarge => "ObjectTooLarge",
-            Self::TimeLimit => "RenderTimeLimit",
-            Self::MemoryLimit => "RenderMemoryLimit",
-            Self::HelmFailed => "HelmFailed",
+            Self::HelmNotFound => reasons::HELM_NOT_FOUND,
+            Self::HelmNotUsable => reasons::HELM_NOT_USABLE,
+            Self::InvalidRequest => reasons::INVALID_REQUEST,
+            Self::ChartRejected => reasons::CHART_REJECTED,
+            Self::DependenciesMissing => reasons::CHART_DEPENDENCIES_MISSING,
+            Self::OutputTooLarge => reasons::RENDER_TOO_LARGE,
+            Self::ObjectRejected => reasons::OBJECT_REJECTED,
+            Self::ObjectTooLarge => reasons::OBJECT_TOO_LARGE,
+            Self::TimeLimit => reasons::RENDER_TIME_LIMIT,
+            Self::MemoryLimit => reasons::RENDER_MEMORY_LIMIT,
+            Self::HelmFailed => reasons::HELM_FAILED,
         }
     }
 

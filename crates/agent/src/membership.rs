@@ -15,8 +15,8 @@ use k8s_openapi::api::core::v1::Namespace;
 use kube::ResourceExt;
 use parking_lot::Mutex;
 use windlass_api::backoff;
-use windlass_api::health::REPORT_NAMESPACES;
 use windlass_api::pull::{InternalMemberCluster, InternalMemberClusterStatus, MembershipState};
+use windlass_api::registry::keys;
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::error::if_permitted;
 use windlass_cluster::signal::Signal;
@@ -189,7 +189,7 @@ impl Membership {
             .status
             .as_ref()
             .is_some_and(|it| it.namespaces.is_some());
-        if has_reported || object.annotations().contains_key(REPORT_NAMESPACES) {
+        if has_reported || object.annotations().contains_key(keys::REPORT_NAMESPACES) {
             self.collector.watch_namespaces();
         }
         if self.sent.is_none() {

@@ -3,32 +3,31 @@
 use jiff::Timestamp;
 use kube::ResourceExt;
 use windlass_api::conditions::Status;
-use windlass_api::hooks::RUNS_HOOKS;
 use windlass_api::labels::CLUSTER_UID;
 use windlass_api::member::AgentStatus;
 use windlass_api::pull::{InternalMemberCluster, InternalMemberClusterStatus};
+use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::{Condition, Time};
-use windlass_member::lifetime;
 use windlass_member::properties::usage::Usage;
 use windlass_member::properties::{
     COLLECTED, Custom, Hosting, NODE_COUNT, VERSION, collected, set_value,
 };
 use windlass_plan::cluster::MEMBER_AGENT;
-use windlass_plan::works::agent::{AgentKind, HEALTHY, READS_PACKS, SIGNATURE, UNHEALTHY};
+use windlass_plan::works::agent::{AgentKind, SIGNATURE};
 use windlass_status::conditions::{NewCondition, find, set};
 
 use crate::connection::Validity;
 
-const CREDENTIALS_VALID: &str = "CredentialsValid";
-/// The reason of an agent on the wrong cluster. In push mode, credentials for the wrong cluster have the same one.
-const REFUSED: &str = "CredentialsInvalid";
 /// The conditions that tell the hub what it may send, with their messages.
 const ABILITIES: [(&str, &str); 2] = [
     (
-        RUNS_HOOKS,
+        condition_types::RUNS_HOOKS,
         "The agent runs hooks, and keeps generated values",
     ),
-    (READS_PACKS, "The agent reads compressed Works"),
+    (
+        condition_types::READS_PACKS,
+        "The agent reads compressed Works",
+    ),
 ];
 
 /// What the agent knows about its cluster. What it does not know stays as it was last reported.
@@ -84,20 +83,43 @@ pub(crate) fn joined(
     let agent = own_entry(&mut status);
     agent.last_received_heartbeat = Some(Time(now));
     let list = agent.conditions.get_or_insert_default();
-    let (reason, message) = ("InternalMemberClusterJoined", signed("has joined"));
-    put(list, "Joined", Status::True, reason, &message);
+    let (reason, message) = (
+        reasons::INTERNAL_MEMBER_CLUSTER_JOINED,
+        signed("has joined"),
+    );
+    put(
+        list,
+        condition_types::JOINED,
+        Status::True,
+        reason,
+        &message,
+    );
     let (healthy, reason, message) = match version {
-        Ok(_) => (Status::True, HEALTHY, "The cluster answers"),
-        Err(why) => (Status::False, UNHEALTHY, why.as_str()),
+        Ok(_) => (
+            Status::True,
+            reasons::WINDLASS_AGENT_HEALTHY,
+            "The cluster answers",
+        ),
+        Err(why) => (
+            Status::False,
+            reasons::WINDLASS_AGENT_UNHEALTHY,
+            why.as_str(),
+        ),
     };
-    put(list, "Healthy", healthy, reason, message);
+    put(list, condition_types::HEALTHY, healthy, reason, message);
     for (ability, message) in ABILITIES {
         put(list, ability, Status::True, ability, message);
     }
 
     let list = status.conditions.get_or_insert_default();
     let (reason, message) = facts.validity.describe(&object.name_any());
-    put(list, CREDENTIALS_VALID, Status::True, reason, &message);
+    put(
+        list,
+        condition_types::CREDENTIALS_VALID,
+        Status::True,
+        reason,
+        &message,
+    );
     let refusal = facts.refusal.as_deref().filter(|_| facts.usage.is_none());
     if facts.usage.is_some() || refusal.is_some() {
         let (is_collected, reason, message) = collected(refusal);
@@ -120,10 +142,10 @@ pub(crate) fn joined(
     let nodes = facts.usage.as_ref().map(|usage| usage.nodes.to_string());
     let life = facts.validity.lifetime.map(|it| it.to_string());
     if let Some(properties) = status.properties.as_mut().filter(|_| life.is_none()) {
-        properties.remove(lifetime::PROPERTY);
+        properties.remove(keys::TOKEN_LIFETIME);
     }
     for (name, value) in [
-        (lifetime::PROPERTY, life.as_ref()),
+        (keys::TOKEN_LIFETIME, life.as_ref()),
         (NODE_COUNT, nodes.as_ref()),
         (VERSION, version.as_ref().ok()),
         (CLUSTER_UID, facts.uid.as_ref()),
@@ -146,7 +168,13 @@ pub(crate) fn refused(
 ) -> InternalMemberClusterStatus {
     let mut status = object.status.clone().unwrap_or_default();
     let list = status.conditions.get_or_insert_default();
-    setter(object, now)(list, CREDENTIALS_VALID, Status::False, REFUSED, why);
+    setter(object, now)(
+        list,
+        condition_types::CREDENTIALS_VALID,
+        Status::False,
+        reasons::CREDENTIALS_INVALID,
+        why,
+    );
     status
 }
 
@@ -157,18 +185,24 @@ pub(crate) fn is_lost(object: &InternalMemberCluster) -> bool {
     };
     let credentials = find(
         status.conditions.as_deref().unwrap_or_default(),
-        CREDENTIALS_VALID,
+        condition_types::CREDENTIALS_VALID,
     );
     AgentKind::of(status.agent_status.as_deref()).is_none()
-        || credentials.is_some_and(|it| it.reason == REFUSED)
+        || credentials.is_some_and(|it| it.reason == reasons::CREDENTIALS_INVALID)
 }
 
 /// The status of an agent that has left. Its last heartbeat and health stay.
 pub(crate) fn left(object: &InternalMemberCluster, now: Timestamp) -> InternalMemberClusterStatus {
     let mut status = object.status.clone().unwrap_or_default();
     let list = own_entry(&mut status).conditions.get_or_insert_default();
-    let (reason, message) = ("InternalMemberClusterLeft", signed("has left"));
-    setter(object, now)(list, "Joined", Status::False, reason, &message);
+    let (reason, message) = (reasons::INTERNAL_MEMBER_CLUSTER_LEFT, signed("has left"));
+    setter(object, now)(
+        list,
+        condition_types::JOINED,
+        Status::False,
+        reason,
+        &message,
+    );
     status
 }
 

@@ -9,6 +9,7 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use prometheus::IntGauge;
+use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::lease::step::Timing;
@@ -23,7 +24,7 @@ use crate::membership::{Membership, Parts};
 
 const IDENTITY: Identity = Identity {
     field_manager: names::AGENT,
-    reporter: "windlass.dev/agent",
+    reporter: keys::AGENT_REPORTER,
 };
 /// The Lease under which KubeFleet's agent applies Works, in the namespace that its chart uses.
 const KUBEFLEET_LEASE: (&str, &str) = ("kube-system", "136224848560.hub.fleet.azure.com");

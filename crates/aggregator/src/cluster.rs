@@ -14,6 +14,7 @@ use windlass_api::binding::BindingStatus;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{AWAITS_CHANGE, Reason, SCHEDULED, Stage, Status};
 use windlass_api::placement::{PerClusterPlacementStatus, ResourceIdentifier, RolloutStrategyType};
+use windlass_api::registry::condition_types;
 use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
 use windlass_status::freshness::{self, Freshness};
@@ -158,16 +159,13 @@ pub fn unfilled(
     }
 }
 
-/// Type and reason of a Windlass-only condition in a cluster's entry. The condition exists only while it is True.
-pub const CHANGE_PENDING: &str = "ChangePending";
-
 /// Whether a cluster has the latest snapshot, but waits for changed overrides or a changed apply strategy.
 #[must_use]
 pub fn is_change_pending(entry: &PerClusterPlacementStatus) -> bool {
     match entry.conditions.as_deref().unwrap_or_default() {
         // A minimal entry records the pending change in its only message.
-        [only] if only.message == CHANGE_PENDING => true,
-        all => conditions::is_true(all, CHANGE_PENDING),
+        [only] if only.message == condition_types::CHANGE_PENDING => true,
+        all => conditions::is_true(all, condition_types::CHANGE_PENDING),
     }
 }
 
@@ -245,7 +243,12 @@ impl Builder<'_> {
         };
         if let Some(at) = self.conditions.iter().position(is_started) {
             self.conditions[at].message += AWAITS_CHANGE;
-            let pending = self.build(CHANGE_PENDING, Status::True, CHANGE_PENDING, String::new());
+            let pending = self.build(
+                condition_types::CHANGE_PENDING,
+                Status::True,
+                condition_types::CHANGE_PENDING,
+                String::new(),
+            );
             self.conditions.insert(at + 1, pending);
         }
     }

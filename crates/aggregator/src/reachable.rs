@@ -7,13 +7,11 @@ use jiff::Timestamp;
 use windlass_api::conditions::Status;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::PerClusterPlacementStatus;
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::{Condition, Time};
 use windlass_status::conditions::{find, status};
 
 use crate::cluster;
-
-/// Condition type in a cluster's entry. It exists only while it is False.
-const REACHABLE: &str = "Reachable";
 
 /// Since when each cluster has been unreachable, by name.
 pub type Unreachable<'a> = BTreeMap<&'a str, Timestamp>;
@@ -23,7 +21,7 @@ pub type Unreachable<'a> = BTreeMap<&'a str, Timestamp>;
 #[must_use]
 pub fn unreachable_since(cluster: &MemberCluster) -> Option<Timestamp> {
     let conditions = cluster.status.as_ref()?.conditions.as_deref()?;
-    let healthy = find(conditions, "Healthy")?;
+    let healthy = find(conditions, condition_types::HEALTHY)?;
     (status(healthy) != Status::True).then_some(healthy.last_transition_time.0)
 }
 
@@ -48,9 +46,9 @@ pub fn mark(entry: &mut PerClusterPlacementStatus, unreachable: &Unreachable<'_>
     };
     let message = format!("Cluster {name} has been unreachable since {since}");
     let mark = Condition {
-        type_: REACHABLE.to_owned(),
+        type_: condition_types::REACHABLE.to_owned(),
         status: Status::False.as_str().to_owned(),
-        reason: "ClusterUnreachable".to_owned(),
+        reason: reasons::CLUSTER_UNREACHABLE.to_owned(),
         message,
         observed_generation: Some(generation),
         last_transition_time: Time(*since),
@@ -61,5 +59,5 @@ pub fn mark(entry: &mut PerClusterPlacementStatus, unreachable: &Unreachable<'_>
 /// The condition that says that an entry's cluster is unreachable.
 #[must_use]
 pub fn mark_of(entry: &PerClusterPlacementStatus) -> Option<&Condition> {
-    find(entry.conditions.as_deref()?, REACHABLE)
+    find(entry.conditions.as_deref()?, condition_types::REACHABLE)
 }

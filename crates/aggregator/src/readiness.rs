@@ -13,6 +13,7 @@ use jiff::Timestamp;
 use windlass_api::cause::Cause;
 use windlass_api::conditions::{BindingReason, Reason, Stage, Status};
 use windlass_api::placement::PlacementStatus;
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{Condition, text};
 use windlass_status::processing::is_timeout;
@@ -44,9 +45,9 @@ impl State {
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
-            Self::Ready => "Ready",
-            Self::Reconciling => "Reconciling",
-            Self::Stalled => "Stalled",
+            Self::Ready => condition_types::READY,
+            Self::Reconciling => condition_types::RECONCILING,
+            Self::Stalled => condition_types::STALLED,
         }
     }
 }
@@ -101,7 +102,7 @@ impl Readiness {
             .and_then(|policy| policy.number_of_clusters);
         if is_true(decisive) && chain.count() == 1 && wanted != Some(0) {
             let message = "No cluster is selected; to see why: windlass plan NAME";
-            Self::new(State::Reconciling, "NoClusterSelected", message)
+            Self::new(State::Reconciling, reasons::NO_CLUSTER_SELECTED, message)
         } else if is_true(decisive) {
             with(State::Ready)
         } else if decisive.reason == Reason::InvalidResourceSelectors.as_str() {

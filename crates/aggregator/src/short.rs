@@ -3,9 +3,10 @@
 use windlass_api::Condition;
 use windlass_api::conditions::{BindingReason, SCHEDULED, Stage, Status};
 use windlass_api::placement::PerClusterPlacementStatus as Entry;
+use windlass_api::registry::condition_types;
 use windlass_status::conditions::status;
 
-use crate::cluster::{CHANGE_PENDING, is_change_pending};
+use crate::cluster::is_change_pending;
 use crate::reachable;
 
 /// The objects that a full entry lists.
@@ -91,7 +92,7 @@ pub fn minimal(entry: &Entry) -> Entry {
         status: kept.status.clone(),
         reason: kept.reason.clone(),
         message: match is_change_pending(entry) {
-            true => CHANGE_PENDING.to_owned(),
+            true => condition_types::CHANGE_PENDING.to_owned(),
             false => Listed::of(entry)
                 .map_or("", |list| list.words().0)
                 .to_owned(),

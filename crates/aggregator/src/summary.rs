@@ -17,15 +17,16 @@ use jiff::Timestamp;
 use windlass_api::cause::Cause;
 use windlass_api::collections::StableSort;
 use windlass_api::placement::RolloutStrategyType;
+use windlass_api::registry::reasons;
 use windlass_api::text;
 
 pub use self::progress::{Progress, Report};
 use crate::view::Mode;
 
 /// The reason of `Ready` while the rollout continues and nothing blocks it.
-pub const PROGRESSING: &str = "Progressing";
+pub const PROGRESSING: &str = reasons::PROGRESSING;
 /// The reason of `Ready` if only unreachable clusters keep it from being True.
-pub const READY_WHERE_REACHABLE: &str = "ReadyWhereReachable";
+pub const READY_WHERE_REACHABLE: &str = reasons::READY_WHERE_REACHABLE;
 
 /// How many problems a summary explains, and how many clusters it names for each.
 const SHOWN: usize = 3;

@@ -23,6 +23,7 @@ pub use self::metric_check::{
 };
 pub use self::replicas::{ReplicaRule, Replicas};
 use crate::addon::SecretReference;
+use crate::registry::keys;
 use crate::run::{DURATION_PATTERN, FailureThreshold};
 use crate::words::words;
 use crate::{LabelSelector, schema};
@@ -33,13 +34,13 @@ pub const GROUP: &str = "placement.windlass.dev";
 pub const VERSION: &str = "v1alpha1";
 
 /// Annotation on a placement or an Addon: the name of its class.
-pub const CLASS: &str = "windlass.dev/class";
+pub const CLASS: &str = keys::CLASS;
 /// Annotation on a placement or an Addon: the placements and Addons that it depends on, separated by commas.
-pub const DEPENDS_ON: &str = "windlass.dev/depends-on";
+pub const DEPENDS_ON: &str = keys::DEPENDS_ON;
 /// Annotation on a placement: the hub's record of the versions that have started and succeeded.
-pub const AUTO_RUN_RECORD: &str = "windlass.dev/auto-run-record";
+pub const AUTO_RUN_RECORD: &str = keys::AUTO_RUN_RECORD;
 /// Label on an update run that the hub has created: `version` or `catch-up`.
-pub const AUTO_RUN: &str = "windlass.dev/auto-run";
+pub const AUTO_RUN: &str = keys::AUTO_RUN;
 
 /// The name of the class that a placement or an Addon names.
 #[must_use]

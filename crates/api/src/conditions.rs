@@ -1,5 +1,6 @@
 //! Condition types and reasons: enums, with one place that turns them into strings.
 
+use crate::registry::{condition_types, reasons};
 use crate::scoped::Scope;
 use crate::words::words;
 
@@ -75,18 +76,34 @@ impl Stage {
     #[must_use]
     pub const fn placement_type(self, scope: Scope) -> &'static str {
         match (self, scope) {
-            (Self::RolloutStarted, Scope::Cluster) => "ClusterResourcePlacementRolloutStarted",
-            (Self::Overridden, Scope::Cluster) => "ClusterResourcePlacementOverridden",
-            (Self::WorkSynchronized, Scope::Cluster) => "ClusterResourcePlacementWorkSynchronized",
-            (Self::Applied, Scope::Cluster) => "ClusterResourcePlacementApplied",
-            (Self::Available, Scope::Cluster) => "ClusterResourcePlacementAvailable",
-            (Self::DiffReported, Scope::Cluster) => "ClusterResourcePlacementDiffReported",
-            (Self::RolloutStarted, Scope::Namespaced) => "ResourcePlacementRolloutStarted",
-            (Self::Overridden, Scope::Namespaced) => "ResourcePlacementOverridden",
-            (Self::WorkSynchronized, Scope::Namespaced) => "ResourcePlacementWorkSynchronized",
-            (Self::Applied, Scope::Namespaced) => "ResourcePlacementApplied",
-            (Self::Available, Scope::Namespaced) => "ResourcePlacementAvailable",
-            (Self::DiffReported, Scope::Namespaced) => "ResourcePlacementDiffReported",
+            (Self::RolloutStarted, Scope::Cluster) => {
+                condition_types::CLUSTER_RESOURCE_PLACEMENT_ROLLOUT_STARTED
+            }
+            (Self::Overridden, Scope::Cluster) => {
+                condition_types::CLUSTER_RESOURCE_PLACEMENT_OVERRIDDEN
+            }
+            (Self::WorkSynchronized, Scope::Cluster) => {
+                condition_types::CLUSTER_RESOURCE_PLACEMENT_WORK_SYNCHRONIZED
+            }
+            (Self::Applied, Scope::Cluster) => condition_types::CLUSTER_RESOURCE_PLACEMENT_APPLIED,
+            (Self::Available, Scope::Cluster) => {
+                condition_types::CLUSTER_RESOURCE_PLACEMENT_AVAILABLE
+            }
+            (Self::DiffReported, Scope::Cluster) => {
+                condition_types::CLUSTER_RESOURCE_PLACEMENT_DIFF_REPORTED
+            }
+            (Self::RolloutStarted, Scope::Namespaced) => {
+                condition_types::RESOURCE_PLACEMENT_ROLLOUT_STARTED
+            }
+            (Self::Overridden, Scope::Namespaced) => condition_types::RESOURCE_PLACEMENT_OVERRIDDEN,
+            (Self::WorkSynchronized, Scope::Namespaced) => {
+                condition_types::RESOURCE_PLACEMENT_WORK_SYNCHRONIZED
+            }
+            (Self::Applied, Scope::Namespaced) => condition_types::RESOURCE_PLACEMENT_APPLIED,
+            (Self::Available, Scope::Namespaced) => condition_types::RESOURCE_PLACEMENT_AVAILABLE,
+            (Self::DiffReported, Scope::Namespaced) => {
+                condition_types::RESOURCE_PLACEMENT_DIFF_REPORTED
+            }
         }
     }
 }
@@ -97,16 +114,16 @@ pub const AWAITS_CHANGE: &str =
     "; a change of overrides or of the apply strategy waits for its turn";
 
 /// Condition type `Scheduled` of a cluster's entry and of a policy snapshot.
-pub const SCHEDULED: &str = "Scheduled";
+pub const SCHEDULED: &str = condition_types::SCHEDULED;
 /// Condition type of a ClusterResourcePlacement: its status was copied into the selected namespace.
-pub const STATUS_SYNCED: &str = "ClusterResourcePlacementStatusSynced";
+pub const STATUS_SYNCED: &str = condition_types::CLUSTER_RESOURCE_PLACEMENT_STATUS_SYNCED;
 
 /// Condition type of a placement: its policy is fulfilled.
 #[must_use]
 pub const fn placement_scheduled(scope: Scope) -> &'static str {
     match scope {
-        Scope::Cluster => "ClusterResourcePlacementScheduled",
-        Scope::Namespaced => "ResourcePlacementScheduled",
+        Scope::Cluster => condition_types::CLUSTER_RESOURCE_PLACEMENT_SCHEDULED,
+        Scope::Namespaced => condition_types::RESOURCE_PLACEMENT_SCHEDULED,
     }
 }
 
@@ -114,8 +131,8 @@ pub const fn placement_scheduled(scope: Scope) -> &'static str {
 #[must_use]
 pub const fn placement_deleting(scope: Scope) -> &'static str {
     match scope {
-        Scope::Cluster => "ClusterResourcePlacementDeleting",
-        Scope::Namespaced => "ResourcePlacementDeleting",
+        Scope::Cluster => condition_types::CLUSTER_RESOURCE_PLACEMENT_DELETING,
+        Scope::Namespaced => condition_types::RESOURCE_PLACEMENT_DELETING,
     }
 }
 
@@ -124,32 +141,28 @@ pub const fn placement_deleting(scope: Scope) -> &'static str {
 #[must_use]
 pub const fn placement_data_retained(scope: Scope) -> &'static str {
     match scope {
-        Scope::Cluster => "ClusterResourcePlacementDataRetained",
-        Scope::Namespaced => "ResourcePlacementDataRetained",
+        Scope::Cluster => condition_types::CLUSTER_RESOURCE_PLACEMENT_DATA_RETAINED,
+        Scope::Namespaced => condition_types::RESOURCE_PLACEMENT_DATA_RETAINED,
     }
 }
 
-/// Extension: reason of [`placement_data_retained`].
-#[doc(hidden)]
-pub const DELETION_SCHEDULED: &str = "DeletionScheduled";
-
 /// Reason of the Ready condition of a workload that is ready with nothing running, because its spec asks for that. The
 /// message of Available on its cluster contains the same word.
-pub const SCALED_TO_ZERO: &str = "ScaledToZero";
+pub const SCALED_TO_ZERO: &str = reasons::SCALED_TO_ZERO;
 
 /// Extension: reason of WorkSynchronized False of a binding that is being deleted: the placed objects are being removed,
 /// and nothing blocks that.
-pub const REMOVAL_IN_PROGRESS: &str = "RemovalInProgress";
+pub const REMOVAL_IN_PROGRESS: &str = reasons::REMOVAL_IN_PROGRESS;
 
 /// Extension: condition type of a binding: statuses were copied onto the hub's objects.
-pub const STATUS_REPORTED_BACK: &str = "StatusReportedBack";
+pub const STATUS_REPORTED_BACK: &str = condition_types::STATUS_REPORTED_BACK;
 
 /// Extension: the condition type of a placement whose statuses were copied as its reportBackStrategy asks.
 #[must_use]
 pub const fn placement_reported_back(scope: Scope) -> &'static str {
     match scope {
-        Scope::Cluster => "ClusterResourcePlacementStatusReportedBack",
-        Scope::Namespaced => "ResourcePlacementStatusReportedBack",
+        Scope::Cluster => condition_types::CLUSTER_RESOURCE_PLACEMENT_STATUS_REPORTED_BACK,
+        Scope::Namespaced => condition_types::RESOURCE_PLACEMENT_STATUS_REPORTED_BACK,
     }
 }
 

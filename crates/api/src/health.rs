@@ -7,20 +7,7 @@ use kube_core::ResourceExt;
 use crate::Condition;
 use crate::member::MemberCluster;
 use crate::moves::LOST;
-
-/// Condition of a MemberCluster that the hub writes. It appears when the cluster is declared lost, or has no ready
-/// node for placed Pods. Afterwards it stays True, so that its time says when that ended.
-pub const SERVING: &str = "Serving";
-/// Reason of [`SERVING`] and of [`NODES_READY`].
-pub const NO_READY_NODES: &str = "NoReadyNodes";
-/// Reason of [`SERVING`].
-pub const DECLARED_LOST: &str = "DeclaredLost";
-/// Condition of a MemberCluster that has nodes, none of which is ready. It exists only while it is False.
-pub const NODES_READY: &str = "NodesReady";
-/// Reason of `CredentialsValid` for an agent that is silent, and whose token has expired.
-pub const TOKEN_EXPIRED: &str = "TokenExpired";
-/// Annotation on an InternalMemberCluster: the hub asks the Windlass agent for the cluster's namespaces.
-pub const REPORT_NAMESPACES: &str = "windlass.dev/report-namespaces";
+use crate::registry::{condition_types, reasons};
 
 /// Why a cluster is unhealthy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,25 +44,29 @@ pub fn is_declared_lost(cluster: &MemberCluster) -> bool {
 /// Whether a cluster has nodes, and none of them is ready. One without nodes may still add some.
 #[must_use]
 pub fn are_nodes_down(cluster: &MemberCluster) -> bool {
-    condition(cluster, NODES_READY).is_some()
+    condition(cluster, condition_types::NODES_READY).is_some()
 }
 
 /// Whether only credentials keep the hub from knowing a cluster's health. Its apps probably run, so it does not fail
 /// over. An agent that reports invalid credentials is on another cluster, which says nothing for the right one.
 #[must_use]
 pub fn is_locked_out(cluster: &MemberCluster) -> bool {
-    let invalid = condition(cluster, "CredentialsValid").filter(|it| it.status == "False");
-    invalid.is_some_and(|it| cluster.is_push() || it.reason == TOKEN_EXPIRED)
+    let invalid =
+        condition(cluster, condition_types::CREDENTIALS_VALID).filter(|it| it.status == "False");
+    invalid.is_some_and(|it| cluster.is_push() || it.reason == reasons::TOKEN_EXPIRED)
 }
 
 /// None if nothing speaks against a cluster.
 #[must_use]
 pub fn unhealthy(cluster: &MemberCluster) -> Option<Unhealthy> {
     let failing = |type_| condition(cluster, type_).filter(|it| it.status != "True");
-    let (unreachable, idle) = (failing("Healthy"), failing(SERVING));
+    let (unreachable, idle) = (
+        failing(condition_types::HEALTHY),
+        failing(condition_types::SERVING),
+    );
     let cause = if unreachable.is_some() {
         Cause::Unreachable
-    } else if is_declared_lost(cluster) || idle?.reason == DECLARED_LOST {
+    } else if is_declared_lost(cluster) || idle?.reason == reasons::DECLARED_LOST {
         Cause::Lost
     } else {
         Cause::NoNodes
@@ -90,12 +81,13 @@ pub fn unhealthy(cluster: &MemberCluster) -> Option<Unhealthy> {
 /// Since when a cluster has been healthy; none if it is not, or has never reported.
 #[must_use]
 pub fn healthy_since(cluster: &MemberCluster) -> Option<Timestamp> {
-    condition(cluster, "Healthy")?;
+    condition(cluster, condition_types::HEALTHY)?;
     last_change(cluster).filter(|_| unhealthy(cluster).is_none())
 }
 
 fn last_change(cluster: &MemberCluster) -> Option<Timestamp> {
-    let both = ["Healthy", SERVING].map(|type_| condition(cluster, type_));
+    let both =
+        [condition_types::HEALTHY, condition_types::SERVING].map(|type_| condition(cluster, type_));
     let times = both.into_iter().flatten();
     times.map(|it| it.last_transition_time.0).max()
 }
@@ -115,10 +107,15 @@ mod tests {
             of("Healthy", "False", "R", 5),
         );
         let (idle, back) = (
-            of(SERVING, "False", NO_READY_NODES, 3),
-            of(SERVING, "True", "R", 7),
+            of(
+                condition_types::SERVING,
+                "False",
+                reasons::NO_READY_NODES,
+                3,
+            ),
+            of(condition_types::SERVING, "True", "R", 7),
         );
-        let lost = of(SERVING, "False", DECLARED_LOST, 4);
+        let lost = of(condition_types::SERVING, "False", reasons::DECLARED_LOST, 4);
         for (conditions, annotation, ill, well) in [
             (json!([]), "", None, None),
             (json!([up]), "false", None, Some(1)),

@@ -44,8 +44,6 @@ pub mod hooks;
 pub mod hosts;
 pub mod key;
 pub mod labels;
-#[doc(hidden)]
-pub mod marks;
 pub mod member;
 pub mod moves;
 pub mod names;

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::labels;
 use crate::placement::TaintEffect;
+use crate::registry::reasons;
 use crate::schema;
 
 /// MemberCluster is a cluster that has joined the fleet or will join it.
@@ -155,8 +156,8 @@ impl Leaving {
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
-            Self::Left => "MemberClusterLeft",
-            Self::LeftBehind => "MemberClusterLeftBehind",
+            Self::Left => reasons::MEMBER_CLUSTER_LEFT,
+            Self::LeftBehind => reasons::MEMBER_CLUSTER_LEFT_BEHIND,
         }
     }
 

@@ -5,27 +5,28 @@ use kube_core::ResourceExt;
 use serde::{Deserialize, Serialize};
 
 pub use crate::compat::moves::*;
+use crate::registry::{condition_types, keys};
 use crate::scoped::Placement;
 use crate::words::words;
 
 /// Condition of an unhealthy MemberCluster. Its placements fail over once it has been True for their `after`.
-pub const FAILOVER_ALLOWED: &str = "FailoverAllowed";
+pub const FAILOVER_ALLOWED: &str = condition_types::FAILOVER_ALLOWED;
 /// Annotation on a MemberCluster, set to `true` by an administrator: the cluster is unhealthy, and its placements fail
 /// over at once, whatever the brake says.
-pub const LOST: &str = "windlass.dev/lost";
+pub const LOST: &str = keys::LOST;
 
 /// Annotation on a binding: the cluster whose copy it replaces.
-pub const REPLACES: &str = "windlass.dev/replaces";
+pub const REPLACES: &str = keys::REPLACES;
 /// Annotation on a binding with [`REPLACES`]: its [`Replacement`], as JSON.
-pub const REPLACEMENT: &str = "windlass.dev/replacement";
+pub const REPLACEMENT: &str = keys::REPLACEMENT;
 /// Annotation on a binding: since when other clusters do the work of its cluster, which is or was unhealthy.
-pub const FAILED_OVER: &str = "windlass.dev/failed-over";
+pub const FAILED_OVER: &str = keys::FAILED_OVER;
 /// Annotation on a binding that a move removes: the cluster whose copy stays.
-pub const MOVES_TO: &str = "windlass.dev/moves-to";
+pub const MOVES_TO: &str = keys::MOVES_TO;
 /// Annotation on a binding: the [`MoveReason`] while its divided replicas move to the other clusters, or back.
-pub const MOVING_REPLICAS: &str = "windlass.dev/moving-replicas";
+pub const MOVING_REPLICAS: &str = keys::MOVING_REPLICAS;
 /// Annotation on a placement: a [`Rebalance`], as JSON. The hub removes it when the moves have ended.
-pub const REBALANCE: &str = "windlass.dev/rebalance";
+pub const REBALANCE: &str = keys::REBALANCE;
 
 words! {
     /// Why a placement moves from one cluster to another.

@@ -9,6 +9,8 @@ use kube_derive::CustomResource;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+use crate::registry::condition_types;
+
 /// Name of the CRD.
 pub const CLUSTER_PROFILE_CRD: &str = "clusterprofiles.multicluster.x-k8s.io";
 /// Label with the name of a profile's cluster manager.
@@ -16,7 +18,7 @@ pub const CLUSTER_MANAGER_LABEL: &str = "x-k8s.io/cluster-manager";
 /// The cluster manager in a fleet's profiles, whichever hub implementation creates them.
 pub const CLUSTER_MANAGER: &str = "KubeFleet";
 /// The condition that reports whether the cluster's API server is healthy.
-pub const CONTROL_PLANE_HEALTHY: &str = "ControlPlaneHealthy";
+pub const CONTROL_PLANE_HEALTHY: &str = condition_types::CONTROL_PLANE_HEALTHY;
 
 /// What a ClusterProfile is of.
 #[derive(CustomResource, Serialize, Deserialize, Clone, Debug, PartialEq, Default)]

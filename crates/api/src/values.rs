@@ -6,16 +6,16 @@ use std::collections::BTreeMap;
 use kube_core::ResourceExt;
 
 use crate::member::MemberCluster;
+use crate::registry::keys;
 
-/// Prefix of the annotations of a MemberCluster that are its values.
-pub const PREFIX: &str = "values.windlass.dev/";
 /// Prefix of a value's key among labels. No label has a colon in its key, so no selector matches a value.
 const AMONG_LABELS: &str = "value:";
 
 /// The keys and texts of a cluster's values.
 pub fn of(cluster: &MemberCluster) -> impl Iterator<Item = (&str, &str)> {
     let annotations = cluster.annotations().iter();
-    annotations.filter_map(|(key, text)| Some((key.strip_prefix(PREFIX)?, text.as_str())))
+    annotations
+        .filter_map(|(key, text)| Some((key.strip_prefix(keys::VALUE_PREFIX)?, text.as_str())))
 }
 
 /// Everything about a cluster that its manifests can depend on, in one map. So values are compared, pinned and restored

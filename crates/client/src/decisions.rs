@@ -10,10 +10,8 @@ use kube::core::ApiResource;
 use kube::{Api, Resource, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::addon::Addon;
-use windlass_api::decisions::{
-    ABORT_BY, Gate, NOW, PAUSE, PAUSE_BY, PAUSE_REASON, ROLLBACK_TO, RollbackTarget, SKIP_LATEST,
-    now_request, pauses,
-};
+use windlass_api::decisions::{Gate, RollbackTarget, SKIP_LATEST, now_request, pauses};
+use windlass_api::registry::keys;
 use windlass_api::scoped::{ApprovalRequest, Placement, PolicySnapshot, Scope, UpdateRun};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, labels};
 use windlass_cluster::{ApiError, Writer, clock};
@@ -93,7 +91,7 @@ pub async fn placement_when(
 
 /// Whether a placement's annotation pauses it.
 pub fn is_paused(placement: &Placement) -> bool {
-    let value = placement.annotations().get(PAUSE);
+    let value = placement.annotations().get(keys::PAUSE);
     value.is_some_and(|it| pauses(it))
 }
 
@@ -107,10 +105,10 @@ pub async fn pause(
     let (user, target) = (user(hub).await, target.map(|it| json!(it).to_string()));
     let target = target.unwrap_or_default();
     let values = [
-        (PAUSE, "true"),
-        (PAUSE_BY, &user),
-        (PAUSE_REASON, reason),
-        (ROLLBACK_TO, &target),
+        (keys::PAUSE, "true"),
+        (keys::PAUSE_BY, &user),
+        (keys::PAUSE_REASON, reason),
+        (keys::ROLLBACK_TO, &target),
     ];
     annotate(hub, placement, &values, "pausing the placement").await
 }
@@ -131,9 +129,14 @@ async fn copy_pause(hub: &Writer, key: &ObjectKey, confirmed: Option<Placement>)
         Some(placement) => placement,
         None => objects::existing(hub.client(), key).await.ok()??,
     };
-    let values = [PAUSE, PAUSE_BY, PAUSE_REASON, ROLLBACK_TO]
-        .into_iter()
-        .filter_map(|key| Some((key, placement.annotations().get(key)?.as_str())));
+    let values = [
+        keys::PAUSE,
+        keys::PAUSE_BY,
+        keys::PAUSE_REASON,
+        keys::ROLLBACK_TO,
+    ]
+    .into_iter()
+    .filter_map(|key| Some((key, placement.annotations().get(key)?.as_str())));
     let values = Vec::from_iter(values);
     let own = ListParams::default().labels(&format!("{}={}", labels::PARENT_PLACEMENT, key.name));
     let api = api_in::<PolicySnapshot>(hub.client().clone(), &key.namespace);
@@ -157,10 +160,10 @@ async fn copy_pause(hub: &Writer, key: &ObjectKey, confirmed: Option<Placement>)
 pub async fn resume(hub: &Writer, placement: &Placement) -> Result<(), Failure> {
     let user = user(hub).await;
     let values = [
-        (PAUSE, "false"),
-        (PAUSE_BY, &user),
-        (PAUSE_REASON, ""),
-        (ROLLBACK_TO, ""),
+        (keys::PAUSE, "false"),
+        (keys::PAUSE_BY, &user),
+        (keys::PAUSE_REASON, ""),
+        (keys::ROLLBACK_TO, ""),
     ];
     annotate(hub, placement, &values, "resuming the placement").await
 }
@@ -193,7 +196,7 @@ pub async fn abort(hub: &Writer, run: &UpdateRun) -> Result<(), Failure> {
     annotate(
         hub,
         run,
-        &[(ABORT_BY, &user(hub).await)],
+        &[(keys::ABORT_BY, &user(hub).await)],
         "aborting the run",
     )
     .await
@@ -230,8 +233,8 @@ pub async fn require_approver(hub: &Writer, namespace: &str) -> Result<(), Failu
 /// Lets a rollback skip its waiting times and approvals. The hub asks for one approval of that, and this gives it.
 pub async fn hurry(hub: &Writer, key: &ObjectKey) -> Result<(), Failure> {
     let run = runs::read(hub, key).await?;
-    if !run.annotations().contains_key(NOW) {
-        annotate(hub, &run, &[(NOW, "true")], "changing the run").await?;
+    if !run.annotations().contains_key(keys::NOW) {
+        annotate(hub, &run, &[(keys::NOW, "true")], "changing the run").await?;
     }
     let (name, requests) = (
         now_request(&key.name),

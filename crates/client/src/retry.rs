@@ -2,7 +2,7 @@
 
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
-use windlass_api::decisions::RETRY_OF;
+use windlass_api::registry::keys;
 use windlass_api::run::{RunState, UpdateRunSpec};
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_cluster::Writer;
@@ -77,7 +77,7 @@ pub async fn plan(
     let mut run =
         UpdateRun::new(&rollback::run_name(placement, "retry", &all), spec).within(&key.namespace);
     run.annotations_mut().insert(
-        RETRY_OF.to_owned(),
+        keys::RETRY_OF.to_owned(),
         first.map(ResourceExt::name_any).unwrap_or_default(),
     );
     Ok(run)

@@ -13,8 +13,8 @@ use kube::{Api, Resource, ResourceExt};
 use windlass_api::binding::BindingState;
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::conditions::RunCondition;
-use windlass_api::decisions::REQUESTED_BY;
 use windlass_api::names::master_snapshot_index;
+use windlass_api::registry::keys;
 use windlass_api::run::{RunState, UpdateRunSpec};
 use windlass_api::scoped::{Binding, Placement, Scope, Snapshot, UpdateRun, UpdateStrategy};
 use windlass_api::{ObjectKey, labels, text};
@@ -450,7 +450,7 @@ pub async fn create(hub: &Writer, new: &UpdateRun) -> Result<(), Failure> {
     object.metadata.annotations = new.metadata.annotations.clone();
     object
         .annotations_mut()
-        .insert(REQUESTED_BY.to_owned(), decisions::user(hub).await);
+        .insert(keys::REQUESTED_BY.to_owned(), decisions::user(hub).await);
     object.data = serde_json::json!({ "spec": new.spec });
     match hub.create_dyn(&kind, &object).await {
         // Another user has just created the same rollback.

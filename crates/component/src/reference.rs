@@ -18,14 +18,10 @@ use futures::future::BoxFuture;
 use kube::Client;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use windlass_api::registry::keys;
 use windlass_status::Digest;
 
 use crate::error::Error;
-
-/// Marks a reference during serialization. It does not appear in JSON.
-pub(crate) const REFERENCE: &str = "windlass.dev/reference";
-/// Marks a reference that may be missing while the component is being deleted.
-pub(crate) const NOT_ON_DELETION: &str = "windlass.dev/not-on-deletion";
 
 /// A custom reference type.
 ///
@@ -181,7 +177,7 @@ fn marked<S: Serializer, T: Serialize>(
     kind: &'static str,
     value: &T,
 ) -> Result<S::Ok, S::Error> {
-    serializer.serialize_newtype_struct(REFERENCE, &Named(kind, value))
+    serializer.serialize_newtype_struct(keys::REFERENCE, &Named(kind, value))
 }
 
 impl Serialize for ConfigMapReference {
@@ -220,7 +216,7 @@ impl<T: Reference> Serialize for Ref<T> {
 
 impl<T: Serialize> Serialize for NotOnDeletion<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_newtype_struct(NOT_ON_DELETION, &self.0)
+        serializer.serialize_newtype_struct(keys::NOT_ON_DELETION, &self.0)
     }
 }
 

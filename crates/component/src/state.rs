@@ -37,6 +37,7 @@ use std::time::Duration;
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::Time;
 use windlass_api::conditions::Status;
+use windlass_api::registry::reasons;
 use windlass_status::clock::{self, Stored};
 use windlass_status::{Digest, NewCondition, conditions, duration};
 
@@ -408,7 +409,7 @@ impl View<'_> {
         let mut all = vec![(READY, ready, summary.reason.as_str())];
         match summary.reason {
             Reason::Timeout => all.push((STALLED, Status::True, Reason::Timeout.as_str())),
-            Reason::Error => all.push((RECONCILING, Status::True, "ProgressingWithRetry")),
+            Reason::Error => all.push((RECONCILING, Status::True, reasons::PROGRESSING_WITH_RETRY)),
             Reason::FirstSeen | Reason::Processing | Reason::Restarting | Reason::Retrying => {
                 all.push((RECONCILING, Status::True, summary.reason.as_str()));
             }

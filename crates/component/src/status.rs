@@ -7,14 +7,15 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::policy::{AdoptionPolicy, DeletePolicy, ReconcilePolicy, UpdatePolicy};
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::schema;
 
 /// Type of the only condition that is always present.
-pub const READY: &str = "Ready";
+pub const READY: &str = condition_types::READY;
 /// Type of the condition that is present only while somebody must act.
-pub const STALLED: &str = "Stalled";
+pub const STALLED: &str = condition_types::STALLED;
 /// Type of the condition that is present only while the component is progressing.
-pub const RECONCILING: &str = "Reconciling";
+pub const RECONCILING: &str = condition_types::RECONCILING;
 
 /// The state of a component.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, Hash, JsonSchema)]
@@ -86,17 +87,17 @@ impl Reason {
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
-            Self::FirstSeen => "FirstSeen",
-            Self::Ready => "Ready",
-            Self::Processing => "Processing",
-            Self::Restarting => "Restarting",
-            Self::Retrying => "Retrying",
-            Self::Error => "Error",
-            Self::Timeout => "Timeout",
-            Self::Suspended => "Suspended",
-            Self::DeletionProcessing => "DeletionProcessing",
-            Self::DeletionBlocked => "DeletionBlocked",
-            Self::DeletionRetrying => "DeletionRetrying",
+            Self::FirstSeen => reasons::FIRST_SEEN,
+            Self::Ready => condition_types::READY,
+            Self::Processing => reasons::PROCESSING,
+            Self::Restarting => reasons::RESTARTING,
+            Self::Retrying => reasons::RETRYING,
+            Self::Error => reasons::ERROR,
+            Self::Timeout => reasons::TIMEOUT,
+            Self::Suspended => reasons::SUSPENDED,
+            Self::DeletionProcessing => reasons::DELETION_PROCESSING,
+            Self::DeletionBlocked => reasons::DELETION_BLOCKED,
+            Self::DeletionRetrying => reasons::DELETION_RETRYING,
         }
     }
 }

@@ -8,6 +8,7 @@ use kube::runtime::watcher;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository};
 use windlass_api::conditions::{SCHEDULED, Stage};
 use windlass_api::member::MemberCluster;
+use windlass_api::registry::keys;
 use windlass_api::scoped::{
     Binding, MetricCheck, Placement, PolicySnapshot, SnapshotMeta, UpdateRun,
 };
@@ -66,7 +67,7 @@ impl Watched for Binding {
         self.metadata.annotations.take_if(|all| {
             all.retain(|key, _| {
                 [REPLICAS.annotation, FAILED_OVER.annotation].contains(&key.as_str())
-                    || retains && key == labels::DATA
+                    || retains && key == keys::DATA
             });
             all.is_empty()
         });

@@ -43,6 +43,7 @@ use windlass_api::eviction::{
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::REBALANCE;
 use windlass_api::profile::ClusterProfile;
+use windlass_api::registry::keys;
 use windlass_api::scoped::{ApprovalRequest, Binding, Placement, PolicySnapshot, UpdateRun};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_api::{ObjectKey, decisions, labels};
@@ -146,8 +147,8 @@ impl Triggers {
                 DEPENDS_ON,
                 AUTO_RUN_RECORD,
                 REBALANCE,
-                windlass_api::hooks::SKIP_DELETE_HOOKS,
-                windlass_api::marks::ALLOW_RECREATE,
+                keys::SKIP_DELETE_HOOKS,
+                keys::ALLOW_RECREATE,
             ]
             .iter()
             .chain(decisions::OF_PLACEMENT.into_iter().flatten())

@@ -8,6 +8,7 @@ use kube::{Api, ResourceExt};
 use parking_lot::Mutex;
 use windlass_api::member::{Leaving, MemberCluster};
 use windlass_api::names::AGENTS_NAMESPACE;
+use windlass_api::registry::condition_types;
 use windlass_api::{ObjectKey, labels};
 use windlass_client::kubernetes::{Context, connect, update, wait};
 use windlass_client::stdio::print_line;
@@ -288,7 +289,7 @@ impl LeaveWatch {
 
 /// The state and message of a leaving cluster; none until the hub reports them.
 fn leave_status(cluster: &MemberCluster) -> Option<(Leaving, String)> {
-    let joined = fleet::condition(cluster, "Joined")?;
+    let joined = fleet::condition(cluster, condition_types::JOINED)?;
     let how = Leaving::of(&joined.reason).filter(|_| joined.status == "False")?;
     Some((how, joined.message.clone()))
 }

@@ -6,6 +6,7 @@ use kube::ResourceExt;
 use windlass_api::labels;
 use windlass_api::member::{Identity, MemberCluster};
 use windlass_api::names::member_namespace;
+use windlass_api::registry::condition_types;
 use windlass_client::kubernetes::{Context, connect, update, wait};
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, suggest};
@@ -25,8 +26,6 @@ use crate::join::{self, register};
 
 const FIELD_MANAGER: &str = "windlass-migrate";
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// The condition that says what the migration is waiting for.
-const MIGRATING: &str = "Migrating";
 
 /// How a cluster changes its mode.
 pub struct MigrateOptions {
@@ -281,7 +280,13 @@ async fn wait(
             None => None,
         };
         let trouble = trouble.map(|why| format!("Waiting for the agent: {why}"));
-        let reported = || Some(fleet::condition(&cluster, MIGRATING)?.message.clone());
+        let reported = || {
+            Some(
+                fleet::condition(&cluster, condition_types::MIGRATING)?
+                    .message
+                    .clone(),
+            )
+        };
         if let Some(message) = trouble.or_else(reported).filter(|it| *it != last) {
             print_line(&message);
             last = message;
@@ -314,7 +319,9 @@ fn is_migrating(cluster: &MemberCluster) -> bool {
 fn summary(name: &str, to: Mode, cluster: &MemberCluster, is_uninstalled: bool) -> String {
     let text = describe(name, to, is_uninstalled);
     // After the migration, the condition lists the leftovers of the previous mode.
-    match fleet::condition(cluster, MIGRATING).filter(|found| found.status == "False") {
+    match fleet::condition(cluster, condition_types::MIGRATING)
+        .filter(|found| found.status == "False")
+    {
         Some(left) => format!("{text}\nBut {}\nDelete them there by hand", left.message),
         None => text,
     }

@@ -18,6 +18,7 @@
 
 use windlass_api::Condition;
 use windlass_api::conditions::Status;
+use windlass_api::registry::reasons;
 use windlass_api::runtime::RuntimeStatus;
 use windlass_status::conditions::{find, status};
 use windlass_status::transitions::Transition;
@@ -42,14 +43,14 @@ pub fn transitions(old: Option<&RuntimeStatus>, new: &RuntimeStatus) -> Vec<Tran
     let progressing = changed.to(Type::Progressing, Status::True);
     let ready = changed.to(Type::Ready, Status::True);
     let ready_reason = match ready {
-        Some(one) if one.reason == Reason::ScaledToZero.as_str() => "RuntimeScaledToZero",
-        _ => "RuntimeReady",
+        Some(one) if one.reason == Reason::ScaledToZero.as_str() => reasons::RUNTIME_SCALED_TO_ZERO,
+        _ => reasons::RUNTIME_READY,
     };
     let events = [
-        invalid.map(|one| event(one, true, "ConfigurationInvalid", VALIDATE)),
-        degraded.map(|one| event(one, true, "RuntimeDegraded", OBSERVE)),
-        recovered.map(|one| event(one, false, "RuntimeRecovered", OBSERVE)),
-        progressing.map(|one| event(one, false, "RuntimeProgressing", RECONCILE)),
+        invalid.map(|one| event(one, true, reasons::CONFIGURATION_INVALID, VALIDATE)),
+        degraded.map(|one| event(one, true, reasons::RUNTIME_DEGRADED, OBSERVE)),
+        recovered.map(|one| event(one, false, reasons::RUNTIME_RECOVERED, OBSERVE)),
+        progressing.map(|one| event(one, false, reasons::RUNTIME_PROGRESSING, RECONCILE)),
         ready.map(|one| event(one, false, ready_reason, OBSERVE)),
     ];
     events.into_iter().flatten().collect()

@@ -20,6 +20,7 @@ use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::core::ApiResource;
 use serde_json::{Map, Value, json};
+use windlass_api::registry::keys;
 use windlass_api::runtime::{self, Runtime, RuntimeSpec, ServiceType};
 use windlass_status::Digest;
 
@@ -34,9 +35,9 @@ pub const NAME: &str = "windlass-runtime";
 /// Name of the pods' container.
 pub const CONTAINER: &str = "runtime";
 /// Annotation on each object: the SHA-256 of its manifest. It reveals when a field was removed from the manifest.
-pub const APPLIED: &str = "workloads.windlass.dev/applied";
+pub const APPLIED: &str = keys::RUNTIME_APPLIED;
 /// Annotation on the Pods: the SHA-256 of the ConfigMap's data.
-pub const CONFIG_CHECKSUM: &str = "workloads.windlass.dev/config-checksum";
+pub const CONFIG_CHECKSUM: &str = keys::RUNTIME_CONFIG_CHECKSUM;
 
 /// The kinds of a Runtime's objects, in apply order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]

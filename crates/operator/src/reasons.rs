@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use windlass_api::registry::{condition_types, reasons};
+
 /// Type of a condition of a Runtime, in the order in which the status lists them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Type {
@@ -26,13 +28,13 @@ impl Type {
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
-            Self::ConfigurationValid => "ConfigurationValid",
-            Self::Progressing => "Progressing",
-            Self::Available => "Available",
-            Self::Ready => "Ready",
-            Self::Degraded => "Degraded",
-            Self::Reconciling => "Reconciling",
-            Self::Stalled => "Stalled",
+            Self::ConfigurationValid => condition_types::CONFIGURATION_VALID,
+            Self::Progressing => condition_types::PROGRESSING,
+            Self::Available => condition_types::AVAILABLE,
+            Self::Ready => condition_types::READY,
+            Self::Degraded => condition_types::DEGRADED,
+            Self::Reconciling => condition_types::RECONCILING,
+            Self::Stalled => condition_types::STALLED,
         }
     }
 }
@@ -81,23 +83,23 @@ impl Reason {
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
-            Self::ReferencesResolved => "ReferencesResolved",
-            Self::SecretNotFound => "SecretNotFound",
-            Self::ReferenceCheckFailed => "ReferenceCheckFailed",
-            Self::ConfigurationInvalid => "ConfigurationInvalid",
-            Self::ReconciliationFailed => "ReconciliationFailed",
-            Self::ReconciliationComplete => "ReconciliationComplete",
-            Self::DeploymentProgressing => "DeploymentProgressing",
-            Self::DeploymentGenerationPending => "DeploymentGenerationPending",
-            Self::DeploymentFailed => "DeploymentFailed",
-            Self::ScaledToZero => "ScaledToZero",
-            Self::RuntimeAvailable => "RuntimeAvailable",
-            Self::RuntimeUnavailable => "RuntimeUnavailable",
-            Self::RuntimeReady => "RuntimeReady",
-            Self::RuntimeNotReady => "RuntimeNotReady",
-            Self::AsExpected => "AsExpected",
-            Self::ProgressDeadlineExceeded => "ProgressDeadlineExceeded",
-            Self::ReplicaFailure => "ReplicaFailure",
+            Self::ReferencesResolved => reasons::REFERENCES_RESOLVED,
+            Self::SecretNotFound => reasons::SECRET_NOT_FOUND,
+            Self::ReferenceCheckFailed => reasons::REFERENCE_CHECK_FAILED,
+            Self::ConfigurationInvalid => reasons::CONFIGURATION_INVALID,
+            Self::ReconciliationFailed => reasons::RECONCILIATION_FAILED,
+            Self::ReconciliationComplete => reasons::RECONCILIATION_COMPLETE,
+            Self::DeploymentProgressing => reasons::DEPLOYMENT_PROGRESSING,
+            Self::DeploymentGenerationPending => reasons::DEPLOYMENT_GENERATION_PENDING,
+            Self::DeploymentFailed => reasons::DEPLOYMENT_FAILED,
+            Self::ScaledToZero => reasons::SCALED_TO_ZERO,
+            Self::RuntimeAvailable => reasons::RUNTIME_AVAILABLE,
+            Self::RuntimeUnavailable => reasons::RUNTIME_UNAVAILABLE,
+            Self::RuntimeReady => reasons::RUNTIME_READY,
+            Self::RuntimeNotReady => reasons::RUNTIME_NOT_READY,
+            Self::AsExpected => reasons::AS_EXPECTED,
+            Self::ProgressDeadlineExceeded => reasons::PROGRESS_DEADLINE_EXCEEDED,
+            Self::ReplicaFailure => reasons::REPLICA_FAILURE,
         }
     }
 }

@@ -4,6 +4,7 @@ use std::future::Future;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use windlass_api::registry::keys;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::lease::step::Timing;
 use windlass_cluster::process::{Controllers, Identity, Process, ProcessError, Setup, Tasks};
@@ -16,7 +17,7 @@ use crate::world::World;
 
 const IDENTITY: Identity = Identity {
     field_manager: FIELD_MANAGER,
-    reporter: "windlass.dev/operator",
+    reporter: keys::OPERATOR_REPORTER,
 };
 /// Maximum number of Runtimes processed at the same time.
 const WORKERS: usize = 8;

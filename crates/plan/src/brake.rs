@@ -5,11 +5,8 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use windlass_aggregator::reachable::unreachable_since;
 use windlass_api::member::MemberCluster;
+use windlass_api::registry::condition_types;
 use windlass_status::conditions::find;
-
-/// Reason of `FailoverAllowed` while only credentials keep the hub from knowing a cluster's health.
-#[doc(hidden)]
-pub const LOCKED_OUT: &str = "CredentialsInvalid";
 
 /// The state of the brake.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -64,7 +61,8 @@ impl Brake {
 fn is_unhealthy(cluster: &MemberCluster) -> Option<bool> {
     let status = cluster.status.as_ref()?;
     let conditions = status.conditions.as_deref().unwrap_or_default();
-    let has_reported = find(conditions, "Healthy").is_some() || status.agent_status.is_some();
+    let has_reported =
+        find(conditions, condition_types::HEALTHY).is_some() || status.agent_status.is_some();
     let counts = has_reported && cluster.metadata.deletion_timestamp.is_none();
     counts.then(|| unreachable_since(cluster).is_some())
 }

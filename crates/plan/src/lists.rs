@@ -9,11 +9,12 @@ use windlass_api::placement::{
     LeftoverResourcePlacement, PatchDetail,
 };
 use windlass_api::raw::stored_size;
+use windlass_api::registry::condition_types;
 use windlass_api::text::{count, cut, cut_counted, fit_middle, shortened};
 use windlass_render::manifest::ManifestId;
 
 use crate::identifier::identifier_of;
-use crate::omission::{self, DIFF_INCOMPLETE, Omission};
+use crate::omission::{self, Omission};
 
 /// Limit for the three lists of a binding together, in bytes of JSON.
 pub const BUDGET: usize = 256 * 1024;
@@ -163,8 +164,9 @@ pub fn bare(mut status: BindingStatus, why: &str) -> Option<BindingStatus> {
         return None;
     }
     let mut list = status.conditions.iter_mut().flatten().rev();
-    let last = list
-        .find(|condition| ![STATUS_REPORTED_BACK, DIFF_INCOMPLETE].contains(&&*condition.type_));
+    let last = list.find(|condition| {
+        ![STATUS_REPORTED_BACK, condition_types::DIFF_INCOMPLETE].contains(&&*condition.type_)
+    });
     if let Some(last) = last {
         let why = shortened(why, MESSAGE);
         let more = format!(

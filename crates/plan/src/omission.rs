@@ -3,10 +3,8 @@
 use windlass_api::Condition;
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{Stage, Status};
+use windlass_api::registry::{condition_types, reasons};
 use windlass_status::conditions::find;
-
-/// Condition of a binding whose DiffReported is True although differences may be missing from `diffedPlacements`.
-pub(crate) const DIFF_INCOMPLETE: &str = "DiffIncomplete";
 
 /// Why differences may be missing.
 #[derive(Clone, Copy)]
@@ -20,15 +18,15 @@ impl Omission {
     const fn words(self) -> (&'static str, &'static str) {
         match self {
             Self::SizeLimit => (
-                "SizeLimit",
+                reasons::SIZE_LIMIT,
                 "Some differences are omitted to limit the size of the status",
             ),
             Self::StatusRejected => (
-                "StatusRejected",
+                reasons::STATUS_REJECTED,
                 "The differences are omitted because the API server rejected the status with them",
             ),
             Self::Estimated => (
-                "Estimated",
+                reasons::ESTIMATED,
                 "The cluster rejected a dry run, so some differences may be missing",
             ),
         }
@@ -48,12 +46,12 @@ pub(crate) fn mark(status: &mut BindingStatus, why: Omission) {
     };
     let (reason, message) = why.words();
     let incomplete = Condition {
-        type_: DIFF_INCOMPLETE.to_owned(),
+        type_: condition_types::DIFF_INCOMPLETE.to_owned(),
         reason: reason.to_owned(),
         message: message.to_owned(),
         ..reported.clone()
     };
     let conditions = status.conditions.get_or_insert_default();
-    conditions.retain(|condition| condition.type_ != DIFF_INCOMPLETE);
+    conditions.retain(|condition| condition.type_ != condition_types::DIFF_INCOMPLETE);
     conditions.push(incomplete);
 }

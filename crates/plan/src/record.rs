@@ -15,6 +15,7 @@ use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::moves::{MoveReason, Replacement};
+use windlass_api::registry::keys;
 use windlass_api::run::ClusterVersion;
 use windlass_api::scoped::Binding;
 use windlass_api::{division, labels, moves};
@@ -62,35 +63,35 @@ schema! {
     /// In a rolling update: the effect that its overrides may have. Other labels on its cluster wait for their turn.
     OVERRIDES_MAY, overrides_may: Effect = labels::OVERRIDES_MAY;
     /// Under strategy External: the labels that its overrides see until the next run.
-    CLUSTER_LABELS, cluster_labels: PinnedLabels = "windlass.dev/cluster-labels";
+    CLUSTER_LABELS, cluster_labels: PinnedLabels = keys::CLUSTER_LABELS;
     /// Under protection: its ResourceOverride snapshots, which are deleted with their Namespace.
-    OVERRIDE_COPIES, override_copies: Vec<CopiedOverride> = "windlass.dev/override-copies";
+    OVERRIDE_COPIES, override_copies: Vec<CopiedOverride> = keys::OVERRIDE_COPIES;
     /// UID of the last update run that has changed it.
     UPDATE_RUN, update_run: String = labels::MOVED_BY_RUN;
     /// The version that its cluster ran before that run.
-    PREVIOUS_VERSION, previous_version: ClusterVersion = "windlass.dev/previous-version";
+    PREVIOUS_VERSION, previous_version: ClusterVersion = keys::PREVIOUS_VERSION;
     /// The last version before the current one that was available on its cluster.
-    LAST_AVAILABLE, last_available: ClusterVersion = "windlass.dev/last-available";
+    LAST_AVAILABLE, last_available: ClusterVersion = keys::LAST_AVAILABLE;
     /// In a rolling update with gates: the version that it can return to outside a window.
-    WAY_BACK, way_back: WayBack = "windlass.dev/previous-digest";
+    WAY_BACK, way_back: WayBack = keys::PREVIOUS_DIGEST;
     /// A rollback has given it its version, so the cluster runs the hooks of rollbacks.
-    ROLLED_BACK, rolled_back: RolledBack = "windlass.dev/rolled-back";
+    ROLLED_BACK, rolled_back: RolledBack = keys::ROLLED_BACK;
     /// The kept version that the hub may replace, from `windlass recover --accept hub`.
     REPLACE_VERSION, replace_version: String = labels::REPLACE_VERSION;
 
     /// With windows: the resource snapshot of the evicted or deleted binding that it follows.
-    LOST_SNAPSHOT, lost_snapshot: String = "windlass.dev/replaces-snapshot";
+    LOST_SNAPSHOT, lost_snapshot: String = keys::REPLACES_SNAPSHOT;
     /// UID of that binding, so that no other one follows it.
-    LOST_UID, lost_uid: String = "windlass.dev/replaces-uid";
+    LOST_UID, lost_uid: String = keys::REPLACES_UID;
 
     /// The home of its slot, if a move has added it.
     REPLACES, replaces: String = moves::REPLACES;
     /// That move. In a [`BindingRecord`], it is set if and only if `replaces` is.
     REPLACEMENT, replacement: Replacement = moves::REPLACEMENT;
     /// Since when the move has waited for it. Earlier releases wrote none, so an upgrade tries no other cluster.
-    TRIED_SINCE, tried_since: Timestamp = "windlass.dev/tried-since";
+    TRIED_SINCE, tried_since: Timestamp = keys::TRIED_SINCE;
     /// The cluster in whose stage it is, because it has replaced that one for good.
-    STAGE_OF, stage_of: StageOf = "windlass.dev/stage-of";
+    STAGE_OF, stage_of: StageOf = keys::STAGE_OF;
     /// Since when other clusters do its work.
     FAILED_OVER, failed_over: Timestamp = moves::FAILED_OVER;
     /// A move removes it, and the copy on this cluster stays.

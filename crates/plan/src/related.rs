@@ -14,7 +14,7 @@ use std::sync::Arc;
 use kube_core::ResourceExt;
 use serde_json::{Value, json};
 use windlass_api::conditions::Status;
-use windlass_api::marks::{RELATED, RESOURCES_MISSING};
+use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::scoped::{Binding, Snapshot, SnapshotMeta};
 use windlass_api::{Condition, labels, text};
 use windlass_render::manifest::{Manifest, ManifestId};
@@ -151,13 +151,13 @@ pub fn record(parts: &mut [Snapshot], related: &[ManifestId]) {
     if let Some(master) = master.filter(|_| !related.is_empty()) {
         master
             .annotations_mut()
-            .insert(RELATED.to_owned(), json!(related).to_string());
+            .insert(keys::RELATED.to_owned(), json!(related).to_string());
     }
 }
 
 #[must_use]
 pub fn recorded(master: &SnapshotMeta) -> Vec<ManifestId> {
-    let text = crate::snapshots::annotation(master, RELATED);
+    let text = crate::snapshots::annotation(master, keys::RELATED);
     text.and_then(|it| serde_json::from_str(it).ok())
         .unwrap_or_default()
 }
@@ -177,13 +177,13 @@ pub(crate) fn report<'a>(
     let mut lacking = Vec::from_iter(bindings.filter_map(|binding| {
         let found = find(
             binding.status.as_ref()?.conditions.as_deref()?,
-            RESOURCES_MISSING,
+            condition_types::RESOURCES_MISSING,
         )?;
         Some((&binding.spec.target_cluster, &found.message))
     }));
     lacking.sort_unstable();
     let Some((first, objects)) = lacking.first() else {
-        remove(list, RESOURCES_MISSING);
+        remove(list, condition_types::RESOURCES_MISSING);
         return;
     };
     let others = match lacking.len() - 1 {
@@ -198,9 +198,9 @@ pub(crate) fn report<'a>(
         ),
     };
     let condition = NewCondition {
-        type_: RESOURCES_MISSING,
+        type_: condition_types::RESOURCES_MISSING,
         status: Status::True,
-        reason: "NotSelected",
+        reason: reasons::NOT_SELECTED,
         message: format!(
             "the app needs objects that the placement does not select: cluster {first} lacks {objects}{others}. Add \
              resource selectors for them, or place all files of the app with: windlass place NAME -f FILES"

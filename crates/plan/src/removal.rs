@@ -13,10 +13,9 @@ use std::time::Duration;
 
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
-use windlass_api::hooks::SKIP_DELETE_HOOKS;
-use windlass_api::marks::ALLOW_RECREATE;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{DeletePropagationPolicy, RolloutStrategy, RolloutStrategyType};
+use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
 use windlass_api::{finalizers, labels};
@@ -89,7 +88,7 @@ pub fn retention(
     match cause {
         Cause::Deselected if MOVES_TO.is_set(binding) => Retention::Unlimited,
         Cause::Removed | Cause::Override | Cause::Deselected if !length.is_zero() => {
-            let confirmed = placement.and_then(|it| it.annotations().get(labels::DELETE_RETAINED));
+            let confirmed = placement.and_then(|it| it.annotations().get(keys::DELETE_RETAINED));
             Retention::Limited {
                 seconds: length.as_secs().max(1),
                 confirmed: confirmed.and_then(|text| text.trim().parse().ok()),
@@ -273,7 +272,7 @@ pub fn give_up_for(binding: &mut Binding, cause: Cause, cluster: &MemberCluster)
 pub fn skips_delete_hooks(placement: &Placement) -> bool {
     placement
         .annotations()
-        .get(SKIP_DELETE_HOOKS)
+        .get(keys::SKIP_DELETE_HOOKS)
         .is_some_and(|it| it == "true")
 }
 
@@ -281,7 +280,7 @@ pub fn skips_delete_hooks(placement: &Placement) -> bool {
 #[doc(hidden)]
 #[must_use]
 pub fn allows_recreation(placement: &Placement) -> bool {
-    let allows = placement.annotations().get(ALLOW_RECREATE);
+    let allows = placement.annotations().get(keys::ALLOW_RECREATE);
     allows.is_some_and(|it| it == "true")
 }
 

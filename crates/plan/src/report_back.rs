@@ -16,6 +16,7 @@ use windlass_api::conditions::{Stage, Status};
 use windlass_api::placement::{
     PlacementPolicy, PlacementType, ReportBackDestination, ReportBackStrategyType, RolloutStrategy,
 };
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::report::ManifestOutcome;
@@ -124,18 +125,18 @@ pub fn of_placement(
     match mode_of(placement) {
         ReportBackMode::Off => None,
         ReportBackMode::OfSeveralClusters => Some(ReportBackStatus::no(
-            "NotOneCluster",
+            reasons::NOT_ONE_CLUSTER,
             "statuses are copied to the hub's objects only if the placement selects exactly one cluster: use \
              PickFixed with one name, or PickN with numberOfClusters 1",
         )),
         ReportBackMode::InWorks => Some(match pushed.first() {
             None => ReportBackStatus {
                 status: Status::True,
-                reason: "InWorks",
+                reason: reasons::IN_WORKS,
                 message: "The Works of the clusters contain the statuses".to_owned(),
             },
             Some(cluster) => ReportBackStatus::no(
-                "NoWork",
+                reasons::NO_WORK,
                 format!(
                     "cluster {cluster} is in push mode and has no Works to hold the statuses; set destination to \
                      OriginalResource"
@@ -164,7 +165,7 @@ fn of_binding(bindings: &[Arc<Binding>]) -> ReportBackStatus {
         },
         None => ReportBackStatus {
             status: Status::Unknown,
-            reason: "StatusReportPending",
+            reason: reasons::STATUS_REPORT_PENDING,
             message: "No status has been copied yet".to_owned(),
         },
     }
@@ -177,9 +178,9 @@ pub fn condition_type(placement: &Placement) -> &'static str {
 }
 
 /// Reason: every status has been copied.
-pub const COPIED: &str = "StatusReportedBack";
+pub const COPIED: &str = condition_types::STATUS_REPORTED_BACK;
 /// Reason: some status has not been copied.
-pub const FAILED: &str = "StatusReportFailed";
+pub const FAILED: &str = reasons::STATUS_REPORT_FAILED;
 
 /// The status of an object on a member.
 #[derive(Clone, Debug, PartialEq)]

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 use windlass_api::division::{
-    COUNT_OVERRIDDEN, DEFAULT_PATH, DIVIDE_REPLICAS, DIVIDED_FIELD, REPLICAS, Share, Shares,
-    workload_key,
+    DEFAULT_PATH, DIVIDE_REPLICAS, DIVIDED_FIELD, REPLICAS, Share, Shares, workload_key,
 };
+use windlass_api::registry::keys;
 use windlass_api::scoped::Binding;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::replicas::entry;
@@ -124,7 +124,8 @@ pub(crate) fn render(
         let is_overridden = std::mem::replace(count, share.count.into()) != PLACEHOLDER;
         if let Some(Value::Object(annotations)) = annotations_of(object) {
             annotations.insert(DIVIDED_FIELD.to_owned(), path.into());
-            annotations.extend(is_overridden.then(|| (COUNT_OVERRIDDEN.to_owned(), "true".into())));
+            annotations
+                .extend(is_overridden.then(|| (keys::COUNT_OVERRIDDEN.to_owned(), "true".into())));
         }
         Ok(())
     })
@@ -237,7 +238,10 @@ mod tests {
             let found = rendered(&record(1, r#"{"count":3}"#), patch);
             let found = found.unwrap();
             assert_eq!(found["spec"]["replicas"], 3);
-            assert_eq!(found["metadata"]["annotations"][COUNT_OVERRIDDEN], "true");
+            assert_eq!(
+                found["metadata"]["annotations"][keys::COUNT_OVERRIDDEN],
+                "true"
+            );
         }
         let found = rendered(&record(1, r#"{"count":3}"#), |it| it["spec"] = 1.into());
         assert!(matches!(found, Err(Refusal::Override(_))), "{found:?}");

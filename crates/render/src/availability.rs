@@ -32,7 +32,8 @@ use jiff::Timestamp;
 use kube_core::{DynamicObject, ResourceExt};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use windlass_api::marks::{ALLOW_NO_PODS, HAD_PODS};
+use windlass_api::registry::keys;
+use windlass_api::registry::keys::ALLOW_NO_PODS;
 use windlass_api::text;
 use windlass_status::health;
 use windlass_status::kstatus::Status;
@@ -310,7 +311,8 @@ fn daemon_set(live: &DynamicObject) -> Availability {
         number(live, "/status/desiredNumberScheduled"),
     );
     let mark = |key: &str| live.annotations().get(key).map(String::as_str);
-    if let Some(had) = mark(HAD_PODS).filter(|_| wanted == 0 && mark(ALLOW_NO_PODS) != Some("true"))
+    if let Some(had) =
+        mark(keys::HAD_PODS).filter(|_| wanted == 0 && mark(ALLOW_NO_PODS) != Some("true"))
     {
         return Availability::NotYet(format!(
             "it had {}, and now matches no node; correct its nodeSelector, affinity or tolerations, or annotate it \

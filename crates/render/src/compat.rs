@@ -15,7 +15,7 @@ impl Record {
 pub(crate) mod deletion;
 
 pub(crate) mod immutable {
-    use windlass_api::marks::ALLOW_RECREATE;
+    use windlass_api::registry::keys;
 
     use crate::immutable::{RecreateOption, advise};
     use crate::manifest::ManifestId;
@@ -24,7 +24,7 @@ pub(crate) mod immutable {
     /// agent".
     #[must_use]
     pub fn with_advice(id: &ManifestId, message: &str, applier: &str) -> String {
-        let refusals = ["with its data", "is not recreated", ALLOW_RECREATE];
+        let refusals = ["with its data", "is not recreated", keys::ALLOW_RECREATE];
         let is_refused = refusals.iter().any(|it| message.contains(it));
         let recreation = match is_refused || applier == "the agent" {
             true => RecreateOption::RuledOut,

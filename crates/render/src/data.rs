@@ -1,7 +1,7 @@
 //! What a cluster reports about a placement's data: which objects hold any, and which are retained.
 //!
 //! The apply engine makes the [`DataRecord`], and delivery stores it in the binding's annotation
-//! [`labels::DATA`]. So it is also known while the cluster is away, and after a restore of the hub. The names of its
+//! `windlass.dev/data`. So it is also known while the cluster is away, and after a restore of the hub. The names of its
 //! fields and variants are a storage format.
 
 use std::time::Duration;
@@ -11,6 +11,7 @@ use kube_core::ResourceExt;
 use serde::{Deserialize, Serialize};
 use windlass_api::collections::StableSort;
 use windlass_api::labels;
+use windlass_api::registry::keys;
 use windlass_api::scoped::Binding;
 
 use crate::manifest::ManifestId;
@@ -101,7 +102,7 @@ pub fn advice(since: Timestamp) -> String {
         "to keep it, place it there again, or annotate it on the cluster with {}=true; to delete it now, with its \
          data, annotate the placement with {}={since}",
         labels::KEEP,
-        labels::DELETE_RETAINED
+        keys::DELETE_RETAINED
     )
 }
 
@@ -142,7 +143,7 @@ impl DataRecord {
     /// The record on a binding; empty if it has none that this release can read.
     #[must_use]
     pub fn of(binding: &Binding) -> Self {
-        let text = binding.annotations().get(labels::DATA);
+        let text = binding.annotations().get(keys::DATA);
         text.and_then(|text| serde_json::from_str(text).ok())
             .unwrap_or_default()
     }

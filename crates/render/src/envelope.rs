@@ -8,12 +8,13 @@ use serde_json::Value;
 use windlass_api::collections::StableSort;
 use windlass_api::names::{is_hub_namespace, is_reserved_namespace};
 use windlass_api::placement::{EnvelopeIdentifier, EnvelopeType};
+use windlass_api::registry::keys;
 use windlass_api::{CLUSTER_GROUP, PLACEMENT_GROUP, class};
 
 use crate::fields::{annotation, is_vouched};
 use crate::hooks;
 use crate::object::{ObjectId, is_cluster_scoped};
-use crate::variants::{VARIANTS, is_table};
+use crate::variants::is_table;
 
 /// The manifests of a snapshot, with its envelopes unpacked.
 #[derive(Clone, Debug, Default)]
@@ -190,7 +191,7 @@ fn unpack(
         let mut duplicate_of = None;
         if fault.is_none() && refused.is_none() && !id.name.is_empty() {
             // Each variant has its own form of an object.
-            let variants = annotation(&manifest, VARIANTS).filter(|_| is_vouched);
+            let variants = annotation(&manifest, keys::ADDON_VARIANTS).filter(|_| is_vouched);
             let key = key(&id) + &variants.map(|it| format!(" {it}")).unwrap_or_default();
             duplicate_of = seen.get(&key).cloned();
             seen.entry(key)

@@ -17,14 +17,13 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use windlass_api::registry::keys::GENERATED;
 use windlass_status::digest::Digest;
 
 use crate::fields::{self, annotate, annotation};
 use crate::manifest::Manifest;
 use crate::object::ObjectId;
 
-/// Annotation of an object with generated values: a [`Generated`], as JSON.
-pub const GENERATED: &str = "windlass.dev/generated";
 /// A shorter value may be part of another one by chance, so nothing counts as its copy.
 pub const SHORTEST_COPIED: usize = 8;
 

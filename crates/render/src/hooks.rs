@@ -8,7 +8,8 @@ use std::sync::Arc;
 use kube_core::DynamicObject;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use windlass_api::hooks::{DELETE_POLICY, HOOK, WEIGHT};
+use windlass_api::registry::keys;
+use windlass_api::registry::keys::HOOK;
 use windlass_api::text;
 use windlass_status::digest::Digest;
 
@@ -123,7 +124,7 @@ impl Hook {
     pub fn of(id: &ManifestId, object: &Value) -> Option<Self> {
         let triggers = words(annotation(object, HOOK)?).filter_map(|it| Trigger::parse(&it));
         let triggers = Some(Vec::from_iter(triggers)).filter(|it| !it.is_empty())?;
-        let mut policies = words(annotation(object, DELETE_POLICY).unwrap_or_default());
+        let mut policies = words(annotation(object, keys::HOOK_DELETE_POLICY).unwrap_or_default());
         let is_deleted = policies.any(|it| it == "hook-succeeded")
             || is_job(id) && object["spec"]["ttlSecondsAfterFinished"].is_number()
             || triggers == [Trigger::PRE_DELETE];
@@ -136,7 +137,7 @@ impl Hook {
             (false, true) if !must_stay => Lifetime::Temporary,
             (false, _) => Lifetime::Permanent,
         };
-        let weight = annotation(object, WEIGHT).and_then(|it| it.trim().parse().ok());
+        let weight = annotation(object, keys::HOOK_WEIGHT).and_then(|it| it.trim().parse().ok());
         Some(Self {
             triggers,
             weight: weight.unwrap_or_default(),

@@ -1,7 +1,7 @@
 //! Recognizes errors about immutable fields, and adds advice to them.
 
 use serde_json::Value;
-use windlass_api::marks::ALLOW_RECREATE;
+use windlass_api::registry::keys::ALLOW_RECREATE;
 
 pub use crate::compat::immutable::*;
 use crate::deletion::{holds_data, is_job};

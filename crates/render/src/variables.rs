@@ -4,6 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use windlass_api::registry::keys;
 use windlass_api::values;
 
 use crate::Cluster;
@@ -41,7 +42,7 @@ impl Variable {
             Self::Label(key) => (cluster.labels.get(key), format!("label {key}")),
             Self::Value(key) => (
                 cluster.labels.get(&values::label_key(key)),
-                format!("annotation {}{key}", values::PREFIX),
+                format!("annotation {}{key}", keys::VALUE_PREFIX),
             ),
         };
         found

@@ -1,8 +1,8 @@
 //! Chooses the variant of an Addon's render for one cluster, and fills in its variables.
 //!
 //! A render with `clusterValues` has a [`Table`] among its objects. An object that all variants share, and that has no
-//! placeholder, is stored as it is. Any other names its variants in the annotation [`VARIANTS`]. Earlier hubs reject
-//! the table's kind, so they never place all variants at once.
+//! placeholder, is stored as it is. Any other names its variants in the annotation `addons.windlass.dev/variants`.
+//! Earlier hubs reject the table's kind, so they never place all variants at once.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use windlass_api::addon::extended::{VariantState, variant_name};
 use windlass_api::class;
+use windlass_api::registry::keys;
 use windlass_scheduler::selector::matches;
 use windlass_status::digest::Digest;
 
@@ -21,8 +22,6 @@ use crate::generated::Generated;
 use crate::manifest::Manifest;
 use crate::variables::Variable;
 
-/// Annotation of an object in an Addon's envelope: the IDs of the variants that have it, with spaces between.
-pub const VARIANTS: &str = "addons.windlass.dev/variants";
 /// The placeholder for a digest of all of a cluster's variables.
 pub const CHECKSUM: &str = "wlvchecksumx";
 const KIND: &str = "ClusterValues";
@@ -252,7 +251,7 @@ pub fn is_table(object: &Value) -> bool {
 /// Whether an object of a render belongs to a variant.
 #[must_use]
 pub fn is_in(object: &Value, variant: &str) -> bool {
-    let named = annotation(object, VARIANTS);
+    let named = annotation(object, keys::ADDON_VARIANTS);
     !is_table(object) && named.is_none_or(|all| all.split(' ').any(|it| it == variant))
 }
 
@@ -288,14 +287,14 @@ pub fn choose(
         return Ok(Arc::clone(manifests));
     }
     let chosen = |manifest: &Arc<Manifest>| {
-        if !manifest.vouched || annotation(&manifest.object, VARIANTS).is_none() {
+        if !manifest.vouched || annotation(&manifest.object, keys::ADDON_VARIANTS).is_none() {
             return (!is_own_table(manifest)).then(|| Arc::clone(manifest));
         }
         let choice = choices
             .iter()
             .find(|it| is_in(&manifest.object, &it.variant))?;
         let mut object = choice.filling.fill(&manifest.object);
-        fields::unannotate(&mut object, VARIANTS);
+        fields::unannotate(&mut object, keys::ADDON_VARIANTS);
         // A variable may be in the same field as a generated value.
         if let Some(mut generated) = Generated::of(&object) {
             generated.note_texts(&object);

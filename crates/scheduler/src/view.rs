@@ -10,6 +10,7 @@ use windlass_api::member::{
     AgentStatus, MemberCluster, MemberClusterStatus, PropertyValue, ResourceUsage, Taint,
 };
 use windlass_api::placement::PlacementPolicy;
+use windlass_api::registry::condition_types;
 use windlass_api::snapshot::ClusterScore;
 
 /// Everything that determines the clusters of a placement.
@@ -102,7 +103,7 @@ const NO_LABELS: &BTreeMap<String, String> = &BTreeMap::new();
 const NO_PROPERTIES: &BTreeMap<String, PropertyValue> = &BTreeMap::new();
 /// Type of the condition of a cluster that reports its namespaces, whatever the condition's status. False means that
 /// there are more namespaces than reported.
-pub const NAMESPACES_COLLECTED: &str = "NamespaceCollectionSucceeded";
+pub const NAMESPACES_COLLECTED: &str = condition_types::NAMESPACE_COLLECTION_SUCCEEDED;
 /// Type of the agent entry that determines eligibility.
 const MEMBER_AGENT: &str = "MemberAgent";
 
@@ -165,8 +166,8 @@ impl Membership {
         let is_true = |status: &str| Status::parse(status) == Status::True;
         Membership {
             reported: true,
-            joined: find("Joined").is_some_and(|c| is_true(&c.status)),
-            health: find("Healthy").map(|c| Health {
+            joined: find(condition_types::JOINED).is_some_and(|c| is_true(&c.status)),
+            health: find(condition_types::HEALTHY).map(|c| Health {
                 healthy: is_true(&c.status),
                 since: c.last_transition_time.0,
             }),

@@ -2,6 +2,7 @@
 //! Other workloads have no Pods.
 
 use serde_json::{Value, json};
+use windlass_api::registry::keys;
 
 use crate::conditions::condition;
 use crate::kinds::{Lookup, text};
@@ -30,7 +31,8 @@ impl State {
         }
         for place in self.store.owned_by(text(workload, "/metadata/uid")) {
             let object = self.store.at(&place.resource, &place.key);
-            let is_ours = object.is_some_and(|it| it["metadata"]["annotations"][MARK] == "true");
+            let is_ours =
+                object.is_some_and(|it| it["metadata"]["annotations"][keys::SIMULATED] == "true");
             if is_ours {
                 self.delete_at(&place);
             }
@@ -91,15 +93,12 @@ impl State {
     }
 }
 
-/// The annotation on objects that this module creates. The module deletes only objects that have it.
-const MARK: &str = "windlass.dev/simulated";
-
 /// Builds an object with only metadata: the template's labels, and a controller reference to `owner`.
 fn dependent(owner: &Value, template: &Value, revision: &str) -> Value {
     let reference = json!({ "apiVersion": owner["apiVersion"], "kind": owner["kind"],
         "name": owner["metadata"]["name"], "uid": owner["metadata"]["uid"], "controller": true });
     let mut metadata = json!({ "name": revision, "namespace": owner["metadata"]["namespace"],
-        "labels": template["metadata"]["labels"], "annotations": { MARK: "true" }, "ownerReferences": [reference] });
+        "labels": template["metadata"]["labels"], "annotations": { keys::SIMULATED: "true" }, "ownerReferences": [reference] });
     if matches!(text(owner, "/kind"), "StatefulSet" | "DaemonSet") {
         metadata["labels"]["controller-revision-hash"] = json!(revision);
     }

@@ -12,6 +12,7 @@
 
 use windlass_api::Condition;
 use windlass_api::conditions::Status;
+use windlass_api::registry::{condition_types, reasons};
 
 use crate::conditions::{find, status};
 use crate::transitions::{Transition, to_event};
@@ -20,8 +21,8 @@ use crate::transitions::{Transition, to_event};
 #[must_use]
 pub fn of_repository(old: &[Condition], new: &[Condition]) -> Vec<Transition> {
     let mut events = Vec::new();
-    events.extend(turned(old, new, "Ready", "Sync", false));
-    let synced = turned(old, new, "Synced", "Sync", true);
+    events.extend(turned(old, new, condition_types::READY, "Sync", false));
+    let synced = turned(old, new, condition_types::SYNCED, "Sync", true);
     // If Synced and Stalled change for the same reason, there is only one event.
     let synced = synced.filter(|synced| {
         !events
@@ -40,8 +41,8 @@ pub fn of_addon(
     new: (&[Condition], Option<&str>),
 ) -> Vec<Transition> {
     let mut events = Vec::new();
-    let rendered = find(new.0, "Rendered");
-    let before = find(old.0, "Rendered");
+    let rendered = find(new.0, condition_types::RENDERED);
+    let before = find(old.0, condition_types::RENDERED);
     if let Some(condition) = rendered {
         let same = before
             .is_some_and(|was| status(was) == status(condition) && was.reason == condition.reason);
@@ -52,11 +53,11 @@ pub fn of_addon(
             events.push(event);
         }
     }
-    let ready = turned(old.0, new.0, "Ready", "Place", false);
+    let ready = turned(old.0, new.0, condition_types::READY, "Place", false);
     let reported = |ready: &Transition| events.iter().any(|event| event.reason == ready.reason);
-    let reconciling = find(new.0, "Reconciling");
+    let reconciling = find(new.0, condition_types::RECONCILING);
     let on_its_way =
-        reconciling.is_some_and(|condition| condition.reason != "ProgressingWithRetry");
+        reconciling.is_some_and(|condition| condition.reason != reasons::PROGRESSING_WITH_RETRY);
     let ready = ready.filter(|ready| !(reported(ready) || ready.is_warning && on_its_way));
     events.extend(ready);
     events.extend(stalled(old.0, new.0, &events, "Place"));
@@ -89,8 +90,9 @@ fn stalled(
     reported: &[Transition],
     action: &'static str,
 ) -> Option<Transition> {
-    let condition = find(new, "Stalled")?;
-    let same = find(old, "Stalled").is_some_and(|was| was.reason == condition.reason);
+    let condition = find(new, condition_types::STALLED)?;
+    let same =
+        find(old, condition_types::STALLED).is_some_and(|was| was.reason == condition.reason);
     let reported = reported
         .iter()
         .any(|event| event.reason == condition.reason);

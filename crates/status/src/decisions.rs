@@ -2,7 +2,7 @@
 
 use windlass_api::Condition;
 use windlass_api::conditions::Status;
-use windlass_api::decisions::PAUSED;
+use windlass_api::registry::condition_types;
 use windlass_api::scoped::Placement;
 
 use crate::conditions::{find, status};
@@ -11,5 +11,5 @@ use crate::conditions::{find, status};
 #[must_use]
 pub fn reported_pause(placement: &Placement) -> Option<&Condition> {
     let conditions = placement.status.as_ref()?.conditions.as_deref()?;
-    find(conditions, PAUSED).filter(|it| status(it) == Status::True)
+    find(conditions, condition_types::PAUSED).filter(|it| status(it) == Status::True)
 }

@@ -2,25 +2,23 @@
 
 use windlass_api::Condition;
 use windlass_api::conditions::Stage;
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Binding;
 
 use crate::conditions::find;
 use crate::processing::is_timeout;
 
 /// Condition of a binding: whether the rules decide its availability. A placement has it only if it is False.
-pub const APPLIED: &str = "HealthRulesApplied";
+pub const APPLIED: &str = condition_types::HEALTH_RULES_APPLIED;
 /// Condition of a binding. It is present, and True, only while the expression `failed` of a rule is true.
-pub const FAILED: &str = "HealthRuleFailed";
+pub const FAILED: &str = condition_types::HEALTH_RULE_FAILED;
 
-/// Reason of [`FAILED`] if the rule says that the object will not recover.
-#[doc(hidden)]
-pub const FINAL_FAILURE: &str = "FinalFailure";
 /// Reason of [`APPLIED`], True.
-pub const RULES_EVALUATED: &str = "RulesEvaluated";
+pub const RULES_EVALUATED: &str = reasons::RULES_EVALUATED;
 /// Reason of [`APPLIED`], False: the cluster is in pull mode.
-pub const AGENT_CANNOT_EVALUATE: &str = "AgentCannotEvaluateRules";
+pub const AGENT_CANNOT_EVALUATE: &str = reasons::AGENT_CANNOT_EVALUATE_RULES;
 /// Reason of [`APPLIED`], Unknown: the hub can't use the class, and does not know its last rules.
-pub const RULES_UNKNOWN: &str = "RulesUnknown";
+pub const RULES_UNKNOWN: &str = reasons::RULES_UNKNOWN;
 
 /// The condition of a binding with this type.
 #[must_use]

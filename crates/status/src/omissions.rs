@@ -4,20 +4,18 @@
 use windlass_api::conditions::Status;
 use windlass_api::extension::placement::{OmittedEntries, PlacementExtension};
 use windlass_api::placement::PlacementStatus;
+use windlass_api::registry::condition_types;
 use windlass_api::{Condition, text};
 
 use crate::conditions::{NewCondition, find, remove};
 use crate::legacy;
-
-/// Condition of a placement whose status omits clusters or resources.
-const STATUS_TRUNCATED: &str = "StatusTruncated";
 
 /// What a written status omits.
 #[doc(hidden)]
 #[must_use]
 pub fn omitted(status: &PlacementStatus, extension: &PlacementExtension) -> OmittedEntries {
     let conditions = status.conditions.as_deref().unwrap_or_default();
-    let Some(truncated) = find(conditions, STATUS_TRUNCATED) else {
+    let Some(truncated) = find(conditions, condition_types::STATUS_TRUNCATED) else {
         return legacy::omitted_in_notes(status);
     };
     let is_current = |it: &OmittedEntries| legacy::omitted_reason(*it) == truncated.reason;
@@ -29,7 +27,7 @@ pub fn omitted(status: &PlacementStatus, extension: &PlacementExtension) -> Omit
 #[doc(hidden)]
 pub fn clear(status: &mut PlacementStatus) {
     if let Some(list) = &mut status.conditions {
-        remove(list, STATUS_TRUNCATED);
+        remove(list, condition_types::STATUS_TRUNCATED);
     }
 }
 
@@ -43,7 +41,7 @@ pub fn record(
     now: jiff::Timestamp,
 ) {
     let new = NewCondition {
-        type_: STATUS_TRUNCATED,
+        type_: condition_types::STATUS_TRUNCATED,
         status: Status::True,
         reason: &legacy::omitted_reason(omitted),
         message: "Entries are omitted to limit the size".to_owned(),

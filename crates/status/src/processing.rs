@@ -22,6 +22,7 @@ use jiff::{SignedDuration, Timestamp};
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{BindingReason, Stage, Status};
 use windlass_api::member::MemberCluster;
+use windlass_api::registry::condition_types;
 use windlass_api::{Condition, Time};
 
 use crate::clock::{self, Stored};
@@ -44,7 +45,7 @@ pub struct Contact {
 #[must_use]
 pub fn reachable_since(cluster: &MemberCluster) -> Option<Timestamp> {
     let list = cluster.status.as_ref()?.conditions.as_deref()?;
-    let healthy = conditions::find(list, "Healthy")?;
+    let healthy = conditions::find(list, condition_types::HEALTHY)?;
     (conditions::status(healthy) == Status::True).then_some(healthy.last_transition_time.0)
 }
 

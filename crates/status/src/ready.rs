@@ -4,16 +4,13 @@
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::Condition;
 use windlass_api::conditions::{BindingReason, ManifestReason, REMOVAL_IN_PROGRESS, Stage, Status};
-use windlass_api::hooks::{HOOK_FAILED, HOOKS_SUCCEEDED};
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Binding;
 
 use crate::conditions;
 use crate::digest::Digest;
 use crate::freshness::{self, Freshness};
 use crate::processing::is_timeout;
-
-/// The reason with which members report that the availability of a Work can't be tracked.
-const WORK_NOT_TRACKABLE: &str = "WorkNotTrackable";
 
 /// The readiness of a binding, for rollouts, evictions and update runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -125,14 +122,15 @@ pub fn classify(facts: &Facts<'_>, now: Timestamp) -> Readiness {
 #[must_use]
 pub fn unfinished_hook(binding: &Binding, fresh: Freshness) -> Option<&Condition> {
     let all = binding.status.as_ref()?.conditions.as_deref()?;
-    conditions::find(all, HOOKS_SUCCEEDED).filter(|it| fresh.covers(it) && !is_true(it))
+    conditions::find(all, condition_types::HOOKS_SUCCEEDED)
+        .filter(|it| fresh.covers(it) && !is_true(it))
 }
 
 /// As [`unfinished_hook`], if the hook has failed.
 #[doc(hidden)]
 #[must_use]
 pub fn failed_hook(binding: &Binding, fresh: Freshness) -> Option<&Condition> {
-    unfinished_hook(binding, fresh).filter(|it| it.reason == HOOK_FAILED)
+    unfinished_hook(binding, fresh).filter(|it| it.reason == reasons::HOOK_FAILED)
 }
 
 /// Whether drift is the only reason why a binding is not applied. If so, returns the number of its other objects that
@@ -214,7 +212,7 @@ fn is_true(condition: &Condition) -> bool {
 }
 
 fn is_untrackable(available: &Condition) -> bool {
-    available.reason == WORK_NOT_TRACKABLE
+    available.reason == reasons::WORK_NOT_TRACKABLE
         || BindingReason::parse(&available.reason)
             == Some(BindingReason::NotAllWorkAreAvailabilityTrackable)
 }

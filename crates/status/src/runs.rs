@@ -2,6 +2,7 @@
 
 use windlass_api::Condition;
 use windlass_api::conditions::RunCondition;
+use windlass_api::registry::reasons;
 use windlass_api::run::{ClusterStatus, StageStatus, TaskStatus, UpdateRunStatus};
 use windlass_api::scoped::UpdateRun;
 
@@ -56,16 +57,13 @@ pub fn note<'a>(status: &'a UpdateRunStatus, type_: &str) -> Option<&'a Conditio
     conditions::find(status.conditions.as_deref()?, type_)
 }
 
-/// Reason of a cluster's condition Started if the run only renames its snapshots.
-#[doc(hidden)]
-pub const SAME_CONTENT: &str = "ClusterHasSameContent";
-
 /// Whether a run has started to give a cluster other content than it had.
 #[doc(hidden)]
 #[must_use]
 pub fn is_changed(cluster: &ClusterStatus) -> bool {
     let started = find(&cluster.conditions, RunCondition::Started);
-    cluster.previous.is_some() && started.is_none_or(|it| it.reason != SAME_CONTENT)
+    cluster.previous.is_some()
+        && started.is_none_or(|it| it.reason != reasons::CLUSTER_HAS_SAME_CONTENT)
 }
 
 /// Whether a run has succeeded.

@@ -33,13 +33,12 @@ use windlass_api::collections::StableSort;
 use windlass_api::conditions::{
     BindingReason, ManifestReason, Reason, Stage, Status, placement_deleting, placement_scheduled,
 };
-use windlass_api::decisions::{GATES_SKIPPED, PAUSED};
-use windlass_api::health::SERVING;
 use windlass_api::member::MemberClusterStatus;
 use windlass_api::moves::{MoveCondition, MoveState};
 use windlass_api::placement::{
     FailedResourcePlacement, PerClusterPlacementStatus, PlacementStatus,
 };
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Scope;
 use windlass_api::{Condition, text};
 
@@ -51,19 +50,19 @@ use crate::processing::is_timeout;
 pub const NAMED: usize = 10;
 
 /// Reason of [`placement_deleting`] while nothing blocks the deletion.
-pub const DELETION_IN_PROGRESS: &str = "Removing";
+pub const DELETION_IN_PROGRESS: &str = reasons::REMOVING;
 /// Reason of [`placement_deleting`] and [`placement_deletion_held`] while the placement is protected.
-pub const DELETION_PROTECTED: &str = "DeletionProtected";
+pub const DELETION_PROTECTED: &str = reasons::DELETION_PROTECTED;
 /// Reason of [`placement_deletion_held`] if the hub no longer finds objects that nobody has deleted or deselected.
-pub const DELETION_NOT_REQUESTED: &str = "DeletionNotRequested";
+pub const DELETION_NOT_REQUESTED: &str = reasons::DELETION_NOT_REQUESTED;
 
 /// Extension: condition type of a placement. Objects stay on its clusters although the hub no longer selects
 /// them.
 #[must_use]
 pub const fn placement_deletion_held(scope: Scope) -> &'static str {
     match scope {
-        Scope::Cluster => "ClusterResourcePlacementDeletionHeld",
-        Scope::Namespaced => "ResourcePlacementDeletionHeld",
+        Scope::Cluster => condition_types::CLUSTER_RESOURCE_PLACEMENT_DELETION_HELD,
+        Scope::Namespaced => condition_types::RESOURCE_PLACEMENT_DELETION_HELD,
     }
 }
 
@@ -139,7 +138,7 @@ pub fn of_placement(
     events.extend(held(scope, old, new));
     events.extend(blocked_moves(Some(old), new).map(|condition| Transition {
         index: format!("{}/{}", condition.type_, condition.reason),
-        ..Transition::warning("MoveBlocked", "Move", condition.message.clone())
+        ..Transition::warning(reasons::MOVE_BLOCKED, "Move", condition.message.clone())
     }));
     events.extend(troubled_gates(Some(old), new).map(|it| to_event(it, true, "Gate")));
     events.extend(decided(old, new).map(|it| to_event(it, false, "Decide")));
@@ -173,10 +172,12 @@ fn decided<'a>(
     old: &'a PlacementStatus,
     new: &'a PlacementStatus,
 ) -> impl Iterator<Item = &'a Condition> {
-    [PAUSED, GATES_SKIPPED].into_iter().filter_map(|type_| {
-        let before = find(list(old), type_).map(|it| &it.message);
-        find(list(new), type_).filter(|now| before != Some(&now.message))
-    })
+    [condition_types::PAUSED, condition_types::GATES_SKIPPED]
+        .into_iter()
+        .filter_map(|type_| {
+            let before = find(list(old), type_).map(|it| &it.message);
+            find(list(new), type_).filter(|now| before != Some(&now.message))
+        })
 }
 
 /// The conditions about moves that have become False, or are False for another reason.
@@ -209,16 +210,16 @@ pub fn of_member(old: Option<&MemberClusterStatus>, new: &MemberClusterStatus) -
     };
     let mut events = Vec::new();
     for (type_, action) in [
-        ("CredentialsValid", "Authenticate"),
-        ("Joined", "Join"),
-        ("Healthy", "Probe"),
-        (SERVING, "Probe"),
-        ("Claimed", "Claim"),
+        (condition_types::CREDENTIALS_VALID, "Authenticate"),
+        (condition_types::JOINED, "Join"),
+        (condition_types::HEALTHY, "Probe"),
+        (condition_types::SERVING, "Probe"),
+        (condition_types::CLAIMED, "Claim"),
     ] {
         let Some((was, is, condition)) = changed(type_) else {
             continue;
         };
-        let is_joined = type_ == "Joined";
+        let is_joined = type_ == condition_types::JOINED;
         let (is_warning, action) = match (was, is) {
             (_, Status::True) if is_joined => (false, action),
             (Some(Status::True), Status::False) if is_joined => (false, "Leave"),
@@ -393,7 +394,7 @@ fn leftovers(old: &PlacementStatus, new: &PlacementStatus) -> Option<Transition>
     };
     Some(Transition {
         is_warning: true,
-        reason: "ResourceNotDeleted".to_owned(),
+        reason: reasons::RESOURCE_NOT_DELETED.to_owned(),
         action: "Delete",
         note: format!(
             "{} could not be deleted from cluster {cluster}: {}{more}",

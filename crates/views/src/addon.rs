@@ -5,6 +5,7 @@ use kube_core::ResourceExt;
 use windlass_api::addon::Addon;
 use windlass_api::addon::extended::{ExtendedAddon, variant_name};
 use windlass_api::member::MemberCluster;
+use windlass_api::registry::condition_types;
 use windlass_api::text;
 use windlass_render::Cluster;
 use windlass_render::variants::{Rule, matching};
@@ -145,7 +146,7 @@ pub fn texts(addons: &[Addon], now: Timestamp) -> serde_json::Result<String> {
         let [waiting, times_out] = summary(addon, now)?.cells(now);
         let status = addon.status.as_ref();
         let conditions = status.and_then(|status| status.conditions.as_deref());
-        let ready = conditions.and_then(|list| find(list, "Ready"));
+        let ready = conditions.and_then(|list| find(list, condition_types::READY));
         let problem = ready.filter(|ready| ready.status != "True");
         let version = status.and_then(|status| status.version.as_deref());
         rows.push(cells([

@@ -19,8 +19,8 @@ use windlass_api::collections::StableSort;
 use windlass_api::conditions::{
     SCALED_TO_ZERO, SCHEDULED, Stage, placement_deleting, placement_scheduled,
 };
-use windlass_api::marks::RESOURCES_MISSING;
 use windlass_api::placement::{PerClusterPlacementStatus, RolloutStrategyType};
+use windlass_api::registry::condition_types;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{Condition, ObjectKey, text};
 use windlass_plan::planner::status::selected_before;
@@ -229,7 +229,7 @@ pub fn notes<'a>(placement: &'a Placement, shown: Option<&Condition>) -> Vec<&'a
             type_ if type_ == placement_deletion_held(scope) && condition.status == "True" => {
                 Some(&*condition.message)
             }
-            RESOURCES_MISSING => Some(&*condition.message),
+            condition_types::RESOURCES_MISSING => Some(&*condition.message),
             _ => None,
         })
         .collect()

@@ -14,7 +14,7 @@ use tokio::sync::watch;
 use windlass_aggregator::readiness::{Readiness, State};
 use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::class::GateReason;
-use windlass_api::marks::RESOURCES_MISSING;
+use windlass_api::registry::condition_types;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, backoff};
 use windlass_client::kubernetes::wait;
@@ -152,7 +152,10 @@ async fn until_settled(
                 .status
                 .as_ref()
                 .and_then(|it| it.conditions.as_deref());
-            if let Some(missing) = find(conditions.unwrap_or_default(), RESOURCES_MISSING) {
+            if let Some(missing) = find(
+                conditions.unwrap_or_default(),
+                condition_types::RESOURCES_MISSING,
+            ) {
                 eprintln!(
                     "warning: {}: {}",
                     naming::placement_text(key),

@@ -2,6 +2,7 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use windlass_api::conditions::Status;
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::text;
 use windlass_status::NewCondition;
 
@@ -9,12 +10,6 @@ use super::{Attempt, Credentials, Inputs, Internal, READY, RECONCILING, STALLED,
 use crate::failure::Failure;
 use crate::schedule::MAX_FAILURES;
 
-const SUCCESS: &str = "Success";
-const SUSPENDED: &str = "Suspended";
-const RETRYING: &str = "ProgressingWithRetry";
-const AWAITING: &str = "AwaitingInitialSync";
-const SYNC_FAILED: &str = "SyncFailed";
-const CATALOGUE_FAILED: &str = "CatalogUpdateFailed";
 const NOT_READ: &str = "The repository is not read while spec.suspend is true.";
 
 #[derive(Clone, Debug)]
@@ -97,7 +92,7 @@ fn stalled(inputs: &Inputs<'_>, failures: i32) -> Option<Why> {
         {
             // The message has no count: the counter stops at five, and a terminal failure sets it to five.
             let message = format!("Attempts keep failing. Last error: {message}");
-            Some(Why::new("RetriesExceeded", message))
+            Some(Why::new(reasons::RETRIES_EXCEEDED, message))
         }
         Attempt::Failed(_) | Attempt::Read { .. } => None,
     }
@@ -105,7 +100,10 @@ fn stalled(inputs: &Inputs<'_>, failures: i32) -> Option<Why> {
 
 fn ready(inputs: &Inputs<'_>, stalled: Option<&Why>, synced: Option<&Condition>) -> (Status, Why) {
     if let Credentials::NotReady(message) = &inputs.credentials {
-        return (Status::False, Why::new("AuxiliaryResourcesFailed", message));
+        return (
+            Status::False,
+            Why::new(reasons::AUXILIARY_RESOURCES_FAILED, message),
+        );
     }
     if let Internal::NotReady {
         reason, message, ..
@@ -119,14 +117,14 @@ fn ready(inputs: &Inputs<'_>, stalled: Option<&Why>, synced: Option<&Condition>)
     let read_now = matches!(inputs.attempt, Attempt::Read { .. });
     if read_now || inputs.was_read() {
         let why = if inputs.suspended {
-            Why::new(SUSPENDED, NOT_READ)
-        } else if synced.is_some_and(|synced| synced.reason == SYNC_FAILED) {
+            Why::new(reasons::SUSPENDED, NOT_READ)
+        } else if synced.is_some_and(|synced| synced.reason == reasons::SYNC_FAILED) {
             Why::new(
-                SUCCESS,
+                reasons::SUCCESS,
                 "The repository was read successfully before; see Synced for the last attempt.",
             )
         } else {
-            Why::new(SUCCESS, "The repository can be read.")
+            Why::new(reasons::SUCCESS, "The repository can be read.")
         };
         return (Status::True, why);
     }
@@ -139,7 +137,10 @@ fn ready(inputs: &Inputs<'_>, stalled: Option<&Why>, synced: Option<&Condition>)
         Some(failed) => format!("The repository has not been read yet: {}", failed.message),
         None => "The repository has not been read yet.".to_owned(),
     };
-    (Status::Unknown, Why::new(AWAITING, message))
+    (
+        Status::Unknown,
+        Why::new(reasons::AWAITING_INITIAL_SYNC, message),
+    )
 }
 
 fn reconciling(
@@ -150,10 +151,10 @@ fn reconciling(
     synced: Option<&Condition>,
 ) -> Option<Why> {
     if matches!(inputs.internal, Internal::NotReady { .. }) {
-        return Some(Why::new("Reconciling", &why_ready.message));
+        return Some(Why::new(condition_types::RECONCILING, &why_ready.message));
     }
     if let Credentials::NotReady(message) = &inputs.credentials {
-        return Some(Why::new(RETRYING, message));
+        return Some(Why::new(reasons::PROGRESSING_WITH_RETRY, message));
     }
     if ready == Status::True && is(synced, Status::True) {
         return None;
@@ -163,26 +164,32 @@ fn reconciling(
     let not_synced = synced.filter(|synced| !is(Some(synced), Status::True));
     let cause = not_synced.map_or(&why_ready.message, |synced| &synced.message);
     if inputs.suspended {
-        return Some(Why::new(SUSPENDED, cause));
+        return Some(Why::new(reasons::SUSPENDED, cause));
     }
     if failures > 0 {
         let message = format!("{failures} of {MAX_FAILURES} attempts failed. Last error: {cause}");
-        return Some(Why::new(RETRYING, message));
+        return Some(Why::new(reasons::PROGRESSING_WITH_RETRY, message));
     }
-    let reason = not_synced.map_or(AWAITING, |_| RETRYING);
+    let reason = not_synced.map_or(reasons::AWAITING_INITIAL_SYNC, |_| {
+        reasons::PROGRESSING_WITH_RETRY
+    });
     Some(Why::new(reason, cause))
 }
 
 fn synced(inputs: &Inputs<'_>) -> Option<(Status, Why)> {
     match &inputs.attempt {
         Attempt::None => None,
-        Attempt::Failed(failure) => {
-            Some((Status::False, Why::new(SYNC_FAILED, failure.to_string())))
-        }
+        Attempt::Failed(failure) => Some((
+            Status::False,
+            Why::new(reasons::SYNC_FAILED, failure.to_string()),
+        )),
         Attempt::Read {
             catalogue: Err(message),
             ..
-        } => Some((Status::False, Why::new(CATALOGUE_FAILED, message))),
+        } => Some((
+            Status::False,
+            Why::new(reasons::CATALOG_UPDATE_FAILED, message),
+        )),
         Attempt::Read { found, .. } => {
             let mut message = "The AddonCharts match the repository.".to_owned();
             let pending = found.as_ref().map(|found| &found.pending);
@@ -196,7 +203,7 @@ fn synced(inputs: &Inputs<'_>) -> Option<(Status, Why)> {
                     None => ".".to_owned(),
                 };
             }
-            Some((Status::True, Why::new(SUCCESS, message)))
+            Some((Status::True, Why::new(reasons::SUCCESS, message)))
         }
     }
 }

@@ -2,7 +2,8 @@
 
 use serde_json::{Value, json};
 use windlass_api::addon::extended::HookPolicy;
-use windlass_api::hooks::{DELETE_POLICY, HELM_HOOK, HOOK, WEIGHT};
+use windlass_api::hooks::HELM_HOOK;
+use windlass_api::registry::keys;
 use windlass_render::ObjectId;
 use windlass_render::fields::{annotate, annotation, unannotate};
 use windlass_render::hooks::{Phase, Trigger, runs, unique_name, words};
@@ -14,8 +15,8 @@ use super::Key;
 const TEST_HOOKS: [&str; 3] = ["test", "test-success", "test-failure"];
 /// Helm's annotations besides the events, and ours.
 const SETTINGS: [(&str, &str); 2] = [
-    ("helm.sh/hook-weight", WEIGHT),
-    ("helm.sh/hook-delete-policy", DELETE_POLICY),
+    ("helm.sh/hook-weight", keys::HOOK_WEIGHT),
+    ("helm.sh/hook-delete-policy", keys::HOOK_DELETE_POLICY),
 ];
 
 pub(super) struct Translation {
@@ -48,7 +49,7 @@ pub(super) fn translate(object: &mut Value, policy: HookPolicy, source: &str) ->
         if let Some(name) = prefix.map(|it| unique_name(it, &json!([source, run]))) {
             object["metadata"]["name"] = name.into();
         }
-        annotate(object, HOOK, &run.join(","));
+        annotate(object, keys::HOOK, &run.join(","));
         for (helms, ours) in SETTINGS {
             if let Some(text) = annotation(object, helms).map(str::to_owned) {
                 annotate(object, ours, &text);
@@ -73,7 +74,7 @@ pub(super) fn add(objects: &mut Vec<Value>, mut new: Value) {
     let old = &mut objects[at];
     if runs(&Manifest::of_snapshot(new.clone()).id) {
         let hook = if is_hook(&new) { &mut new } else { old };
-        let seed = json!([annotation(hook, HOOK), ordinal]);
+        let seed = json!([annotation(hook, keys::HOOK), ordinal]);
         hook["metadata"]["name"] = unique_name(&format!("{}-", key.name), &seed).into();
         return objects.push(new);
     }
@@ -85,9 +86,9 @@ pub(super) fn add(objects: &mut Vec<Value>, mut new: Value) {
         }
         _ if without_settings(old) == without_settings(&new) => {
             let events = [&*old, &new]
-                .map(|it| annotation(it, HOOK).unwrap_or_default())
+                .map(|it| annotation(it, keys::HOOK).unwrap_or_default())
                 .join(",");
-            annotate(old, HOOK, &events);
+            annotate(old, keys::HOOK, &events);
         }
         // Packing reports the conflict.
         _ => objects.push(new),
@@ -95,17 +96,21 @@ pub(super) fn add(objects: &mut Vec<Value>, mut new: Value) {
 }
 
 fn is_hook(object: &Value) -> bool {
-    annotation(object, HELM_HOOK).is_some() && annotation(object, HOOK).is_some()
+    annotation(object, HELM_HOOK).is_some() && annotation(object, keys::HOOK).is_some()
 }
 
 /// Applies an ordinary object at the time of its twin, which other hooks need.
 fn go_early(ordinary: &mut Value, hook: &Value) {
     let is_early = |it: Trigger| it.phase == Phase::Pre && it != Trigger::PRE_DELETE;
-    let events = words(annotation(hook, HOOK).unwrap_or_default());
+    let events = words(annotation(hook, keys::HOOK).unwrap_or_default());
     let events = Vec::from_iter(events.filter(|it| Trigger::parse(it).is_some_and(is_early)));
     if !events.is_empty() {
-        annotate(ordinary, HOOK, &events.join(","));
-        annotate(ordinary, WEIGHT, annotation(hook, WEIGHT).unwrap_or("0"));
+        annotate(ordinary, keys::HOOK, &events.join(","));
+        annotate(
+            ordinary,
+            keys::HOOK_WEIGHT,
+            annotation(hook, keys::HOOK_WEIGHT).unwrap_or("0"),
+        );
     }
 }
 
@@ -114,7 +119,7 @@ fn without_settings(hook: &Value) -> Value {
     for key in SETTINGS
         .into_iter()
         .flat_map(<[&str; 2]>::from)
-        .chain([HELM_HOOK, HOOK])
+        .chain([HELM_HOOK, keys::HOOK])
     {
         unannotate(&mut hook, key);
     }
@@ -137,7 +142,7 @@ mod tests {
         let summary = |it: &Value| {
             (
                 it["metadata"]["name"] == "a",
-                annotation(it, HOOK).unwrap_or_default().to_owned(),
+                annotation(it, keys::HOOK).unwrap_or_default().to_owned(),
             )
         };
         objects.iter().map(summary).collect()

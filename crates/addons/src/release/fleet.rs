@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 use windlass_api::addon::extended::{Details, ValuesRule, VariantState, variant_name};
+use windlass_api::registry::reasons;
 use windlass_render::Cluster;
 use windlass_render::variables::{Variable, substitute_with};
 use windlass_render::variants::{Filling, Rule, Table, Variant, matching, placeholder};
@@ -43,8 +44,12 @@ impl Fleet {
     /// # Errors
     /// A rule is not valid, or there are too many variants.
     pub fn of(rules: &[ValuesRule], clusters: &[Cluster<'_>]) -> Result<Self, Why> {
-        let invalid =
-            |why: String| Why::new("InvalidClusterValues", format!("spec.clusterValues: {why}"));
+        let invalid = |why: String| {
+            Why::new(
+                reasons::INVALID_CLUSTER_VALUES,
+                format!("spec.clusterValues: {why}"),
+            )
+        };
         let mut fleet = Self::default();
         let mut variables = BTreeSet::new();
         let mut values = BTreeMap::new();
@@ -73,7 +78,7 @@ impl Fleet {
                  so the hub renders nothing new; replace rules for single clusters with variables",
                 members.len()
             );
-            return Err(Why::new("TooManyVariants", message));
+            return Err(Why::new(reasons::TOO_MANY_VARIANTS, message));
         }
         for (rules, clusters) in members {
             let values = Vec::from_iter(rules.iter().filter_map(|it| values.get(it)).cloned());
@@ -153,7 +158,7 @@ impl Fleet {
                 "The hub renders spec.clusterValues when the first cluster has joined.".to_owned()
             }
         };
-        Outcome::Waits(Why::new("WaitingForValues", message))
+        Outcome::Waits(Why::new(reasons::WAITING_FOR_VALUES, message))
     }
 }
 

@@ -10,6 +10,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
+use windlass_api::registry::reasons;
 use windlass_api::text;
 use windlass_render::ObjectId;
 use windlass_render::fields::{self, leaves};
@@ -160,7 +161,7 @@ impl<'a> Proof<'a> {
              rules with a labelSelector instead",
             text::cut_chars(&suspects.join(" or "), 300)
         );
-        Outcome::Refused(Why::new("VariableTransformed", message))
+        Outcome::Refused(Why::new(reasons::VARIABLE_TRANSFORMED, message))
     }
 }
 

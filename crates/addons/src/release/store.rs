@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 use windlass_api::division::DIVIDE_REPLICAS;
+use windlass_api::registry::keys;
 use windlass_render::ObjectId;
 use windlass_render::fields::{annotate, annotation, unannotate};
-use windlass_render::variants::{VARIANTS, may_have_placeholder};
+use windlass_render::variants::may_have_placeholder;
 
 use crate::manifests::Key;
 use crate::render::{RenderError, RenderFault};
@@ -27,7 +28,7 @@ impl Store {
         self.variants += 1;
         for mut object in objects {
             // This also drops an empty map, as choosing a variant does. So a new variant changes no other's objects.
-            unannotate(&mut object, VARIANTS);
+            unannotate(&mut object, keys::ADDON_VARIANTS);
             let forms = self.forms.entry(Key::of(&object)).or_default();
             let is_repeated = forms.iter().any(|it| it.variants.contains(variant));
             if is_repeated && object["kind"] == "CustomResourceDefinition" {
@@ -70,7 +71,11 @@ impl Store {
                     return Err(RenderError::new(RenderFault::ObjectRejected, what));
                 }
                 if !is_common || may_have_placeholder(&object) {
-                    annotate(&mut object, VARIANTS, &Vec::from_iter(variants).join(" "));
+                    annotate(
+                        &mut object,
+                        keys::ADDON_VARIANTS,
+                        &Vec::from_iter(variants).join(" "),
+                    );
                 }
                 objects.push(object);
             }

@@ -12,6 +12,7 @@ use std::slice;
 use std::sync::Arc;
 
 use serde_json::Value;
+use windlass_api::registry::{keys, reasons};
 use windlass_api::text;
 use windlass_render::hooks;
 use windlass_render::manifest::Manifest;
@@ -143,7 +144,7 @@ pub(super) async fn render(
     {
         let message = "The chart uses a variable in the release's Namespace, which is the same for all clusters; use \
                        an override for that";
-        return Err(refused("VariableTransformed", message.to_owned()));
+        return Err(refused(reasons::VARIABLE_TRANSFORMED, message.to_owned()));
     }
     let mut proof = Proof::new(group, &first, &content.objects)?;
     let samples = &group.samples[..group.samples.len().min(if blind.is_some() { 2 } else { 3 })];
@@ -171,7 +172,7 @@ pub(super) async fn render(
         rotations: &rotations,
     };
     generated::mark(&evidence, &mut content.objects)
-        .map_err(|why| refused("GeneratedValuesConflict", why))?;
+        .map_err(|why| refused(reasons::GENERATED_VALUES_CONFLICT, why))?;
     check_hooks(&content.objects)?;
     Ok(Made {
         content,
@@ -183,7 +184,7 @@ pub(super) async fn render(
 fn check_hooks(objects: &[Value]) -> Result<(), Outcome> {
     let annotated = objects
         .iter()
-        .filter(|it| !it["metadata"]["annotations"][windlass_api::hooks::HOOK].is_null());
+        .filter(|it| !it["metadata"]["annotations"][keys::HOOK].is_null());
     let manifests = Vec::from_iter(annotated.map(|it| Arc::new(Manifest::of_snapshot(it.clone()))));
     hooks::check(&manifests).map_err(|why| refused(RenderFault::ObjectRejected.reason(), why))
 }

@@ -15,9 +15,10 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
+use windlass_api::registry::keys;
 use windlass_cluster::clock;
 use windlass_render::fields::{self, annotate, unannotate};
-use windlass_render::generated::{GENERATED, SHORTEST_COPIED};
+use windlass_render::generated::SHORTEST_COPIED;
 use windlass_status::Digest;
 
 use super::RenderRequest;
@@ -136,7 +137,7 @@ impl Lookups {
 fn as_installed(object: &Value, request: &RenderRequest) -> Value {
     let mut object = object.clone();
     fields::store_strings(&mut object);
-    unannotate(&mut object, GENERATED);
+    unannotate(&mut object, keys::GENERATED);
     annotate(&mut object, "meta.helm.sh/release-name", &request.release);
     annotate(
         &mut object,

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use windlass_api::registry::{condition_types, reasons};
 use windlass_member::credentials::claims;
-use windlass_member::lifetime::{Lifetime, RENEWAL_FAILED, renewal_age};
+use windlass_member::lifetime::{Lifetime, renewal_age};
 
 /// A token with a shorter life may not outlast an outage of a month.
 const LASTING: Duration = Duration::from_hours(60 * 24);
@@ -84,26 +85,26 @@ impl Validity {
         let accepted = "The hub accepts the agent's credentials";
         let Some(token) = &self.token else {
             return (
-                "CredentialsValid",
+                condition_types::CREDENTIALS_VALID,
                 format!("{accepted}; the agent does not renew them"),
             );
         };
         let expiry = format!("{accepted}; the token expires at {}", token.expires);
         match &self.refusal {
             Some(why) => (
-                RENEWAL_FAILED,
+                reasons::RENEWAL_FAILED,
                 format!(
                     "{expiry}, and the agent can't renew it: {why}; to restore its rights, run windlass join \
                      {cluster} --pull --member-context CONTEXT"
                 ),
             ),
             None if token.life() < LASTING => (
-                "CredentialsValid",
+                condition_types::CREDENTIALS_VALID,
                 format!(
                     "{expiry}; if the agent can't reach the hub until then, the cluster must join again"
                 ),
             ),
-            None => ("CredentialsValid", expiry),
+            None => (condition_types::CREDENTIALS_VALID, expiry),
         }
     }
 }

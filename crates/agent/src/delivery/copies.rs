@@ -24,6 +24,7 @@ use serde_json::json;
 use windlass_api::ObjectKey;
 use windlass_api::labels::WORK_COPY;
 use windlass_api::names::{AGENT, HUB_NAMESPACE};
+use windlass_api::registry::keys;
 use windlass_cluster::error::if_permitted;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change, Propagation, Queue, Writer, clock};
 use windlass_status::digest::Digest;
@@ -32,9 +33,6 @@ use super::work::Stored;
 
 /// The key of the data in each Secret.
 const KEY: &str = "works.json.gz";
-/// The annotations of each Secret: the name of the placement's first Work, and the position in the copy.
-const WORK: &str = "windlass.dev/work";
-const PART: &str = "windlass.dev/part";
 /// The most data in one Secret. The API server accepts 1 MiB.
 const PART_BYTES: usize = 900 * 1024;
 /// The delay before the copies are listed again after an outage.
@@ -79,7 +77,7 @@ impl Copies {
             let work = change
                 .old
                 .as_ref()
-                .and_then(|it| it.annotations().get(WORK));
+                .and_then(|it| it.annotations().get(keys::WORK));
             if let Some(work) = work.filter(|_| differs) {
                 queue.add_after(work.clone(), REWRITE);
             }
@@ -152,8 +150,8 @@ impl Copies {
         for mut secret in secrets {
             let data = secret.data.take().and_then(|mut data| data.remove(KEY));
             let annotation = |key: &str| secret.annotations().get(key);
-            let part = annotation(PART).and_then(|part| part.parse().ok());
-            if let (Some(work), Some(part)) = (annotation(WORK), part) {
+            let part = annotation(keys::PART).and_then(|part| part.parse().ok());
+            if let (Some(work), Some(part)) = (annotation(keys::WORK), part) {
                 let copy = copies.entry(work.clone()).or_default();
                 copy.insert(part, data.unwrap_or_default().0);
                 self.note(secret.metadata);
@@ -261,7 +259,10 @@ impl Copies {
         secret
             .labels_mut()
             .insert(WORK_COPY.to_owned(), self.cluster.clone());
-        let annotations = [(WORK, work.to_owned()), (PART, part.to_string())];
+        let annotations = [
+            (keys::WORK, work.to_owned()),
+            (keys::PART, part.to_string()),
+        ];
         secret
             .annotations_mut()
             .extend(annotations.map(|(key, value)| (key.to_owned(), value)));

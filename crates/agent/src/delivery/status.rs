@@ -13,6 +13,7 @@ use windlass_api::pull::{
     BackReportedStatus, DiffDetails, DriftDetails, ManifestCondition, WorkResourceIdentifier,
 };
 use windlass_api::raw::RawObject;
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::{Condition, Time};
 use windlass_plan::works::agent::order::Version;
 use windlass_plan::works::agent::report::{AgentReport, State};
@@ -89,9 +90,14 @@ fn fit(mut status: Status, room: usize, report: &AgentReport, writer: &Condition
         return status;
     }
     status.manifest_conditions.clear();
-    if find(&status.conditions, "StatusTrimmed").is_none() {
+    if find(&status.conditions, condition_types::STATUS_TRIMMED).is_none() {
         let why = "The conditions of the objects are omitted, because the Work would be too large";
-        let trimmed = writer.build("StatusTrimmed", true, "Oversized", why);
+        let trimmed = writer.build(
+            condition_types::STATUS_TRIMMED,
+            true,
+            reasons::OVERSIZED,
+            why,
+        );
         status.conditions.push(trimmed);
     }
     if status.report.is_some() && size(&status) > room {
@@ -123,8 +129,11 @@ impl Conditions<'_> {
 
 fn not_done(compares: bool, why: &str, writer: &Conditions<'_>) -> Condition {
     let (stage, reason) = match compares {
-        true => (Stage::DiffReported, "SomeManifestsHaveNotReportedDiff"),
-        false => (Stage::Applied, "SomeManifestsAreNotApplied"),
+        true => (
+            Stage::DiffReported,
+            reasons::SOME_MANIFESTS_HAVE_NOT_REPORTED_DIFF,
+        ),
+        false => (Stage::Applied, reasons::SOME_MANIFESTS_ARE_NOT_APPLIED),
     };
     writer.build(stage.as_str(), false, reason, why)
 }
@@ -142,8 +151,12 @@ fn summary(all: &[ManifestCondition], compares: bool, writer: &Conditions<'_>) -
         )
     };
     let (stage, verb, reason) = match compares {
-        true => (Stage::DiffReported, "compared", "AllManifestsDiffReported"),
-        false => (Stage::Applied, "applied", "AllManifestsApplied"),
+        true => (
+            Stage::DiffReported,
+            "compared",
+            reasons::ALL_MANIFESTS_DIFF_REPORTED,
+        ),
+        false => (Stage::Applied, "applied", reasons::ALL_MANIFESTS_APPLIED),
     };
     let (is_done, message) = count(stage, verb);
     if !is_done {
@@ -157,11 +170,11 @@ fn summary(all: &[ManifestCondition], compares: bool, writer: &Conditions<'_>) -
             .flat_map(|it| &it.conditions)
             .map(|it| &it.reason);
         let reason = if !is_available {
-            "SomeManifestsAreNotAvailable"
+            reasons::SOME_MANIFESTS_ARE_NOT_AVAILABLE
         } else if reasons.any(|reason| reason == ManifestReason::NotTrackable.as_str()) {
-            "WorkNotTrackable"
+            reasons::WORK_NOT_TRACKABLE
         } else {
-            "AllManifestsAvailable"
+            reasons::ALL_MANIFESTS_AVAILABLE
         };
         conditions.push(writer.build(Stage::Available.as_str(), is_available, reason, &message));
     }
@@ -267,12 +280,12 @@ fn compared(
             ManifestReason::FailedToReportDiff.as_str(),
             &*problem.message,
         ),
-        (None, None) => ("NoDiffFound", "The object matches its manifest"),
+        (None, None) => (reasons::NO_DIFF_FOUND, "The object matches its manifest"),
         (None, Some(it)) if it.is_degraded => (
-            "FoundDiffInDegradedMode",
+            reasons::FOUND_DIFF_IN_DEGRADED_MODE,
             "The object seems to differ from its manifest",
         ),
-        (None, Some(_)) => ("FoundDiff", "The object differs from its manifest"),
+        (None, Some(_)) => (reasons::FOUND_DIFF, "The object differs from its manifest"),
     };
     writer.build(
         Stage::DiffReported.as_str(),

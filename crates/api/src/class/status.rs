@@ -10,9 +10,6 @@ use serde_json::Value;
 use super::{ClassSpec, PlacementClass};
 use crate::{Condition, schema};
 
-/// Condition of a class: whether its spec is valid.
-pub const VALID: &str = "Valid";
-
 /// The hub writes it once any placement names a class.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]

@@ -6,8 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
-use windlass_api::decisions::{ROLLBACK_TO, RollbackTarget};
+use windlass_api::decisions::RollbackTarget;
 use windlass_api::names::master_snapshot_index;
+use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_cluster::Writer;
 use windlass_plan::owner::{named_by, parent_of_named};
@@ -150,7 +151,7 @@ fn refuse_removal(placement: &Placement, changes: &Changes) -> Result<(), Failur
 
 /// The target of the rollback that is in force.
 fn current_target(placement: &Placement) -> Option<RollbackTarget> {
-    let text = placement.annotations().get(ROLLBACK_TO);
+    let text = placement.annotations().get(keys::ROLLBACK_TO);
     serde_json::from_str(text.filter(|_| decisions::is_paused(placement))?).ok()
 }
 

@@ -12,12 +12,12 @@ use kube::runtime::watcher;
 use kube::{Api, Client, ResourceExt};
 use tokio::sync::Notify;
 use windlass_api::ObjectKey;
+use windlass_api::registry::keys;
 
 use crate::cache::{Cache, CacheOptions};
 use crate::clock;
 use crate::writer::Writer;
 
-const UNUSED_SINCE: &str = "windlass.dev/unused-since";
 /// How long removing the mark may delay the end of the process.
 const REMOVAL: Duration = Duration::from_millis(500);
 /// The pause after a failed write.
@@ -26,7 +26,7 @@ const RETRY: Duration = Duration::from_secs(30);
 /// Whether a process has started without this Lease since its last renewal, and has not reported its end.
 #[must_use]
 pub fn is_marked(lease: &Lease) -> bool {
-    let mark = lease.annotations().get(UNUSED_SINCE);
+    let mark = lease.annotations().get(keys::UNUSED_SINCE);
     mark.is_some_and(|mark| mark.parse().ok() == renewed(lease))
 }
 
@@ -99,7 +99,7 @@ impl Marker {
                 let mut lease = Arc::unwrap_or_clone(lease);
                 lease
                     .annotations_mut()
-                    .insert(UNUSED_SINCE.to_owned(), mark);
+                    .insert(keys::UNUSED_SINCE.to_owned(), mark);
                 match self.writer.replace(&lease).await {
                     Ok(live) => self.cache.observe(live),
                     Err(error) => tracing::debug!(%error, "can't mark the lease as unused"),
@@ -116,7 +116,7 @@ impl Marker {
             return;
         };
         let mut lease = Arc::unwrap_or_clone(lease);
-        lease.annotations_mut().remove(UNUSED_SINCE);
+        lease.annotations_mut().remove(keys::UNUSED_SINCE);
         if let Err(error) = self.writer.replace(&lease).await {
             tracing::debug!(%error, "can't remove the mark from the lease");
         }
@@ -137,9 +137,9 @@ mod tests {
         ));
         for (mark, expected) in [
             (json!(null), &due_at),
-            (json!({UNUSED_SINCE: "2026-01-01T00:00:00Z"}), &None),
-            (json!({UNUSED_SINCE: "2025-06-01T00:00:00Z"}), &due_at),
-            (json!({UNUSED_SINCE: "nonsense"}), &due_at),
+            (json!({keys::UNUSED_SINCE: "2026-01-01T00:00:00Z"}), &None),
+            (json!({keys::UNUSED_SINCE: "2025-06-01T00:00:00Z"}), &due_at),
+            (json!({keys::UNUSED_SINCE: "nonsense"}), &due_at),
         ] {
             let lease = json!({"metadata": {"annotations": mark},
                 "spec": {"renewTime": "2026-01-01T00:00:00.000000Z", "leaseDurationSeconds": 10}});

@@ -8,9 +8,9 @@ use serde::ser::{
 };
 use serde::{Serialize, Serializer};
 use serde_json::Value;
+use windlass_api::registry::keys;
 
 use crate::error::Error;
-use crate::reference::{NOT_ON_DELETION, REFERENCE};
 
 /// Maximum nesting depth. The API server does not accept deeper objects either.
 const MAX_DEPTH: usize = 512;
@@ -118,11 +118,11 @@ impl<'a> Serializer for &'a mut Walk {
         name: &'static str,
         value: &T,
     ) -> Result<(), WalkError> {
-        if name == REFERENCE {
+        if name == keys::REFERENCE {
             self.is_marked = true;
             return value.serialize(self);
         }
-        if name == NOT_ON_DELETION {
+        if name == keys::NOT_ON_DELETION {
             let before = std::mem::replace(&mut self.not_on_deletion, true);
             let result = value.serialize(&mut *self);
             self.not_on_deletion = before;

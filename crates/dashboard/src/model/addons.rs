@@ -5,6 +5,7 @@ use std::sync::Arc;
 use kube::ResourceExt;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository};
 use windlass_api::collections::StableSort;
+use windlass_api::registry::condition_types;
 use windlass_api::{Condition, text};
 use windlass_status::conditions::{find, is_true};
 use windlass_views::addon::clock;
@@ -55,13 +56,13 @@ pub fn rows<'a, K: ResourceExt, T>(
 /// Derives an object's state from its Ready and Stalled conditions, and returns why it is not ready.
 fn state<'a>(object: &impl ResourceExt, conditions: Option<&'a [Condition]>) -> (Badge, &'a str) {
     let conditions = conditions.unwrap_or_default();
-    let ready = find(conditions, "Ready")
+    let ready = find(conditions, condition_types::READY)
         .filter(|ready| ready.observed_generation >= object.meta().generation);
     match ready {
         _ if object.meta().deletion_timestamp.is_some() => (Badge(Tone::Busy, "Deleting"), ""),
         None => (Badge(Tone::Waiting, "Pending"), ""),
         Some(ready) if ready.status == "True" => (Badge(Tone::Good, "Ready"), ""),
-        Some(ready) if is_true(conditions, "Stalled") => {
+        Some(ready) if is_true(conditions, condition_types::STALLED) => {
             (Badge(Tone::Bad, "Stalled"), &ready.message)
         }
         Some(ready) => (Badge(Tone::Busy, "Reconciling"), &ready.message),
@@ -86,7 +87,7 @@ pub fn repository(repository: &AddonRepository) -> Repository<'_> {
         .as_ref()
         .and_then(|status| status.conditions.as_deref());
     let unsynced = conditions
-        .and_then(|list| find(list, "Synced"))
+        .and_then(|list| find(list, condition_types::SYNCED))
         .filter(|synced| synced.status == "False");
     let (state, message) = match (state(repository, conditions), unsynced) {
         _ if repository.spec.suspend == Some(true) => (Badge(Tone::Waiting, "Suspended"), ""),

@@ -13,6 +13,7 @@ use windlass_api::collections::StableSort;
 use windlass_api::conditions::{ManifestReason, SCHEDULED, Stage};
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::PerClusterPlacementStatus as Entry;
+use windlass_api::registry::condition_types;
 use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_api::{Condition, ObjectKey, text};
 use windlass_plan::binding_status::extensions::BindingExtensions;
@@ -110,7 +111,7 @@ impl ClusterContext {
 /// Returns a cluster's Healthy condition, unless it is True.
 pub fn unhealthy(cluster: &MemberCluster) -> Option<&Condition> {
     let conditions = cluster.status.as_ref()?.conditions.as_deref()?;
-    find(conditions, "Healthy").filter(|_| reachable_since(cluster).is_none())
+    find(conditions, condition_types::HEALTHY).filter(|_| reachable_since(cluster).is_none())
 }
 
 /// How many clusters the status omits to limit its size.

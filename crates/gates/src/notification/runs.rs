@@ -19,7 +19,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use windlass_api::class::{AUTO_RUN, CheckPhase, NotificationEvent as Event};
 use windlass_api::conditions::{RunCondition, RunReason, Status};
-use windlass_api::decisions::{ABORTED, CHANGES, NEWER_VERSION};
+use windlass_api::registry::condition_types;
 use windlass_api::run::{StageStatus, UpdateRunStatus};
 use windlass_api::scoped::{MetricCheck, UpdateRun};
 use windlass_api::{Condition, ObjectKey, text};
@@ -216,12 +216,13 @@ fn data(run: &UpdateRun, new: &UpdateRunStatus, fact: &Fact<'_>) -> Data {
     let noted = |type_| bounded(&note(new, type_)?.message);
     let subject = format!("{key} of placement {placement}");
     Data {
-        title: match note(new, ABORTED).filter(|_| fact.event == Event::RunFailed) {
+        title: match note(new, condition_types::ABORTED).filter(|_| fact.event == Event::RunFailed)
+        {
             Some(_) => format!("Update run {subject} was aborted"),
             None => title(&subject, fact),
         },
-        changes: noted(CHANGES),
-        newer_version: noted(NEWER_VERSION),
+        changes: noted(condition_types::CHANGES),
+        newer_version: noted(condition_types::NEWER_VERSION),
         message: bounded(message),
         summary: summary.as_deref().and_then(bounded),
         command: command(&key, fact),

@@ -7,15 +7,13 @@ use windlass_addons::range::{ChoiceError, choose as newest};
 use windlass_addons::version::Loose;
 use windlass_api::addon::placed::UpdatePolicy;
 use windlass_api::addon::{Addon, AddonChart, AddonStatus, ChartVersion};
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::{ObjectKey, text};
 use windlass_cluster::clock;
 use windlass_status::conditions::{find, is_true};
 
 use super::catalogue;
 use crate::caches::addons::AddonCaches;
-
-/// Reason while the hub searches the repository for a version that the AddonChart omits.
-pub(super) const VERSION_LOOKUP: &str = "VersionLookedFor";
 
 /// How long the search for a missing version may take before the status reports another reason.
 const LOOKUP_TIMEOUT: SignedDuration = SignedDuration::from_mins(2);
@@ -136,22 +134,23 @@ fn why_not(
         let message = format!(
             "AddonRepository {name} does not exist; create it, or correct spec.chart.repository"
         );
-        return Outcome::Waits(Why::new("RepositoryNotFound", message));
+        return Outcome::Waits(Why::new(reasons::REPOSITORY_NOT_FOUND, message));
     };
     if let ChoiceError::NotARange(_) = error {
-        return Outcome::Refused(Why::new("InvalidVersion", error.to_string()));
+        return Outcome::Refused(Why::new(reasons::INVALID_VERSION, error.to_string()));
     }
     let status = repository.status.as_ref();
     let conditions = status
         .and_then(|status| status.conditions.as_deref())
         .unwrap_or_default();
-    if !is_true(conditions, "Synced") {
-        let reported = find(conditions, "Synced").or_else(|| find(conditions, "Ready"));
+    if !is_true(conditions, condition_types::SYNCED) {
+        let reported = find(conditions, condition_types::SYNCED)
+            .or_else(|| find(conditions, condition_types::READY));
         let why = reported.map_or("it has not been read yet", |reported| {
             reported.message.as_str()
         });
         let message = format!("the charts of AddonRepository {name} are not known: {why}");
-        return Outcome::Waits(Why::new("RepositoryNotReady", message));
+        return Outcome::Waits(Why::new(reasons::REPOSITORY_NOT_READY, message));
     }
     if let (ChoiceError::NoMatch(..), true) = (error, chart.is_some_and(leaves_out))
         && let Some(exact) = asked.version.as_deref().and_then(Loose::parse)
@@ -169,7 +168,7 @@ fn why_not(
                 "Searching the repository for version {}, which the AddonChart does not list.",
                 exact.text
             );
-            return Outcome::Waits(Why::new(VERSION_LOOKUP, message));
+            return Outcome::Waits(Why::new(reasons::VERSION_LOOKED_FOR, message));
         }
     }
     if chart.is_none() {
@@ -177,7 +176,7 @@ fn why_not(
             "AddonRepository {name} offers no chart {}; see kubectl get addoncharts",
             asked.name
         );
-        return Outcome::Refused(Why::new("ChartNotFound", message));
+        return Outcome::Refused(Why::new(reasons::CHART_NOT_FOUND, message));
     }
     let mut message = error.to_string();
     if let (ChoiceError::NoMatch(..), Some(omitted)) =
@@ -189,7 +188,7 @@ fn why_not(
             text::count(omitted, "older version")
         );
     }
-    Outcome::Refused(Why::new("VersionNotFound", message))
+    Outcome::Refused(Why::new(reasons::VERSION_NOT_FOUND, message))
 }
 
 #[cfg(test)]

@@ -15,6 +15,7 @@ use windlass_addons::placed::{Outcome, Placed, Why};
 use windlass_aggregator::readiness::{Readiness, State};
 use windlass_api::addon::Addon;
 use windlass_api::addon::extended::ExtendedAddon;
+use windlass_api::registry::reasons;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_cluster::ApiError;
@@ -208,5 +209,5 @@ fn waiting(placement: &Placement) -> Why {
         "Waiting until ClusterResourcePlacement {name} has removed the Addon's objects from its clusters{detail}; see \
          windlass status {name}"
     );
-    Why::new("Deleting", message)
+    Why::new(reasons::DELETING, message)
 }

@@ -13,6 +13,7 @@ use windlass_addons::pack::{Envelope, Mark};
 use windlass_addons::placed::{Outcome, Why};
 use windlass_api::addon::{Addon, RenderedEnvelope};
 use windlass_api::collections::CollectMap;
+use windlass_api::registry::reasons;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::{ApiError, Propagation};
 use windlass_plan::selection::renders::{content, kind_of};
@@ -22,9 +23,6 @@ use super::addon::AddonActor;
 use super::owner::{has_same_name, is_owned_by};
 use crate::caches::addons::Meta;
 use crate::owner::owner_reference;
-
-/// Reason while another object has the name of an envelope.
-pub(super) const CONFLICT: &str = "EnvelopeConflict";
 
 /// Maximum number of envelopes written at the same time.
 const AT_ONCE: usize = 4;
@@ -130,7 +128,10 @@ pub(super) async fn conflict(
                 kind.kind,
                 key_of(&listed)
             );
-            return Ok(Some(Outcome::Refused(Why::new(CONFLICT, message))));
+            return Ok(Some(Outcome::Refused(Why::new(
+                reasons::ENVELOPE_CONFLICT,
+                message,
+            ))));
         }
     }
     Ok(None)
@@ -229,7 +230,7 @@ pub(super) async fn write(
 ) -> Result<Result<(), Outcome>, ApiError> {
     let refused = |result: Result<(), ApiError>| match result {
         Err(ApiError::Rejected(message)) => {
-            let why = Why::new("EnvelopeNotWritten", message);
+            let why = Why::new(reasons::ENVELOPE_NOT_WRITTEN, message);
             Ok(Err(Outcome::Failed(why, None)))
         }
         other => other.map(Ok),

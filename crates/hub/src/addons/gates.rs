@@ -11,13 +11,11 @@ use windlass_api::class::{
     CLASS, DEPENDS_ON, GateCondition, GateReason, class_of, dependencies_of,
 };
 use windlass_api::conditions::Status;
-use windlass_api::decisions::{GATES_SKIPPED, PAUSED};
 use windlass_api::division::REPLICAS_DIVIDED;
 use windlass_api::extension::placement::PlacementExtension;
-use windlass_api::hooks::SKIP_DELETE_HOOKS;
-use windlass_api::marks::ALLOW_RECREATE;
 use windlass_api::moves::MoveCondition;
 use windlass_api::placement::RolloutStrategyType;
+use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::scoped::Placement;
 use windlass_plan::planner::readiness::failed_index;
 use windlass_status::conditions::{find, status};
@@ -26,7 +24,7 @@ use windlass_status::defaults::rollout_type;
 use crate::caches::addons::{COPIED, name_of};
 
 /// Messages tell people to put these on the placement, so they stay there if the Addon lacks them.
-const ADVISED: [&str; 2] = [SKIP_DELETE_HOOKS, ALLOW_RECREATE];
+const ADVISED: [&str; 2] = [keys::SKIP_DELETE_HOOKS, keys::ALLOW_RECREATE];
 
 /// Gives a placement the annotations of its Addon, and removes those that the Addon lacks.
 pub(crate) fn copy(addon: &Addon, placement: &mut Placement) {
@@ -77,13 +75,13 @@ pub(super) fn unenforced(addon: &Addon, referenced: Option<&Placement>) -> Optio
     let missing = windlass_api::text::cut_chars(&missing, 1024);
     Some(match referenced {
         None => Outcome::Waits(Why::new(
-            "PlacementNotFound",
+            reasons::PLACEMENT_NOT_FOUND,
             format!(
                 "ClusterResourcePlacement {name} does not exist; create it, and annotate it with {missing}"
             ),
         )),
         Some(_) => Outcome::Refused(Why::new(
-            "PlacementGatesDiffer",
+            reasons::PLACEMENT_GATES_DIFFER,
             format!(
                 "ClusterResourcePlacement {name} does not have the Addon's class and dependencies, so the hub \
                  renders nothing new; annotate the placement with {missing}, or remove that from the Addon"
@@ -151,7 +149,9 @@ pub(super) fn unless_unverified(
 /// Whether a condition matters even if the render is available.
 fn is_remark(condition: &windlass_api::Condition) -> bool {
     match condition.type_.as_str() {
-        PAUSED | GATES_SKIPPED => status(condition) == Status::True,
+        condition_types::PAUSED | condition_types::GATES_SKIPPED => {
+            status(condition) == Status::True
+        }
         other => {
             let is_ours = MoveCondition::parse(other).is_some()
                 || [REPLICAS_DIVIDED, GateCondition::ClassApplied.as_str()].contains(&other);

@@ -12,9 +12,10 @@ use windlass_api::addon::placed::InlinePlacement;
 use windlass_api::addon::{Addon, RenderedEnvelope};
 use windlass_api::cause::Cause;
 use windlass_api::class::{GateCondition, GateReason};
-use windlass_api::conditions::{Stage, Status, placement_scheduled};
+use windlass_api::conditions::{Reason, Stage, Status, placement_scheduled};
 use windlass_api::extension::Extended;
 use windlass_api::placement::{PlacementStatus, RolloutStrategyType};
+use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{Condition, ObjectKey, labels};
 use windlass_cluster::{ApiError, Writer};
@@ -31,10 +32,6 @@ use super::{gates, rendering};
 use crate::caches::addons::name_of;
 use crate::owner::owner_reference;
 use crate::world::World;
-
-/// Annotation on a placement that the hub created for an Addon. It holds a digest of the requested placement spec, so
-/// that the hub can detect a change of the Addon's spec.
-const ASKED: &str = "addons.windlass.dev/asked";
 
 /// Gives the existing placement of an Addon the Addon's class and dependencies. Returns why the Addon must not render,
 /// if its placement lacks them.
@@ -77,7 +74,7 @@ pub(super) async fn ensure(
     let Some(inline) = &addon.spec.placement.inline else {
         let missing = live.is_none().then(|| {
             let message = format!("ClusterResourcePlacement {name} does not exist; create it");
-            Placed::Waits(Why::new("PlacementNotFound", message))
+            Placed::Waits(Why::new(reasons::PLACEMENT_NOT_FOUND, message))
         });
         return Ok(missing.map_or(Ok(()), Err));
     };
@@ -91,9 +88,12 @@ pub(super) async fn ensure(
             "ClusterResourcePlacement {name} does not belong to this Addon; rename one of them, or reference the \
              placement in spec.placement.ref"
         );
-        return Ok(Err(Placed::Refused(Why::new("PlacementConflict", message))));
+        return Ok(Err(Placed::Refused(Why::new(
+            reasons::PLACEMENT_CONFLICT,
+            message,
+        ))));
     }
-    let asked = wanted.annotations().get(ASKED);
+    let asked = wanted.annotations().get(keys::ADDON_ASKED);
     let (is, should) = (json!(live.spec), json!(wanted.spec));
     // If a field exists that the Addon does not set, a user added it. Inside the fields that the Addon sets, the API
     // server adds defaults.
@@ -102,7 +102,7 @@ pub(super) async fn ensure(
         .any(|field| should.get(field).is_none() && is.get(field).is_some());
     let waits = |of: &BTreeMap<String, String>| of.contains_key(labels::DELETION_CONFIRMED);
     if is_owned
-        && live.annotations().get(ASKED) == asked
+        && live.annotations().get(keys::ADDON_ASKED) == asked
         && waits(live.annotations()) == waits(wanted.annotations())
         && !added
         && covers(&is, &should)
@@ -139,13 +139,13 @@ fn observe(
 fn is_left_by(placement: &Placement, addon: &Addon) -> bool {
     let mut owners = placement.owner_references().iter();
     placement.labels().get(labels::ADDON) == Some(&addon.name_any())
-        && placement.annotations().contains_key(ASKED)
+        && placement.annotations().contains_key(keys::ADDON_ASKED)
         && owners.all(|owner| has_same_name(owner, addon))
 }
 
 fn rejected(why: &str) -> Placed {
     let message = format!("The placement can't be created from spec.placement.inline: {why}");
-    Placed::Refused(Why::new("PlacementRejected", message))
+    Placed::Refused(Why::new(reasons::PLACEMENT_REJECTED, message))
 }
 
 pub(super) fn wanted(
@@ -181,7 +181,7 @@ pub(super) fn wanted(
     placement.spec.policy.clone_from(&inline.policy);
     placement.spec.strategy.clone_from(&inline.strategy);
     let asked = Digest::of_json(&json!(placement.spec)).to_string();
-    let mut annotations = BTreeMap::from([(ASKED.to_owned(), asked)]);
+    let mut annotations = BTreeMap::from([(keys::ADDON_ASKED.to_owned(), asked)]);
     if is_held(addon) {
         annotations.insert(labels::DELETION_CONFIRMED.to_owned(), "false".to_owned());
     }
@@ -275,8 +275,10 @@ fn reported(placement: &Placement, latest: Option<(u64, bool)>) -> Placed {
         return Placed::Progressing(format!("ClusterResourcePlacement {name} is being deleted."));
     }
     let reported = placement.status.as_ref();
-    let scheduled = reported.and_then(|reported| condition(reported, "Scheduled"));
-    if let Some((Status::False, "InvalidResourceSelectors", message)) = scheduled {
+    let scheduled = reported.and_then(|reported| condition(reported, condition_types::SCHEDULED));
+    if let Some((Status::False, reason, message)) = scheduled
+        && reason == Reason::InvalidResourceSelectors.as_str()
+    {
         return Placed::Failed(format!("ClusterResourcePlacement {name}: {message}"));
     }
     let Some((index, true)) = latest else {
@@ -362,15 +364,19 @@ fn summarize(name: &str, conditions: &[Condition]) -> Placed {
         let last = stages.next_back();
         let last = last.map(|last| (stage(last), &last.message));
         return match last {
-            Some((stage, message)) if stage == "Available" => {
+            Some((stage, message)) if stage == Stage::Available.as_str() => {
                 Placed::Available(format!("ClusterResourcePlacement {name}: {message}"))
             }
-            Some((stage, _)) if stage == "DiffReported" => Placed::Progressing(format!(
-                "ClusterResourcePlacement {name} only reports differences, because of its apply strategy."
-            )),
-            Some((stage, _)) if stage == "Scheduled" => Placed::Progressing(format!(
-                "ClusterResourcePlacement {name} has selected no cluster or has not reported further yet."
-            )),
+            Some((stage, _)) if stage == Stage::DiffReported.as_str() => {
+                Placed::Progressing(format!(
+                    "ClusterResourcePlacement {name} only reports differences, because of its apply strategy."
+                ))
+            }
+            Some((stage, _)) if stage == condition_types::SCHEDULED => {
+                Placed::Progressing(format!(
+                    "ClusterResourcePlacement {name} has selected no cluster or has not reported further yet."
+                ))
+            }
             _ => Placed::Progressing(format!(
                 "ClusterResourcePlacement {name} has not reported yet."
             )),
@@ -385,7 +391,12 @@ fn unfinished(name: &str, stage: &str, first: &Condition) -> Placed {
         "ClusterResourcePlacement {name}: {stage} is {}, {}; see windlass status {name}",
         first.status, first.reason
     );
-    let fails = ["Overridden", "WorkSynchronized", "Applied", "DiffReported"];
+    let fails = [
+        Stage::Overridden.as_str(),
+        Stage::WorkSynchronized.as_str(),
+        Stage::Applied.as_str(),
+        Stage::DiffReported.as_str(),
+    ];
     if status(first) == Status::False && (is_timeout(first) || fails.contains(&stage)) {
         Placed::Failing(message)
     } else {

@@ -20,6 +20,7 @@ use windlass_addons::render::{RenderFault, RenderRequest};
 use windlass_api::ObjectKey;
 use windlass_api::addon::extended::{Details, ExtendedAddon};
 use windlass_api::addon::{Addon, AddonStatus, RenderedEnvelope};
+use windlass_api::registry::reasons;
 use windlass_cluster::clock::Instant;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::selection::renders::identity;
@@ -454,11 +455,11 @@ struct RenderInput {
 fn poll_interval(outcome: &Outcome) -> Option<Duration> {
     match outcome {
         Outcome::Refused(why)
-            if why.reason == envelopes::CONFLICT || RenderFault::is_of_helm(why.reason) =>
+            if why.reason == reasons::ENVELOPE_CONFLICT || RenderFault::is_of_helm(why.reason) =>
         {
             Some(POLL_INTERVAL)
         }
-        Outcome::Waits(why) if why.reason == choice::VERSION_LOOKUP => Some(POLL_INTERVAL),
+        Outcome::Waits(why) if why.reason == reasons::VERSION_LOOKED_FOR => Some(POLL_INTERVAL),
         Outcome::Refused(_) | Outcome::Rendered(Placed::Refused(_) | Placed::Failed(_)) => {
             Some(LATER)
         }

@@ -18,6 +18,7 @@ use windlass_api::addon::extended::{Details, ExtendedAddon};
 use windlass_api::addon::{Addon, AddonStatus, RenderedEnvelope};
 use windlass_api::member::MemberCluster;
 use windlass_api::names::is_hub_namespace;
+use windlass_api::registry::reasons;
 use windlass_api::values;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::selection::rules::ApiFilter;
@@ -102,9 +103,6 @@ pub(super) fn fleet(addon: &ExtendedAddon, members: &[Arc<MemberCluster>]) -> Re
     Fleet::of(addon.options.rules(), &Vec::from_iter(clusters))
 }
 
-/// Reason while other charts are being downloaded.
-pub(super) const QUEUED: &str = "ChartQueued";
-
 impl AddonActor {
     /// The archive of the selected version.
     pub(super) async fn archive(
@@ -124,14 +122,14 @@ impl AddonActor {
             let message = format!(
                 "AddonRepository {name} does not exist, but the hub needs the chart from it"
             );
-            return waits("RepositoryNotFound", message);
+            return waits(reasons::REPOSITORY_NOT_FOUND, message);
         };
         let lookup = source::of(&self.world.addons, &self.writer, &repository).await?;
         let source: Source = match lookup {
             Ok(found) => found.source,
             Err(problem) => {
                 let message = format!("AddonRepository {name}: {}", problem.message());
-                return waits("RepositoryNotReady", message);
+                return waits(reasons::REPOSITORY_NOT_READY, message);
             }
         };
         let limits = archive::Limits::default();
@@ -141,7 +139,7 @@ impl AddonActor {
                 "Waiting to download the chart from AddonRepository {name}: the hub runs at most {FETCHES} \
                  downloads at once per repository, and {ARCHIVES} in total"
             );
-            return waits(QUEUED, message);
+            return waits(reasons::CHART_QUEUED, message);
         };
         let fetched = archive::fetch(&source, &choice.name, &chosen.version, &limits).await;
         slot.fetched(clock::monotonic());
@@ -158,11 +156,11 @@ impl AddonActor {
                      updatePolicy: Automatic or change spec.chart.version",
                     chosen.version.version
                 );
-                let why = Why::new("ChartRepublished", message);
+                let why = Why::new(reasons::CHART_REPUBLISHED, message);
                 return Ok(Err(Outcome::Refused(why)));
             }
             Err(failure) => {
-                let why = Why::new("ChartNotAvailable", failure.to_string());
+                let why = Why::new(reasons::CHART_NOT_AVAILABLE, failure.to_string());
                 return Ok(Err(match failure.fault() {
                     Some(_) => Outcome::Refused(why),
                     None => Outcome::Failed(why, failure.retry_after()),
@@ -241,7 +239,10 @@ pub(super) fn packed(
     } = release.content;
     if release.counts.is_empty() {
         let message = "The chart renders nothing with these values.";
-        return Err(Outcome::Refused(Why::new("NothingRendered", message)));
+        return Err(Outcome::Refused(Why::new(
+            reasons::NOTHING_RENDERED,
+            message,
+        )));
     }
     let rules = Rules {
         refuses: &|object| filter.refuses_enveloped(object),
@@ -284,7 +285,7 @@ pub(super) fn namespace_refusal(addon: &Addon, filter: &ApiFilter) -> Option<Why
         (false, true) => return None,
     };
     Some(Why::new(
-        "NamespaceReserved",
+        reasons::NAMESPACE_RESERVED,
         format!("Namespace {namespace} is reserved, {advice}"),
     ))
 }
@@ -319,6 +320,6 @@ pub(super) fn strays(addon: &Addon, listed: &[RenderedEnvelope]) -> Option<Place
              spec.placement.ref to a ClusterResourcePlacement that selects these namespaces",
             others.join(", ")
         );
-        Placed::Refused(Why::new("OtherNamespaces", message))
+        Placed::Refused(Why::new(reasons::OTHER_NAMESPACES, message))
     })
 }

@@ -16,9 +16,8 @@ use windlass_addons::version::Loose;
 use windlass_api::addon::extended::ExtendedAddon;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository, RepositorySpec};
 use windlass_api::class::{CLASS, DEPENDS_ON};
-use windlass_api::hooks::SKIP_DELETE_HOOKS;
-use windlass_api::marks::ALLOW_RECREATE;
 use windlass_api::member::MemberCluster;
+use windlass_api::registry::keys;
 use windlass_api::values;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, labels, names};
 use windlass_cluster::cache::OnChange;
@@ -40,7 +39,12 @@ pub(crate) const BY_ADDON: &str = "addon";
 /// Index of Addons: an empty text if they have `clusterValues`.
 const WITH_RULES: &str = "rules";
 /// The annotations that an Addon passes on to its placement.
-pub(crate) const COPIED: [&str; 4] = [CLASS, DEPENDS_ON, SKIP_DELETE_HOOKS, ALLOW_RECREATE];
+pub(crate) const COPIED: [&str; 4] = [
+    CLASS,
+    DEPENDS_ON,
+    keys::SKIP_DELETE_HOOKS,
+    keys::ALLOW_RECREATE,
+];
 
 /// Metadata of an object.
 pub(crate) type Meta = PartialObjectMeta<DynamicObject>;

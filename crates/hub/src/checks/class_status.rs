@@ -3,8 +3,9 @@
 use kube::core::{ApiResource, DynamicObject};
 use serde_json::json;
 use windlass_api::class::GateReason;
-use windlass_api::class::status::{StoredClass, VALID};
+use windlass_api::class::status::StoredClass;
 use windlass_api::conditions::Status;
+use windlass_api::registry::condition_types;
 use windlass_api::text;
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_status::conditions::{NewCondition, find, set};
@@ -29,9 +30,10 @@ pub(super) async fn write(world: &World, writer: &Writer, name: &str) -> Result<
             text::shortened(&problem.message, LONGEST),
         ),
     };
-    let is_known = find(&stored.status.conditions, VALID).is_some_and(|it| it.message == message);
+    let is_known = find(&stored.status.conditions, condition_types::VALID)
+        .is_some_and(|it| it.message == message);
     let new = NewCondition {
-        type_: VALID,
+        type_: condition_types::VALID,
         status,
         reason: reason.as_str(),
         message: message.clone(),

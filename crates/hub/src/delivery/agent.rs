@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use kube::ResourceExt;
 use windlass_api::conditions::Status;
+use windlass_api::registry::condition_types;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
 use windlass_api::{ObjectKey, names};
@@ -274,7 +275,7 @@ impl Delivery {
                 .status
                 .as_ref()
                 .and_then(|it| it.conditions.as_deref());
-            let healthy = find(conditions.unwrap_or_default(), "Healthy");
+            let healthy = find(conditions.unwrap_or_default(), condition_types::HEALTHY);
             healthy.is_some_and(|it| status(it) == Status::False)
         });
         let why = match self.members.is_silent(cluster) {

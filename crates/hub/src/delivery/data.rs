@@ -4,8 +4,9 @@ use std::borrow::Cow;
 
 use kube::ResourceExt;
 
+use windlass_api::ObjectKey;
+use windlass_api::registry::{keys, reasons};
 use windlass_api::scoped::Binding;
-use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
 use windlass_render::data::{DataRecord, DataReport, Retained};
 use windlass_status::transitions::Transition;
@@ -32,8 +33,8 @@ impl Delivery {
         match record.text() {
             Some(text) => changed
                 .annotations_mut()
-                .insert(labels::DATA.to_owned(), text),
-            None => changed.annotations_mut().remove(labels::DATA),
+                .insert(keys::DATA.to_owned(), text),
+            None => changed.annotations_mut().remove(keys::DATA),
         };
         let live = self.writer.replace(&changed).await?;
         self.world.bindings.observe(live.clone());
@@ -57,7 +58,7 @@ impl Delivery {
         let transition = Transition {
             cluster: Some(cluster.clone()),
             index: format!("{}/{}", retained.id, retained.since),
-            ..Transition::warning("DataRetained", "Retain", note)
+            ..Transition::warning(reasons::DATA_RETAINED, "Retain", note)
         };
         let observer = &self.world.observer;
         match self.world.placements.get(&parent(binding)) {

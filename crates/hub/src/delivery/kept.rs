@@ -6,6 +6,7 @@ use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::names::member_namespace;
 use windlass_api::placement::RolloutStrategyType;
+use windlass_api::registry::reasons;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_cluster::ApiError;
 use windlass_plan::binding_status::clock::About;
@@ -135,14 +136,14 @@ impl Delivery {
         };
         let (reason, note) = match why {
             Unproven::Selected => (
-                "StillSelected",
+                reasons::STILL_SELECTED,
                 format!(
                     "The binding was deleted, but placement {placement} still selects cluster {cluster}; the placed \
                      resources stay, and the next binding for the cluster takes them over"
                 ),
             ),
             Unproven::NoPlacement => (
-                "NoPlacement",
+                reasons::NO_PLACEMENT,
                 format!(
                     "The binding was deleted, but placement {placement} does not exist, and the hub has no record \
                      that somebody deleted it; the resources placed on cluster {cluster} stay; {orphans}"

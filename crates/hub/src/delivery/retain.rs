@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::ResourceExt;
-use windlass_api::labels::RETAINED_SINCE;
+use windlass_api::registry::keys;
 use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::{ApiError, clock};
@@ -169,14 +169,16 @@ impl Verdicts {
     fn add(&mut self, mut manifest: Arc<Manifest>, verdict: Verdict) {
         let id = manifest.id.clone();
         let is_wanted = matches!(verdict, Verdict::HandOver(_) | Verdict::Hold(Hold::Wanted));
-        if is_wanted && manifest.object["metadata"]["annotations"][RETAINED_SINCE].is_string() {
-            manifest = retain::annotated(&manifest, RETAINED_SINCE, None);
+        if is_wanted && manifest.object["metadata"]["annotations"][keys::RETAINED_SINCE].is_string()
+        {
+            manifest = retain::annotated(&manifest, keys::RETAINED_SINCE, None);
         }
         let (why, retry) = match verdict {
             Verdict::Delete(permit) => return self.permits.push(permit),
             // The Work is the record of the time.
             Verdict::Retain { since, until } => {
-                let marked = retain::annotated(&manifest, RETAINED_SINCE, Some(&since.to_string()));
+                let marked =
+                    retain::annotated(&manifest, keys::RETAINED_SINCE, Some(&since.to_string()));
                 return self.add(marked, Verdict::Hold(Hold::Retained { since, until }));
             }
             Verdict::HandOver(heir) => {

@@ -10,6 +10,7 @@ use k8s_openapi::api::core::v1::Namespace;
 use kube::ResourceExt;
 use windlass_api::conditions::Status;
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::{labels, text};
 use windlass_cluster::lease::lead::Seat;
 use windlass_cluster::{ApiError, Writer, clock, testing};
@@ -21,9 +22,9 @@ use super::status::conditions_of;
 use super::{Connection, Members};
 
 /// Condition of a cluster that another hub manages or managed, or that is the hub's own: whether this hub manages it.
-pub const CLAIMED: &str = "Claimed";
+pub const CLAIMED: &str = condition_types::CLAIMED;
 /// Condition of a cluster that is leaving: whether the placed objects still exist, without an owner.
-pub const RELEASED: &str = "Released";
+pub const RELEASED: &str = condition_types::RELEASED;
 /// Time between two attempts to read this hub's identity.
 const RETRY: Duration = Duration::from_secs(1);
 
@@ -188,7 +189,7 @@ fn with_claim(
         None if unclaimed_reason(cluster).is_none() => return next,
         None => (
             Status::True,
-            "ManagedByThisHub",
+            reasons::MANAGED_BY_THIS_HUB,
             "This hub manages the cluster".to_owned(),
         ),
     };
@@ -215,7 +216,7 @@ fn with_kept(
     );
     let (status, reason, message) = match (kept.number, kept.broken.as_slice()) {
         (0, []) => return next,
-        (_, []) => (Status::True, "ObjectsKept", remain),
+        (_, []) => (Status::True, reasons::OBJECTS_KEPT, remain),
         (_, broken) => {
             let message = format!(
                 "{remain}; {} {} not kept as promised: {}",
@@ -223,7 +224,7 @@ fn with_kept(
                 text::agree(broken.len(), "was", "were"),
                 text::some_of(broken, 20)
             );
-            (Status::False, "ObjectsNotKept", message)
+            (Status::False, reasons::OBJECTS_NOT_KEPT, message)
         }
     };
     let condition = NewCondition {

@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use kube::ResourceExt;
 use windlass_api::member::MemberCluster;
+use windlass_api::registry::{condition_types, reasons};
 use windlass_cluster::clock::{self};
 use windlass_member::lifetime::Lifetime;
 use windlass_status::conditions::find;
 
 use super::probe::Standing;
-use super::status::{Collection, Credentials, Facts, PROVIDER_ACCEPTED, Source, conditions_of};
+use super::status::{Collection, Credentials, Facts, Source, conditions_of};
 use super::{Connection, Members, pull};
 
 /// With up to this many clusters, each heartbeat is written every 60 s; with more, less often.
@@ -30,9 +31,9 @@ impl Connection {
         };
         let state = self.state.lock();
         // After a restart, the stored condition stays until a probe contradicts it.
-        let stored = find(conditions_of(cluster), "CredentialsValid");
-        let is_inherited =
-            state.answered.is_none() && stored.is_some_and(|it| it.reason == PROVIDER_ACCEPTED);
+        let stored = find(conditions_of(cluster), condition_types::CREDENTIALS_VALID);
+        let is_inherited = state.answered.is_none()
+            && stored.is_some_and(|it| it.reason == reasons::PROVIDER_TOKEN_ACCEPTED);
         match state.credentials == Standing::Accepted || is_inherited {
             true => Source::Provider(tokens.provider()),
             false => Source::UntestedProvider(tokens.provider()),

@@ -20,19 +20,16 @@ use windlass_api::conditions::Status;
 use windlass_api::health::{is_declared_lost, is_locked_out, unhealthy};
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
 use windlass_api::moves::{FAILOVER_ALLOWED, LOST};
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::{Condition, ObjectKey};
 use windlass_cluster::{ApiError, clock};
-use windlass_plan::brake::LOCKED_OUT;
 use windlass_plan::cluster::is_push;
 use windlass_status::conditions::{find, remove, status};
 
 use super::Members;
-use super::pull::status::UNREACHABLE;
 use super::status::{condition_setter, conditions_of};
 use crate::failovers::{INTERVAL, Turn};
 
-/// Reason of a permission that the cluster has got in its turn.
-const ALLOWED: &str = "FailoverAllowed";
 /// A push cluster that has answered within this many seconds is not probed ahead of time.
 const RECENT_SECONDS: i64 = 5;
 
@@ -118,7 +115,8 @@ impl Members {
         };
         let condition = find(conditions_of(cluster), FAILOVER_ALLOWED);
         // A cluster that waited under an earlier process must not keep that reason forever.
-        if condition.is_some_and(|condition| condition.reason != ALLOWED) {
+        if condition.is_some_and(|condition| condition.reason != condition_types::FAILOVER_ALLOWED)
+        {
             failovers.request(name);
         }
         let earliest = since.max(failed.since);
@@ -157,7 +155,7 @@ impl Members {
     /// Whether this process has found the cluster unhealthy. After a restart, the stored status may be outdated until
     /// the next heartbeat or the end of the threshold.
     fn has_seen_failure(&self, cluster: &MemberCluster) -> bool {
-        let healthy = find(conditions_of(cluster), "Healthy");
+        let healthy = find(conditions_of(cluster), condition_types::HEALTHY);
         let name = cluster.name_any();
         let is_reported = match self.connections.get(&name) {
             // The stored status says what it has until its Nodes are listed.
@@ -165,7 +163,10 @@ impl Members {
                 unreachable_since(cluster).is_none() && connection.collector.usage().is_some()
             }
             None => {
-                !is_push(cluster) && healthy.is_some_and(|healthy| healthy.reason != UNREACHABLE)
+                !is_push(cluster)
+                    && healthy.is_some_and(|healthy| {
+                        healthy.reason != reasons::MEMBER_CLUSTER_UNREACHABLE
+                    })
             }
         };
         is_reported && self.last_contact(&name).is_some() || self.is_silent_one(cluster)
@@ -175,7 +176,7 @@ impl Members {
 /// Whether a condition is a permission that plans accept, and that the cluster has got in its turn.
 fn is_valid(condition: &Condition, earliest: Timestamp) -> bool {
     status(condition) == Status::True
-        && condition.reason == ALLOWED
+        && condition.reason == condition_types::FAILOVER_ALLOWED
         && condition.last_transition_time.0.as_second() >= earliest.as_second()
 }
 
@@ -222,28 +223,28 @@ fn wording(verdict: Verdict, cluster: &str) -> Option<(Status, &'static str, Str
         Verdict::Absent | Verdict::Unchanged => return None,
         Verdict::Lost => (
             Status::True,
-            "DeclaredLost",
+            reasons::DECLARED_LOST,
             format!("The cluster has the annotation {LOST}, so its placements fail over at once"),
         ),
         Verdict::Allowed(_) => (
             Status::True,
-            ALLOWED,
+            condition_types::FAILOVER_ALLOWED,
             "Each placement fails over when this condition is as old as failover.after in its class".to_owned(),
         ),
         Verdict::LockedOut => waits(
-            LOCKED_OUT,
+            reasons::CREDENTIALS_INVALID,
             "The credentials are invalid, so the cluster may be working; see the condition CredentialsValid",
         ),
         Verdict::Braked => waits(
-            "FleetUnhealthy",
+            reasons::FLEET_UNHEALTHY,
             "Most clusters are unhealthy, so the hub moves nothing; check the hub's network",
         ),
         Verdict::Unconfirmed => waits(
-            "HealthNotConfirmed",
+            reasons::HEALTH_NOT_CONFIRMED,
             "The hub has restarted, and waits to see whether the cluster is still unhealthy",
         ),
         Verdict::Limited => waits(
-            "RateLimited",
+            reasons::RATE_LIMITED,
             &format!(
                 "The cluster waits for its turn: the hub allows one failover every {} s",
                 INTERVAL.as_secs()
@@ -268,9 +269,21 @@ mod tests {
             (Verdict::Unchanged, false, None),
             (Verdict::Limited, true, Some(("RateLimited", 2, false))),
             (Verdict::Limited, false, Some(("RateLimited", 2, false))),
-            (Verdict::Allowed(at(4)), true, Some((ALLOWED, 4, false))),
-            (Verdict::Allowed(at(5)), true, Some((ALLOWED, 5, true))),
-            (Verdict::Unchanged, false, Some((ALLOWED, 5, true))),
+            (
+                Verdict::Allowed(at(4)),
+                true,
+                Some((condition_types::FAILOVER_ALLOWED, 4, false)),
+            ),
+            (
+                Verdict::Allowed(at(5)),
+                true,
+                Some((condition_types::FAILOVER_ALLOWED, 5, true)),
+            ),
+            (
+                Verdict::Unchanged,
+                false,
+                Some((condition_types::FAILOVER_ALLOWED, 5, true)),
+            ),
             (Verdict::Braked, true, Some(("FleetUnhealthy", 7, false))),
             (Verdict::Lost, true, Some(("DeclaredLost", 8, false))),
             (Verdict::Absent, true, None),

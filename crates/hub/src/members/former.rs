@@ -11,6 +11,7 @@ use kube::ResourceExt;
 use serde::{Deserialize, Serialize};
 use windlass_api::collections::CollectMap;
 use windlass_api::member::{Identity, MemberCluster, Taint};
+use windlass_api::registry::keys;
 use windlass_api::{finalizers, labels, names, values};
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::cluster::is_push;
@@ -98,7 +99,7 @@ impl Former {
         for (key, text) in &self.values {
             let entry = cluster
                 .annotations_mut()
-                .entry(format!("{}{key}", values::PREFIX));
+                .entry(format!("{}{key}", keys::VALUE_PREFIX));
             entry.or_insert_with(|| text.clone());
         }
         let given = cluster.spec.taints.clone().unwrap_or_default();

@@ -6,6 +6,7 @@
 use kube::ResourceExt;
 use windlass_api::member::MemberCluster;
 use windlass_api::names;
+use windlass_api::registry::reasons;
 use windlass_cluster::ApiError;
 
 use super::Members;
@@ -52,9 +53,11 @@ impl Members {
             names::HUB_NAMESPACE,
             names::credentials_secret(&name)
         );
-        self.world
-            .observer
-            .cluster_left_behind(cluster, "MemberClusterKindDeleted", &note);
+        self.world.observer.cluster_left_behind(
+            cluster,
+            reasons::MEMBER_CLUSTER_KIND_DELETED,
+            &note,
+        );
         Ok(Next::Event)
     }
 }

@@ -30,6 +30,7 @@ use kube::ResourceExt;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, labels, names, text};
 use windlass_cluster::{ApiError, clock};
@@ -49,9 +50,7 @@ use crate::caches::BY_CLUSTER;
 use crate::worker::Next;
 
 /// Condition of a cluster that changes its mode. The message reports what the change waits for.
-pub const MIGRATING: &str = "Migrating";
-/// Reason of [`MIGRATING`] after the change, if something of the old mode is left on the cluster.
-const LEFT_BEHIND: &str = "MemberClusterLeftBehind";
+pub const MIGRATING: &str = condition_types::MIGRATING;
 /// How often a cluster that changes its mode is reconciled.
 const PERIOD: Duration = Duration::from_secs(1);
 /// Maximum number of placements in a message.
@@ -350,16 +349,18 @@ impl Members {
                 NewCondition {
                     type_: MIGRATING,
                     status: Status::False,
-                    reason: LEFT_BEHIND,
+                    reason: reasons::MEMBER_CLUSTER_LEFT_BEHIND,
                     message: message.to_owned(),
                     observed_generation: live.metadata.generation,
                 },
                 clock::now(),
             );
             live = self.put_status(&live, status).await?;
-            self.world
-                .observer
-                .cluster_left_behind(&live, LEFT_BEHIND, message);
+            self.world.observer.cluster_left_behind(
+                &live,
+                reasons::MEMBER_CLUSTER_LEFT_BEHIND,
+                message,
+            );
         }
         let marks = [labels::MIGRATE_TO, labels::RIGHTS_ASKED_BACK];
         let marked = |mark: &&str| live.annotations().contains_key(*mark);
@@ -404,8 +405,8 @@ impl Members {
     ) -> Result<Next, ApiError> {
         let mut status = cluster.status.clone().unwrap_or_default();
         let to = match self.changes_to(cluster) {
-            Some(Mode::Push) => "ToPush",
-            _ => "ToPull",
+            Some(Mode::Push) => reasons::TO_PUSH,
+            _ => reasons::TO_PULL,
         };
         let new = NewCondition {
             type_: MIGRATING,

@@ -23,15 +23,12 @@ use windlass_api::profile::{
     AccessCluster, AccessProvider, CLUSTER_MANAGER, CLUSTER_MANAGER_LABEL, CONTROL_PLANE_HEALTHY,
     ClusterManager, ClusterProfile, ClusterProfileSpec, ClusterProfileStatus, ClusterVersion,
 };
+use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_cluster::providers::ENV_EXTENSION;
 use windlass_status::conditions::{NewCondition, find, is_true, set, status};
 
 use super::status::{CA_DATA, COLLECTED, ENTRYPOINT, VERSION, agent_of, conditions_of};
 
-/// The extension that marks the access provider which the hub has added for a credential provider.
-const PUBLISHED: &str = "windlass.dev/published";
-/// The annotation that tells the hub's properties from those of other controllers.
-const OWN_PROPERTIES: &str = "windlass.dev/published-properties";
 /// The CRD's limits for a property.
 const LONGEST_NAME: usize = 253;
 const LONGEST_VALUE: usize = 1024;
@@ -39,7 +36,8 @@ const LONGEST_VALUE: usize = 1024;
 /// Whether a cluster should have a profile: it has joined, and is not leaving.
 #[must_use]
 pub fn is_wanted(cluster: &MemberCluster) -> bool {
-    cluster.metadata.deletion_timestamp.is_none() && is_true(conditions_of(cluster), "Joined")
+    cluster.metadata.deletion_timestamp.is_none()
+        && is_true(conditions_of(cluster), condition_types::JOINED)
 }
 
 /// Whether a profile belongs to a fleet, and not to another manager.
@@ -118,9 +116,9 @@ pub(super) fn desired_status_with(
         observed_generation: live.metadata.generation,
     };
     set(next.conditions.get_or_insert_default(), new, now);
-    if let Some(joined) = find(conditions_of(cluster), "Joined") {
+    if let Some(joined) = find(conditions_of(cluster), condition_types::JOINED) {
         let new = NewCondition {
-            type_: "Joined",
+            type_: condition_types::JOINED,
             status: status(joined),
             reason: &joined.reason,
             message: joined.message.clone(),
@@ -183,7 +181,7 @@ fn listed_properties(profile: &ClusterProfile) -> &[Value] {
 }
 
 fn is_own_property(profile: &ClusterProfile, name: &Value) -> bool {
-    let names = profile.annotations().get(OWN_PROPERTIES);
+    let names = profile.annotations().get(keys::PUBLISHED_PROPERTIES);
     names.is_some_and(|names| names.split(',').any(|own| name == own))
 }
 
@@ -197,10 +195,10 @@ fn note_properties(cluster: &MemberCluster, next: &mut ClusterProfile) {
     names.extend(listed.chain(publishable(cluster).map(|(name, _)| name.as_str())));
     let names = Vec::from_iter(names).join(",");
     match names.is_empty() {
-        true => next.annotations_mut().remove(OWN_PROPERTIES),
+        true => next.annotations_mut().remove(keys::PUBLISHED_PROPERTIES),
         false => next
             .annotations_mut()
-            .insert(OWN_PROPERTIES.to_owned(), names),
+            .insert(keys::PUBLISHED_PROPERTIES.to_owned(), names),
     };
     next.metadata.annotations.take_if(|all| all.is_empty());
 }
@@ -249,7 +247,7 @@ fn access(route: Option<&Route>, next: &mut ClusterProfileStatus) {
     let mut copy = own.clone();
     let provider = route.and_then(|it| it.provider.as_ref());
     let provider = provider.filter(|name| *name != CLUSTER_MANAGER);
-    let mark = json!({ "name": PUBLISHED, "extension": {} });
+    let mark = json!({ "name": keys::PUBLISHED, "extension": {} });
     let is_copy = |entry: &AccessProvider| {
         let extensions = entry
             .cluster
@@ -285,35 +283,39 @@ fn health(cluster: &MemberCluster, silent: bool) -> (Status, &'static str, &'sta
     let Some(agent) = agent_of(cluster) else {
         return (
             Status::Unknown,
-            "MemberAgentReportedNoStatus",
+            reasons::MEMBER_AGENT_REPORTED_NO_STATUS,
             "The cluster has not reported its status yet",
         );
     };
-    let reported = find(agent.conditions.as_deref().unwrap_or_default(), "Healthy").map(status);
+    let reported = find(
+        agent.conditions.as_deref().unwrap_or_default(),
+        condition_types::HEALTHY,
+    )
+    .map(status);
     match reported {
         None => (
             Status::Unknown,
-            "MemberAgentReportedNoHealthInfo",
+            reasons::MEMBER_AGENT_REPORTED_NO_HEALTH_INFO,
             "The cluster has reported its status but not its health",
         ),
         Some(_) if silent => (
             Status::False,
-            "MemberAgentHeartbeatLost",
+            reasons::MEMBER_AGENT_HEARTBEAT_LOST,
             "The cluster no longer sends heartbeats",
         ),
         Some(Status::Unknown) => (
             Status::Unknown,
-            "MemberAgentReportedNoHealthInfo",
+            reasons::MEMBER_AGENT_REPORTED_NO_HEALTH_INFO,
             "The cluster reports that its health is unknown",
         ),
         Some(Status::False) => (
             Status::False,
-            "MemberClusterAPIServerUnhealthy",
+            reasons::MEMBER_CLUSTER_API_SERVER_UNHEALTHY,
             "The cluster's API server is not healthy",
         ),
         Some(Status::True) => (
             Status::True,
-            "MemberClusterAPIServerHealthy",
+            reasons::MEMBER_CLUSTER_API_SERVER_HEALTHY,
             "The cluster's API server is healthy",
         ),
     }

@@ -7,6 +7,7 @@ use k8s_openapi::ByteString;
 use kube::config::Kubeconfig;
 use windlass_api::conditions::Status;
 use windlass_api::member::{AgentStatus, Leaving, MemberCluster, MemberClusterStatus};
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::{Condition, Time};
 use windlass_member::properties::usage::{self, Usage};
 pub use windlass_member::properties::{CA_DATA, COLLECTED, ENTRYPOINT, NODE_COUNT, VERSION};
@@ -17,10 +18,10 @@ use windlass_status::conditions::{NewCondition, find, set};
 /// How long a hub can be off, or how old its backup can be, and still reach its members.
 const MONTH: SignedDuration = SignedDuration::from_hours(30 * 24);
 /// Condition of a cluster that is leaving, and its reason.
-const NOT_READY: (&str, &str) = ("ReadyToJoin", "MemberClusterNotReadyToJoin");
-
-/// Reason of `CredentialsValid` once a cluster has accepted a provider's token.
-pub(super) const PROVIDER_ACCEPTED: &str = "ProviderTokenAccepted";
+const NOT_READY: (&str, &str) = (
+    condition_types::READY_TO_JOIN,
+    reasons::MEMBER_CLUSTER_NOT_READY_TO_JOIN,
+);
 
 /// Where the hub's credentials for a cluster come from.
 #[derive(Clone, Copy)]
@@ -194,16 +195,16 @@ fn cluster_conditions(
     now: Timestamp,
 ) {
     let list = next.conditions.get_or_insert_default();
-    let was_reached = find(list, "Joined").is_some();
+    let was_reached = find(list, condition_types::JOINED).is_some();
     let mut put = condition_setter(list, generation, now);
     put(
-        "ReadyToJoin",
+        condition_types::READY_TO_JOIN,
         Status::True,
-        "MemberClusterReadyToJoin",
+        reasons::MEMBER_CLUSTER_READY_TO_JOIN,
         "The hub is ready for the cluster",
     );
     let (status, reason, message) = validity(&facts.credentials, source, now);
-    put("CredentialsValid", status, reason, &message);
+    put(condition_types::CREDENTIALS_VALID, status, reason, &message);
     let collection = match &facts.collection {
         Collection::Pending => None,
         Collection::Done => Some(collected(None)),
@@ -215,30 +216,30 @@ fn cluster_conditions(
     match facts.healthy {
         Some(true) => {
             put(
-                "Joined",
+                condition_types::JOINED,
                 Status::True,
-                "MemberClusterJoined",
+                reasons::MEMBER_CLUSTER_JOINED,
                 "The cluster has joined",
             );
             put(
-                "Healthy",
+                condition_types::HEALTHY,
                 Status::True,
-                "MemberClusterHealthy",
+                reasons::MEMBER_CLUSTER_HEALTHY,
                 "The cluster answers",
             );
         }
         Some(false) => {
             put(
-                "Healthy",
+                condition_types::HEALTHY,
                 Status::False,
-                "MemberClusterUnreachable",
+                reasons::MEMBER_CLUSTER_UNREACHABLE,
                 &facts.problem,
             );
             if !was_reached {
                 put(
-                    "Joined",
+                    condition_types::JOINED,
                     Status::Unknown,
-                    "MemberClusterJoinStateUnknown",
+                    reasons::MEMBER_CLUSTER_JOIN_STATE_UNKNOWN,
                     &format!("The cluster has not been reached yet: {}", facts.problem),
                 );
             }
@@ -255,16 +256,16 @@ fn validity(
 ) -> (Status, &'static str, String) {
     let expiry = match (credentials, source) {
         (Credentials::Invalid(why), _) => {
-            return (Status::False, "CredentialsInvalid", why.clone());
+            return (Status::False, reasons::CREDENTIALS_INVALID, why.clone());
         }
         (_, Source::Provider(name)) => {
             let message = format!("The cluster accepts the tokens of credential provider {name}");
-            return (Status::True, PROVIDER_ACCEPTED, message);
+            return (Status::True, reasons::PROVIDER_TOKEN_ACCEPTED, message);
         }
         (_, Source::UntestedProvider(name)) => {
             let message =
                 format!("The cluster has not yet seen a token of credential provider {name}");
-            return (Status::Unknown, "ProviderTokenUntested", message);
+            return (Status::Unknown, reasons::PROVIDER_TOKEN_UNTESTED, message);
         }
         (_, Source::UnlimitedToken) => "the token never expires".to_owned(),
         (Credentials::Valid(None), _) => "their expiry date is unknown".to_owned(),
@@ -273,7 +274,7 @@ fn validity(
         }
     };
     let message = format!("The cluster accepts the credentials; {expiry}");
-    (Status::True, "CredentialsValid", message)
+    (Status::True, condition_types::CREDENTIALS_VALID, message)
 }
 
 /// A warning for a token that expires within a month. The hub renews it in time, but only while it runs.
@@ -332,23 +333,23 @@ fn agent_conditions(
     match facts.healthy {
         Some(true) => {
             put(
-                "Joined",
+                condition_types::JOINED,
                 Status::True,
-                "InternalMemberClusterJoined",
+                reasons::INTERNAL_MEMBER_CLUSTER_JOINED,
                 "The cluster has joined",
             );
             put(
-                "Healthy",
+                condition_types::HEALTHY,
                 Status::True,
-                "InternalMemberClusterHealthy",
+                reasons::INTERNAL_MEMBER_CLUSTER_HEALTHY,
                 "The cluster answers",
             );
         }
         Some(false) => {
             put(
-                "Healthy",
+                condition_types::HEALTHY,
                 Status::False,
-                "InternalMemberClusterUnhealthy",
+                reasons::INTERNAL_MEMBER_CLUSTER_UNHEALTHY,
                 &facts.problem,
             );
         }
@@ -398,7 +399,7 @@ pub fn leaving(
 ) -> Option<MemberClusterStatus> {
     let previous = cluster.status.clone().unwrap_or_default();
     let mut next = previous.clone();
-    for (type_, reason) in [NOT_READY, ("Joined", how.as_str())] {
+    for (type_, reason) in [NOT_READY, (condition_types::JOINED, how.as_str())] {
         let list = next.conditions.get_or_insert_default();
         let mut put = condition_setter(list, cluster.metadata.generation, now);
         put(type_, Status::False, reason, message);
@@ -415,7 +416,7 @@ pub fn leaving_waits(
 ) -> Option<MemberClusterStatus> {
     let mut next = leaving(cluster, Leaving::Left, message, now)?;
     if is_leaving(cluster) == Some(Leaving::LeftBehind) {
-        let previous = find(conditions_of(cluster), "Joined");
+        let previous = find(conditions_of(cluster), condition_types::JOINED);
         for condition in next.conditions.iter_mut().flatten() {
             if let Some(previous) = previous.filter(|previous| previous.type_ == condition.type_) {
                 condition.clone_from(previous);
@@ -428,7 +429,7 @@ pub fn leaving_waits(
 /// How a cluster leaves, according to its status.
 #[must_use]
 pub fn is_leaving(cluster: &MemberCluster) -> Option<Leaving> {
-    Leaving::of(&find(conditions_of(cluster), "Joined")?.reason)
+    Leaving::of(&find(conditions_of(cluster), condition_types::JOINED)?.reason)
 }
 
 #[cfg(test)]

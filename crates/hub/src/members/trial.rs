@@ -7,8 +7,8 @@ use k8s_openapi::api::authorization::v1::{ResourceAttributes, SelfSubjectAccessR
 use k8s_openapi::api::core::v1::Secret;
 use kube::ResourceExt;
 use windlass_api::PLACEMENT_GROUP;
+use windlass_api::registry::keys;
 use windlass_cluster::{ApiError, Writer};
-use windlass_member::credentials::{TEST_FAILURE, TEST_REQUESTED};
 use windlass_member::object::FIELD_MANAGER;
 
 use super::{Connection, Members};
@@ -17,7 +17,7 @@ impl Members {
     /// The Secret of a cluster, if `join` waits for a test. Call this before connecting.
     pub(super) fn test_request(&self, name: &str) -> Option<Arc<Secret>> {
         let secret = self.secret_of(name);
-        secret.filter(|it| it.annotations().contains_key(TEST_REQUESTED))
+        secret.filter(|it| it.annotations().contains_key(keys::TEST_REQUESTED))
     }
 
     /// Tells `join` the result of the probe that followed its request. The write fails if the Secret has changed since.
@@ -34,8 +34,8 @@ impl Members {
         };
         let mut answered = request.clone();
         let annotations = answered.annotations_mut();
-        annotations.remove(TEST_REQUESTED);
-        annotations.insert(TEST_FAILURE.to_owned(), failure.unwrap_or_default());
+        annotations.remove(keys::TEST_REQUESTED);
+        annotations.insert(keys::TEST_FAILURE.to_owned(), failure.unwrap_or_default());
         self.world
             .secrets
             .observe(self.writer.replace(&answered).await?);

@@ -6,6 +6,7 @@ use std::time::Duration;
 use prometheus::{
     Histogram, HistogramOpts, HistogramVec, IntCounter, IntCounterVec, Opts, Registry,
 };
+use windlass_api::registry::reasons;
 use windlass_api::scoped::Scope;
 
 static ACTORS: LazyLock<Result<Actors, prometheus::Error>> = LazyLock::new(Actors::new);
@@ -86,13 +87,13 @@ impl Actors {
             actors.skipped.with_label_values(&[kind.as_str()]);
         }
         for reason in [
-            "UnknownVersion",
-            "OtherPlacement",
-            "StillSelected",
-            "NoPlacement",
-            "PlacementMissing",
-            "PlacementKindDeleted",
-            "AddonMissing",
+            reasons::UNKNOWN_VERSION,
+            reasons::OTHER_PLACEMENT,
+            reasons::STILL_SELECTED,
+            reasons::NO_PLACEMENT,
+            reasons::PLACEMENT_MISSING,
+            reasons::PLACEMENT_KIND_DELETED,
+            reasons::ADDON_MISSING,
         ] {
             actors.kept.with_label_values(&[reason]);
         }

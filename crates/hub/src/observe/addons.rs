@@ -9,6 +9,7 @@ use prometheus::core::{Collector, Desc};
 use prometheus::proto::MetricFamily;
 use prometheus::{IntGaugeVec, Registry};
 use windlass_api::addon::{Addon, AddonRepository};
+use windlass_api::registry::condition_types;
 use windlass_api::{Condition, Time};
 use windlass_cluster::Change;
 use windlass_status::conditions::is_true;
@@ -56,8 +57,8 @@ impl AddonObserver {
         let status = new.status.clone().unwrap_or_default();
         let conditions = status.conditions.as_deref().unwrap_or_default();
         let facts = Repository {
-            is_ready: is_true(conditions, "Ready"),
-            is_synced: is_true(conditions, "Synced"),
+            is_ready: is_true(conditions, condition_types::READY),
+            is_synced: is_true(conditions, condition_types::SYNCED),
             failures: status.consecutive_fetch_failures.unwrap_or(0).into(),
             charts: status.chart_count.map(i64::from),
             last: status.last_successful_sync_time.as_ref().map(seconds),
@@ -73,7 +74,7 @@ impl AddonObserver {
         match change.new.as_deref() {
             None => drop(known.addons.remove(&name)),
             Some(new) => {
-                let is_ready = is_true(conditions_of(new), "Ready");
+                let is_ready = is_true(conditions_of(new), condition_types::READY);
                 let placement = new.status.as_ref().and_then(|it| it.placement.clone());
                 known.addons.insert(name, (is_ready, placement));
             }

@@ -10,6 +10,7 @@ use windlass_aggregator::summary::Summary;
 use windlass_api::ObjectKey;
 use windlass_api::cause::{Cause, WORKLOAD_FAILING};
 use windlass_api::placement::PlacementStatus;
+use windlass_api::registry::reasons;
 use windlass_api::scoped::Placement;
 use windlass_status::conditions::find;
 use windlass_status::digest::Digest;
@@ -69,7 +70,7 @@ impl Blocked {
         let note = summary.to_string();
         Some(Transition {
             is_warning: true,
-            reason: "RolloutBlocked".to_owned(),
+            reason: reasons::ROLLOUT_BLOCKED.to_owned(),
             action: "RollOut",
             // Key the event by its message, so that a different problem does not count as a repetition.
             index: Digest::of_bytes(summary.blocked()?.as_bytes()).to_string(),

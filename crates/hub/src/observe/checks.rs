@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use prometheus::{Histogram, HistogramOpts, IntCounter, IntCounterVec, Opts, Registry};
 use windlass_api::class::{CheckPhase, MetricCheckStatus, Outcome};
+use windlass_api::registry::reasons;
 use windlass_api::scoped::{MetricCheck, UpdateRun};
 use windlass_status::transitions::Transition;
 
@@ -107,12 +108,12 @@ impl Observer {
                 let note = format!("Check {name} of stage {stage} failed{dry}: {message}");
                 Transition {
                     cluster: status.measurements.last().and_then(|it| it.cluster.clone()),
-                    ..Transition::warning("CheckFailed", "Measure", note)
+                    ..Transition::warning(reasons::CHECK_FAILED, "Measure", note)
                 }
             }
             CheckPhase::Skipped => {
                 let note = format!("Check {name} of stage {stage} was {message}");
-                Transition::normal("CheckSkipped", "Skip", note)
+                Transition::normal(reasons::CHECK_SKIPPED, "Skip", note)
             }
             _ => return,
         };

@@ -33,6 +33,7 @@ use windlass_api::addon::{Addon, AddonRepository, AddonStatus, RepositoryStatus}
 use windlass_api::eviction::ClusterResourcePlacementEviction;
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
 use windlass_api::placement::PlacementStatus;
+use windlass_api::registry::{keys, reasons};
 use windlass_api::run::UpdateRunStatus;
 use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
 use windlass_api::{Condition, ObjectKey};
@@ -63,7 +64,7 @@ use self::traces::Traces;
 use crate::queues::Queues;
 
 /// The reporting controller in the hub's events.
-pub const REPORTER: &str = "windlass.dev/hub";
+pub const REPORTER: &str = keys::HUB_REPORTER;
 
 /// Records changes and reports them. Clones share their state.
 #[derive(Clone)]
@@ -324,7 +325,7 @@ impl Observer {
         }
         let transition = Transition {
             is_warning: false,
-            reason: "ClaimDeleted".to_owned(),
+            reason: reasons::CLAIM_DELETED.to_owned(),
             action: "Delete",
             note: format!("Deleted {id} on cluster {cluster}: {cause}"),
             cluster: Some(cluster.clone()),
@@ -340,7 +341,7 @@ impl Observer {
     pub fn override_idle<K: Resource<DynamicType = ()>>(&self, about: &K, note: String) {
         let transition = Transition {
             index: about.meta().generation.unwrap_or_default().to_string(),
-            ..Transition::warning("OverrideWithoutEffect", "Override", note)
+            ..Transition::warning(reasons::OVERRIDE_WITHOUT_EFFECT, "Override", note)
         };
         self.record_event(about, transition);
     }
@@ -358,7 +359,7 @@ impl Observer {
     /// Reports that a member cluster has left the fleet.
     pub fn cluster_left(&self, cluster: &MemberCluster) {
         let note = "The cluster has left the fleet".to_owned();
-        let transition = Transition::normal("MemberClusterGone", "Leave", note);
+        let transition = Transition::normal(reasons::MEMBER_CLUSTER_GONE, "Leave", note);
         self.record_event(cluster, transition);
     }
 

@@ -2,6 +2,7 @@
 
 use prometheus::{IntCounterVec, Opts, Registry};
 use windlass_api::class::PlacementClass;
+use windlass_api::registry::reasons;
 use windlass_status::transitions::Transition;
 
 use super::Observer;
@@ -85,8 +86,8 @@ impl Observer {
         let name = class.metadata.name.as_deref().unwrap_or_default();
         self.notifications.count(name, receiver, fate);
         let reason = match fate {
-            Fate::Dropped => "NotificationDropped",
-            _ => "NotificationFailed",
+            Fate::Dropped => reasons::NOTIFICATION_DROPPED,
+            _ => reasons::NOTIFICATION_FAILED,
         };
         let transition = Transition {
             index: receiver.to_owned(),

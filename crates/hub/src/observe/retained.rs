@@ -133,6 +133,7 @@ mod tests {
     use prometheus::TextEncoder;
     use serde_json::json;
     use windlass_api::labels;
+    use windlass_api::registry::keys;
 
     use super::*;
 
@@ -145,7 +146,7 @@ mod tests {
         binding.spec.target_cluster = cluster.to_owned();
         let parent = (labels::PARENT_PLACEMENT.to_owned(), placement.to_owned());
         binding.metadata.labels = Some([parent].into());
-        binding.metadata.annotations = Some([(labels::DATA.to_owned(), record.to_string())].into());
+        binding.metadata.annotations = Some([(keys::DATA.to_owned(), record.to_string())].into());
         (ObjectKey::of(&binding), binding)
     }
 

@@ -10,6 +10,7 @@ use prometheus::core::{Collector, Desc};
 use prometheus::proto::MetricFamily;
 use prometheus::{Histogram, HistogramOpts, IntGaugeVec, Registry};
 use windlass_api::conditions::{RunCondition, RunReason, Status};
+use windlass_api::registry::condition_types;
 use windlass_api::run::{ClusterStatus, TaskStatus, UpdateRunStatus};
 use windlass_api::scoped::UpdateRun;
 use windlass_api::{Condition, ObjectKey, Time};
@@ -143,7 +144,7 @@ fn asked_at(reported: &UpdateRunStatus) -> Option<jiff::Timestamp> {
 /// Whether a user or a revert has ended a run, and its rollback has not failed.
 fn is_aborted(reported: &UpdateRunStatus) -> bool {
     let back = find(&reported.conditions, RunCondition::RolledBack);
-    windlass_status::runs::note(reported, windlass_api::decisions::ABORTED).is_some()
+    windlass_status::runs::note(reported, condition_types::ABORTED).is_some()
         && back.is_none_or(|it| it.reason != RunReason::UpdateRunRollbackFailed.as_str())
 }
 

@@ -20,6 +20,7 @@ use windlass_api::addon::Addon;
 use windlass_api::conditions::{Stage, placement_deleting};
 use windlass_api::extension::Extended;
 use windlass_api::placement::PlacementStatus;
+use windlass_api::registry::reasons;
 use windlass_api::scoped::{Binding, Placement, PolicySnapshot, Scope};
 use windlass_api::{ObjectKey, finalizers, labels, names, text};
 use windlass_cluster::{ApiError, clock};
@@ -302,7 +303,7 @@ fn left_by_kind(placement: &Placement, clusters: usize) -> Transition {
          recreate the placement",
         crd_of::<Placement>(&Scope::of(placement))
     );
-    Transition::warning("PlacementKindDeleted", "Keep", note)
+    Transition::warning(reasons::PLACEMENT_KIND_DELETED, "Keep", note)
 }
 
 /// The event that a placement is deleted because its Addon is missing.
@@ -313,7 +314,7 @@ fn left_by_addon(addon: &str, clusters: usize) -> Transition {
          deleted the Addon. The placed resources stay on {clusters}. To manage them again, recreate the \
          Addon. To delete them and their data: windlass orphans"
     );
-    Transition::warning("AddonMissing", "Keep", note)
+    Transition::warning(reasons::ADDON_MISSING, "Keep", note)
 }
 
 /// Whether the status already reports that protection holds the deletion.

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
+use windlass_api::registry::reasons;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_cluster::ApiError;
 use windlass_status::transitions::Transition;
@@ -80,6 +81,6 @@ fn left(placement: &ObjectKey, binding: &Binding) -> Transition {
     );
     Transition {
         cluster: Some(cluster.clone()),
-        ..Transition::warning("PlacementMissing", "Keep", note)
+        ..Transition::warning(reasons::PLACEMENT_MISSING, "Keep", note)
     }
 }

@@ -9,6 +9,7 @@ use windlass_aggregator::reachable::unreachable;
 use windlass_api::conditions::Status;
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::FAILOVER_ALLOWED;
+use windlass_api::registry::{condition_types, reasons};
 use windlass_plan::planner::picture::Picture;
 use windlass_plan::planner::scheduling::ineligible;
 use windlass_status::conditions::is_true;
@@ -20,10 +21,22 @@ pub(super) fn fail(fleet: &mut [Arc<MemberCluster>], names: &BTreeSet<String>, n
     for cluster in fleet.iter_mut().filter(|it| names.contains(&it.name_any())) {
         let status = Arc::make_mut(cluster).status.get_or_insert_default();
         let agent = agent_mut(status).map(|agent| agent.conditions.get_or_insert_default());
-        let put = |list| condition_setter(list, None, now)("Healthy", Status::False, "Assumed", "");
+        let put = |list| {
+            condition_setter(list, None, now)(
+                condition_types::HEALTHY,
+                Status::False,
+                reasons::ASSUMED,
+                "",
+            )
+        };
         agent.into_iter().for_each(put);
         let own = status.conditions.get_or_insert_default();
-        condition_setter(own, None, now)("Healthy", Status::False, "Assumed", "");
+        condition_setter(own, None, now)(
+            condition_types::HEALTHY,
+            Status::False,
+            reasons::ASSUMED,
+            "",
+        );
     }
 }
 
@@ -44,7 +57,7 @@ pub(super) fn permit(picture: &mut Picture, names: &BTreeSet<String>) -> bool {
             condition_setter(list, None, picture.now)(
                 FAILOVER_ALLOWED,
                 Status::True,
-                "Assumed",
+                reasons::ASSUMED,
                 "",
             );
             has_changed = true;

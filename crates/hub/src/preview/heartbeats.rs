@@ -6,6 +6,7 @@ use jiff::{SignedDuration, Timestamp};
 use windlass_api::Time;
 use windlass_api::conditions::Status;
 use windlass_api::member::MemberCluster;
+use windlass_api::registry::condition_types;
 use windlass_plan::cluster::is_push;
 
 use crate::members::facts::heartbeat_every;
@@ -52,7 +53,9 @@ pub(super) fn answers(cluster: &MemberCluster) -> bool {
 fn is_well(cluster: &MemberCluster) -> bool {
     let conditions = agent_of(cluster).and_then(|agent| agent.conditions.as_deref());
     let conditions = conditions.unwrap_or_default();
-    let mut healthy = conditions.iter().filter(|c| c.type_ == "Healthy");
+    let mut healthy = conditions
+        .iter()
+        .filter(|c| c.type_ == condition_types::HEALTHY);
     healthy.any(|c| Status::parse(&c.status) == Status::True)
 }
 

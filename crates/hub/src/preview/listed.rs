@@ -13,6 +13,7 @@ use windlass_api::eviction::ClusterResourcePlacementDisruptionBudget as Budget;
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::extension::Extended;
 use windlass_api::member::{AgentStatus, MemberCluster};
+use windlass_api::registry::condition_types;
 use windlass_api::scoped::{
     ApprovalRequest, Binding, Placement, PolicySnapshot, Snapshot, SnapshotMeta, UpdateRun,
 };
@@ -216,7 +217,10 @@ fn stand_ins(bindings: &[Arc<Binding>], now: Timestamp) -> Vec<Arc<MemberCluster
         observed_generation: None,
         last_transition_time: Time(now),
     };
-    let conditions = Some(vec![condition("Joined"), condition("Healthy")]);
+    let conditions = Some(vec![
+        condition(condition_types::JOINED),
+        condition(condition_types::HEALTHY),
+    ]);
     let agent = AgentStatus {
         type_: MEMBER_AGENT.to_owned(),
         conditions: conditions.clone(),

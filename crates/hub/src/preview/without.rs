@@ -11,6 +11,7 @@ use windlass_api::collections::StableSort;
 use windlass_api::health::unhealthy;
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::MoveCondition;
+use windlass_api::registry::reasons;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, text};
 use windlass_gates::dependencies::resolve;
@@ -26,7 +27,7 @@ use super::simulate::{self, Broken, holds};
 use super::{HubState, dependents, health};
 
 /// The reason of a placement that has no failover settings.
-pub const NO_FAILOVER: &str = "NoFailover";
+pub const NO_FAILOVER: &str = reasons::NO_FAILOVER;
 
 /// The clusters that are assumed to fail.
 #[derive(Clone, Debug)]

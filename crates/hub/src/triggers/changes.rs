@@ -4,8 +4,8 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::class::class_of;
-use windlass_api::labels::DELETE_RETAINED;
 use windlass_api::member::MemberCluster;
+use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_cluster::Change;
 use windlass_plan::binding_status::clock::{is_under_way, timeout_of};
@@ -47,7 +47,8 @@ pub(super) fn bindings_concerned(
         || level(old) != level(new)
         || allows_recreation(old) != allows_recreation(new)
         || skips_delete_hooks(old) != skips_delete_hooks(new)
-        || old.annotations().get(DELETE_RETAINED) != new.annotations().get(DELETE_RETAINED)
+        || old.annotations().get(keys::DELETE_RETAINED)
+            != new.annotations().get(keys::DELETE_RETAINED)
         || report_back::mode_of(old) != report_back::mode_of(new)
         || ignored(old) != ignored(new)
         || class_of(&**old) != class_of(&**new)

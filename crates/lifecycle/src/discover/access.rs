@@ -15,6 +15,7 @@ use kube::Client;
 use kube::config::{AuthInfo, Kubeconfig};
 use serde_json::{Value, json};
 use tokio::time::timeout;
+use windlass_api::registry::reasons;
 use windlass_api::{ObjectKey, text};
 use windlass_client::Failure;
 use windlass_cluster::kubeconfig::{self, current_cluster};
@@ -75,12 +76,13 @@ impl Keys {
         let tokens = provider.map(|name| self.providers.tokens_instead(&name, member, &mut config));
         let tokens = tokens
             .transpose()
-            .map_err(|why| SourceState::Refused.because(NO_PROVIDER, why))?;
+            .map_err(|why| SourceState::Refused.because(reasons::PROVIDER_REFUSED, why))?;
         if settings.kind == SourceKind::ClusterProfile {
             let text = serde_json::to_vec(&config).unwrap_or_default();
             let checked = parse_stored_kubeconfig(&text);
-            checked
-                .map_err(|why| SourceState::Refused.because("InvalidSource", why.to_string()))?;
+            checked.map_err(|why| {
+                SourceState::Refused.because(reasons::INVALID_SOURCE, why.to_string())
+            })?;
         } else if settings.mode != Mode::Once {
             permit(settings, &source.key, &config)?;
         }
@@ -103,7 +105,7 @@ impl Keys {
                  the file in --credential-providers-file",
                 text::some_of(all.keys(), 5)
             );
-            SourceState::Refused.because(NO_PROVIDER, message)
+            SourceState::Refused.because(reasons::PROVIDER_REFUSED, message)
         })
     }
 
@@ -164,8 +166,6 @@ impl Keys {
     }
 }
 
-const NO_PROVIDER: &str = "ProviderRefused";
-
 fn is_installed(command: Option<&str>) -> bool {
     let folders = std::env::var_os("PATH").unwrap_or_default();
     command.is_some_and(|name| std::env::split_paths(&folders).any(|it| it.join(name).is_file()))
@@ -211,7 +211,7 @@ impl Route {
         // A URL may have a password.
         if server.split('/').nth(2).unwrap_or(&server).contains('@') {
             let message = "the URL of the server has a user; remove it";
-            return Err(SourceState::Refused.because("InvalidSource", message));
+            return Err(SourceState::Refused.because(reasons::INVALID_SOURCE, message));
         }
         let attempt = async {
             let identity = Connected::identify(self.client().await?, &self.config);
@@ -219,8 +219,10 @@ impl Route {
             answer.map_err(|_| format!("no answer within {} s", ANSWER_TIMEOUT.as_secs()))?
         };
         let connected = attempt.await.map_err(|why: Failure| {
-            SourceState::Failed
-                .because("ConnectionFailed", format!("connecting to {server}: {why}"))
+            SourceState::Failed.because(
+                reasons::CONNECTION_FAILED,
+                format!("connecting to {server}: {why}"),
+            )
         })?;
         let extensions = current_cluster(&self.config)
             .into_iter()
@@ -263,11 +265,11 @@ fn permit(settings: &Settings, key: &ObjectKey, config: &Kubeconfig) -> Result<(
     };
     Err(match settings.mode {
         Mode::DryRun => SourceState::Waiting.because(
-            "NotChecked",
+            reasons::NOT_CHECKED,
             format!("{needs}, which a dry run does not use"),
         ),
         _ => SourceState::Refused.because(
-            "NeedsProgramOrFile",
+            reasons::NEEDS_PROGRAM_OR_FILE,
             format!(
                 "{needs}, which this process never uses. For a program, add a credential provider that allows the \
                  server. Or, if you trust the source, import it from your machine. \

@@ -10,6 +10,7 @@ use kube::ResourceExt;
 use kube::config::{Cluster, Kubeconfig};
 use serde_json::{Value, json};
 use windlass_api::labels;
+use windlass_api::registry::reasons;
 use windlass_cluster::Writer;
 use windlass_cluster::kubeconfig::{current_cluster, is_insecure};
 use windlass_cluster::providers::Providers;
@@ -20,9 +21,6 @@ use super::outcome::{SourceOutcome, SourceState};
 use super::settings::Mode;
 use crate::join::address::is_chosen;
 use crate::join::identity::{stored_kubeconfig, stored_secret};
-
-/// The reason if the hub has got a new address, or would.
-pub const FOLLOWED: &str = "AddressFollowed";
 
 /// A member, and the route of a source that leads to the same cluster.
 pub struct Move<'a> {
@@ -72,7 +70,7 @@ impl Move<'_> {
                  join {} --member-context CONTEXT",
                 why.message, self.name
             );
-            why.state.because("AddressChanged", message)
+            why.state.because(reasons::ADDRESS_CHANGED, message)
         })?;
         if mode != Mode::DryRun {
             let written = self.hub.replace(&with_address(secret, &moved)).await;
@@ -84,7 +82,7 @@ impl Move<'_> {
             })?;
         }
         let message = format!("the hub reaches {} at {new} instead of {old}", self.name);
-        Ok(SourceState::Joined.because(FOLLOWED, message))
+        Ok(SourceState::Joined.because(reasons::ADDRESS_FOLLOWED, message))
     }
 
     /// Returns the hub's kubeconfig with the new address.
@@ -130,7 +128,7 @@ impl Move<'_> {
 }
 
 pub fn failed(why: String) -> SourceOutcome {
-    SourceState::Failed.because("HubWriteFailed", why)
+    SourceState::Failed.because(reasons::HUB_WRITE_FAILED, why)
 }
 
 /// The server's URL, in a form that can be compared.

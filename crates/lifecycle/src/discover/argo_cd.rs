@@ -8,6 +8,7 @@ use kube::config::Kubeconfig;
 use serde_json::{Value, json};
 use url::Url;
 use windlass_api::labels;
+use windlass_api::registry::reasons;
 use windlass_cluster::providers::CONFIG_EXTENSION;
 
 use super::cloud::{API_VERSION, ARGO_CD_PROGRAM};
@@ -55,15 +56,18 @@ fn phase(secret: &DynamicObject) -> Phase {
     let server = entry(secret, "server");
     let namespaces = entry(secret, "namespaces");
     Phase::Excluded(if server.is_empty() {
-        SourceState::Refused.because("InvalidSource", "the Secret has no server; add that key")
+        SourceState::Refused.because(
+            reasons::INVALID_SOURCE,
+            "the Secret has no server; add that key",
+        )
     } else if is_in_cluster(&server) {
         SourceState::Skipped.because(
-            "InCluster",
+            reasons::IN_CLUSTER,
             "this is Argo CD's entry for its own cluster, whose address works only there",
         )
     } else if namespaces.split(',').any(|one| !one.trim().is_empty()) {
         SourceState::Refused.because(
-            "RestrictedToNamespaces",
+            reasons::RESTRICTED_TO_NAMESPACES,
             "Argo CD may manage only some namespaces of this cluster, but the hub would get rights in all; to grant \
              those, run: windlass join NAME --member-context CONTEXT",
         )

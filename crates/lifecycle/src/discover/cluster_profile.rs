@@ -6,6 +6,7 @@ use kube::ResourceExt;
 use kube::api::{ApiResource, DynamicObject, GroupVersionKind};
 use serde_json::{Value, json};
 use windlass_api::profile::CLUSTER_MANAGER;
+use windlass_api::registry::reasons;
 
 use super::outcome::SourceState;
 use super::source::{self, Offer, Phase, Source, fingerprint};
@@ -25,10 +26,10 @@ pub fn source(profile: &DynamicObject) -> Option<Source> {
     let clusters = clusters(profile);
     let phase = if profile.data["spec"]["clusterManager"]["name"] == CLUSTER_MANAGER {
         let why = "a hub has published this profile for one of its members";
-        Phase::Excluded(SourceState::Skipped.because("PublishedByHub", why))
+        Phase::Excluded(SourceState::Skipped.because(reasons::PUBLISHED_BY_HUB, why))
     } else if clusters.is_empty() {
         let why = "the profile has no entry with a server in status.accessProviders yet";
-        Phase::Excluded(SourceState::Waiting.because("WaitingForAccess", why))
+        Phase::Excluded(SourceState::Waiting.because(reasons::WAITING_FOR_ACCESS, why))
     } else {
         Phase::Ready
     };

@@ -11,17 +11,16 @@
 
 use windlass_api::ObjectKey;
 use windlass_api::names::HUB_NAMESPACE;
+use windlass_api::registry::keys::DISCOVERED_FROM;
+use windlass_api::registry::reasons;
 
-use super::outcome::{SOURCE_FOUND, SourceOutcome, SourceState};
-use super::settings::{DISCOVERED_FROM, Mode, Settings};
+use super::outcome::{SourceOutcome, SourceState};
+use super::settings::{Mode, Settings};
 use super::source::{Phase, Source, SourceKind};
 use crate::join::pull::DEFAULT_ACCOUNT;
 
 /// The longest name for which `fleet-member-NAME` is a valid namespace.
 const LONGEST_WITH_AGENT: usize = 50;
-
-/// The reason if a source leads to another cluster than its member.
-pub const CLUSTER_CHANGED: &str = "ClusterChanged";
 
 /// The parts of a MemberCluster that decisions depend on.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -36,7 +35,7 @@ pub struct Member {
     pub is_leaving: bool,
     /// Whether its deletion would delete what runs there.
     pub would_purge: bool,
-    /// While its condition `Discovered` has the reason [`CLUSTER_CHANGED`], the UID that it had then. A replacement of
+    /// While its condition `Discovered` has the reason `ClusterChanged`, the UID that it had then. A replacement of
     /// the cluster outdates that condition.
     pub changed_from: Option<String>,
 }
@@ -188,7 +187,7 @@ fn in_order(facts: &SourceFacts<'_>, member: &Member) -> NextAction {
         }
         Address::Outdated(outcome) if member.is_push => NextAction::Keep(outcome.clone()),
         _ => NextAction::Keep(SourceState::Joined.because(
-            SOURCE_FOUND,
+            reasons::SOURCE_FOUND,
             format!("{} describes this cluster", described(facts)),
         )),
     }
@@ -213,7 +212,7 @@ fn for_outsider(facts: &SourceFacts<'_>, source: &Source) -> NextAction {
     NextAction::Report(match (&asked, &facts.twin, &facts.twin_record) {
         (Err(NextAction::Identify), ..) => return NextAction::Identify,
         (Ok(uid), ..) if *uid == facts.hub_uid => SourceState::Skipped.because(
-            "ClusterIsTheHub",
+            reasons::CLUSTER_IS_THE_HUB,
             "this is the hub's own cluster, which can't be a member",
         ),
         (Ok(_), Some(twin), _) => in_the_fleet(facts, twin),
@@ -250,7 +249,7 @@ fn should_ask(facts: &SourceFacts<'_>, source: &Source) -> bool {
 fn ask<'a>(facts: &'a SourceFacts<'_>, source: &Source) -> Result<&'a str, NextAction> {
     match &facts.identity {
         _ if source.version.is_none() => Err(NextAction::Report(SourceState::Waiting.because(
-            "WaitingForSecret",
+            reasons::WAITING_FOR_SECRET,
             format!("Secret {}-kubeconfig does not exist yet", facts.key),
         ))),
         Identity::NotAsked => Err(NextAction::Identify),
@@ -265,33 +264,36 @@ fn free_name<'a>(facts: &SourceFacts<'_>, source: &'a Source) -> Result<&'a str,
     let refuse =
         |reason, why: &str| Err(SourceState::Refused.because(reason, format!("{why}; {rename}")));
     match (&source.name, &facts.namesake, facts.rival) {
-        (Err(why), ..) => refuse("InvalidName", why),
+        (Err(why), ..) => refuse(reasons::INVALID_NAME, why),
         (Ok(name), ..)
             if facts.settings.has_agents
                 && (name.len() > LONGEST_WITH_AGENT || name.contains('.')) =>
         {
             refuse(
-                "InvalidName",
+                reasons::INVALID_NAME,
                 &format!(
                     "the name {name} has dots or more than {LONGEST_WITH_AGENT} characters, so it can't have an agent"
                 ),
             )
         }
         (Ok(name), ..) if facts.settings.has_agents && name == DEFAULT_ACCOUNT => refuse(
-            "InvalidName",
+            reasons::INVALID_NAME,
             &format!("a cluster with an agent can't have the name {name}"),
         ),
         (Ok(_), Some(other), _) if other.is_leaving => Err(still_leaving(other)),
         (Ok(name), Some(other), _) => {
             let whose = whose(other);
             refuse(
-                "NameTaken",
+                reasons::NAME_TAKEN,
                 &format!("the name {name} belongs to a cluster {whose}"),
             )
         }
         (Ok(name), None, Some(rival)) => {
             let rival = facts.settings.describe(rival);
-            refuse("NameTaken", &format!("{rival} also wants the name {name}"))
+            refuse(
+                reasons::NAME_TAKEN,
+                &format!("{rival} also wants the name {name}"),
+            )
         }
         (Ok(name), None, None) => Ok(name),
     }
@@ -320,7 +322,7 @@ fn whose(member: &Member) -> String {
 
 fn starting() -> SourceOutcome {
     SourceState::Waiting.because(
-        "WaitingForControlPlane",
+        reasons::WAITING_FOR_CONTROL_PLANE,
         "the control plane is not initialized yet",
     )
 }
@@ -328,18 +330,18 @@ fn starting() -> SourceOutcome {
 fn still_leaving(earlier: &Member) -> SourceOutcome {
     let name = &earlier.name;
     SourceState::Waiting.because(
-        "WaitingForName",
+        reasons::WAITING_FOR_NAME,
         format!("an earlier cluster with the name {name} is still leaving"),
     )
 }
 
 fn deleted() -> SourceOutcome {
-    SourceState::Skipped.because("ClusterDeleted", "the Cluster is being deleted")
+    SourceState::Skipped.because(reasons::CLUSTER_DELETED, "the Cluster is being deleted")
 }
 
 fn missing(facts: &SourceFacts<'_>, member: &Member) -> SourceOutcome {
     SourceState::Refused.because(
-        "SourceMissing",
+        reasons::SOURCE_MISSING,
         format!(
             "{} no longer exists or is no longer selected; the cluster stays in the fleet. To remove it: windlass \
              leave {}",
@@ -358,7 +360,7 @@ fn changed(facts: &SourceFacts<'_>, member: &Member) -> SourceOutcome {
         _ => String::new(),
     };
     SourceState::Refused.because(
-        CLUSTER_CHANGED,
+        reasons::CLUSTER_CHANGED,
         format!(
             "{} leads to another cluster than {name}, whose namespace kube-system has the UID {uid}; nothing was \
              changed. {add}To give the new cluster the name, labels and placements: windlass join {name} --replace \
@@ -370,7 +372,7 @@ fn changed(facts: &SourceFacts<'_>, member: &Member) -> SourceOutcome {
 
 fn would_purge(member: &Member) -> SourceOutcome {
     SourceState::Refused.because(
-        "PurgeRequested",
+        reasons::PURGE_REQUESTED,
         format!(
             "the Cluster is being deleted, but the annotation windlass.dev/purge on {name} would delete what runs \
              there; remove the annotation, or run: windlass leave {name}",
@@ -381,7 +383,7 @@ fn would_purge(member: &Member) -> SourceOutcome {
 
 fn removed(record: &JoinProof) -> SourceOutcome {
     SourceState::Skipped.because(
-        "RemovedFromFleet",
+        reasons::REMOVED_FROM_FLEET,
         format!(
             "somebody has removed {} from the fleet; to let it join again: kubectl delete configmap {} -n \
              {HUB_NAMESPACE}",
@@ -400,5 +402,5 @@ fn in_the_fleet(facts: &SourceFacts<'_>, twin: &Member) -> SourceOutcome {
              {DISCOVERED_FROM}={mark}"
         );
     }
-    SourceState::Skipped.because("AlreadyInFleet", message)
+    SourceState::Skipped.because(reasons::ALREADY_IN_FLEET, message)
 }

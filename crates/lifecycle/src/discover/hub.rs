@@ -9,25 +9,21 @@ use kube::{Api, Client, ResourceExt};
 use windlass_api::conditions::Status;
 use windlass_api::member::MemberCluster;
 use windlass_api::names::HUB_NAMESPACE;
+use windlass_api::registry::keys::INVENTORY;
+use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::{ObjectKey, labels, values};
 use windlass_client::kubernetes::update;
 use windlass_cluster::{ApiError, Cache, CacheOptions, CacheSet, Change, Index, Writer, clock};
 use windlass_status::conditions::{self, NewCondition};
 
-use super::decide::{CLUSTER_CHANGED, JoinProof, Member};
+use super::decide::{JoinProof, Member};
 use super::legacy;
 use super::outcome::SourceOutcome;
-use super::settings::{CopiedValue, DISCOVERED_FROM, Settings};
+use super::settings::{CopiedValue, Settings};
 use super::source::Source;
 use crate::fleet;
 use crate::join::unattended::Copied;
 
-/// The condition of a MemberCluster that says whether its source still describes it.
-const CONDITION: &str = "Discovered";
-/// The annotation of a MemberCluster with the UID that the reason [`CLUSTER_CHANGED`] is about.
-const CHANGED_FROM: &str = "windlass.dev/source-changed-from";
-/// The label of a record. Its value is the ID of the inventory.
-const INVENTORY: &str = "windlass.dev/inventory";
 /// Keys of a record, and names of indexes.
 const SOURCE: &str = "source";
 const UID: &str = "clusterUID";
@@ -57,7 +53,7 @@ impl Caches {
             indexes: vec![
                 Index {
                     name: SOURCE,
-                    values: |cluster| Vec::from_iter(annotation(cluster, DISCOVERED_FROM)),
+                    values: |cluster| Vec::from_iter(annotation(cluster, keys::DISCOVERED_FROM)),
                 },
                 Index {
                     name: UID,
@@ -110,7 +106,10 @@ impl Caches {
         let mut all = self.members.unreadable().into_iter();
         let found = all.find(|one| {
             let annotations = one.metadata.annotations.as_ref();
-            annotations.is_some_and(|all| all.get(DISCOVERED_FROM).is_some_and(|own| own == mark))
+            annotations.is_some_and(|all| {
+                all.get(keys::DISCOVERED_FROM)
+                    .is_some_and(|own| own == mark)
+            })
         });
         found.map(|one| one.to_string())
     }
@@ -133,10 +132,11 @@ fn trim(cluster: &mut MemberCluster) {
 pub fn member(cluster: &MemberCluster) -> Member {
     Member {
         name: cluster.name_any(),
-        mark: annotation(cluster, DISCOVERED_FROM),
+        mark: annotation(cluster, keys::DISCOVERED_FROM),
         uid: annotation(cluster, labels::CLUSTER_UID),
         is_push: windlass_plan::cluster::is_push(cluster),
-        has_joined: fleet::condition(cluster, "Joined").is_some_and(|one| one.status == "True"),
+        has_joined: fleet::condition(cluster, condition_types::JOINED)
+            .is_some_and(|one| one.status == "True"),
         is_leaving: cluster.metadata.deletion_timestamp.is_some(),
         would_purge: annotation(cluster, labels::PURGE).is_some(),
         changed_from: changed_from(cluster),
@@ -144,9 +144,10 @@ pub fn member(cluster: &MemberCluster) -> Member {
 }
 
 fn changed_from(cluster: &MemberCluster) -> Option<String> {
-    let reported =
-        fleet::condition(cluster, CONDITION).filter(|it| it.reason == CLUSTER_CHANGED)?;
-    annotation(cluster, CHANGED_FROM).or_else(|| legacy::changed_from(reported).map(str::to_owned))
+    let reported = fleet::condition(cluster, condition_types::DISCOVERED)
+        .filter(|it| it.reason == reasons::CLUSTER_CHANGED)?;
+    annotation(cluster, keys::SOURCE_CHANGED_FROM)
+        .or_else(|| legacy::changed_from(reported).map(str::to_owned))
 }
 
 fn record(stored: &ConfigMap) -> JoinProof {
@@ -304,10 +305,11 @@ impl Hub {
     ) -> Result<(), ApiError> {
         // The annotation comes first, so that the condition never counts for another UID.
         let uid = member(cached).uid_or_unknown().to_owned();
-        if outcome.reason == CLUSTER_CHANGED && cached.annotations().get(CHANGED_FROM) != Some(&uid)
+        if outcome.reason == reasons::CLUSTER_CHANGED
+            && cached.annotations().get(keys::SOURCE_CHANGED_FROM) != Some(&uid)
         {
             let edit = |live: &mut MemberCluster| {
-                is_same(live, cached) && update::annotate(live, CHANGED_FROM, &uid)
+                is_same(live, cached) && update::annotate(live, keys::SOURCE_CHANGED_FROM, &uid)
             };
             if let Some(live) = update::change(&self.writer, None, &cached.name_any(), edit).await?
             {
@@ -316,7 +318,7 @@ impl Hub {
         }
         let set = |cluster: &mut MemberCluster| {
             let new = NewCondition {
-                type_: CONDITION,
+                type_: condition_types::DISCOVERED,
                 status,
                 reason: outcome.reason,
                 message: outcome.message.clone(),
@@ -344,7 +346,7 @@ impl Hub {
 
 /// Whether a decision about the cached MemberCluster also holds for the live one.
 fn is_same(live: &MemberCluster, cached: &MemberCluster) -> bool {
-    let keys = [DISCOVERED_FROM, labels::CLUSTER_UID];
+    let keys = [keys::DISCOVERED_FROM, labels::CLUSTER_UID];
     live.uid() == cached.uid()
         && keys
             .iter()

@@ -1,22 +1,22 @@
 //! The name of a discovered cluster in the fleet.
 
+use windlass_api::registry::keys::MEMBER_NAME;
 use windlass_api::{names, text};
 
-/// The annotation on a source that chooses the name.
-pub const CHOSEN: &str = "windlass.dev/member-name";
 const LONGEST: usize = 63;
 
 fn is_valid(name: &str) -> bool {
     name.len() <= LONGEST && names::is_object_name(name)
 }
 
-/// The name in the annotation [`CHOSEN`], or else one that is derived from the source's own name for the cluster.
+/// The name in the annotation `windlass.dev/member-name`, or else one that is derived from the source's own name for
+/// the cluster.
 pub fn of(chosen: Option<&str>, own: &str) -> Result<String, String> {
     let shown = |name| text::cut_chars(name, 2 * LONGEST);
     match chosen.map(str::trim) {
         Some(name) if is_valid(name) => Ok(name.to_owned()),
         Some(name) => Err(format!(
-            "the name {:?} in the annotation {CHOSEN} must have 1 to {LONGEST} characters (a-z, 0-9, - and .), and \
+            "the name {:?} in the annotation {MEMBER_NAME} must have 1 to {LONGEST} characters (a-z, 0-9, - and .), and \
              begin and end with a letter or digit",
             shown(name)
         )),
@@ -76,6 +76,9 @@ pub fn matches(pattern: &str, name: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+
+    use windlass_api::registry::keys;
+
     use super::*;
 
     #[test]
@@ -109,7 +112,11 @@ mod tests {
     fn chosen_name_is_used_as_it_is_or_refused() {
         assert_eq!(of(Some("east"), "東京").as_deref(), Ok("east"));
         for chosen in ["East", "", "a_b"] {
-            assert!(of(Some(chosen), "a").unwrap_err().contains(CHOSEN));
+            assert!(
+                of(Some(chosen), "a")
+                    .unwrap_err()
+                    .contains(keys::MEMBER_NAME)
+            );
         }
     }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use futures::{StreamExt, stream};
 use serde::Serialize;
+use windlass_api::registry::reasons;
 use windlass_api::{ObjectKey, text};
 use windlass_client::Failure;
 use windlass_client::kubernetes::{connect, wait};
@@ -12,13 +13,12 @@ use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{CacheSet, clock};
 
 use super::access::Keys;
-use super::address::FOLLOWED;
 use super::hub::{Caches, Hub, OnChange};
 use super::name;
 use super::origin::{self, Origin};
-use super::outcome::{SOURCE_FOUND, SourceOutcome, SourceState};
+use super::outcome::{SourceOutcome, SourceState};
 use super::settings::{FIELD_MANAGER, Mode, Settings};
-use super::settle::{Discoverer, JOINED, LABELS_COPIED, Memory, Settled, Subject, Turns};
+use super::settle::{Discoverer, Memory, Settled, Subject, Turns};
 use super::source::{Phase, Source, SourceKind};
 use crate::fleet;
 use crate::join::unattended::UnattendedOptions;
@@ -198,7 +198,8 @@ async fn import_cluster(discoverer: &Discoverer, entries: Vec<SourceEntry<'_>>) 
             };
             if let Err(error) = discoverer.settle(subject, &mut memory, &mut settled).await {
                 let message = format!("updating the hub failed: {}", error.message());
-                settled.outcome = Some(SourceState::Failed.because("HubWriteFailed", message));
+                settled.outcome =
+                    Some(SourceState::Failed.because(reasons::HUB_WRITE_FAILED, message));
             }
         }
         let row = row(source, settled, mode);
@@ -211,7 +212,7 @@ async fn import_cluster(discoverer: &Discoverer, entries: Vec<SourceEntry<'_>>) 
         let all = rows.iter_mut().zip(unchecked);
         for (row, unchecked) in all.filter(|(row, _)| row.source != winner) {
             (row.state, row.result) = (SourceState::Skipped, SourceState::Skipped.as_str());
-            row.reason = "Duplicate";
+            row.reason = reasons::DUPLICATE;
             // A proxy may serve several clusters at one address.
             row.message = match unchecked {
                 Some(why) => {
@@ -234,10 +235,10 @@ fn row(source: &Source, settled: Settled, mode: Mode) -> SourceRow {
         .outcome
         .unwrap_or_else(|| SourceState::Skipped.because("", ""));
     let result = match (reason, mode) {
-        (JOINED, Mode::DryRun) => "would join",
-        (LABELS_COPIED | FOLLOWED, Mode::DryRun) => "would update",
-        (LABELS_COPIED | FOLLOWED, _) => "updated",
-        (SOURCE_FOUND, _) => "unchanged",
+        (reasons::CLUSTER_JOINED, Mode::DryRun) => "would join",
+        (reasons::LABELS_COPIED | reasons::ADDRESS_FOLLOWED, Mode::DryRun) => "would update",
+        (reasons::LABELS_COPIED | reasons::ADDRESS_FOLLOWED, _) => "updated",
+        (reasons::SOURCE_FOUND, _) => "unchanged",
         _ => state.as_str(),
     };
     SourceRow {

@@ -7,6 +7,7 @@ use kube::api::{Api, ApiResource, DynamicObject, ListParams};
 use kube::config::Kubeconfig;
 use kube::{Client, ResourceExt};
 use windlass_api::ObjectKey;
+use windlass_api::registry::reasons;
 use windlass_client::kubernetes::dynamic_api;
 use windlass_cluster::cache::once;
 use windlass_cluster::kubeconfig::Files;
@@ -70,7 +71,7 @@ impl Origin {
                 "reading {} {}/{name} failed: {why}",
                 resource.kind, key.namespace
             );
-            SourceState::Failed.because("JoinFailed", message)
+            SourceState::Failed.because(reasons::JOIN_FAILED, message)
         })?;
         let boxed = |config| Offer::Kubeconfig(Box::new(config));
         let offer = match settings.kind {
@@ -78,7 +79,7 @@ impl Origin {
             SourceKind::ClusterProfile => cluster_profile::offer(&object),
             _ => argo_cd::kubeconfig(&object).map(boxed),
         };
-        offer.map_err(|why| SourceState::Refused.because("InvalidSource", why))
+        offer.map_err(|why| SourceState::Refused.because(reasons::INVALID_SOURCE, why))
     }
 }
 

@@ -47,9 +47,6 @@ impl SourceState {
     }
 }
 
-/// The reason of a cluster that was already in the fleet, and whose source is as it should be.
-pub const SOURCE_FOUND: &str = "SourceFound";
-
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SourceOutcome {
     pub state: SourceState,

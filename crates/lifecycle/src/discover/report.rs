@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::ObjectReference;
 use prometheus::{IntCounterVec, IntGaugeVec, Opts, Registry};
+use windlass_api::registry::reasons;
 use windlass_cluster::events::Severity;
 use windlass_cluster::{Events, NewEvent};
 
-use super::outcome::{SOURCE_FOUND, SourceOutcome, SourceState};
+use super::outcome::{SourceOutcome, SourceState};
 use super::source::{Source, SourceKind};
 
 pub struct Metrics {
@@ -84,7 +85,7 @@ impl Reporter {
             }
         }
         let was_in_order = last.is_none_or(|last| last.state == SourceState::Joined);
-        if let Some(now) = now.filter(|now| now.reason != SOURCE_FOUND || !was_in_order) {
+        if let Some(now) = now.filter(|now| now.reason != reasons::SOURCE_FOUND || !was_in_order) {
             self.send(source, now);
         }
     }

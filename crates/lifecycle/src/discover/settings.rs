@@ -5,8 +5,6 @@ use windlass_api::ObjectKey;
 use super::source::{SourceKind, fingerprint};
 
 pub const FIELD_MANAGER: &str = "windlass-discover";
-/// The annotation on a MemberCluster that names its source.
-pub const DISCOVERED_FROM: &str = "windlass.dev/discovered-from";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mode {
@@ -38,7 +36,8 @@ pub struct CopiedValue {
 }
 
 impl Settings {
-    /// The value of [`DISCOVERED_FROM`]. It has no UID, because sources get new ones when they are moved or restored.
+    /// The value of `windlass.dev/discovered-from`. It has no UID, because sources get new ones when they are moved or
+    /// restored.
     pub fn mark(&self, source: &ObjectKey) -> String {
         format!("{}/{source}", self.id)
     }

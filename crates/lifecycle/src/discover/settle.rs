@@ -9,6 +9,7 @@ use tokio::sync::OwnedMutexGuard;
 use tokio::time::timeout;
 use windlass_api::conditions::Status;
 use windlass_api::member::MemberCluster;
+use windlass_api::registry::{keys, reasons};
 use windlass_api::{ObjectKey, backoff};
 use windlass_client::{Failure, stdio};
 use windlass_cluster::ApiError;
@@ -20,13 +21,9 @@ use super::decide::{Address, Identity, JoinProof, NextAction, SourceFacts, decid
 use super::hub::{self, Hub};
 use super::origin::Origin;
 use super::outcome::{SourceOutcome, SourceState};
-use super::settings::{DISCOVERED_FROM, Mode, Settings};
+use super::settings::{Mode, Settings};
 use super::source::Source;
 use crate::join::unattended::{self, Annotation, Reached, UnattendedOptions};
-
-/// The reasons of outcomes that have changed something, or would.
-pub const JOINED: &str = "ClusterJoined";
-pub const LABELS_COPIED: &str = "LabelsCopied";
 
 const JOIN_TIMEOUT: Duration = Duration::from_secs(180);
 const FIRST_RETRY: Duration = Duration::from_secs(1);
@@ -243,7 +240,7 @@ impl Discoverer {
             (NextAction::Leave, Some(cluster), _) => {
                 hub.leave(cluster).await?;
                 let message = "the Cluster is being deleted, so it leaves the fleet; nothing is deleted there";
-                Some(SourceState::Skipped.because("ClusterLeaving", message))
+                Some(SourceState::Skipped.because(reasons::CLUSTER_LEAVING, message))
             }
             (NextAction::Keep(outcome), Some(cluster), Some(source)) => {
                 let differs = hub::copy_labels(settings, source, &mut cluster.clone());
@@ -260,7 +257,8 @@ impl Discoverer {
                     hub.set_condition(cluster, status, &outcome).await?;
                 }
                 Some(match differs && !is_problem {
-                    true => SourceState::Joined.because(LABELS_COPIED, labels_of(settings, source)),
+                    true => SourceState::Joined
+                        .because(reasons::LABELS_COPIED, labels_of(settings, source)),
                     false => outcome,
                 })
             }
@@ -363,8 +361,10 @@ impl Discoverer {
             .flatten()
             .unwrap_or_else(|why: Failure| {
                 let why = reworded(&why.to_string(), name);
-                SourceState::Failed
-                    .because("JoinFailed", format!("joining as {name} failed: {why}"))
+                SourceState::Failed.because(
+                    reasons::JOIN_FAILED,
+                    format!("joining as {name} failed: {why}"),
+                )
             });
         settled.join = Some(outcome.state).filter(|state| *state != SourceState::Refused);
         settled.outcome = Some(outcome.clone());
@@ -397,7 +397,7 @@ impl Discoverer {
         let Self { settings, hub, .. } = self;
         if is_new && let Some(other) = unattended::other_hub(&reached.connected, &hub.uid).await? {
             return Ok(SourceState::Refused.because(
-                "ManagedByAnotherHub",
+                reasons::MANAGED_BY_ANOTHER_HUB,
                 format!(
                     "the cluster belongs to {other}; remove it there, or take it over with: windlass join {name} \
                      --take-over --member-context CONTEXT"
@@ -407,7 +407,7 @@ impl Discoverer {
         if settings.mode != Mode::DryRun {
             let copied = hub::copied(settings, source);
             let mark = Annotation {
-                key: DISCOVERED_FROM,
+                key: keys::DISCOVERED_FROM,
                 value: settings.mark(&source.key),
             };
             let joined = self.join.join(&hub.writer, name, reached, copied, mark);
@@ -418,7 +418,7 @@ impl Discoverer {
             true => format!("{server} is the member {name}, with an agent"),
             false => format!("{server} is the member {name}"),
         };
-        Ok(SourceState::Joined.because(JOINED, message))
+        Ok(SourceState::Joined.because(reasons::CLUSTER_JOINED, message))
     }
 }
 

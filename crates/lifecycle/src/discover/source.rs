@@ -8,6 +8,7 @@ use kube::config::Kubeconfig;
 use serde_json::{Value, json};
 use windlass_api::collections::CollectMap;
 use windlass_api::labels::KUBECTL_LAST_APPLIED;
+use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, text};
 use windlass_status::digest::Digest;
 
@@ -55,7 +56,7 @@ impl SourceKind {
             }
             _ => format!(
                 "choose a name with the annotation {} on the {}",
-                name::CHOSEN,
+                keys::MEMBER_NAME,
                 self.noun()
             ),
         }
@@ -93,7 +94,7 @@ pub struct Source {
 impl Source {
     /// A source for an object. `own` is the inventory's name for the cluster.
     pub fn of(object: &DynamicObject, own: &str, phase: Phase) -> Self {
-        let chosen = object.annotations().get(name::CHOSEN);
+        let chosen = object.annotations().get(keys::MEMBER_NAME);
         Self {
             key: ObjectKey::of(object),
             uid: object.uid(),

@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use prometheus::Registry;
 use windlass_api::ObjectKey;
 use windlass_api::names::HUB_NAMESPACE;
+use windlass_api::registry::{keys, reasons};
 use windlass_client::Failure;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::process::{Controllers, Identity, Process, ProcessError, Setup, Tasks};
@@ -31,7 +32,6 @@ use super::source::Phase;
 use crate::fleet;
 use crate::join::unattended::UnattendedOptions;
 
-const REPORTER: &str = "windlass.dev/discover";
 /// A cluster that does not answer occupies a worker until its timeout, so there are many. An idle one costs nothing.
 const WORKERS: usize = 128;
 /// How long the first decisions wait for a namespace that does not answer.
@@ -54,7 +54,7 @@ pub async fn run(
     let identity = Identity {
         // This names the Lease. Processes for different inventories must not wait for each other.
         field_manager: format!("{FIELD_MANAGER}-{}", settings.id).leak(),
-        reporter: REPORTER,
+        reporter: keys::DISCOVER_REPORTER,
     };
     let setup = Setup::connect_to(identity, &join.hub, ConnectOptions::new("hub")).await?;
     let mut tasks = Tasks::default();
@@ -130,7 +130,8 @@ async fn source_cluster(
         events::instance(FIELD_MANAGER),
     );
     // The process's registry already has counters of these names.
-    let (events, sender) = Events::start(writer, REPORTER, &instance, &Registry::new())?;
+    let (events, sender) =
+        Events::start(writer, keys::DISCOVER_REPORTER, &instance, &Registry::new())?;
     tasks.spawn("events", async move { drop(sender.await) });
     Ok((client, events))
 }
@@ -212,7 +213,7 @@ impl Controller {
         for warning in settled.warnings.into_iter().filter(|_| is_news) {
             self.reporter.send(
                 source,
-                &SourceState::Refused.because("JoinWarning", warning),
+                &SourceState::Refused.because(reasons::JOIN_WARNING, warning),
             );
         }
         let outcome = match &result {
@@ -220,7 +221,7 @@ impl Controller {
             // The hub also writes MemberClusters, so a conflict is no news.
             Err(ApiError::Conflict(_)) => settled.outcome.or_else(|| last.clone()),
             Err(error) => Some(SourceState::Failed.because(
-                "HubWriteFailed",
+                reasons::HUB_WRITE_FAILED,
                 format!("updating the hub failed: {}", error.message()),
             )),
         };

@@ -15,6 +15,7 @@ use rustls::pki_types::pem::PemObject;
 use serde_json::Value;
 use tokio::net::TcpStream;
 use url::{Host, Url};
+use windlass_api::registry::keys;
 use windlass_api::work::AppliedWork;
 use windlass_api::{labels, names};
 use windlass_client::Failure;
@@ -28,8 +29,6 @@ use windlass_member::install::SERVICE_ACCOUNT;
 use super::identity::{Candidate, stored_kubeconfig, stored_secret, uid_of};
 use super::{FIELD_MANAGER, READY_TIMEOUT, endpoint};
 
-/// The annotation on the credentials Secret that records whether flags set the address.
-const CHOSEN: &str = "windlass.dev/address-chosen";
 /// How long to wait for a connection, and for a server to accept a new token.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -110,7 +109,7 @@ pub(super) fn changed(own: &Endpoint, server: Option<&str>, ca_data: Option<Stri
 pub fn is_chosen(secret: &Secret) -> bool {
     secret
         .annotations()
-        .get(CHOSEN)
+        .get(keys::ADDRESS_CHOSEN)
         .is_some_and(|it| it == "true")
 }
 
@@ -137,7 +136,7 @@ pub struct Address {
 impl Address {
     /// Records in the Secret whether flags set the address.
     pub(super) fn note(&self, secret: &mut Secret) {
-        update::annotate(secret, CHOSEN, &self.is_chosen.to_string());
+        update::annotate(secret, keys::ADDRESS_CHOSEN, &self.is_chosen.to_string());
     }
 
     /// Tests the credentials as the hub will use them, with the same parser and the same server.

@@ -16,18 +16,18 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use windlass_api::names::{self, HUB_NAMESPACE, SERVICE_ACCOUNT};
+use windlass_api::registry::{condition_types, keys};
 use windlass_client::kubernetes::{Context, update, wait};
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, suggest};
 use windlass_cluster::{Writer, clock};
-use windlass_member::credentials::{TEST_FAILURE, TEST_REQUESTED};
 use windlass_member::{credentials, install, lifetime};
 
 use super::account::Account;
 use super::address::Address;
 use super::claim::{Joining, Verbosity};
 use super::identity::{Candidate, stored_secret};
-use super::method::{Method, SHORT_LIVED, bound_subjects, is_service_account};
+use super::method::{Method, bound_subjects, is_service_account};
 use super::{POLL_INTERVAL, READY_TIMEOUT, apply, install_on_member, may_join, register};
 use crate::fleet;
 
@@ -136,7 +136,11 @@ impl<'a> Grant<'a> {
             _ => self.token_secret().await?,
         };
         let is_short_lived = matches!(self.method, Method::ShortLivedToken);
-        update::annotate(&mut secret, SHORT_LIVED, &is_short_lived.to_string());
+        update::annotate(
+            &mut secret,
+            keys::SHORT_LIVED_TOKEN,
+            &is_short_lived.to_string(),
+        );
         credentials::note_cluster(&mut secret, &self.candidate.uid);
         self.address.note(&mut secret);
         Ok(secret)
@@ -179,7 +183,7 @@ impl<'a> Grant<'a> {
         let cluster = fleet::cluster(self.hub, self.name).await?;
         let validity = cluster
             .as_ref()
-            .and_then(|it| fleet::condition(it, "CredentialsValid"));
+            .and_then(|it| fleet::condition(it, condition_types::CREDENTIALS_VALID));
         match validity.is_some_and(|it| it.status == "True") && self.candidate.replaces.is_none() {
             true => stored_secret(self.hub, self.name).await,
             false => Ok(None),
@@ -297,7 +301,7 @@ impl Credentials<'_> {
 
     async fn ask_hub(&self, patience: Duration) -> Result<(), Failure> {
         let Grant { hub, name, .. } = self.grant;
-        let request = |secret: &mut Secret| update::annotate(secret, TEST_REQUESTED, "true");
+        let request = |secret: &mut Secret| update::annotate(secret, keys::TEST_REQUESTED, "true");
         let requested =
             update::change(hub, Some(HUB_NAMESPACE), &self.secret.name_any(), request).await;
         requested.context("asking the hub for a test")?;
@@ -311,10 +315,10 @@ impl Credentials<'_> {
                     .ok()
                     .flatten()
                     .unwrap_or_default();
-                let is_answered = !secret.annotations().contains_key(TEST_REQUESTED);
+                let is_answered = !secret.annotations().contains_key(keys::TEST_REQUESTED);
                 Ok(secret
                     .annotations()
-                    .get(TEST_FAILURE)
+                    .get(keys::TEST_FAILURE)
                     .filter(|_| is_answered)
                     .cloned())
             },

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use kube::ResourceExt;
 use windlass_api::member::{MemberCluster, Taint};
-use windlass_api::values;
+use windlass_api::registry::keys;
 use windlass_hub::members::former::Former;
 
 /// Changes to the labels, values and taints of a cluster.
@@ -35,7 +35,7 @@ impl Copied {
         for (key, text) in self.values {
             set(
                 cluster.annotations_mut(),
-                format!("{}{key}", values::PREFIX),
+                format!("{}{key}", keys::VALUE_PREFIX),
                 text,
             );
         }

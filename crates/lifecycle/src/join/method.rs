@@ -5,6 +5,7 @@ use k8s_openapi::api::rbac::v1::{ClusterRoleBinding, Subject};
 use kube::ResourceExt;
 use serde_json::{Map, Value, json};
 use windlass_api::names::{AGENTS_NAMESPACE, HUB_NAMESPACE, SERVICE_ACCOUNT};
+use windlass_api::registry::keys;
 use windlass_client::Failure;
 use windlass_client::kubernetes::Context;
 use windlass_cluster::Writer;
@@ -14,9 +15,6 @@ use windlass_member::credentials;
 
 use super::address::is_for;
 use super::identity::{Candidate, stored_kubeconfig, stored_secret};
-
-/// The annotation on the hub's Secret or an agent's account that keeps `--short-lived-token` for the next `join`.
-pub const SHORT_LIVED: &str = "windlass.dev/short-lived-token";
 
 /// The user's choice of a [`Method`].
 #[derive(Clone)]
@@ -121,7 +119,7 @@ impl MethodOptions {
             return Ok(
                 match earlier
                     .annotations()
-                    .get(SHORT_LIVED)
+                    .get(keys::SHORT_LIVED_TOKEN)
                     .is_some_and(|it| it == "true")
                 {
                     true => Method::ShortLivedToken,
@@ -153,7 +151,7 @@ impl MethodOptions {
         let secret = stored_secret(hub, name).await?.unwrap_or_default();
         let is_marked = secret
             .annotations()
-            .get(SHORT_LIVED)
+            .get(keys::SHORT_LIVED_TOKEN)
             .is_some_and(|it| it == "true");
         if is_marked || credentials::provider(&secret).is_some() {
             self.short_lived_token.get_or_insert(true);
@@ -173,7 +171,7 @@ impl MethodOptions {
         let is_marked = account
             .ok()
             .flatten()
-            .is_some_and(|it| it.annotations().contains_key(SHORT_LIVED));
+            .is_some_and(|it| it.annotations().contains_key(keys::SHORT_LIVED_TOKEN));
         if is_marked && stored_secret(hub, name).await?.is_none() {
             self.short_lived_token.get_or_insert(true);
         }

@@ -1,6 +1,7 @@
 //! The output of `windlass recover`, as text and as JSON.
 
 use serde::Serialize;
+use windlass_api::registry::reasons;
 use windlass_views::table::{cells, line, table};
 
 use super::compare::Differences;
@@ -66,8 +67,10 @@ impl View {
 
     fn why(&self) -> &str {
         match self.reason.as_str() {
-            "UnknownVersion" => "a version that the hub does not know",
-            "OtherPlacement" => "from an earlier placement with this name, or from another hub",
+            reasons::UNKNOWN_VERSION => "a version that the hub does not know",
+            reasons::OTHER_PLACEMENT => {
+                "from an earlier placement with this name, or from another hub"
+            }
             other => other,
         }
     }

@@ -5,12 +5,13 @@ use std::sync::Arc;
 use dashmap::DashMap;
 use kube::runtime::watcher;
 use kube::{Api, Resource, ResourceExt};
+use windlass_api::ObjectKey;
 use windlass_api::extension::work::AppliedVersion;
 use windlass_api::names::member_namespace;
+use windlass_api::registry::keys;
 use windlass_api::work::{
     AppliedResourceMeta, AppliedWork, AppliedWorkSpec, AppliedWorkStatus, ExtendedAppliedWork,
 };
-use windlass_api::{ObjectKey, hooks};
 use windlass_cluster::cache::Similar;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change};
 use windlass_render::hooks::record::HookRecord;
@@ -260,7 +261,7 @@ impl Works {
             let mut changed = work.clone();
             changed
                 .annotations_mut()
-                .insert(hooks::RECORD.to_owned(), record.text());
+                .insert(keys::HOOKS.to_owned(), record.text());
             *work = self.writer.replace(&changed).await?;
             self.observe(work.clone());
         }

@@ -23,26 +23,19 @@ use k8s_openapi::api::rbac::v1::ClusterRole;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::{Resource, ResourceExt};
 use windlass_api::names::{SERVICE_ACCOUNT, member_namespace};
+use windlass_api::registry::{keys, reasons};
 use windlass_api::work::{AppliedWork, AppliedWorkSpec};
 use windlass_cluster::lease::lead::Seat;
 use windlass_cluster::{ApiError, Writer};
 
 /// Annotation of an InternalMemberCluster: the UID of the hub's namespace `kube-system`. With it, an agent notices
 /// that it runs on the hub's own cluster.
-pub const HUB_UID: &str = "windlass.dev/hub-uid";
+pub const HUB_UID: &str = keys::HUB_UID;
 /// Name of the AppliedWork that is the claim. No placement's AppliedWork can have this name.
 pub const NAME: &str = "windlass-hub";
 /// Annotation on a MemberCluster that distinguishes this hub from others with the same UID. `join` writes it when it
 /// decides which of them manages the cluster.
-pub const COPY: &str = "windlass.dev/hub-copy";
-
-/// Annotations of the claim.
-const HUB: &str = "windlass.dev/hub-uid";
-const SERVER: &str = "windlass.dev/hub-server";
-const CLUSTER: &str = "windlass.dev/cluster";
-const SESSION: &str = "windlass.dev/hub-session";
-const CONTESTED: &str = "windlass.dev/contested-by";
-const LEAVES: &str = "windlass.dev/leaves";
+pub const COPY: &str = keys::HUB_COPY;
 
 /// The identity and leader state of the hub that claims clusters.
 #[derive(Clone)]
@@ -90,12 +83,12 @@ impl Claim {
     pub fn of(work: &AppliedWork) -> Option<Self> {
         let text = |key: &str| work.annotations().get(key).filter(|text| !text.is_empty());
         Some(Self {
-            hub: text(HUB)?.clone(),
-            server: text(SERVER).cloned(),
-            cluster: text(CLUSTER).cloned().unwrap_or_default(),
-            session: text(SESSION).cloned().unwrap_or_default(),
-            contested_by: text(CONTESTED).cloned(),
-            leaves: text(LEAVES).is_some(),
+            hub: text(keys::HUB_UID)?.clone(),
+            server: text(keys::HUB_SERVER).cloned(),
+            cluster: text(keys::CLUSTER).cloned().unwrap_or_default(),
+            session: text(keys::HUB_SESSION).cloned().unwrap_or_default(),
+            contested_by: text(keys::CONTESTED_BY).cloned(),
+            leaves: text(keys::LEAVES).is_some(),
         })
     }
 
@@ -114,12 +107,12 @@ impl Claim {
         work.spec = spec;
         let annotations = work.annotations_mut();
         for (key, value) in [
-            (HUB, Some(self.hub.as_str())),
-            (SERVER, self.server.as_deref()),
-            (CLUSTER, Some(self.cluster.as_str())),
-            (SESSION, Some(self.session.as_str())),
-            (CONTESTED, self.contested_by.as_deref()),
-            (LEAVES, self.leaves.then_some("true")),
+            (keys::HUB_UID, Some(self.hub.as_str())),
+            (keys::HUB_SERVER, self.server.as_deref()),
+            (keys::CLUSTER, Some(self.cluster.as_str())),
+            (keys::HUB_SESSION, Some(self.session.as_str())),
+            (keys::CONTESTED_BY, self.contested_by.as_deref()),
+            (keys::LEAVES, self.leaves.then_some("true")),
         ] {
             match value.filter(|value| !value.is_empty()) {
                 Some(value) => drop(annotations.insert(key.to_owned(), value.to_owned())),
@@ -279,7 +272,7 @@ pub struct Elsewhere {
 
 impl Elsewhere {
     /// The reason for a member that is the hub's own cluster.
-    pub const IS_THE_HUB: &'static str = "ClusterIsTheHub";
+    pub const IS_THE_HUB: &'static str = reasons::CLUSTER_IS_THE_HUB;
 
     /// Reports that the member `cluster` is the hub's own cluster.
     #[must_use]
@@ -309,7 +302,7 @@ pub(super) fn explain(
     claim: Option<&Claim>,
     cluster: &str,
 ) -> Option<Elsewhere> {
-    const ANOTHER: &str = "ManagedByAnotherHub";
+    const ANOTHER: &str = reasons::MANAGED_BY_ANOTHER_HUB;
     let none = Claim::default();
     let claim = claim.unwrap_or(&none);
     let is_copy = uid_of(&claim.hub) == uid_of(me.hub);
@@ -323,7 +316,7 @@ pub(super) fn explain(
                 "two copies of this hub manage cluster {cluster}, so neither changes anything there; the other one \
                  runs as {other}; stop one copy, then run this for the other: {take}"
             );
-            ("ManagedByTwoHubs", message)
+            (reasons::MANAGED_BY_TWO_HUBS, message)
         }
         Verdict::Another if is_copy => {
             let message = format!(

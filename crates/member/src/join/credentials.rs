@@ -19,6 +19,7 @@ use kube::api::Api;
 use kube::{Client, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::names::SERVICE_ACCOUNT;
+use windlass_api::registry::keys;
 use windlass_api::{labels, names};
 use windlass_cluster::ApiError;
 
@@ -26,18 +27,8 @@ use super::lifetime::{self, Lifetime, NEVER};
 
 /// Key of the kubeconfig in the Secret.
 pub const KUBECONFIG_KEY: &str = "kubeconfig";
-/// When the token was issued.
-const ISSUED: &str = "windlass.dev/token-issued";
-/// When the token expires.
-const EXPIRES: &str = "windlass.dev/token-expires";
 /// Key of the credential provider's name in the Secret.
 const PROVIDER_KEY: &str = "credentialProvider";
-/// Annotation on the Secret with which `join` asks the hub to test a credential provider.
-#[doc(hidden)]
-pub const TEST_REQUESTED: &str = "windlass.dev/test-requested";
-/// The annotation with which the hub replaces it: empty if the test has passed, or else why it has failed.
-#[doc(hidden)]
-pub const TEST_FAILURE: &str = "windlass.dev/test-failure";
 const DAY: i64 = 24 * 3600;
 /// Requested lifetime of a token, in seconds. The server may grant less or more.
 pub const LIFE: i64 = lifetime::LONG.as_secs().cast_signed();
@@ -247,8 +238,15 @@ pub fn replace(live: &mut Secret, new: &Secret) {
     live.data.clone_from(&new.data);
     live.labels_mut().extend(new.labels().clone());
     let annotations = live.annotations_mut();
-    annotations
-        .retain(|key, _| ![ISSUED, EXPIRES, TEST_REQUESTED, TEST_FAILURE].contains(&key.as_str()));
+    annotations.retain(|key, _| {
+        ![
+            keys::TOKEN_ISSUED,
+            keys::TOKEN_EXPIRES,
+            keys::TEST_REQUESTED,
+            keys::TEST_FAILURE,
+        ]
+        .contains(&key.as_str())
+    });
     annotations.extend(new.annotations().clone());
 }
 
@@ -277,14 +275,14 @@ pub fn note_cluster(secret: &mut Secret, uid: &str) {
 
 /// Records on the Secret for a member that its token does not expire.
 pub fn note_lasting(secret: &mut Secret) {
-    let expires = EXPIRES.to_owned();
+    let expires = keys::TOKEN_EXPIRES.to_owned();
     secret.annotations_mut().insert(expires, NEVER.to_owned());
 }
 
 fn stamp(secret: &mut Secret, token: &Token, now: Timestamp) {
     let annotations = secret.annotations_mut();
-    annotations.insert(ISSUED.to_owned(), now.to_string());
-    annotations.insert(EXPIRES.to_owned(), token.expires.to_string());
+    annotations.insert(keys::TOKEN_ISSUED.to_owned(), now.to_string());
+    annotations.insert(keys::TOKEN_EXPIRES.to_owned(), token.expires.to_string());
 }
 
 fn time(secret: &Secret, key: &str) -> Option<Timestamp> {
@@ -294,17 +292,17 @@ fn time(secret: &Secret, key: &str) -> Option<Timestamp> {
 /// When the token in a Secret expires, if that is known.
 #[must_use]
 pub fn expiry(secret: &Secret) -> Option<Timestamp> {
-    time(secret, EXPIRES)
+    time(secret, keys::TOKEN_EXPIRES)
 }
 
 /// The lifetime of the token in a Secret, if that is known.
 #[doc(hidden)]
 #[must_use]
 pub fn lifetime(secret: &Secret) -> Option<Lifetime> {
-    if secret.annotations().get(EXPIRES)? == NEVER {
+    if secret.annotations().get(keys::TOKEN_EXPIRES)? == NEVER {
         return Some(Lifetime::Unlimited);
     }
-    let (issued, expires) = time(secret, ISSUED).zip(expiry(secret))?;
+    let (issued, expires) = time(secret, keys::TOKEN_ISSUED).zip(expiry(secret))?;
     Some(Lifetime::Limited { issued, expires })
 }
 

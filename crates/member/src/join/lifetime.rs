@@ -5,10 +5,6 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-/// The property in which the agent reports the [`Lifetime`] of its token. Only the hub reads it.
-pub const PROPERTY: &str = "windlass.dev/token-lifetime";
-/// The reason of `CredentialsValid` while an agent can't renew its token.
-pub const RENEWAL_FAILED: &str = "RenewalFailed";
 pub(super) const NEVER: &str = "never";
 /// The life of a short-lived token. EKS and AKS grant no more.
 pub const SHORT: Duration = Duration::from_hours(24);

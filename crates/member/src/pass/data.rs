@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use kube::ResourceExt;
 use serde_json::Value;
 use windlass_api::collections::StableSort;
-use windlass_api::labels;
+use windlass_api::registry::keys;
 use windlass_cluster::ApiError;
 use windlass_render::data::{Holder, Holdings, MAX_LISTED, Volumes};
 use windlass_render::deletion::{is_container, is_definition, is_workload};
@@ -36,7 +36,7 @@ pub(crate) async fn take_back(
         let (Some(kind), Some(live)) = (&item.kind, item.live.as_deref()) else {
             continue;
         };
-        let is_retained = live.annotations().contains_key(labels::RETAINED_SINCE);
+        let is_retained = live.annotations().contains_key(keys::RETAINED_SINCE);
         if !is_retained || !is_owned_by(live, &facts.work_uid) {
             continue;
         }

@@ -15,8 +15,9 @@ use std::time::Duration;
 use kube::core::DynamicObject;
 use windlass_api::cause::Cause as Trouble;
 use windlass_api::conditions::ManifestReason::{ManifestApplyFailed, PreparingToProcess};
-use windlass_api::hooks::{HELM_HOOK, HOOK, RUN};
+use windlass_api::hooks::HELM_HOOK;
 use windlass_api::placement::WhenToTakeOver;
+use windlass_api::registry::keys;
 use windlass_api::work::Origin;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, clock};
@@ -97,8 +98,8 @@ impl HookObjects<'_> {
         let Some(live) = item.live.clone() else {
             return Ok(());
         };
-        let is_current =
-            is_owned_by(&live, &facts.work_uid) && annotation(&live, RUN) == Some(&record.mark());
+        let is_current = is_owned_by(&live, &facts.work_uid)
+            && annotation(&live, keys::HOOK_RUN) == Some(&record.mark());
         let poll = (!self.watchers.placed.is_watched(&kind)).then_some(POLL);
         match State::of(item.id(), &live) {
             State::Succeeded if is_current => record.succeeded.push(item.id().clone()),
@@ -151,7 +152,7 @@ impl HookObjects<'_> {
         self.works.put_hooks(&mut facts.work, record).await?;
 
         let mut object = item.manifest.object.clone();
-        annotate(&mut object, RUN, &record.mark());
+        annotate(&mut object, keys::HOOK_RUN, &record.mark());
         // The cluster would delete the Job before its result is recorded.
         if let Some(spec) = object.get_mut("spec").and_then(|it| it.as_object_mut()) {
             spec.remove("ttlSecondsAfterFinished");
@@ -225,7 +226,7 @@ impl HookObjects<'_> {
     /// Deletes a hook that has ended. Returns why it stays, if it does.
     pub async fn end(&self, found: Found<'_>, facts: &PassFacts) -> Result<Option<Hold>, ApiError> {
         let Found { kind, id, live } = found;
-        let is_hook = [HOOK, HELM_HOOK]
+        let is_hook = [keys::HOOK, HELM_HOOK]
             .iter()
             .any(|key| annotation(live, key).is_some());
         let may_take_over = facts.apply.when_to_take_over != WhenToTakeOver::Never;

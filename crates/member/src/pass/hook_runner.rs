@@ -6,7 +6,7 @@ use std::slice;
 use windlass_api::conditions::ManifestReason::{
     FailedToTakeOver, NotTakenOver, PreparingToProcess,
 };
-use windlass_api::hooks::HOOK;
+use windlass_api::registry::keys;
 use windlass_api::work::Origin;
 use windlass_cluster::ApiError;
 use windlass_render::deletion::{is_container, is_workload};
@@ -308,7 +308,7 @@ impl HookRunner<'_> {
         };
         let live = self.objects.read(kind, id).await?;
         if let Some(live) = live.filter(|it| is_owned_by(it, &facts.work_uid) && !is_going(it)) {
-            if annotation(&live, HOOK).is_none()
+            if annotation(&live, keys::HOOK).is_none()
                 || runs(id) && State::of(id, &live) != State::Succeeded
             {
                 return Ok(());

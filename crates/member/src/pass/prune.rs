@@ -8,7 +8,7 @@ use std::time::Duration;
 use kube::ResourceExt;
 use kube::core::DynamicObject;
 use windlass_api::conditions::ManifestReason;
-use windlass_api::labels::RETAINED_SINCE;
+use windlass_api::registry::keys;
 use windlass_api::work::AppliedResourceMeta;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Discovery, clock};
@@ -66,7 +66,7 @@ pub(crate) async fn prune(
     // After a restore, a retention goes on. The next pass decides about such objects, once they are this placement's.
     let is_retained = |entry: &mut AppliedResourceMeta| {
         let live = cached(remover, watchers, &id_of(entry));
-        live.is_some_and(|live| live.annotations().contains_key(RETAINED_SINCE))
+        live.is_some_and(|live| live.annotations().contains_key(keys::RETAINED_SINCE))
     };
     if facts.is_taken {
         facts.inherited = surplus.extract_if(.., is_retained).count();

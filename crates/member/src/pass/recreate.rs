@@ -6,7 +6,7 @@
 use kube::ResourceExt;
 use kube::core::DynamicObject;
 use serde_json::Value;
-use windlass_api::marks::ALLOW_RECREATE;
+use windlass_api::registry::keys;
 use windlass_cluster::ApiError;
 use windlass_render::deletion::facts::SurveyFacts;
 use windlass_render::deletion::{Permit, Verdict, is_job};
@@ -131,7 +131,7 @@ impl Rejected<'_> {
     fn is_allowed(&self) -> bool {
         let has_outside =
             !Schema::of(self.item.id()).is_builtin() && !self.live.finalizers().is_empty();
-        let own = annotation(&self.item.manifest.object, ALLOW_RECREATE);
+        let own = annotation(&self.item.manifest.object, keys::ALLOW_RECREATE);
         own.map_or_else(
             || self.facts.demand.allows_recreation() && !has_outside,
             |it| it == "true",

@@ -10,13 +10,14 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use windlass_api::conditions::Status;
 use windlass_api::names::{HUB_NAMESPACE, PROPERTIES, is_object_name};
 use windlass_api::quantity::Quantity;
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::{Condition, text};
 use windlass_status::conditions::{NewCondition, remove, set};
 
 use super::values::{Properties, is_reserved, set_value};
 
 /// Condition: whether all entries of the ConfigMap are valid. A cluster has it only while the ConfigMap exists.
-pub const CUSTOM_VALID: &str = "CustomPropertiesValid";
+pub const CUSTOM_VALID: &str = condition_types::CUSTOM_PROPERTIES_VALID;
 /// The most custom properties of a cluster. Each heartbeat of an agent carries all of them.
 const MOST: usize = 100;
 /// The longest value, and the longest part of a name after its prefix, in bytes.
@@ -88,14 +89,14 @@ impl Custom {
         let (status, reason, message) = if self.ignored.is_empty() {
             (
                 Status::True,
-                "PropertiesValid",
+                reasons::PROPERTIES_VALID,
                 format!("All keys of {source} are valid"),
             )
         } else {
             let keys = text::some_of(&self.ignored, NAMED);
             let message =
                 format!("{source} has keys that are ignored; correct or remove them: {keys}");
-            (Status::False, "PropertiesInvalid", message)
+            (Status::False, reasons::PROPERTIES_INVALID, message)
         };
         NewCondition {
             type_: CUSTOM_VALID,

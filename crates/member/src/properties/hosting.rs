@@ -5,13 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::Timestamp;
 use windlass_api::Condition;
 use windlass_api::conditions::Status;
-use windlass_api::health::{NO_READY_NODES, NODES_READY};
+use windlass_api::registry::{condition_types, reasons};
 use windlass_status::conditions::{NewCondition, remove, set};
 
-/// The condition of a cluster that reports its namespaces, as KubeFleet names it.
-const NAMESPACES_COLLECTED: &str = "NamespaceCollectionSucceeded";
-/// Its reason if Windlass collects them.
-pub const NAMESPACES_WATCHED: &str = "NamespacesWatched";
 /// A cluster with more namespaces reports none. A part of the list would keep placements off the cluster.
 pub(super) const MOST_NAMESPACES: usize = 2000;
 
@@ -49,20 +45,20 @@ impl Hosting {
             observed_generation,
         };
         let down = new(
-            NODES_READY,
+            condition_types::NODES_READY,
             Status::False,
-            NO_READY_NODES,
+            reasons::NO_READY_NODES,
             "No node of the cluster is ready",
         );
         match self.are_nodes_down {
             Some(true) => set(conditions, down, now),
-            Some(false) => remove(conditions, NODES_READY),
+            Some(false) => remove(conditions, condition_types::NODES_READY),
             None => false,
         };
         match &self.namespaces {
             Namespaces::Unknown => {}
             Namespaces::Withheld => {
-                remove(conditions, NAMESPACES_COLLECTED);
+                remove(conditions, condition_types::NAMESPACE_COLLECTION_SUCCEEDED);
                 *namespaces = None;
             }
             Namespaces::Known(names) => {
@@ -70,9 +66,9 @@ impl Hosting {
                 set(
                     conditions,
                     new(
-                        NAMESPACES_COLLECTED,
+                        condition_types::NAMESPACE_COLLECTION_SUCCEEDED,
                         Status::True,
-                        NAMESPACES_WATCHED,
+                        reasons::NAMESPACES_WATCHED,
                         message,
                     ),
                     now,

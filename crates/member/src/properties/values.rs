@@ -6,6 +6,7 @@ use jiff::Timestamp;
 use windlass_api::Time;
 use windlass_api::conditions::Status;
 use windlass_api::member::PropertyValue;
+use windlass_api::registry::{condition_types, reasons};
 
 /// Property: number of nodes.
 pub const NODE_COUNT: &str = "kubernetes-fleet.io/node-count";
@@ -16,7 +17,7 @@ pub const ENTRYPOINT: &str = "k8s.io/cluster-entrypoint";
 /// Property: certificates of its CA, in PEM.
 pub const CA_DATA: &str = "k8s.io/cluster-certificate-authority-data";
 /// Condition: whether the properties are up to date.
-pub const COLLECTED: &str = "ClusterPropertyCollectionSucceeded";
+pub const COLLECTED: &str = condition_types::CLUSTER_PROPERTY_COLLECTION_SUCCEEDED;
 
 /// The field `properties` of a status.
 pub type Properties = Option<BTreeMap<String, PropertyValue>>;
@@ -39,10 +40,10 @@ pub const fn collected(refusal: Option<&str>) -> (Status, &'static str, &str) {
     match refusal {
         None => (
             Status::True,
-            "PropertiesCollected",
+            reasons::PROPERTIES_COLLECTED,
             "The cluster's properties are up to date",
         ),
-        Some(why) => (Status::False, "PropertiesNotCollected", why),
+        Some(why) => (Status::False, reasons::PROPERTIES_NOT_COLLECTED, why),
     }
 }
 

@@ -9,6 +9,7 @@ use kube::core::{ApiResource, DynamicObject, ObjectMeta, PartialObjectMeta};
 use kube::{Api, Client, ResourceExt};
 use parking_lot::Mutex;
 use windlass_api::labels;
+use windlass_api::registry::keys;
 use windlass_cluster::discovery::AllKinds;
 use windlass_cluster::{ApiError, Discovery};
 use windlass_render::added::{self, is_maintained};
@@ -205,8 +206,7 @@ impl Asker<'_> {
             Weight::Staying
         } else if !is_placed && !is_owned_outside && !is_somebodys_own(kind, object) {
             Weight::Nothing
-        } else if is_placed && is_alive && object.annotations().contains_key(labels::RETAINED_SINCE)
-        {
+        } else if is_placed && is_alive && object.annotations().contains_key(keys::RETAINED_SINCE) {
             Weight::Retained
         } else if is_placed {
             Weight::Placed
@@ -388,8 +388,8 @@ mod tests {
             ("ConfigMap", "theirs", owned("g/v1", OWNER_KIND, "them"), [Placed; 3]),
             ("ConfigMap", "ours", going(ours), [Nothing; 3]),
             (claim, "theirs", marked(theirs.clone(), labels::KEEP), [Staying; 3]),
-            (claim, "theirs", marked(theirs.clone(), labels::RETAINED_SINCE), [Retained; 3]),
-            (claim, "theirs", going(marked(theirs, labels::RETAINED_SINCE)), [Placed; 3]),
+            (claim, "theirs", marked(theirs.clone(), keys::RETAINED_SINCE), [Retained; 3]),
+            (claim, "theirs", going(marked(theirs, keys::RETAINED_SINCE)), [Placed; 3]),
             (claim, "data", marked(owned("example.com/v1", "Cluster", "c"), labels::KEEP), [Staying; 3]),
             ("Pod", "web-1", owned("apps/v1", "ReplicaSet", "r"), [Nothing; 3]),
         ];

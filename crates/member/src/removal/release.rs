@@ -11,6 +11,7 @@ use std::time::Duration;
 use kube::ResourceExt;
 use parking_lot::Mutex;
 use windlass_api::finalizers;
+use windlass_api::registry::keys;
 use windlass_api::work::{AppliedResourceMeta, ExtendedAppliedWork};
 use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, clock};
@@ -24,15 +25,13 @@ use crate::removal::remover::{Fate, Progress, Removal, RemovalStep, Remover, Tas
 use crate::rules::inventory::{Inventory, id_of, inventory_of};
 use crate::rules::marks::works_of;
 
-/// Finalizer on an AppliedWork that is being deleted: its objects must be released first.
-const FINALIZER: &str = "windlass.dev/release";
 /// Time between two passes. Requests that others sent before they saw the deletion arrive within it.
 const PAUSE: Duration = Duration::from_millis(300);
 /// Maximum number of passes in a row.
 const MAX_PASSES: usize = 4;
 
 pub(super) fn is_held(work: &ExtendedAppliedWork) -> bool {
-    finalizers::has(work, FINALIZER)
+    finalizers::has(work, keys::RELEASE)
 }
 
 /// The result of checking the released objects.
@@ -155,7 +154,7 @@ async fn hold(
     if work.metadata.deletion_timestamp.is_some() {
         return Ok(());
     }
-    if let Some(held) = writer.add_finalizer(work, FINALIZER).await? {
+    if let Some(held) = writer.add_finalizer(work, keys::RELEASE).await? {
         works.observe(held);
     }
     writer.orphan_work(work).await
@@ -173,7 +172,7 @@ pub(super) async fn remove_finalizer(
         let Some(work) = works.read(name).await?.filter(is_held) else {
             return Ok(());
         };
-        match writer.remove_finalizers(&work, &[FINALIZER]).await {
+        match writer.remove_finalizers(&work, &[keys::RELEASE]).await {
             Ok(_) => return Ok(()),
             Err(error) => retry.after(error).await?,
         }

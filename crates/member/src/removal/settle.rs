@@ -6,7 +6,8 @@ use futures::FutureExt;
 use jiff::Timestamp;
 use kube::ResourceExt;
 use kube::core::{ApiResource, DynamicObject};
-use windlass_api::{ObjectKey, labels};
+use windlass_api::ObjectKey;
+use windlass_api::registry::keys;
 use windlass_cluster::ApiError;
 use windlass_render::data::Retained;
 use windlass_render::deletion::facts::SurveyFacts;
@@ -248,7 +249,7 @@ impl Settler<'_> {
             Hold::Undecided(_) => blocked(Need::Everything, Wait::Other),
             Hold::InUse(_) => blocked(Need::Nothing, Wait::Other),
             Hold::Wanted | Hold::RolledBack => {
-                if live.annotations().contains_key(labels::RETAINED_SINCE) {
+                if live.annotations().contains_key(keys::RETAINED_SINCE) {
                     self.set_retention(found, None).await?;
                 }
                 ObjectState::Held(hold)

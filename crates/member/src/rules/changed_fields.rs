@@ -16,8 +16,8 @@ use std::collections::BTreeSet;
 use kube::core::DynamicObject;
 use serde_json::{Value, json};
 use windlass_api::labels;
-use windlass_api::marks::KEPT_KEYS;
 use windlass_api::placement::PatchDetail;
+use windlass_api::registry::keys;
 use windlass_api::text::cut_counted;
 use windlass_render::differences::{FieldDiffs, redact};
 use windlass_render::manifest::{Manifest, ManifestId};
@@ -34,7 +34,7 @@ pub const VALUE_BYTES: usize = 200;
 
 /// Labels and annotations that only tell the hub how to treat an object.
 const MARKS: [&str; 5] = [
-    KEPT_KEYS,
+    keys::KEPT_KEYS,
     labels::PLACED,
     labels::CREATED_BY,
     labels::IGNORE_FIELDS,

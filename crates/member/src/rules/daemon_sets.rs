@@ -7,7 +7,7 @@
 use kube::ResourceExt;
 use kube::core::DynamicObject;
 use serde_json::{Value, json};
-use windlass_api::marks::{ALLOW_NO_PODS, HAD_PODS};
+use windlass_api::registry::keys;
 use windlass_render::manifest::ManifestId;
 use windlass_render::pointer;
 
@@ -28,7 +28,7 @@ fn pods(live: &DynamicObject) -> u64 {
 
 /// Adds the record to an object that is about to be applied, if it needs one.
 pub(crate) fn mark(id: &ManifestId, sent: &mut DynamicObject, live: &DynamicObject) {
-    if !is_daemon_set(id) || annotation(sent, ALLOW_NO_PODS) == Some("true") {
+    if !is_daemon_set(id) || annotation(sent, keys::ALLOW_NO_PODS) == Some("true") {
         return;
     }
     let differs = |field: &&str| {
@@ -38,19 +38,19 @@ pub(crate) fn mark(id: &ManifestId, sent: &mut DynamicObject, live: &DynamicObje
     };
     let had = match pods(live) {
         1.. if CHOICE.iter().any(differs) => Some(pods(live).to_string()),
-        _ => annotation(live, HAD_PODS).map(str::to_owned),
+        _ => annotation(live, keys::HAD_PODS).map(str::to_owned),
     };
     sent.annotations_mut()
-        .extend(had.map(|it| (HAD_PODS.to_owned(), it)));
+        .extend(had.map(|it| (keys::HAD_PODS.to_owned(), it)));
 }
 
 /// The patch that removes the record, if the DaemonSet's current spec has found a node.
 pub(crate) fn unmarking(id: &ManifestId, live: &DynamicObject) -> Option<json_patch::Patch> {
-    annotation(live, HAD_PODS).filter(|_| is_daemon_set(id) && pods(live) > 0)?;
+    annotation(live, keys::HAD_PODS).filter(|_| is_daemon_set(id) && pods(live) > 0)?;
     if live.data["status"]["observedGeneration"].as_i64() != live.metadata.generation {
         return None;
     }
-    let path = pointer::child("/metadata/annotations", HAD_PODS);
+    let path = pointer::child("/metadata/annotations", keys::HAD_PODS);
     let unchanged =
         json!({"op": "test", "path": "/metadata/generation", "value": live.metadata.generation});
     serde_json::from_value(json!([unchanged, {"op": "remove", "path": path}])).ok()

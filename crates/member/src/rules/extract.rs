@@ -13,7 +13,7 @@ use kube::core::DynamicObject;
 use serde_json::{Map, Value, json};
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::labels;
-use windlass_api::marks::{HAD_PODS, KEPT_KEYS};
+use windlass_api::registry::keys;
 use windlass_status::managed_fields::{is_tool, lookup, unite};
 
 use crate::rules::marks::{FIELD_MANAGER, annotation, as_json, is_subresource, is_unsent};
@@ -79,8 +79,9 @@ fn metadata(owned: &Value, live: &Value) -> Value {
             kept.insert(field.to_owned(), value.clone());
         }
     }
-    let is_mark =
-        |key: &str| [labels::PLACED, KEPT_KEYS, HAD_PODS].contains(&key) || is_unsent(key);
+    let is_mark = |key: &str| {
+        [labels::PLACED, keys::KEPT_KEYS, keys::HAD_PODS].contains(&key) || is_unsent(key)
+    };
     for field in ["labels", "annotations"] {
         let mut map = owned.get(field).and_then(Value::as_object).cloned();
         if let Some(map) = &mut map {
@@ -236,7 +237,7 @@ mod tests {
             "f:ownerReferences": {"k:{\"uid\":\"u\"}": {}},
         }});
         let object = json!({"data": {}, "metadata": {"namespace": "n", "uid": "1", "resourceVersion": "7",
-            "labels": {"app": "web", "windlass.dev/placed": "true", "other": "1"},
+            "labels": {"app": "web", keys::PLACED: "true", "other": "1"},
             "annotations": {"kubernetes-fleet.io/spec-hash": "h"},
             "finalizers": ["theirs", "mine"],
             "ownerReferences": [{"apiVersion": "g/v1", "kind": "AppliedWork", "name": "w", "uid": "u"}]}});

@@ -1,7 +1,7 @@
 //! Keys that a controller on the cluster has added to an atomic map, such as the selector of a Service. Pure.
 //!
 //! An apply replaces such a map as a whole, so the hub sends these keys, too. The map has one owner, so the managed
-//! fields don't say who added a key. The annotation [`KEPT_KEYS`] records it.
+//! fields don't say who added a key. The annotation `windlass.dev/kept-keys` records it.
 //!
 //! | key that the manifest lacks | stays |
 //! |---|---|
@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 
 use kube::core::DynamicObject;
 use serde_json::Value;
-use windlass_api::marks::KEPT_KEYS;
+use windlass_api::registry::keys;
 use windlass_api::text;
 use windlass_render::fields::annotate;
 use windlass_render::manifest::Manifest;
@@ -81,17 +81,20 @@ pub(crate) fn put(kept: &BTreeSet<String>, manifest: &mut Cow<'_, Manifest>, liv
     for pointer in kept {
         copy(pointer, &live.data, object);
     }
-    annotate(object, KEPT_KEYS, &text::list(kept));
+    annotate(object, keys::KEPT_KEYS, &text::list(kept));
 }
 
 /// Whether the object has another record than its manifest has got from [`put`]. The apply that removes a record also
 /// takes the map back from its controller.
 pub(crate) fn is_record_outdated(sent: &Manifest, live: &DynamicObject) -> bool {
-    windlass_render::fields::annotation(&sent.object, KEPT_KEYS) != annotation(live, KEPT_KEYS)
+    windlass_render::fields::annotation(&sent.object, keys::KEPT_KEYS)
+        != annotation(live, keys::KEPT_KEYS)
 }
 
 fn recorded(live: &DynamicObject) -> BTreeSet<String> {
-    let all = annotation(live, KEPT_KEYS).unwrap_or_default().split(", ");
+    let all = annotation(live, keys::KEPT_KEYS)
+        .unwrap_or_default()
+        .split(", ");
     let pointers = all.filter(|it| it.starts_with('/'));
     pointers.map(str::to_owned).collect()
 }

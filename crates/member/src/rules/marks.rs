@@ -8,6 +8,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{
 use kube::core::{DynamicObject, ResourceExt};
 use serde_json::{Map, Value, json};
 use windlass_api::labels;
+use windlass_api::registry::keys;
 use windlass_api::work::AppliedWork;
 use windlass_render::deletion::CoOwner;
 use windlass_render::manifest::{Manifest, ManifestId};
@@ -49,7 +50,7 @@ pub const UNSENT_ANNOTATIONS: [&str; 4] = [
 /// Whether an annotation of a manifest is not sent. A manifest that was copied from a retained object must not bring
 /// its old deadline along.
 pub(crate) fn is_unsent(key: &str) -> bool {
-    UNSENT_ANNOTATIONS.contains(&key) || key == labels::RETAINED_SINCE
+    UNSENT_ANNOTATIONS.contains(&key) || key == keys::RETAINED_SINCE
 }
 
 /// The API version that an owner reference names.
@@ -139,7 +140,7 @@ pub(crate) fn with_owner(
 
 /// The patch that records when the retention of an object began, or that ends it.
 pub(crate) fn with_retention(live: &DynamicObject, since: Option<Timestamp>) -> json_patch::Patch {
-    let (all, key) = ("/metadata/annotations", labels::RETAINED_SINCE);
+    let (all, key) = ("/metadata/annotations", keys::RETAINED_SINCE);
     let path = pointer::child(all, key);
     let same = json!({"op": "test", "path": "/metadata/uid", "value": live.metadata.uid});
     let steps = match since.map(|since| since.to_string()) {
@@ -358,7 +359,7 @@ pub fn release(live: &mut DynamicObject, work_uid: &str) {
     if let Some(annotations) = &mut metadata.annotations {
         annotations.remove(labels::SPEC_HASH);
         annotations.remove(labels::LAST_APPLIED);
-        annotations.remove(labels::RETAINED_SINCE);
+        annotations.remove(keys::RETAINED_SINCE);
     }
     if let Some(managers) = &mut metadata.managed_fields {
         managers.retain(|entry| {

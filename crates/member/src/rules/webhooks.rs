@@ -11,8 +11,8 @@
 //! | a webhook of that name or with that Service fails closed | has its own policy |
 //! | otherwise | fails open |
 //!
-//! The annotation [`FAILING_OPEN`] on the cluster's object is the only state. The open form is a manifest with its own
-//! digest, so it is no drift, and the real policy arrives like a new version.
+//! The annotation `windlass.dev/failing-open` on the cluster's object is the only state. The open form is a manifest
+//! with its own digest, so it is no drift, and the real policy arrives like a new version.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,6 +20,8 @@ use std::sync::Arc;
 
 use kube::core::DynamicObject;
 use serde_json::{Value, json};
+use windlass_api::registry::keys;
+use windlass_api::registry::keys::FAIL_OPEN;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_scheduler::selector::has_labels;
 use windlass_status::digest::Digest;
@@ -28,10 +30,6 @@ use windlass_status::health::is_custom;
 use crate::rules::filled::has_webhooks;
 use crate::rules::marks::annotation;
 
-/// Annotation on a webhook configuration on the hub: with `false`, its webhooks have their own policy from the start.
-const FAIL_OPEN: &str = "windlass.dev/fail-open";
-/// Annotation on a webhook configuration on a cluster: the names of the webhooks that fail open for now.
-const FAILING_OPEN: &str = "windlass.dev/failing-open";
 const POLICY: &str = "failurePolicy";
 
 /// A Service of a version, and the workloads of that version whose Pods it selects.
@@ -168,7 +166,7 @@ impl Opening {
         self.manifest = (is_valid && !names.is_empty()).then(|| {
             let mut open = manifest.clone();
             set_policy(&mut open.object, &names, "Ignore");
-            open.object["metadata"]["annotations"][FAILING_OPEN] = json!(names.join(","));
+            open.object["metadata"]["annotations"][keys::FAILING_OPEN] = json!(names.join(","));
             open.digest = Digest::of_json(&open.object);
             Box::new(open)
         });
@@ -216,7 +214,7 @@ fn stays_open(webhook: &Webhook, live: &DynamicObject) -> bool {
 
 /// The webhooks of a live configuration that the hub has made fail open.
 fn open_on(live: &DynamicObject) -> BTreeSet<&str> {
-    let Some(listed) = annotation(live, FAILING_OPEN) else {
+    let Some(listed) = annotation(live, keys::FAILING_OPEN) else {
         return BTreeSet::new();
     };
     let open = webhooks(&live.data).filter(|webhook| !fails_closed(webhook));
@@ -245,7 +243,8 @@ pub(crate) fn enforce(sent: &mut Cow<'_, Manifest>, wanted: &Manifest, live: &Dy
 pub(crate) fn without_opening(object: &mut Value) {
     let annotations = object.pointer_mut("/metadata/annotations");
     let annotations = annotations.and_then(Value::as_object_mut);
-    if let Some(Value::String(listed)) = annotations.and_then(|all| all.remove(FAILING_OPEN)) {
+    if let Some(Value::String(listed)) = annotations.and_then(|all| all.remove(keys::FAILING_OPEN))
+    {
         set_policy(object, &listed.split(',').collect::<Vec<_>>(), "Fail");
     }
 }

@@ -1,5 +1,7 @@
 //! Which webhooks fail open.
 
+use windlass_api::registry::keys;
+
 use super::*;
 
 fn manifest(api_version: &str, kind: &str, name: &str, spec: &Value) -> Arc<Manifest> {
@@ -89,7 +91,7 @@ fn only_webhooks_that_fail_closed_change_and_an_annotation_turns_that_off() {
     ];
     let wanted = configuration(&webhooks, &Value::Null);
     assert_eq!(open(&wanted, &version(), None), "a d");
-    let wanted = configuration(&webhooks, &json!({FAIL_OPEN: "false"}));
+    let wanted = configuration(&webhooks, &json!({keys::FAIL_OPEN: "false"}));
     assert_eq!(open(&wanted, &version(), None), "");
 }
 
@@ -108,7 +110,7 @@ fn a_webhook_that_has_failed_closed_never_fails_open_again() {
         (vec![("a", "one", ignore), ("renamed", "two", fail)], Some("a"), "a"),
     ];
     for (webhooks, listed, expected) in rows {
-        let annotations = listed.map_or(json!({}), |names| json!({FAILING_OPEN: names}));
+        let annotations = listed.map_or(json!({}), |names| json!({keys::FAILING_OPEN: names}));
         let on_cluster = configuration(&webhooks, &annotations);
         let found = open(&wanted, &version(), Some(&on_cluster));
         assert_eq!(found, expected, "{webhooks:?} {listed:?}");

@@ -14,7 +14,7 @@ use kube::runtime::watcher;
 use kube::{Api, Client};
 use parking_lot::{Mutex, MutexGuard};
 use serde_json::Value;
-use windlass_api::hooks::RUN;
+use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::cache::Similar;
 use windlass_cluster::discovery::KnownKind;
@@ -72,7 +72,7 @@ impl Scope {
                 assess(id, was) != assess(id, is)
                     || Workload::of(id, was) != Workload::of(id, is)
                     || has_earlier_pods(id, was) != has_earlier_pods(id, is)
-                    || annotation(is, RUN).is_some()
+                    || annotation(is, keys::HOOK_RUN).is_some()
                         && (hooks::State::of(id, was) != hooks::State::of(id, is)
                             || hooks::is_unstarted_pod(id, was) != hooks::is_unstarted_pod(id, is))
             },

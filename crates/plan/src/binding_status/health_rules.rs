@@ -10,6 +10,7 @@
 use windlass_api::binding::BindingStatus;
 use windlass_api::cause::Cause;
 use windlass_api::conditions::{ManifestReason, Stage, Status};
+use windlass_api::registry::reasons;
 use windlass_api::scoped::Binding;
 use windlass_render::availability::{Availability, HealthRules};
 use windlass_render::manifest::ManifestId;
@@ -18,8 +19,7 @@ use windlass_status::conditions::{find, is_true, status};
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 use windlass_status::health_rules::{
-    AGENT_CANNOT_EVALUATE, APPLIED, FAILED, FINAL_FAILURE, RULES_EVALUATED, RULES_UNKNOWN,
-    condition,
+    AGENT_CANNOT_EVALUATE, APPLIED, FAILED, RULES_EVALUATED, RULES_UNKNOWN, condition,
 };
 
 use super::report::Report;
@@ -99,7 +99,7 @@ impl Report<'_> {
         let first = failed.min_by_key(|&(id, why)| (!rules.is_failure_final(id), id, why));
         if let Some((id, why)) = first {
             let reason = match rules.is_failure_final(id) {
-                true => FINAL_FAILURE,
+                true => reasons::FINAL_FAILURE,
                 false => Cause::ObjectFailed.as_str(),
             };
             self.add(FAILED, Status::True, reason, format!("{id}: {why}"));

@@ -7,7 +7,7 @@
 
 use windlass_api::cause::{Cause, WORKLOAD_FAILING};
 use windlass_api::conditions::{ManifestReason, Stage, Status};
-use windlass_api::hooks::{HOOK_FAILED, HOOK_RUNNING, HOOKS_SUCCEEDED};
+use windlass_api::registry::{condition_types, reasons};
 use windlass_render::hooks::{HookReport, State};
 use windlass_status::conditions::{find, status};
 
@@ -21,10 +21,15 @@ impl Report<'_> {
         let message = report.message.clone();
         let reason = match report.state {
             State::Succeeded => {
-                return self.add(HOOKS_SUCCEEDED, Status::True, HOOKS_SUCCEEDED, message);
+                return self.add(
+                    condition_types::HOOKS_SUCCEEDED,
+                    Status::True,
+                    condition_types::HOOKS_SUCCEEDED,
+                    message,
+                );
             }
-            State::Running => HOOK_RUNNING,
-            State::Failed => HOOK_FAILED,
+            State::Running => reasons::HOOK_RUNNING,
+            State::Failed => reasons::HOOK_FAILED,
         };
         let mut conditions = self.status.conditions.iter_mut().flatten();
         let stages = [Stage::Applied.as_str(), Stage::Available.as_str()];
@@ -41,7 +46,12 @@ impl Report<'_> {
             });
         }
         self.status.failed_placements.take_if(|it| it.is_empty());
-        self.add(HOOKS_SUCCEEDED, Status::False, reason, message.clone());
+        self.add(
+            condition_types::HOOKS_SUCCEEDED,
+            Status::False,
+            reason,
+            message.clone(),
+        );
         let is_named = find(
             self.status.conditions.as_deref().unwrap_or_default(),
             WORKLOAD_FAILING,

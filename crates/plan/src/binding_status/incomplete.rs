@@ -1,16 +1,14 @@
 //! Whether a binding's status lists all differences that ReportDiff has found.
 
 use windlass_api::binding::BindingStatus;
+use windlass_api::registry::condition_types;
 use windlass_render::differences::ObjectDiff;
 use windlass_status::conditions::is_true;
 
 use super::report::Report;
 use crate::legacy;
-use crate::omission::{DIFF_INCOMPLETE, Omission, diff_reported, mark};
+use crate::omission::{Omission, diff_reported, mark};
 use crate::works::meta::WorkMeta;
-
-/// Condition of a Work whose agent has dropped details from its status.
-const STATUS_TRIMMED: &str = "StatusTrimmed";
 
 /// Whether nothing differs on the cluster, except what the status lists.
 #[must_use]
@@ -19,7 +17,7 @@ pub fn lists_all_differences(status: &BindingStatus) -> bool {
     // A leftover exists on the cluster but not on the hub, yet no list of differences contains it.
     let has_leftovers = status.leftover_placements.iter().flatten().next().is_some();
     diff_reported(status).is_some_and(|reported| !legacy::omits_differences(reported))
-        && !is_true(conditions, DIFF_INCOMPLETE)
+        && !is_true(conditions, condition_types::DIFF_INCOMPLETE)
         && !has_leftovers
 }
 
@@ -39,7 +37,7 @@ impl Report<'_> {
         let statuses = works.filter_map(|work| work.status.as_ref());
         if statuses
             .clone()
-            .any(|status| is_true(&status.conditions, STATUS_TRIMMED))
+            .any(|status| is_true(&status.conditions, condition_types::STATUS_TRIMMED))
         {
             mark(&mut self.status, Omission::SizeLimit);
         }
@@ -166,7 +164,11 @@ mod tests {
             ("an agent's 100 objects", pulled(100, 16, "Other"), true),
             ("an agent's 101 objects", pulled(101, 0, "Other"), false),
             ("an agent's many fields", pulled(1, 5000, "Other"), false),
-            ("trimmed by the agent", pulled(1, 1, STATUS_TRIMMED), false),
+            (
+                "trimmed by the agent",
+                pulled(1, 1, condition_types::STATUS_TRIMMED),
+                false,
+            ),
         ] {
             for condition in status.conditions.iter_mut().flatten() {
                 condition.message.clear();

@@ -3,6 +3,7 @@
 use jiff::Timestamp;
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{Stage, Status};
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Binding;
 use windlass_api::{Condition, ObjectKey};
 use windlass_render::revision::{Counts, Kept, Record, Unknown};
@@ -16,7 +17,7 @@ use crate::record::REPLACE_VERSION;
 
 /// Condition of a binding whose cluster keeps a version that the hub does not know. `status.keptVersion` has what
 /// the cluster records about that version.
-pub const VERSION_KEPT: &str = "VersionKept";
+pub const VERSION_KEPT: &str = condition_types::VERSION_KEPT;
 
 /// What the cluster of a binding records about the unknown version that it keeps; none if it keeps none.
 #[must_use]
@@ -85,8 +86,8 @@ pub fn reported(binding: &Binding) -> Option<Timestamp> {
 #[must_use]
 pub const fn reason_of(why: Unknown) -> &'static str {
     match why {
-        Unknown::Version => "UnknownVersion",
-        Unknown::Placement => "OtherPlacement",
+        Unknown::Version => reasons::UNKNOWN_VERSION,
+        Unknown::Placement => reasons::OTHER_PLACEMENT,
     }
 }
 

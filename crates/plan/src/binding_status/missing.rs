@@ -1,7 +1,7 @@
 //! Puts the related objects that a cluster lacks into its binding's status.
 
 use windlass_api::conditions::Status;
-use windlass_api::marks::RESOURCES_MISSING;
+use windlass_api::registry::{condition_types, reasons};
 use windlass_render::manifest::ManifestId;
 
 use super::report::Report;
@@ -12,9 +12,9 @@ impl Report<'_> {
     pub fn missing(&mut self, missing: &[ManifestId]) {
         if !missing.is_empty() {
             self.add(
-                RESOURCES_MISSING,
+                condition_types::RESOURCES_MISSING,
                 Status::True,
-                "NotSelected",
+                reasons::NOT_SELECTED,
                 lacking(missing),
             );
         }

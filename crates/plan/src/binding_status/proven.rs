@@ -6,13 +6,11 @@ use windlass_api::Condition;
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::extension::binding::BindingExtension;
+use windlass_api::registry::condition_types;
 use windlass_api::scoped::Binding;
 use windlass_status::conditions::{NewCondition, find, is_true, status};
 
 use super::replicas::Reported;
-
-/// Condition of a binding whose version has been available. It exists only while Available is not True.
-const WAS_AVAILABLE: &str = "WasAvailable";
 
 fn conditions(status: &BindingStatus) -> &[Condition] {
     status.conditions.as_deref().unwrap_or_default()
@@ -23,7 +21,7 @@ pub fn was_available(binding: &Binding) -> bool {
     let found = binding
         .status
         .as_ref()
-        .and_then(|it| find(conditions(it), WAS_AVAILABLE));
+        .and_then(|it| find(conditions(it), condition_types::WAS_AVAILABLE));
     found.is_some_and(|it| it.observed_generation == binding.metadata.generation)
 }
 
@@ -48,12 +46,12 @@ pub(super) fn carry_over(
         find(conditions(before), available).filter(|it| status(it) == Status::True && !is_idle());
     let has_digest =
         next.observed_digest.is_some() && next.observed_digest == before.observed_digest;
-    let proof = proof.or_else(|| find(conditions(before), WAS_AVAILABLE));
+    let proof = proof.or_else(|| find(conditions(before), condition_types::WAS_AVAILABLE));
     if proof.is_some_and(|it| has_digest || it.observed_generation == generation) {
         let new = NewCondition {
-            type_: WAS_AVAILABLE,
+            type_: condition_types::WAS_AVAILABLE,
             status: Status::True,
-            reason: WAS_AVAILABLE,
+            reason: condition_types::WAS_AVAILABLE,
             message: "This version has been available on the cluster".to_owned(),
             observed_generation: generation,
         };

@@ -6,7 +6,7 @@ use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::conditions::{BindingReason, Stage, Status};
 use windlass_api::extension::Extended;
 use windlass_api::extension::binding::BindingExtension;
-use windlass_api::hooks::HOOKS_SUCCEEDED;
+use windlass_api::registry::condition_types;
 use windlass_api::scoped::Binding;
 use windlass_status::conditions::{find, status as status_of};
 use windlass_status::digest::Digest;
@@ -84,7 +84,11 @@ pub(super) fn rebuild(
         && observed.is_none_or(|observed| !digest.is(observed))
     {
         // The old availability is not about the new content, so its clock starts again.
-        let outdated = [Stage::Available.as_str(), WORKLOAD_FAILING, HOOKS_SUCCEEDED];
+        let outdated = [
+            Stage::Available.as_str(),
+            WORKLOAD_FAILING,
+            condition_types::HOOKS_SUCCEEDED,
+        ];
         conditions.retain(|condition| !outdated.contains(&condition.type_.as_str()));
     }
     let mut report = Report {

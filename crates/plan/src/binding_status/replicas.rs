@@ -7,10 +7,10 @@ use jiff::Timestamp;
 use windlass_api::cause::{Cause, WORKLOAD_FAILING};
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::conditions::{Stage, Status};
-use windlass_api::division::COUNT_OVERRIDDEN;
 use windlass_api::extension::binding::{
     BindingExtension, MAX_WORKLOADS, ObservedReplicas, ObservedWorkload,
 };
+use windlass_api::registry::{condition_types, keys};
 use windlass_api::scoped::Binding;
 use windlass_api::{Condition, text};
 use windlass_render::cause::{Diagnoses, Diagnosis, Finding};
@@ -23,7 +23,6 @@ use super::report::Report;
 use crate::legacy::replicas as legacy;
 use crate::shares::key_of;
 
-const REPLICAS_AVAILABLE: &str = "ReplicasAvailable";
 /// Maximum number of workloads that the message names.
 const NAMED: usize = 5;
 
@@ -97,7 +96,7 @@ impl Reported {
     /// None if the status has no report.
     #[must_use]
     pub fn of(binding: &Binding, extension: &BindingExtension) -> Option<Self> {
-        let condition = condition(binding, REPLICAS_AVAILABLE)?;
+        let condition = condition(binding, condition_types::REPLICAS_AVAILABLE)?;
         let observed = match &extension.observed_replicas {
             Some(field) if legacy::reason(field) == condition.reason => field,
             _ => &legacy::parse(&condition.reason),
@@ -173,7 +172,7 @@ fn observed(
             .iter()
             .find(|(id, _)| *id == manifest.id)
             .map(|it| it.1);
-        let overridden = (object["metadata"]["annotations"][COUNT_OVERRIDDEN] == "true")
+        let overridden = (object["metadata"]["annotations"][keys::COUNT_OVERRIDDEN] == "true")
             .then_some(Rival::Override);
         // KubeFleet's agent reports no numbers.
         let mut running = found.or(overridden.map(|_| Running {
@@ -255,13 +254,18 @@ impl Report<'_> {
         } else {
             Status::True
         };
-        self.add(REPLICAS_AVAILABLE, status, &reason, message);
+        self.add(
+            condition_types::REPLICAS_AVAILABLE,
+            status,
+            &reason,
+            message,
+        );
         self.extension.observed_replicas = Some(stored);
     }
 
     /// Keeps the last report while the hub waits for the Windlass agent.
     pub(super) fn keep_replicas(&mut self) {
-        let last = condition(self.binding, REPLICAS_AVAILABLE).cloned();
+        let last = condition(self.binding, condition_types::REPLICAS_AVAILABLE).cloned();
         self.status.conditions.get_or_insert_default().extend(last);
         self.extension
             .observed_replicas

@@ -5,8 +5,8 @@ use windlass_api::conditions::{
     BindingReason, REMOVAL_IN_PROGRESS, STATUS_REPORTED_BACK, Stage, Status,
 };
 use windlass_api::extension::binding::BindingExtension;
-use windlass_api::hooks::HOOKS_SUCCEEDED;
 use windlass_api::placement::IgnoredDifferences;
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{Condition, text};
 use windlass_render::differences::ObjectDiff;
@@ -19,7 +19,6 @@ use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 
 use super::differences;
-use super::pruning::PRUNING;
 use crate::lists::{self, Omitted};
 use crate::overrides::permission::Effect;
 use crate::owner::named_by;
@@ -186,7 +185,12 @@ impl Report<'_> {
         self.leftovers(stuck);
         if leftovers.len() > stuck.len() {
             let message = "Objects that are no longer placed have not been deleted yet";
-            self.add(PRUNING, Status::True, "DeletionPending", message.to_owned());
+            self.add(
+                condition_types::PRUNING,
+                Status::True,
+                reasons::DELETION_PENDING,
+                message.to_owned(),
+            );
         }
     }
 
@@ -296,5 +300,5 @@ pub(crate) fn holds_version(of: &BindingStatus) -> bool {
     let conditions = of.conditions.as_deref().unwrap_or_default();
     let is_false =
         |type_| find(conditions, type_).is_some_and(|it| it.status == Status::False.as_str());
-    is_false(HOOKS_SUCCEEDED) && is_false(Stage::Applied.as_str())
+    is_false(condition_types::HOOKS_SUCCEEDED) && is_false(Stage::Applied.as_str())
 }

@@ -10,6 +10,3 @@ pub mod resolved;
 #[cfg(test)]
 mod tests;
 pub mod version;
-
-/// Annotation on an update run that restores earlier overrides.
-pub(crate) const OVERRIDES_BEFORE: &str = "windlass.dev/overrides-before";

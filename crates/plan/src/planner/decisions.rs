@@ -9,9 +9,8 @@
 
 use kube_core::ResourceExt;
 use windlass_api::conditions::RunCondition;
-use windlass_api::decisions::{
-    Gate, PAUSE, PAUSE_BY, PAUSE_REASON, REQUESTED_BY, SKIP_ENDED, SKIP_LATEST, by,
-};
+use windlass_api::decisions::{Gate, SKIP_ENDED, SKIP_LATEST, by};
+use windlass_api::registry::keys;
 use windlass_api::run::RunState;
 use windlass_api::scoped::UpdateRun;
 use windlass_rollout::run::is_initialized;
@@ -47,12 +46,12 @@ pub(super) fn record<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
     }
     let mut runs = context.picture.runs.iter().map(|open| &*open.run);
     if let Some(run) = runs.find(|run| needs_pause(context, run)) {
-        let user = run.annotations().get(REQUESTED_BY).cloned();
+        let user = run.annotations().get(keys::REQUESTED_BY).cloned();
         let reason = format!("rollback to index {}", index_used(run).unwrap_or_default());
         let pause = [
-            (PAUSE, "true".to_owned()),
-            (PAUSE_BY, user.unwrap_or_default()),
-            (PAUSE_REASON, reason),
+            (keys::PAUSE, "true".to_owned()),
+            (keys::PAUSE_BY, user.unwrap_or_default()),
+            (keys::PAUSE_REASON, reason),
         ];
         next.0.extend(pause);
     }

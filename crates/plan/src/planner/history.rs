@@ -11,7 +11,7 @@ use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::conditions::{RunCondition, RunReason};
-use windlass_api::decisions::RETRY_OF;
+use windlass_api::registry::keys;
 use windlass_api::run::{ClusterStatus, ClusterVersion};
 use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
 use windlass_api::{ObjectKey, names};
@@ -30,7 +30,7 @@ use crate::record::{Labels, UPDATE_RUN};
 use crate::removal::is_selected;
 
 /// Annotation on an update run that names another run. Clusters get the overrides that they had before the named run.
-pub const OVERRIDES_BEFORE: &str = crate::overrides::OVERRIDES_BEFORE;
+pub const OVERRIDES_BEFORE: &str = keys::OVERRIDES_BEFORE;
 
 /// A version that a cluster has run.
 #[derive(Clone, Debug)]
@@ -301,7 +301,7 @@ pub fn overrides_for(
     find: &dyn Fn(&ObjectKey) -> Option<Version>,
 ) -> Resolved {
     let index = named_index(run).and_then(|index| index.parse().ok());
-    let retried = run.annotations().get(RETRY_OF);
+    let retried = run.annotations().get(keys::RETRY_OF);
     let is_retried =
         |it: &&&UpdateRun| it.metadata.name.as_ref() == retried && index_used(it) == index;
     if let Some(first) = runs.iter().find(is_retried).filter(|_| retried.is_some()) {

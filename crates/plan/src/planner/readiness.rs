@@ -30,6 +30,7 @@ use windlass_api::conditions::{RunCondition, RunReason, Status, placement_schedu
 use windlass_api::extension::Extended;
 use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::placement::PlacementStatus;
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::run::StageStatus;
 use windlass_api::scoped::Scope;
 use windlass_status::conditions::{self, find};
@@ -46,9 +47,7 @@ use crate::selection::error::SelectError;
 use crate::snapshots::LatestSnapshot;
 
 /// The reason if the API server refuses to store the selected resources.
-pub const SNAPSHOT_REJECTED: &str = "SnapshotRejected";
-const NO_RESOURCE_SELECTED: &str = "NoResourceSelected";
-const ROLLOUT_PENDING: &str = "RolloutPending";
+pub const SNAPSHOT_REJECTED: &str = reasons::SNAPSHOT_REJECTED;
 
 /// The readiness of a status computed from this picture. It does not name update runs, unlike
 /// that of a plan.
@@ -88,7 +87,7 @@ fn decide(
     let reported = Readiness::of(&picture.placement, status);
     match &picture.unselected {
         Some(SelectError::User(why)) if gates.is_edit_held => {
-            return Readiness::new(State::Stalled, NO_RESOURCE_SELECTED, why);
+            return Readiness::new(State::Stalled, reasons::NO_RESOURCE_SELECTED, why);
         }
         Some(_) => return reported,
         None => {}
@@ -154,7 +153,7 @@ fn decide(
         },
         (None, None) => match gate {
             Some(gate) => return Readiness::new(gate.state(), gate.reason.as_str(), &message),
-            None if pause.is_some() => ROLLOUT_PENDING,
+            None if pause.is_some() => reasons::ROLLOUT_PENDING,
             None => PROGRESSING,
         },
     };
@@ -172,10 +171,10 @@ fn unfulfilled<'a>(picture: &Picture, status: &'a PlacementStatus) -> Option<&'a
 fn pending(picture: &Picture) -> Option<Readiness> {
     let (reason, message) = if picture.snapshot_waits {
         let message = "The selected resources have changed; waiting for their snapshot";
-        ("SnapshotPending", message)
+        (reasons::SNAPSHOT_PENDING, message)
     } else if picture.manifests.is_empty() {
         let message = "The resource selectors match no object on the hub";
-        (NO_RESOURCE_SELECTED, message)
+        (reasons::NO_RESOURCE_SELECTED, message)
     } else {
         return None;
     };
@@ -224,7 +223,7 @@ fn report_failed_index(
     gates: &Report,
     status: &mut Extended<PlacementStatus>,
 ) {
-    let failed = GateReason::VersionNotRolledOut.as_str();
+    let failed = condition_types::VERSION_NOT_ROLLED_OUT;
     let list = status.released.conditions.get_or_insert_default();
     if find(list, GateCondition::AutoRun.as_str()).is_none_or(|it| it.reason != failed) {
         conditions::remove(list, failed);
@@ -249,7 +248,7 @@ fn report_failed_index(
 #[must_use]
 pub fn failed_index(status: &PlacementStatus, extension: &PlacementExtension) -> Option<u64> {
     let list = status.conditions.as_deref()?;
-    let Some(failed) = find(list, GateReason::VersionNotRolledOut.as_str()) else {
+    let Some(failed) = find(list, condition_types::VERSION_NOT_ROLLED_OUT) else {
         return legacy::failed_index(find(list, GateCondition::AutoRun.as_str())?);
     };
     let is_current = |index: &u64| legacy::index_reason(*index) == failed.reason;

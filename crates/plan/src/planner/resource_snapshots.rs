@@ -6,6 +6,7 @@ use std::sync::Arc;
 use kube_core::ResourceExt;
 use serde_json::json;
 use windlass_api::collections::StableSort;
+use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Snapshot, SnapshotMeta};
 use windlass_api::{labels, names};
 use windlass_render::data::only_retains;
@@ -202,13 +203,10 @@ fn new_group(picture: &Picture, index: u64, hash: &str) -> Vec<Snapshot> {
             let renders = renders::named(picture.manifests.iter().map(|manifest| &**manifest));
             annotations.extend(renders.map(|named| (labels::ADDON_RENDERS.to_owned(), named)));
             let tables = Some(Table::among(picture.manifests.iter())).filter(|it| !it.is_empty());
-            annotations.extend(tables.map(|it| {
-                (
-                    labels::ADDON_CLUSTER_VALUES.to_owned(),
-                    json!(it).to_string(),
-                )
-            }));
-            annotations.extend(images(picture).map(|all| (labels::IMAGES.to_owned(), all)));
+            annotations.extend(
+                tables.map(|it| (keys::ADDON_CLUSTER_VALUES.to_owned(), json!(it).to_string())),
+            );
+            annotations.extend(images(picture).map(|all| (keys::IMAGES.to_owned(), all)));
             (names::master_snapshot(&key.name, index), annotations)
         } else {
             let part = position as u64 - 1;
@@ -228,7 +226,7 @@ fn new_group(picture: &Picture, index: u64, hash: &str) -> Vec<Snapshot> {
     objects
 }
 
-/// The value of [`labels::IMAGES`]. Only update runs report images.
+/// The value of `windlass.dev/images`. Only update runs report images.
 fn images(picture: &Picture) -> Option<String> {
     let objects = picture.manifests.iter().map(|manifest| &manifest.object);
     let all = picture

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use windlass_api::collections::StableSort;
-use windlass_api::conditions::{DELETION_SCHEDULED, Status, placement_data_retained};
+use windlass_api::conditions::{Status, placement_data_retained};
+use windlass_api::registry::reasons;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::{Condition, text};
 use windlass_render::data::{DataRecord, Retained, advice};
@@ -101,7 +102,7 @@ pub fn report(
     let condition = NewCondition {
         type_,
         status: Status::True,
-        reason: DELETION_SCHEDULED,
+        reason: reasons::DELETION_SCHEDULED,
         message,
         observed_generation: placement.metadata.generation,
     };

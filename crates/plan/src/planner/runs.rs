@@ -15,8 +15,8 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube_core::{Resource, ResourceExt};
-use windlass_api::decisions::{CHANGES, CHANGES_ANNOTATION};
 use windlass_api::labels;
+use windlass_api::registry::{condition_types, keys};
 use windlass_api::run::{ApprovalRequestSpec, UpdateRunStatus};
 use windlass_api::scoped::{ApprovalRequest, Scope, UpdateRun};
 use windlass_rollout::run::{self, Ask, Init, RunPlan, holder, is_initialized, is_over, refuse};
@@ -341,9 +341,12 @@ pub fn request(run: &UpdateRun, ask: &Ask) -> ApprovalRequest {
     ];
     let pair = |(key, value): (&str, &str)| (key.to_owned(), value.to_owned());
     request.metadata.labels = Some(known.into_iter().map(pair).collect());
-    let changes = run.status.as_ref().and_then(|status| note(status, CHANGES));
+    let changes = run
+        .status
+        .as_ref()
+        .and_then(|status| note(status, condition_types::CHANGES));
     request.metadata.annotations =
-        changes.map(|it| [(CHANGES_ANNOTATION.to_owned(), it.message.clone())].into());
+        changes.map(|it| [(keys::CHANGES.to_owned(), it.message.clone())].into());
     let scope = Scope::of(run);
     request.metadata.owner_references = Some(vec![OwnerReference {
         api_version: UpdateRun::api_version(&scope).into_owned(),

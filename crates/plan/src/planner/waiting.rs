@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use windlass_api::collections::CollectMap;
 use windlass_api::conditions::{REMOVAL_IN_PROGRESS, Stage, Status, placement_deleting};
+use windlass_api::registry::reasons;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::{Condition, labels, text};
 use windlass_status::conditions::{NewCondition, find};
@@ -74,7 +75,7 @@ pub fn waiting(placement: &Placement, bindings: &[Arc<Binding>]) -> NewCondition
     let reason = if bindings.iter().all(|binding| is_routine(binding)) {
         DELETION_IN_PROGRESS
     } else {
-        "WaitingForClusters"
+        reasons::WAITING_FOR_CLUSTERS
     };
     condition(reason, message)
 }

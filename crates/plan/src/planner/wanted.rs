@@ -15,7 +15,7 @@
 
 use kube_core::ResourceExt;
 use windlass_api::class::OnNewVersion;
-use windlass_api::decisions::RETRY_OF;
+use windlass_api::registry::keys;
 use windlass_api::run::RunState;
 use windlass_api::scoped::UpdateRun;
 use windlass_status::runs::{clusters, is_changed, is_going_back};
@@ -69,7 +69,7 @@ fn is_overtaken(context: &Context<'_>, run: &UpdateRun) -> bool {
 
 pub(super) fn fate(context: &Context<'_>, run: &UpdateRun) -> Fate {
     let (picture, settings) = (context.picture, context.gates.auto_run());
-    let is_ours = is_automatic(run) || run.annotations().contains_key(RETRY_OF);
+    let is_ours = is_automatic(run) || run.annotations().contains_key(keys::RETRY_OF);
     let Some(settings) = settings
         .filter(|_| is_ours && !is_going_back(run) && run.spec.state == Some(RunState::Run))
     else {

@@ -15,7 +15,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde_json::Value;
-use windlass_api::marks::{AUTHOR_CHECKED, CONFIRMED};
+use windlass_api::registry::keys;
+use windlass_api::registry::keys::CONFIRMED;
 use windlass_render::confine::Privilege;
 use windlass_render::fields::{annotate, annotation};
 use windlass_render::manifest::{Manifest, Source};
@@ -103,7 +104,7 @@ pub fn matters(manifest: &Manifest) -> bool {
 
 #[must_use]
 pub fn is_checked(envelope: &Value) -> bool {
-    annotation(envelope, AUTHOR_CHECKED).is_some()
+    annotation(envelope, keys::AUTHOR_CHECKED).is_some()
 }
 
 /// Marks the envelopes whose content was checked. Returns notes about those that somebody must confirm.
@@ -138,7 +139,7 @@ pub fn mark(
             }
         }
         let mut object = envelope.object.clone();
-        annotate(&mut object, AUTHOR_CHECKED, "true");
+        annotate(&mut object, keys::AUTHOR_CHECKED, "true");
         *envelope = Arc::new(Manifest::of_snapshot(object).made_from(envelope.source.clone()));
     }
     Ok(notes)

@@ -19,6 +19,7 @@ use kube_core::{GroupVersionKind, ResourceExt};
 use serde_json::json;
 use windlass_api::collections::CollectMap;
 use windlass_api::placement::{ResourceIdentifier, SelectionScope};
+use windlass_api::registry::keys;
 use windlass_api::scoped::{Placement, Snapshot};
 use windlass_api::{ObjectKey, text};
 use windlass_render::manifest::{Manifest, ManifestId, Source};
@@ -32,9 +33,7 @@ use super::rules::ApiFilter;
 use crate::identifier::{id_of, identifier_in};
 
 /// Annotation on a placement: with the value that its status names, the held objects are deleted on the clusters.
-pub const DELETE_HELD: &str = "windlass.dev/delete-held";
-/// Annotation on a resource snapshot: for each of its objects, the start of the UID of the CRD that defined its kind.
-const DEFINITION_UIDS: &str = "windlass.dev/definition-uids";
+pub const DELETE_HELD: &str = keys::DELETE_HELD;
 /// Stands for a CRD that was gone before the hub could record its UID. It matches no CRD.
 pub const LOST_DEFINITION: &str = "-";
 /// How many objects a message names for each reason.
@@ -273,7 +272,7 @@ pub fn record_definitions<'a>(part: &mut Snapshot, of: impl Fn(&ManifestId) -> O
     let ids = objects.map(|raw| id_of(&identifier_in(&raw.0)).any_version());
     let uids: Vec<&str> = ids.map(|id| of(&id).unwrap_or_default()).collect();
     if uids.iter().any(|uid| !uid.is_empty()) {
-        let record = (DEFINITION_UIDS.to_owned(), uids.join(" "));
+        let record = (keys::DEFINITION_UIDS.to_owned(), uids.join(" "));
         part.annotations_mut().extend([record]);
     }
 }
@@ -282,7 +281,7 @@ pub fn record_definitions<'a>(part: &mut Snapshot, of: impl Fn(&ManifestId) -> O
 #[must_use]
 pub fn definitions_of(part: &Snapshot) -> Vec<Option<String>> {
     let count = part.spec.selected_resources.len();
-    let text = part.annotations().get(DEFINITION_UIDS);
+    let text = part.annotations().get(keys::DEFINITION_UIDS);
     let uids = text.into_iter().flat_map(|text| text.split(' '));
     let uids: Vec<_> = uids
         .map(|uid| (!uid.is_empty()).then(|| uid.to_owned()))

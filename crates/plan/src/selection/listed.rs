@@ -13,9 +13,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-use windlass_api::marks::{APP, CONTENT, RESERVED_NAMESPACES};
 use windlass_api::names::is_hub_namespace;
 use windlass_api::placement::ResourceSelectorTerm;
+use windlass_api::registry::keys;
 use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION, labels, text};
 use windlass_render::fields::annotation;
 use windlass_render::manifest::Manifest;
@@ -41,9 +41,9 @@ impl List {
             .as_ref()
             .filter(|_| term.group == PLACEMENT_GROUP)?;
         let mut expressions = selector.match_expressions.iter().flatten();
-        let listed = expressions.find(|it| it.key == CONTENT && it.operator == "In")?;
+        let listed = expressions.find(|it| it.key == keys::CONTENT && it.operator == "In")?;
         Some(Self {
-            app: selector.match_labels.as_ref()?.get(APP)?.clone(),
+            app: selector.match_labels.as_ref()?.get(keys::APP)?.clone(),
             digests: listed.values.iter().flatten().cloned().collect(),
         })
     }
@@ -54,8 +54,8 @@ impl List {
         json!({
             "group": PLACEMENT_GROUP, "version": STORAGE_VERSION, "kind": kind,
             "labelSelector": {
-                "matchLabels": {APP: self.app},
-                "matchExpressions": [{"key": CONTENT, "operator": "In", "values": self.digests}],
+                "matchLabels": {keys::APP: self.app},
+                "matchExpressions": [{"key": keys::CONTENT, "operator": "In", "values": self.digests}],
             },
         })
     }
@@ -100,7 +100,7 @@ pub fn digest(envelope: &Value) -> String {
 /// The app of an envelope from `windlass place`.
 #[must_use]
 pub fn app_of(object: &Value) -> Option<&str> {
-    let app = object["metadata"]["labels"][APP].as_str()?;
+    let app = object["metadata"]["labels"][keys::APP].as_str()?;
     (envelopes(std::iter::once(object)) > 0).then_some(app)
 }
 
@@ -114,7 +114,7 @@ pub fn settle(
     filter: &ApiFilter,
 ) -> Result<Vec<Arc<Manifest>>, SelectError> {
     let (written, mut settled): (Vec<_>, Vec<_>) = manifests.into_iter().partition(|it| {
-        app_of(&it.object).is_some() && it.object["metadata"]["labels"][CONTENT].is_string()
+        app_of(&it.object).is_some() && it.object["metadata"]["labels"][keys::CONTENT].is_string()
     });
     let mut seen = BTreeSet::new();
     for list in selectors.iter().filter_map(List::of) {
@@ -146,7 +146,7 @@ pub fn is_own_namespace(id: &ObjectId<'_>) -> bool {
 }
 
 fn refuse_reserved(envelope: &Manifest, app: &str, filter: &ApiFilter) -> Result<(), SelectError> {
-    let allowed = annotation(&envelope.object, RESERVED_NAMESPACES).unwrap_or_default();
+    let allowed = annotation(&envelope.object, keys::RESERVED_NAMESPACES).unwrap_or_default();
     for id in contents(&envelope.object).map(ObjectId::of) {
         let is_refused = |it: &&str| {
             *it != "default" && filter.is_reserved(it) && !allowed.split(',').any(|one| one == *it)
@@ -164,7 +164,7 @@ fn refuse_reserved(envelope: &Manifest, app: &str, filter: &ApiFilter) -> Result
 /// The envelope without the metadata that tools add, so that only its content makes new versions.
 fn placed(envelope: &Manifest, app: &str) -> Manifest {
     let mut object = envelope.object.clone();
-    object["metadata"] = json!({"name": envelope.id.name, "labels": {APP: app}});
+    object["metadata"] = json!({"name": envelope.id.name, "labels": {keys::APP: app}});
     match &envelope.id.namespace {
         Some(namespace) => object["metadata"]["namespace"] = namespace.as_str().into(),
         // Whoever may write such an envelope can already grant every right on the clusters.

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use kube_core::{ApiResource, DynamicObject, GroupVersionKind, ResourceExt};
-use windlass_api::{labels, marks};
+use windlass_api::labels;
+use windlass_api::registry::keys;
 use windlass_render::manifest::ManifestId;
 
 use super::chosen::{Chosen, Meta};
@@ -60,7 +61,7 @@ impl Proposed {
 /// Whether an object can come from files at all.
 #[must_use]
 pub fn is_prunable(meta: &Meta) -> bool {
-    ![labels::ADDON, marks::APP]
+    ![labels::ADDON, keys::APP]
         .iter()
         .any(|it| meta.labels().contains_key(*it))
 }

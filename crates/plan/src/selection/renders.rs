@@ -20,6 +20,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube_core::{GroupVersionKind, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::addon::{Addon, RenderedEnvelope};
+use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
@@ -29,7 +30,7 @@ use super::error::SelectError;
 /// Finalizer of an object that is deleted only after the objects it owns.
 const FOREGROUND: &str = "foregroundDeletion";
 /// Annotation on an envelope from when it is read until it is checked: an Addon owns it.
-pub const OWNED: &str = "addons.windlass.dev/owned";
+pub const OWNED: &str = keys::ADDON_OWNED;
 
 /// What the status of an Addon lists about its render.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -2,7 +2,8 @@
 //! people have chosen.
 
 use serde_json::{Map, Value};
-use windlass_api::{labels, marks};
+use windlass_api::labels;
+use windlass_api::registry::keys;
 use windlass_status::kubefleet::is_namespace;
 
 use super::renders::OWNED;
@@ -22,7 +23,7 @@ pub(super) const ANNOTATIONS: [&str; 6] = [
     OWNED,
     // Only the hub may set these two, and it does so later.
     labels::ADDON_VOUCHED,
-    marks::AUTHOR_CHECKED,
+    keys::AUTHOR_CHECKED,
     labels::KUBECTL_LAST_APPLIED,
     "deployment.kubernetes.io/revision",
     "kubernetes.io/service-account.uid",

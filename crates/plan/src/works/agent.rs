@@ -22,40 +22,28 @@ pub mod report;
 
 use kube_core::ResourceExt;
 use windlass_api::Condition;
-use windlass_api::hooks::RUNS_HOOKS;
 use windlass_api::labels::CLUSTER_UID;
 use windlass_api::member::{AgentStatus, MemberCluster};
 use windlass_api::names::AGENTS_NAMESPACE;
+use windlass_api::registry::{condition_types, reasons};
 use windlass_status::conditions::{find, is_true};
 
 use crate::cluster::{MEMBER_AGENT, is_push};
 use crate::legacy;
 pub use crate::legacy::SIGNATURE;
 
-/// The reasons of the Windlass agent's condition `Healthy`. Every agent overwrites that reason, whereas a condition of
-/// our own would outlive a change to another agent.
-#[doc(hidden)]
-pub const HEALTHY: &str = "WindlassAgentHealthy";
-/// See [`HEALTHY`].
-#[doc(hidden)]
-pub const UNHEALTHY: &str = "WindlassAgentUnhealthy";
-
-/// Condition type of an agent that can read packs ([`super::packs`]).
-#[doc(hidden)]
-pub const READS_PACKS: &str = "ReadsPacks";
-
 /// Whether the agent that wrote an `agentStatus` can read packs; none before its first report.
 #[doc(hidden)]
 #[must_use]
 pub fn reads_packs(agents: Option<&[AgentStatus]>) -> Option<bool> {
-    has_ability(agents, READS_PACKS)
+    has_ability(agents, condition_types::READS_PACKS)
 }
 
 /// Whether the agent that wrote an `agentStatus` runs hooks; none before its first report.
 #[doc(hidden)]
 #[must_use]
 pub fn runs_hooks(agents: Option<&[AgentStatus]>) -> Option<bool> {
-    has_ability(agents, RUNS_HOOKS)
+    has_ability(agents, condition_types::RUNS_HOOKS)
 }
 
 /// An earlier release leaves the condition in place after a downgrade, but it overwrites the reason of `Healthy`.
@@ -66,7 +54,13 @@ fn has_ability(agents: Option<&[AgentStatus]>, ability: &str) -> Option<bool> {
 }
 
 fn has_our_reason(conditions: &[Condition]) -> bool {
-    find(conditions, "Healthy").is_some_and(|it| [HEALTHY, UNHEALTHY].contains(&&*it.reason))
+    find(conditions, condition_types::HEALTHY).is_some_and(|it| {
+        [
+            reasons::WINDLASS_AGENT_HEALTHY,
+            reasons::WINDLASS_AGENT_UNHEALTHY,
+        ]
+        .contains(&&*it.reason)
+    })
 }
 
 /// The program that applies a cluster's Works.
@@ -86,7 +80,7 @@ impl AgentKind {
     pub fn of(agents: Option<&[AgentStatus]>) -> Option<Self> {
         let agent = agents?.iter().find(|agent| agent.type_ == MEMBER_AGENT)?;
         let conditions = agent.conditions.as_deref()?;
-        let joined = find(conditions, "Joined")?;
+        let joined = find(conditions, condition_types::JOINED)?;
         Some(
             match has_our_reason(conditions) || legacy::is_signed(joined) {
                 true => Self::Windlass,
@@ -170,11 +164,16 @@ mod tests {
                 "lastTransitionTime": "2026-01-01T00:00:00Z"})
         };
         for (reason, is_able) in [
-            (HEALTHY, true),
-            (UNHEALTHY, true),
+            (reasons::WINDLASS_AGENT_HEALTHY, true),
+            (reasons::WINDLASS_AGENT_UNHEALTHY, true),
             ("InternalMemberClusterHealthy", false),
         ] {
-            let conditions = ["Healthy", RUNS_HOOKS, READS_PACKS].map(|it| condition(it, reason));
+            let conditions = [
+                "Healthy",
+                condition_types::RUNS_HOOKS,
+                condition_types::READS_PACKS,
+            ]
+            .map(|it| condition(it, reason));
             let report = json!([{"type": MEMBER_AGENT, "conditions": conditions}]);
             let agents: Vec<AgentStatus> = serde_json::from_value(report).unwrap();
             assert_eq!(runs_hooks(Some(&agents)), Some(is_able), "{reason}");

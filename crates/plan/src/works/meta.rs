@@ -9,6 +9,7 @@ use kube_core::{Resource, ResourceExt};
 use serde::Deserialize;
 use windlass_api::conditions::Status;
 use windlass_api::pull::{ManifestCondition, Work, WorkResourceIdentifier, WorkStatus};
+use windlass_api::registry::keys;
 use windlass_api::{Condition, ObjectKey, labels};
 use windlass_render::manifest::ManifestId;
 use windlass_status::conditions::status;
@@ -67,7 +68,7 @@ impl From<Stored> for WorkMeta {
 
 /// Labels and annotations by which the hub recognizes a Work.
 const READ: [&str; 15] = [
-    labels::PACKED,
+    keys::PACKED,
     labels::ANSWER,
     labels::PAUSED,
     labels::PARENT_SNAPSHOT_INDEX,
@@ -120,7 +121,7 @@ impl WorkMeta {
     #[doc(hidden)]
     #[must_use]
     pub fn is_pack(&self) -> bool {
-        self.mark(labels::PACKED).is_some()
+        self.mark(keys::PACKED).is_some()
     }
 
     /// Whether the orders and the reports are equal.

@@ -7,8 +7,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use kube_core::ResourceExt;
 use serde_json::{Value, json};
-use windlass_api::labels;
 use windlass_api::pull::Work;
+use windlass_api::registry::keys;
 use windlass_render::manifest::Manifest;
 
 /// A pack's `Group::part` is this offset plus the number in the pack's name. No snapshot has that many parts.
@@ -31,7 +31,7 @@ pub fn pack(manifests: &[Arc<Manifest>]) -> Value {
     let objects = Vec::from_iter(manifests.iter().map(|it| &it.object));
     let names = Vec::from_iter(manifests.iter().map(|it| it.id.to_string()));
     let mut pack = json!({
-        "apiVersion": "windlass.dev/v1alpha1",
+        "apiVersion": keys::PACK_API_VERSION,
         "kind": "Pack",
         "metadata": { "name": "objects" },
         "names": names,
@@ -62,7 +62,7 @@ pub(super) fn unpack(manifests: Vec<Value>) -> Option<Vec<Value>> {
 /// The objects that any Work holds; none if it is a pack that can't be read.
 #[must_use]
 pub fn objects_of(work: Work) -> Option<Vec<Value>> {
-    let is_packed = work.labels().contains_key(labels::PACKED);
+    let is_packed = work.labels().contains_key(keys::PACKED);
     let manifests = work.spec.workload.and_then(|it| it.manifests);
     let manifests = manifests.into_iter().flatten().map(|it| it.0).collect();
     match is_packed {

@@ -26,6 +26,7 @@ use windlass_api::placement::{
 };
 use windlass_api::pull::{Work, WorkSpec, WorkloadTemplate};
 use windlass_api::raw::RawObject;
+use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, labels, names};
 use windlass_render::manifest::Manifest;
 use windlass_render::parent::unique;
@@ -389,7 +390,7 @@ fn labels_of(desired: &DesiredWorks, group: &Group) -> BTreeMap<String, String> 
         ));
     }
     if group.is_pack() {
-        pairs.push((labels::PACKED, "true".to_owned()));
+        pairs.push((keys::PACKED, "true".to_owned()));
     }
     if let Some(envelope) = &group.envelope {
         let kind = json!(envelope.type_);

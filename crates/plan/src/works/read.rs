@@ -25,6 +25,7 @@ use windlass_api::placement::{
     PatchDetail, ResourceIdentifier,
 };
 use windlass_api::pull::{ManifestCondition, WorkResourceIdentifier};
+use windlass_api::registry::reasons;
 use windlass_api::{Condition, text};
 use windlass_render::differences::redact;
 use windlass_render::immutable::{RecreateOption, advise};
@@ -38,8 +39,8 @@ use crate::lists::{LIMIT, Lists, Omitted};
 
 /// Reasons with which agents report that they can't track availability.
 const UNTRACKED: [&str; 2] = [
-    "WorkNotTrackable",
-    "SomeManifestsAreNotAvailabilityTrackable",
+    reasons::WORK_NOT_TRACKABLE,
+    reasons::SOME_MANIFESTS_ARE_NOT_AVAILABILITY_TRACKABLE,
 ];
 const UNREPORTED: &str = "not reported by the agent yet";
 

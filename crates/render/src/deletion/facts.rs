@@ -11,7 +11,8 @@
 
 use jiff::Timestamp;
 use serde_json::Value;
-use windlass_api::{ObjectKey, labels};
+use windlass_api::ObjectKey;
+use windlass_api::registry::keys;
 
 use super::{Cause, CoOwner, Contents, Protection, Rollout, Want, holds_data, is_kept};
 use crate::data::{Retention, Volumes};
@@ -88,7 +89,7 @@ impl<'a> ObjectFacts<'a> {
     #[must_use]
     pub fn of(id: &'a ManifestId, object: &Value) -> Self {
         let metadata = &object["metadata"];
-        let since = metadata["annotations"][labels::RETAINED_SINCE].as_str();
+        let since = metadata["annotations"][keys::RETAINED_SINCE].as_str();
         Self {
             id,
             uid: metadata["uid"].as_str().map(str::to_owned),

@@ -1,3 +1,5 @@
+use windlass_api::registry::keys;
+
 use super::*;
 
 fn object(value: &str) -> Value {
@@ -9,7 +11,7 @@ fn marked(marks: &Value, hub: &str, live: Option<(&str, &Value)>) -> Marked {
     let live = live.map(|(own, marks)| {
         let mut object = object(own);
         if !marks.is_null() {
-            annotate(&mut object, GENERATED, &marks.to_string());
+            annotate(&mut object, keys::GENERATED, &marks.to_string());
         }
         Live {
             object,

@@ -13,8 +13,8 @@ use std::sync::Arc;
 use kube_core::ResourceExt;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use windlass_api::division::{COUNT_OVERRIDDEN, DIVIDED_FIELD};
-use windlass_api::hooks::RECORD;
+use windlass_api::division::DIVIDED_FIELD;
+use windlass_api::registry::keys;
 use windlass_api::work::AppliedWork;
 use windlass_status::digest::Digest;
 
@@ -87,7 +87,7 @@ pub fn content(manifests: &[Arc<Manifest>]) -> String {
         };
         let mut object = manifest.object.clone();
         object.pointer_mut(field).map(Value::take);
-        unannotate(&mut object, COUNT_OVERRIDDEN);
+        unannotate(&mut object, keys::COUNT_OVERRIDDEN);
         unannotate(&mut object, DIVIDED_FIELD);
         Digest::of_json(&object)
     };
@@ -101,7 +101,7 @@ pub fn content(manifests: &[Arc<Manifest>]) -> String {
 impl HookRecord {
     #[must_use]
     pub fn of(work: &AppliedWork) -> Option<Self> {
-        serde_json::from_str(work.annotations().get(RECORD)?).ok()
+        serde_json::from_str(work.annotations().get(keys::HOOKS)?).ok()
     }
 
     #[must_use]

@@ -1,4 +1,5 @@
 use serde_json::json;
+use windlass_api::registry::keys;
 
 use super::record::{Before, Direction, HookRecord, content};
 use super::*;
@@ -41,7 +42,7 @@ fn kind_and_policy_decide_how_long_a_hook_exists() {
     ] {
         let hook = Hook::in_manifest(&manifest(
             kind,
-            &json!({HOOK: events, DELETE_POLICY: policy}),
+            &json!({keys::HOOK: events, keys::HOOK_DELETE_POLICY: policy}),
         ));
         assert_eq!(
             hook.map(|it| it.lifetime),
@@ -62,7 +63,10 @@ fn hooks_sort_by_weight_and_jobs_come_last() {
         ("Secret", "10"),
     ];
     let positions = hooks.map(|(kind, weight)| {
-        let manifest = manifest(kind, &json!({HOOK: "pre-install", WEIGHT: weight}));
+        let manifest = manifest(
+            kind,
+            &json!({keys::HOOK: "pre-install", keys::HOOK_WEIGHT: weight}),
+        );
         Hook::in_manifest(&manifest).unwrap().position(&manifest.id)
     });
     assert!(positions.is_sorted_by(|a, b| a < b));
@@ -77,7 +81,7 @@ fn version_with_an_unknown_event_or_too_many_hooks_is_refused() {
         ("post-delete", 1, false),
         ("", 1, false),
     ] {
-        let manifests = vec![manifest("Job", &json!({HOOK: events})); count];
+        let manifests = vec![manifest("Job", &json!({keys::HOOK: events})); count];
         assert_eq!(check(&manifests).is_ok(), is_valid, "{events} {count}");
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
-use windlass_api::decisions::{ABORTED, ABORTED_BY_USER};
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::run::{ClusterStatus, MembershipChanges, OnExceeded, RunState, UpdateRunStatus};
 use windlass_api::scoped::UpdateRun;
 use windlass_api::{names, text};
@@ -126,11 +126,16 @@ fn decide(
         return end(stamp, status, Err(why.to_owned()));
     }
     if let Some(abort) = &input.abort
-        && note(status, ABORTED).is_none()
+        && note(status, condition_types::ABORTED).is_none()
     {
-        stamp.note(status, ABORTED, abort.reason, &abort.message);
+        stamp.note(
+            status,
+            condition_types::ABORTED,
+            abort.reason,
+            &abort.message,
+        );
     }
-    let aborted = note(status, ABORTED).map(|it| it.message.clone());
+    let aborted = note(status, condition_types::ABORTED).map(|it| it.message.clone());
     let state = view.run.spec.state.unwrap_or_default();
     if state == RunState::Initialize && aborted.is_none() {
         return;
@@ -161,7 +166,8 @@ fn decide(
         total: clusters_in(status).count(),
         // A user can stop the rollback after a revert, but an abort is the later decision about a stopped run.
         may_begin: state == RunState::Run
-            || note(status, ABORTED).is_some_and(|it| it.reason == ABORTED_BY_USER),
+            || note(status, condition_types::ABORTED)
+                .is_some_and(|it| it.reason == reasons::ABORTED_BY_USER),
         skips_tasks: Some(view)
             .filter(|_| input.is_rollback)
             .and_then(|view| tasks::all_skipped(view, stamp, status, plan)),

@@ -2,7 +2,8 @@
 
 use jiff::Timestamp;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
-use windlass_api::decisions::{NOW, NOW_STAGE, TASKS_SKIPPED, now_request};
+use windlass_api::decisions::{NOW_STAGE, now_request};
+use windlass_api::registry::{condition_types, keys};
 use windlass_api::run::{StageConfig, StageStatus, TaskStatus, TaskType, UpdateRunStatus};
 use windlass_api::scoped::ApprovalRequest;
 use windlass_status::duration;
@@ -19,10 +20,10 @@ pub fn all_skipped(
     status: &mut UpdateRunStatus,
     plan: &mut RunPlan,
 ) -> Option<String> {
-    if let Some(known) = note(status, TASKS_SKIPPED) {
+    if let Some(known) = note(status, condition_types::TASKS_SKIPPED) {
         return Some(known.message.clone());
     }
-    view.run.metadata.annotations.as_ref()?.get(NOW)?;
+    view.run.metadata.annotations.as_ref()?.get(keys::NOW)?;
     let mut task = TaskStatus {
         type_: TaskType::Approval,
         approval_request_name: view.run.metadata.name.as_deref().map(now_request),
@@ -34,7 +35,12 @@ pub fn all_skipped(
         "The rollback skips waiting times and approvals. {}",
         approved.message
     );
-    stamp.note(status, TASKS_SKIPPED, &approved.reason, &message);
+    stamp.note(
+        status,
+        condition_types::TASKS_SKIPPED,
+        &approved.reason,
+        &message,
+    );
     Some(message)
 }
 

@@ -4,6 +4,7 @@ use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use windlass_api::Condition;
 use windlass_api::conditions::BindingReason;
+use windlass_api::registry::reasons;
 use windlass_api::run::{FailureKind, FailureThreshold, OnExceeded};
 use windlass_status::defaults::Amount;
 use windlass_status::ready::Readiness;
@@ -102,7 +103,7 @@ pub fn unavailable_after(threshold: &FailureThreshold) -> SignedDuration {
 
 /// Whether a health rule reports a failure from which the object will not recover.
 pub fn is_final(why: &Condition) -> bool {
-    why.type_ == health_rules::FAILED && why.reason == health_rules::FINAL_FAILURE
+    why.type_ == health_rules::FAILED && why.reason == reasons::FINAL_FAILURE
 }
 
 /// When a failure starts to count. After a single lost answer, the hub retries within a second or two. This must not

@@ -6,11 +6,11 @@ use jiff::{SignedDuration, Timestamp};
 use windlass_api::binding::{BindingSpec, BindingState};
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::raw::stored_size;
+use windlass_api::registry::reasons;
 use windlass_api::run::{ClusterStatus, FailureThreshold, StageStatus};
 use windlass_api::text;
 use windlass_status::assignment::Assignment;
 use windlass_status::ready::Readiness;
-use windlass_status::runs::SAME_CONTENT;
 
 use super::gates::Wait;
 use super::stamp::{self, Stamp};
@@ -436,7 +436,7 @@ fn begin_with(
     if !has && walk.is_forward && walk.clusters.get(&cluster.cluster_name).is_unchanged {
         let mut list = cluster.conditions.iter_mut().flatten();
         if let Some(started) = list.find(|it| it.type_ == RunCondition::Started.as_str()) {
-            SAME_CONTENT.clone_into(&mut started.reason);
+            reasons::CLUSTER_HAS_SAME_CONTENT.clone_into(&mut started.reason);
         }
     }
     in_reach(walk, cluster, out_of_reach(binding));

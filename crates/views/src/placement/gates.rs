@@ -4,14 +4,14 @@ use serde::Serialize;
 use windlass_aggregator::readiness::Readiness;
 use windlass_api::Condition;
 use windlass_api::class::{GateCondition, GateReason, class_of, dependencies_of};
-use windlass_api::decisions::{GATES_SKIPPED, PAUSED};
 use windlass_api::division::REPLICAS_DIVIDED;
 use windlass_api::moves::MoveCondition;
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Placement;
 use windlass_status::conditions::find;
 
 /// Reasons of Ready while the hub has not decided about a new version.
-const UNDECIDED: [&str; 2] = ["RolloutPending", "SnapshotPending"];
+const UNDECIDED: [&str; 2] = [reasons::ROLLOUT_PENDING, reasons::SNAPSHOT_PENDING];
 
 /// The gates of a placement. Without a class and dependencies, all fields are empty.
 #[derive(Serialize)]
@@ -46,8 +46,10 @@ impl<'a> Gates<'a> {
         let is_move = |condition: &&Condition| {
             condition.type_ == REPLICAS_DIVIDED || MoveCondition::parse(&condition.type_).is_some()
         };
-        let is_decision =
-            |it: &&Condition| it.status == "True" && [PAUSED, GATES_SKIPPED].contains(&&*it.type_);
+        let is_decision = |it: &&Condition| {
+            it.status == "True"
+                && [condition_types::PAUSED, condition_types::GATES_SKIPPED].contains(&&*it.type_)
+        };
         Self {
             decisions: conditions(placement).iter().filter(is_decision).collect(),
             moves: conditions(placement).iter().filter(is_move).collect(),
@@ -111,7 +113,8 @@ pub fn auto_run(placement: &Placement, reason: GateReason) -> Option<&Condition>
 /// Whether the hub will change clusters by itself, or is still checking the version that they have.
 pub(super) fn is_pending(placement: &Placement) -> bool {
     let list = conditions(placement);
-    let reason = find(list, "Ready").and_then(|ready| GateReason::parse(&ready.reason));
+    let reason =
+        find(list, condition_types::READY).and_then(|ready| GateReason::parse(&ready.reason));
     auto_run(placement, GateReason::RunInProgress).is_some()
         || find(list, GateCondition::WindowOpen.as_str()).is_some()
         || reason.is_some_and(|reason| reason != GateReason::VersionNotRolledOut)

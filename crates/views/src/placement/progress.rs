@@ -3,6 +3,7 @@
 use windlass_api::ObjectKey;
 use windlass_api::class::GateReason;
 use windlass_api::collections::StableSort;
+use windlass_api::conditions::Stage;
 use windlass_api::placement::PerClusterPlacementStatus;
 use windlass_api::scoped::Placement;
 use windlass_api::text::{count, natural};
@@ -25,7 +26,8 @@ pub(crate) fn why_unfinished(
     let entry = entries.find(|entry| entry.cluster_name.as_deref() == Some(cluster))?;
     let reported = cluster_summary_condition(entry).filter(|reported| reported.status != "True")?;
     // Until a version is applied, the cluster shows the index that it ran before.
-    let is_applied = reported.type_ == "Available" || entry.failed_placements.is_some();
+    let is_applied =
+        reported.type_ == Stage::Available.as_str() || entry.failed_placements.is_some();
     (!is_applied || entry.observed_resource_index.as_deref() == index)
         .then(|| reported.message.clone())
 }

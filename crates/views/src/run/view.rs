@@ -4,9 +4,8 @@ use jiff::Timestamp;
 use serde::Serialize;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
-use windlass_api::decisions::{
-    ABORTED, CHANGES, Gate, NEWER_VERSION, REQUESTED_BY, TASKS_SKIPPED, by,
-};
+use windlass_api::decisions::{Gate, by};
+use windlass_api::registry::{condition_types, keys};
 use windlass_api::run::{
     ClusterStatus, RunState, StageStatus, TaskStatus, TaskType, UpdateRunStatus,
 };
@@ -305,8 +304,8 @@ pub fn of(run: &UpdateRun) -> View {
         stages,
         joined_clusters: status.joined_clusters.clone().unwrap_or_default(),
         rollback: of_stages(&status.rollback_status, Direction::Back),
-        changes: note(status, CHANGES).map(|it| it.message.clone()),
-        newer_version: note(status, NEWER_VERSION)
+        changes: note(status, condition_types::CHANGES).map(|it| it.message.clone()),
+        newer_version: note(status, condition_types::NEWER_VERSION)
             .filter(|_| !has_ended(status))
             .map(|it| it.message.clone()),
         decisions: decisions(run, status),
@@ -316,7 +315,7 @@ pub fn of(run: &UpdateRun) -> View {
 fn decisions(run: &UpdateRun, status: &UpdateRunStatus) -> Vec<String> {
     let annotations = run.metadata.annotations.as_ref();
     let user = |key: &str| Some(by(Some(annotations?.get(key)?)));
-    let requested = user(REQUESTED_BY).filter(|it| !it.is_empty());
+    let requested = user(keys::REQUESTED_BY).filter(|it| !it.is_empty());
     let skips = Gate::ALL.map(|gate| {
         Some(format!(
             "The run passes the {}, as decided{}",
@@ -324,7 +323,7 @@ fn decisions(run: &UpdateRun, status: &UpdateRunStatus) -> Vec<String> {
             user(gate.skip_by())?
         ))
     });
-    let now = note(status, TASKS_SKIPPED).map(|it| it.message.clone());
+    let now = note(status, condition_types::TASKS_SKIPPED).map(|it| it.message.clone());
     let all = [requested.map(|by| format!("Requested{by}")), now]
         .into_iter()
         .chain(skips);
@@ -376,7 +375,9 @@ fn phase<'a>(run: &UpdateRun, status: &'a UpdateRunStatus) -> (Phase, Option<&'a
                 Some((back, _)) if back.reason == RunReason::UpdateRunRollbackFailed.as_str() => {
                     (Phase::RollbackFailed, Some(back))
                 }
-                _ if note(status, ABORTED).is_some() => (Phase::Aborted, Some(condition)),
+                _ if note(status, condition_types::ABORTED).is_some() => {
+                    (Phase::Aborted, Some(condition))
+                }
                 Some((back, Status::True)) => (Phase::RolledBack, Some(back)),
                 _ => (Phase::Failed, Some(condition)),
             };

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use windlass_api::class::CLASS;
-use windlass_api::marks::ALLOW_RECREATE;
+use windlass_api::registry::keys;
 
 use super::labels;
 
@@ -68,7 +68,7 @@ impl Policy {
             placement["metadata"]["annotations"][CLASS] = json!(class);
         }
         if self.allow_recreate {
-            placement["metadata"]["annotations"][ALLOW_RECREATE] = json!("true");
+            placement["metadata"]["annotations"][keys::ALLOW_RECREATE] = json!("true");
         }
     }
 }

@@ -4,7 +4,7 @@ use kube::ResourceExt;
 use kube::core::{ApiResource, GroupVersionKind};
 use serde_json::{Value, json};
 use windlass_addons::pack::pack_app;
-use windlass_api::marks::{APP, CONTENT, RESERVED_NAMESPACES};
+use windlass_api::registry::keys;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, labels};
 use windlass_client::Failure;
@@ -47,14 +47,14 @@ impl Version {
             let mut envelope = version.bare(packed.kind(), &packed.name);
             envelope["data"] = json!(packed.data);
             let content = digest(&envelope);
-            envelope["metadata"]["labels"] = json!({APP: key.name, CONTENT: content});
+            envelope["metadata"]["labels"] = json!({keys::APP: key.name, keys::CONTENT: content});
             let is_used = |it: &&String| {
                 contents(&envelope).any(|one| namespace_of(&ObjectId::of(one)) == Some(it))
             };
             let reserved =
                 Vec::from_iter(app.reserved.iter().filter(is_used).map(String::as_str)).join(",");
             if !reserved.is_empty() {
-                envelope["metadata"]["annotations"] = json!({RESERVED_NAMESPACES: reserved});
+                envelope["metadata"]["annotations"] = json!({keys::RESERVED_NAMESPACES: reserved});
             }
             version.list.digests.insert(content);
             version.envelopes.push(envelope);

@@ -2,7 +2,7 @@
 
 use kube::ResourceExt;
 use windlass_api::class::AUTO_RUN_RECORD;
-use windlass_api::decisions::NOW;
+use windlass_api::registry::keys;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, text};
 use windlass_client::rollback::{Request, Rollback, UnderWay, create, plan, rolling};
@@ -59,7 +59,7 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
             rollback
                 .run
                 .annotations_mut()
-                .extend(args.now.then(|| (NOW.to_owned(), "true".to_owned())));
+                .extend(args.now.then(|| (keys::NOW.to_owned(), "true".to_owned())));
             start(&hub, &key, rollback).await?
         }
         Err(UnderWay { name, index, .. }) => {

@@ -7,6 +7,7 @@ mod listed;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use windlass_api::registry::keys;
 pub use windlass_fakes::paths::{collection, path};
 use windlass_sim::Server;
 
@@ -291,7 +292,7 @@ impl Wish {
         let mut selectors = Vec::from_iter(kinds.into_iter().map(selector));
         // Selectors must not overlap, and the listed envelopes have their own.
         if self.has(Feature::Listed) {
-            let unlisted = json!({ "key": windlass_api::marks::APP, "operator": "DoesNotExist" });
+            let unlisted = json!({ "key": keys::APP, "operator": "DoesNotExist" });
             for it in selectors
                 .iter_mut()
                 .filter(|it| it["kind"] == "ResourceEnvelope")

@@ -5,6 +5,7 @@ use k8s_openapi::api::core::v1::ServiceAccount;
 use kube::ResourceExt;
 use windlass_api::member::{Identity, MemberCluster};
 use windlass_api::names::AGENTS_NAMESPACE;
+use windlass_api::registry::{keys, reasons};
 use windlass_cluster::ApiError;
 use windlass_cluster::error::if_permitted;
 
@@ -12,7 +13,7 @@ use super::super::Members;
 use crate::installed::{crd_of, is_kind_deleted};
 
 /// The label of an account that `join` has created. The value is the cluster's name.
-pub const LABEL: &str = "windlass.dev/agent-account";
+pub const LABEL: &str = keys::AGENT_ACCOUNT;
 
 /// The identity of a cluster's Windlass agent.
 #[must_use]
@@ -68,7 +69,7 @@ impl Members {
                      valid: {why}; to revoke them: kubectl delete serviceaccount {name} -n {AGENTS_NAMESPACE}"
                 );
                 let observer = &self.world.observer;
-                observer.cluster_left_behind(cluster, "MemberClusterLeftBehind", &note);
+                observer.cluster_left_behind(cluster, reasons::MEMBER_CLUSTER_LEFT_BEHIND, &note);
                 Ok(())
             }
             result => result,

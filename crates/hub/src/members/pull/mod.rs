@@ -18,9 +18,9 @@ use kube::core::PartialObjectMetaExt;
 use kube::{Resource, ResourceExt};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use windlass_api::health::REPORT_NAMESPACES;
 use windlass_api::member::MemberCluster;
 use windlass_api::pull::{InternalMemberCluster, MembershipState};
+use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Cache};
@@ -179,7 +179,7 @@ impl Members {
             wanted,
             |live, wanted: &InternalMemberCluster| {
                 let has_new_uids = self.note_uids(cluster, live) && needs_uids;
-                let (key, value) = (REPORT_NAMESPACES.to_owned(), "true".to_owned());
+                let (key, value) = (keys::REPORT_NAMESPACES.to_owned(), "true".to_owned());
                 let has_new_request =
                     asks_for_namespaces && live.annotations_mut().insert(key, value).is_none();
                 std::mem::replace(&mut live.spec, wanted.spec.clone()) != wanted.spec

@@ -16,13 +16,13 @@ use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use windlass_api::collections::CollectMap;
 use windlass_api::conditions::Status;
-use windlass_api::health::TOKEN_EXPIRED;
 use windlass_api::member::{AgentStatus, MemberCluster, MemberClusterStatus, ResourceUsage};
 use windlass_api::pull::InternalMemberClusterStatus;
+use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::{Condition, Time, labels};
-use windlass_member::lifetime::{self, Lifetime, RENEWAL_FAILED};
+use windlass_member::lifetime::Lifetime;
 use windlass_member::properties::usage::{moved, thousandths};
-use windlass_member::properties::{CUSTOM_VALID, NAMESPACES_WATCHED, Properties};
+use windlass_member::properties::{CUSTOM_VALID, Properties};
 use windlass_plan::works::agent::AgentKind;
 use windlass_status::conditions::{NewCondition, find, is_true, remove, set, status};
 
@@ -31,22 +31,22 @@ use crate::members::status::{agent_in, agent_mut, condition_setter, conditions_o
 /// Types of the cluster's own conditions. An agent's report does not replace these, except that the Windlass
 /// agent knows about its credentials.
 const OWN: [&str; 9] = [
-    "ReadyToJoin",
-    "Joined",
-    "Healthy",
-    "CredentialsValid",
-    "Migrating",
-    "Claimed",
-    "Discovered",
+    condition_types::READY_TO_JOIN,
+    condition_types::JOINED,
+    condition_types::HEALTHY,
+    condition_types::CREDENTIALS_VALID,
+    condition_types::MIGRATING,
+    condition_types::CLAIMED,
+    condition_types::DISCOVERED,
     windlass_api::moves::FAILOVER_ALLOWED,
-    windlass_api::health::SERVING,
+    condition_types::SERVING,
 ];
 
 /// Conditions of the Windlass agent. KubeFleet's agent leaves them in the report when it takes over.
 const OF_WINDLASS: [&str; 3] = [
-    "CredentialsValid",
+    condition_types::CREDENTIALS_VALID,
     CUSTOM_VALID,
-    windlass_api::health::NODES_READY,
+    condition_types::NODES_READY,
 ];
 
 /// The known facts about a cluster with an agent.
@@ -119,16 +119,13 @@ pub fn has_joined(
     generation: Option<i64>,
 ) -> Option<bool> {
     let agent = agent_in(report?.agent_status.as_deref())?;
-    let joined = find(agent.conditions.as_deref()?, "Joined")?;
+    let joined = find(agent.conditions.as_deref()?, condition_types::JOINED)?;
     match status(joined) {
         Status::True => Some(true),
         Status::False if joined.observed_generation == generation => Some(false),
         Status::False | Status::Unknown => None,
     }
 }
-
-/// Reason for a cluster whose agent is silent.
-pub(crate) const UNREACHABLE: &str = "MemberClusterUnreachable";
 
 fn own_conditions(
     next: &mut MemberClusterStatus,
@@ -137,72 +134,80 @@ fn own_conditions(
     now: Timestamp,
 ) {
     let list = next.conditions.get_or_insert_default();
-    let healthy = find(list, "Healthy");
+    let healthy = find(list, condition_types::HEALTHY);
     let had_reported = healthy.is_some();
     // Right after a restart, an agent that was silent before still has no heartbeat.
     let still_silent = facts.last_heartbeat.is_none()
         && facts.silent.is_none()
-        && healthy.is_some_and(|healthy| healthy.reason == UNREACHABLE);
+        && healthy.is_some_and(|healthy| healthy.reason == reasons::MEMBER_CLUSTER_UNREACHABLE);
     let mut put = condition_setter(list, generation, now);
     match &facts.not_ready {
         None => put(
-            "ReadyToJoin",
+            condition_types::READY_TO_JOIN,
             Status::True,
-            "MemberClusterReadyToJoin",
+            reasons::MEMBER_CLUSTER_READY_TO_JOIN,
             "The hub is ready for the cluster's agent",
         ),
         Some(why) => put(
-            "ReadyToJoin",
+            condition_types::READY_TO_JOIN,
             Status::False,
-            "MemberClusterNotReadyToJoin",
+            reasons::MEMBER_CLUSTER_NOT_READY_TO_JOIN,
             why,
         ),
     }
     let (joined, reason, message) = match has_joined(facts.report, facts.wanted_generation) {
-        Some(true) => (Status::True, "MemberClusterJoined", "The agent has joined"),
-        Some(false) => (Status::False, "MemberClusterLeft", "The agent has left"),
+        Some(true) => (
+            Status::True,
+            reasons::MEMBER_CLUSTER_JOINED,
+            "The agent has joined",
+        ),
+        Some(false) => (
+            Status::False,
+            reasons::MEMBER_CLUSTER_LEFT,
+            "The agent has left",
+        ),
         None => (
             Status::Unknown,
-            "MemberClusterJoinStateUnknown",
+            reasons::MEMBER_CLUSTER_JOIN_STATE_UNKNOWN,
             "The agent has not reported that it has joined",
         ),
     };
-    put("Joined", joined, reason, message);
+    put(condition_types::JOINED, joined, reason, message);
     let agent = facts
         .report
         .and_then(|report| agent_in(report.agent_status.as_deref()))
         .and_then(|agent| agent.conditions.as_deref())
-        .and_then(|list| find(list, "Healthy"));
+        .and_then(|list| find(list, condition_types::HEALTHY));
     match (
         agent.map(|condition| (status(condition), &condition.message)),
         facts.silent,
     ) {
         _ if still_silent => {}
         (agent, Some(silent)) if agent.is_some() || had_reported => put(
-            "Healthy",
+            condition_types::HEALTHY,
             Status::False,
-            UNREACHABLE,
+            reasons::MEMBER_CLUSTER_UNREACHABLE,
             &format!(
                 "The agent has not sent a heartbeat for more than {} s",
                 silent.as_secs()
             ),
         ),
         (Some((Status::True, _)), None) => put(
-            "Healthy",
+            condition_types::HEALTHY,
             Status::True,
-            "MemberClusterHealthy",
+            reasons::MEMBER_CLUSTER_HEALTHY,
             "The agent reports that the cluster is healthy",
         ),
         (Some((Status::False, message)), None) => put(
-            "Healthy",
+            condition_types::HEALTHY,
             Status::False,
-            "MemberClusterUnhealthy",
+            reasons::MEMBER_CLUSTER_UNHEALTHY,
             &format!("The agent reports: {message}"),
         ),
         (agent, None) if agent.is_some() || had_reported => put(
-            "Healthy",
+            condition_types::HEALTHY,
             Status::Unknown,
-            "MemberClusterHealthUnknown",
+            reasons::MEMBER_CLUSTER_HEALTH_UNKNOWN,
             "The agent does not report the cluster's health",
         ),
         _ => {}
@@ -255,7 +260,7 @@ fn provider_conditions(
         let type_ = condition.type_.as_str();
         let is_of_windlass = OF_WINDLASS.contains(&type_);
         // KubeFleet's agent would leave that list of namespaces as it is.
-        if (is_of_windlass || condition.reason == NAMESPACES_WATCHED) && is_kubefleets {
+        if (is_of_windlass || condition.reason == reasons::NAMESPACES_WATCHED) && is_kubefleets {
             remove(list, type_);
         } else if is_of_windlass || !OWN.contains(&type_) {
             set(list, taken_over(condition, generation), now);
@@ -267,7 +272,7 @@ fn provider_conditions(
 pub(super) fn token_lifetime(report: &InternalMemberClusterStatus) -> Option<Lifetime> {
     let is_ours = AgentKind::of(report.agent_status.as_deref()) == Some(AgentKind::Windlass);
     let properties = report.properties.as_ref().filter(|_| is_ours)?;
-    Lifetime::parse(&properties.get(lifetime::PROPERTY)?.value)
+    Lifetime::parse(&properties.get(keys::TOKEN_LIFETIME)?.value)
 }
 
 /// An agent can't report that its token has expired. That explains its silence if it has said that it can't renew the
@@ -280,11 +285,12 @@ fn note_expiry(
 ) {
     let reported = find(
         report.conditions.as_deref().unwrap_or_default(),
-        "CredentialsValid",
+        condition_types::CREDENTIALS_VALID,
     );
-    let is_unrenewed = reported.is_some_and(|it| it.reason == RENEWAL_FAILED);
+    let is_unrenewed = reported.is_some_and(|it| it.reason == reasons::RENEWAL_FAILED);
     let list = next.conditions.get_or_insert_default();
-    let silent = find(list, "Healthy").filter(|it| it.reason == UNREACHABLE);
+    let silent = find(list, condition_types::HEALTHY)
+        .filter(|it| it.reason == reasons::MEMBER_CLUSTER_UNREACHABLE);
     let silent_since = silent.map(|it| it.last_transition_time.0);
     let explains = |expiry: &Timestamp| {
         silent_since.is_some_and(|since| *expiry <= if is_unrenewed { now } else { since })
@@ -296,10 +302,10 @@ fn note_expiry(
         return;
     };
     // The report has just replaced the stored condition, whose time must stay.
-    let stored = find(conditions_of(cluster), "CredentialsValid");
+    let stored = find(conditions_of(cluster), condition_types::CREDENTIALS_VALID);
     for (condition, stored) in list
         .iter_mut()
-        .filter(|it| it.type_ == "CredentialsValid")
+        .filter(|it| it.type_ == condition_types::CREDENTIALS_VALID)
         .zip(stored)
     {
         condition.clone_from(stored);
@@ -310,14 +316,19 @@ fn note_expiry(
         cluster.metadata.name.as_deref().unwrap_or_default()
     );
     let mut put = condition_setter(list, cluster.metadata.generation, now);
-    put("CredentialsValid", Status::False, TOKEN_EXPIRED, &message);
+    put(
+        condition_types::CREDENTIALS_VALID,
+        Status::False,
+        reasons::TOKEN_EXPIRED,
+        &message,
+    );
 }
 
 /// The reported properties, without those that only the hub needs.
 fn properties(report: &InternalMemberClusterStatus) -> Properties {
     let mut properties = report.properties.clone()?;
     properties.remove(labels::CLUSTER_UID);
-    properties.remove(lifetime::PROPERTY);
+    properties.remove(keys::TOKEN_LIFETIME);
     Some(properties)
 }
 
@@ -372,13 +383,13 @@ fn has_moved(old: Option<&ResourceUsage>, new: Option<&ResourceUsage>) -> bool {
 /// Whether an agent has ever reported the cluster's health, according to the written status.
 #[must_use]
 pub fn has_reported(cluster: &MemberCluster) -> bool {
-    find(conditions_of(cluster), "Healthy").is_some()
+    find(conditions_of(cluster), condition_types::HEALTHY).is_some()
 }
 
 /// Whether the agent has joined, according to the written status.
 #[must_use]
 pub fn is_joined(cluster: &MemberCluster) -> bool {
-    is_true(conditions_of(cluster), "Joined")
+    is_true(conditions_of(cluster), condition_types::JOINED)
 }
 
 #[cfg(test)]

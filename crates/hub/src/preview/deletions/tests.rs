@@ -2,6 +2,7 @@ use kube::ResourceExt;
 use serde_json::{Value, json};
 use windlass_api::binding::BindingState;
 use windlass_api::collections::CollectMap;
+use windlass_api::registry::keys;
 use windlass_api::scoped::Binding;
 use windlass_api::{Time, labels};
 use windlass_plan::content::Content;
@@ -421,7 +422,7 @@ fn only_placements_that_may_select_an_object_are_read() {
 /// Gives cluster b a record about its data.
 fn record_on_b(scene: &mut Scene, record: &Value) {
     let annotations = scene.binding_b().annotations_mut();
-    annotations.insert(labels::DATA.to_owned(), record.to_string());
+    annotations.insert(keys::DATA.to_owned(), record.to_string());
 }
 
 fn holder(volumes: &str, seconds: u64) -> Value {
@@ -482,7 +483,7 @@ fn a_cluster_that_only_retains_loses_nothing_else_and_the_change_decides_about_t
     let mut left = scene();
     left.deselect_b();
     assert_eq!(left.lines(), ["retain c b deselected"]);
-    left.annotate(labels::DELETE_RETAINED, &NOW.to_string());
+    left.annotate(keys::DELETE_RETAINED, &NOW.to_string());
     assert_eq!(left.lines(), ["delete c b deselected DATA"]);
     left.add_other("b", &[config()]);
     assert_eq!(left.lines(), ["hand over c b deselected"]);

@@ -11,6 +11,7 @@ use serde_json::Value;
 use windlass_api::member::MemberCluster;
 use windlass_api::names::{self, AGENT, HUB_NAMESPACE};
 use windlass_api::pull::{InternalMemberCluster, InternalMemberClusterStatus};
+use windlass_api::registry::{condition_types, reasons};
 use windlass_client::kubernetes::{Context, dynamic_api, wait};
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::{ApiError, Writer, clock};
@@ -122,7 +123,7 @@ async fn report(hub: &Writer, name: &str) -> Result<Option<InternalMemberCluster
 
 fn missing_in(cluster: &MemberCluster) -> Option<Missing> {
     let condition = |type_| fleet::condition(cluster, type_);
-    let Some(ready) = condition("ReadyToJoin") else {
+    let Some(ready) = condition(condition_types::READY_TO_JOIN) else {
         let why = "the hub has not reported on the cluster yet; is the hub running?";
         return Some(Missing::Explained(why.to_owned()));
     };
@@ -130,12 +131,12 @@ fn missing_in(cluster: &MemberCluster) -> Option<Missing> {
         .status
         .as_ref()
         .and_then(|it| it.agent_status.as_deref());
-    let is_joined = condition("Joined").is_some_and(|it| it.status == "True");
-    match (AgentKind::of(agents), condition("Healthy")) {
+    let is_joined = condition(condition_types::JOINED).is_some_and(|it| it.status == "True");
+    match (AgentKind::of(agents), condition(condition_types::HEALTHY)) {
         _ if ready.status != "True" => Some(Missing::Explained(ready.message.clone())),
         (Some(AgentKind::KubeFleet), _) => Some(Missing::Takeover),
         (Some(_), Some(healthy)) if is_joined && healthy.status == "True" => None,
-        (Some(_), Some(healthy)) if healthy.reason == "MemberClusterUnhealthy" => {
+        (Some(_), Some(healthy)) if healthy.reason == reasons::MEMBER_CLUSTER_UNHEALTHY => {
             Some(Missing::Explained(healthy.message.clone()))
         }
         _ => Some(Missing::Report),

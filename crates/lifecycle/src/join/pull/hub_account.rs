@@ -8,20 +8,17 @@ use kube::api::DynamicObject;
 use serde_json::{Value, json};
 use windlass_api::labels;
 use windlass_api::names::{AGENT, AGENTS_NAMESPACE, HUB_NAMESPACE, SERVICE_ACCOUNT};
+use windlass_api::registry::keys;
 use windlass_client::kubernetes::{Context, resource_of, wait};
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::{ApiError, Propagation, Writer, clock};
 use windlass_hub::members::pull::account;
 use windlass_member::{credentials, lifetime};
 
-use super::super::method::SHORT_LIVED;
 use super::super::{FIELD_MANAGER, POLL_INTERVAL, READY_TIMEOUT};
 use super::Request;
 use super::hub_address::{Chosen, HubAddress};
 use super::manifests::RBAC;
-
-/// The guard rails protect a namespace with this label. One that a user has created may have other writers.
-const GUARDED: &str = "windlass.dev/agent-accounts";
 
 pub(super) async fn read(hub: &Writer, name: &str) -> Result<Option<ServiceAccount>, Failure> {
     let found = hub.get(Some(AGENTS_NAMESPACE), name).await;
@@ -35,7 +32,7 @@ pub(super) async fn revoke(hub: &Writer, account: &ServiceAccount) -> Result<(),
 }
 
 pub(super) fn is_short_lived(account: &ServiceAccount) -> bool {
-    account.annotations().contains_key(SHORT_LIVED)
+    account.annotations().contains_key(keys::SHORT_LIVED_TOKEN)
 }
 
 /// The Secret with the agent's token that never expires.
@@ -135,7 +132,7 @@ impl HubAccount<'_> {
             annotations[labels::CLUSTER_UID] = json!(uid);
         }
         if self.is_short_lived {
-            annotations[SHORT_LIVED] = json!("true");
+            annotations[keys::SHORT_LIVED_TOKEN] = json!("true");
         }
         json!({
             "apiVersion": "v1", "kind": "ServiceAccount", "automountServiceAccountToken": false,
@@ -253,7 +250,7 @@ async fn create_namespace(hub: &Writer) -> Result<(), Failure> {
     namespace.metadata.name = Some(AGENTS_NAMESPACE.to_owned());
     namespace
         .labels_mut()
-        .insert(GUARDED.to_owned(), "true".to_owned());
+        .insert(keys::AGENT_ACCOUNTS.to_owned(), "true".to_owned());
     match hub.create(&namespace).await {
         Ok(_) | Err(ApiError::AlreadyExists(_)) => Ok(()),
         Err(error) => Err(api_failure("creating the agents' namespace", &error)),

@@ -8,6 +8,7 @@ use kube::ResourceExt;
 use serde_json::{Value, json};
 use windlass_api::collections::CollectMap;
 use windlass_api::names::{AGENT, AGENTS_NAMESPACE};
+use windlass_api::registry::keys;
 use windlass_client::Failure;
 use windlass_client::kubernetes::wait;
 use windlass_cluster::kubeconfig::Files;
@@ -17,9 +18,6 @@ use windlass_member::credentials::{self, Endpoint};
 use super::super::{address, endpoint};
 use super::{AgentInstallOptions, Request};
 
-/// The annotations of the agent's account that keep the flags for the next `join`.
-const SERVER: &str = "windlass.dev/hub-server";
-const AUTHORITY: &str = "windlass.dev/hub-certificate-authority";
 /// How long the hub may take to accept a new token.
 const TEST_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -46,8 +44,13 @@ impl HubAddress {
         let file = agent.hub_certificate_authority.as_deref();
         let authority = address::authority("--hub-certificate-authority", file)?;
         let (server, authority) = match agent.hub_server.clone() {
-            Some(server) if earlier(SERVER).as_ref() != Some(&server) => (Some(server), authority),
-            _ => (earlier(SERVER), authority.or_else(|| earlier(AUTHORITY))),
+            Some(server) if earlier(keys::HUB_SERVER).as_ref() != Some(&server) => {
+                (Some(server), authority)
+            }
+            _ => (
+                earlier(keys::HUB_SERVER),
+                authority.or_else(|| earlier(keys::HUB_CERTIFICATE_AUTHORITY)),
+            ),
         };
         let mut endpoint = address::changed(&own, server.as_deref(), authority.clone());
         // The proxy in the kubeconfig is the user's own, at least if it has credentials.
@@ -57,7 +60,11 @@ impl HubAddress {
                 "warning: the proxy in the hub's kubeconfig has credentials, so the agent connects without it",
             );
         }
-        let chosen = [(SERVER, server), (AUTHORITY, authority)].into_iter();
+        let chosen = [
+            (keys::HUB_SERVER, server),
+            (keys::HUB_CERTIFICATE_AUTHORITY, authority),
+        ]
+        .into_iter();
         Ok(Self {
             is_own: endpoint.server == own.server,
             chosen: chosen
@@ -71,7 +78,7 @@ impl HubAddress {
     /// with the agent's account, and the member may not reach the server that this machine uses.
     pub fn refuse_silent_change(&self, name: &str, installed: &str) -> Result<(), Failure> {
         let server = &self.endpoint.server;
-        if server == installed || self.chosen.contains_key(SERVER) {
+        if server == installed || self.chosen.contains_key(keys::HUB_SERVER) {
             return Ok(());
         }
         Err(format!(
@@ -84,7 +91,7 @@ impl HubAddress {
     /// What the flags of an earlier `join` have set.
     pub fn recorded(account: Option<&ServiceAccount>) -> Chosen {
         let earlier = |key: &'static str| Some((key, account?.annotations().get(key)?.clone()));
-        [SERVER, AUTHORITY]
+        [keys::HUB_SERVER, keys::HUB_CERTIFICATE_AUTHORITY]
             .into_iter()
             .filter_map(earlier)
             .collect_map()

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use windlass_api::labels::WORK_COPY;
 use windlass_api::member::MemberCluster;
 use windlass_api::names::{AGENT, GUARD, HUB_NAMESPACE};
+use windlass_api::registry::keys;
 use windlass_client::Failure;
 use windlass_client::kubernetes::Context;
 use windlass_client::stdio::print_line;
@@ -26,9 +27,6 @@ use crate::fleet;
 
 /// The Secret in which the agent stores its renewed token.
 const TOKEN_SECRET: &str = "windlass-agent-token";
-/// The annotations of a [`AgentOwner`].
-const CLUSTER: &str = "windlass.dev/cluster-name";
-const HUB_SERVER: &str = "windlass.dev/hub-server";
 
 const RBAC: &str = "rbac.authorization.k8s.io";
 const ADMISSION: &str = "admissionregistration.k8s.io";
@@ -60,9 +58,9 @@ impl AgentOwner {
         Ok(role.and_then(|role| {
             let annotation = |key: &str| role.annotations().get(key).cloned();
             Some(Self {
-                cluster: annotation(CLUSTER)?,
+                cluster: annotation(keys::CLUSTER_NAME)?,
                 hub_uid: annotation(HUB_UID)?,
-                hub_server: annotation(HUB_SERVER)?,
+                hub_server: annotation(keys::HUB_SERVER)?,
             })
         }))
     }
@@ -74,7 +72,7 @@ impl AgentOwner {
     }
 
     pub(super) fn annotations(&self) -> Value {
-        json!({ CLUSTER: self.cluster, HUB_UID: self.hub_uid, HUB_SERVER: self.hub_server })
+        json!({ keys::CLUSTER_NAME: self.cluster, HUB_UID: self.hub_uid, keys::HUB_SERVER: self.hub_server })
     }
 
     /// Fails if the agent works for another hub, or for this hub (`is_ours`) under another name.

@@ -5,6 +5,7 @@
 use k8s_openapi::ByteString;
 use serde_json::{Value, json};
 use windlass_api::names::{AGENT, HUB_NAMESPACE, PROPERTIES};
+use windlass_api::registry::keys;
 use windlass_member::credentials::KUBECONFIG_KEY;
 use windlass_member::install;
 use windlass_status::digest::Digest;
@@ -128,7 +129,7 @@ impl Agent<'_> {
                 "selector": { "matchLabels": { NAME_LABEL: AGENT } },
                 "template": {
                     "metadata": { "labels": { NAME_LABEL: AGENT },
-                                  "annotations": { "windlass.dev/credentials": credentials } },
+                                  "annotations": { keys::CREDENTIALS: credentials } },
                     "spec": pod,
                 },
             },

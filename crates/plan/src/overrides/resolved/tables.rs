@@ -7,8 +7,8 @@ use kube_core::ResourceExt;
 use serde_json::json;
 use windlass_api::ObjectKey;
 use windlass_api::collections::CollectMap;
-use windlass_api::labels::ADDON_CLUSTER_VALUES;
 use windlass_api::member::MemberCluster;
+use windlass_api::registry::keys;
 use windlass_render::manifest::Manifest;
 use windlass_render::variants::Table;
 
@@ -55,12 +55,13 @@ impl Resolved {
                 .filter_map(|(_, group)| group.master.as_deref())
         };
         let selected = Table::among(selected.iter());
-        if selected.is_empty() && masters().all(|it| annotation(it, ADDON_CLUSTER_VALUES).is_none())
+        if selected.is_empty()
+            && masters().all(|it| annotation(it, keys::ADDON_CLUSTER_VALUES).is_none())
         {
             return self;
         }
         let stored = masters().map(|master| {
-            let tables = annotation(master, ADDON_CLUSTER_VALUES)
+            let tables = annotation(master, keys::ADDON_CLUSTER_VALUES)
                 .and_then(|it| serde_json::from_str(it).ok());
             (master.name_any(), tables.unwrap_or_default())
         });

@@ -8,8 +8,8 @@ use kube_core::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::RunCondition;
-use windlass_api::decisions::{ABORTED, VERSION_WITHDRAWN};
 use windlass_api::names::master_snapshot_index;
+use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::run::RunState;
 use windlass_api::scoped::UpdateRun;
 use windlass_rollout::run::{holder, is_initialized, is_over};
@@ -18,7 +18,6 @@ use windlass_status::conditions::time;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::runs::{self, clusters, has_succeeded, index_used};
 
-use crate::overrides::OVERRIDES_BEFORE;
 use crate::planner::context::Context;
 use crate::planner::gates::auto_run_record::{
     AutoRunRecord, Intent, RecordedVersion, Success, is_automatic, is_catch_up,
@@ -192,7 +191,7 @@ impl<'a> Progress<'a> {
         let tried = runs().rfind(|(_, run)| self.is_for_latest(run) && !is_withdrawn(run));
         let is_undone = |at: usize| {
             runs().skip(at + 1).any(|(_, later)| {
-                later.annotations().contains_key(OVERRIDES_BEFORE)
+                later.annotations().contains_key(keys::OVERRIDES_BEFORE)
                     || !is_automatic(later)
                         && index_used(later).is_some_and(|it| it < self.latest.index)
             })
@@ -374,8 +373,11 @@ impl<'a> Progress<'a> {
 }
 
 fn is_withdrawn(run: &UpdateRun) -> bool {
-    let aborted = run.status.as_ref().and_then(|it| runs::note(it, ABORTED));
-    aborted.is_some_and(|it| it.reason == VERSION_WITHDRAWN)
+    let aborted = run
+        .status
+        .as_ref()
+        .and_then(|it| runs::note(it, condition_types::ABORTED));
+    aborted.is_some_and(|it| it.reason == reasons::VERSION_WITHDRAWN)
 }
 
 fn ended_at(run: &UpdateRun) -> Option<Timestamp> {

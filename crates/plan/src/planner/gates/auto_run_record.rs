@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use windlass_api::class::{AUTO_RUN, AUTO_RUN_RECORD};
 use windlass_api::placement::ApplyStrategy;
+use windlass_api::registry::keys;
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_api::{ObjectKey, Time};
 use windlass_status::assignment::OverrideSnapshots;
@@ -22,8 +23,6 @@ use crate::planner::bindings::on;
 use crate::planner::picture::Picture;
 use crate::snapshots::LatestSnapshot;
 
-/// Annotation on an automatic run, with its [`Intent`].
-const INTENT: &str = "windlass.dev/auto-run-intent";
 /// Value of the label [`AUTO_RUN`] on the run of a new version.
 const VERSION: &str = "version";
 /// Value of the label [`AUTO_RUN`] on a run that brings some clusters to the last version that succeeded.
@@ -239,7 +238,7 @@ pub fn key_of(text: &str) -> ObjectKey {
 
 impl Intent {
     pub fn of(run: &UpdateRun) -> Option<Self> {
-        serde_json::from_str(run.annotations().get(INTENT)?).ok()
+        serde_json::from_str(run.annotations().get(keys::AUTO_RUN_INTENT)?).ok()
     }
 
     /// Marks a run as automatic.
@@ -248,7 +247,8 @@ impl Intent {
         run.labels_mut()
             .insert(AUTO_RUN.to_owned(), kind.to_owned());
         let text = json!(self).to_string();
-        run.annotations_mut().insert(INTENT.to_owned(), text);
+        run.annotations_mut()
+            .insert(keys::AUTO_RUN_INTENT.to_owned(), text);
     }
 }
 

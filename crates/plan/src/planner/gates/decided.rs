@@ -6,9 +6,8 @@
 use std::collections::BTreeMap;
 
 use kube_core::ResourceExt;
-use windlass_api::decisions::{
-    Gate, OF_PLACEMENT, PAUSE, PAUSE_BY, PAUSE_REASON, ROLLBACK_TO, RollbackTarget, by, pauses,
-};
+use windlass_api::decisions::{Gate, OF_PLACEMENT, RollbackTarget, by, pauses};
+use windlass_api::registry::keys;
 use windlass_api::text;
 
 use crate::planner::picture::Picture;
@@ -59,25 +58,25 @@ impl Decided {
     }
 
     pub fn is_paused(&self) -> bool {
-        self.get(PAUSE).is_some_and(pauses)
+        self.get(keys::PAUSE).is_some_and(pauses)
     }
 
     /// Completes a sentence that ends with "is": `paused by alice (reason)`.
     pub fn pause(&self) -> String {
         let reason = self
-            .get(PAUSE_REASON)
+            .get(keys::PAUSE_REASON)
             .map(|it| it.replace(char::is_control, " "))
             .map(|it| format!(" ({})", text::cut_chars(&it, LONGEST_REASON)));
         format!(
             "paused{}{}",
-            by(self.get(PAUSE_BY)),
+            by(self.get(keys::PAUSE_BY)),
             reason.unwrap_or_default()
         )
     }
 
     /// The version that a paused rolling update goes back to.
     pub fn rollback_target(&self) -> Option<RollbackTarget> {
-        serde_json::from_str(self.get(ROLLBACK_TO).filter(|_| self.is_paused())?).ok()
+        serde_json::from_str(self.get(keys::ROLLBACK_TO).filter(|_| self.is_paused())?).ok()
     }
 
     /// Whether the version with this digest passes a gate.

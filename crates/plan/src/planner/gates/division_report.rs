@@ -4,6 +4,7 @@ use windlass_aggregator::readiness::{Readiness, State};
 use windlass_api::conditions::Status;
 use windlass_api::division::REPLICAS_DIVIDED;
 use windlass_api::placement::PlacementStatus;
+use windlass_api::registry::reasons;
 use windlass_api::scoped::Scope;
 use windlass_api::text;
 use windlass_status::conditions::{NewCondition, find, remove, set};
@@ -43,55 +44,70 @@ pub enum Reason {
 const REASONS: [(Reason, &str, Status, Option<State>); 11] = [
     (
         Reason::CountConflict,
-        "ReplicaCountConflict",
+        reasons::REPLICA_COUNT_CONFLICT,
         Status::False,
         Some(State::Stalled),
     ),
     (
         Reason::Unavailable,
-        "ReplicasUnavailable",
+        reasons::REPLICAS_UNAVAILABLE,
         Status::False,
         Some(State::Reconciling),
     ),
     (
         Reason::BudgetTooStrict,
-        "DisruptionBudgetNotDivided",
+        reasons::DISRUPTION_BUDGET_NOT_DIVIDED,
         Status::False,
         None,
     ),
     (
         Reason::WorkloadRefused,
-        "WorkloadNotDivisible",
+        reasons::WORKLOAD_NOT_DIVISIBLE,
         Status::False,
         Some(State::Stalled),
     ),
     (
         Reason::NoRoom,
-        "ReplicasUnplaced",
+        reasons::REPLICAS_UNPLACED,
         Status::False,
         Some(State::Stalled),
     ),
     (
         Reason::WaitingForClusters,
-        "ReplicasWaitForClusters",
+        reasons::REPLICAS_WAIT_FOR_CLUSTERS,
         Status::False,
         Some(State::Reconciling),
     ),
     (
         Reason::Moving,
-        "ReplicasMoving",
+        reasons::REPLICAS_MOVING,
         Status::False,
         Some(State::Reconciling),
     ),
     (
         Reason::CountsKept,
-        "ReplicaCountsKept",
+        reasons::REPLICA_COUNTS_KEPT,
         Status::Unknown,
         Some(State::Reconciling),
     ),
-    (Reason::NoWorkload, "NoDividedWorkload", Status::False, None),
-    (Reason::NoRules, "NoReplicaRules", Status::False, None),
-    (Reason::Divided, "ReplicasDivided", Status::True, None),
+    (
+        Reason::NoWorkload,
+        reasons::NO_DIVIDED_WORKLOAD,
+        Status::False,
+        None,
+    ),
+    (
+        Reason::NoRules,
+        reasons::NO_REPLICA_RULES,
+        Status::False,
+        None,
+    ),
+    (
+        Reason::Divided,
+        reasons::REPLICAS_DIVIDED,
+        Status::True,
+        None,
+    ),
 ];
 
 /// The state of a placement's division. By default it divides nothing, and has no condition.

@@ -3,9 +3,10 @@
 use windlass_aggregator::readiness::State;
 use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::conditions::Status;
-use windlass_api::decisions::{GATES_SKIPPED, PAUSE, PAUSE_BY, PAUSED, RESUMED, by};
+use windlass_api::decisions::by;
 use windlass_api::moves::MoveCondition;
 use windlass_api::placement::PlacementStatus;
+use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::scoped::Scope;
 use windlass_api::{Condition, text};
 use windlass_gates::{Class, Problem};
@@ -117,10 +118,10 @@ impl Report {
                 picture.key()
             );
             self.pause = Some(Note::new(GateReason::Paused, &message));
-        } else if decided.get(PAUSE).is_some() {
+        } else if decided.get(keys::PAUSE).is_some() {
             self.resumed = Some(format!(
                 "The placement was resumed{}",
-                by(decided.get(PAUSE_BY))
+                by(decided.get(keys::PAUSE_BY))
             ));
         }
         let closed = held
@@ -228,15 +229,21 @@ impl Report {
         let pause = self
             .pause
             .as_ref()
-            .map(|it| (Status::True, PAUSED, &it.message));
-        let pause = pause.or(self.resumed.as_ref().map(|it| (Status::False, RESUMED, it)));
+            .map(|it| (Status::True, condition_types::PAUSED, &it.message));
+        let pause = pause.or(self
+            .resumed
+            .as_ref()
+            .map(|it| (Status::False, reasons::RESUMED, it)));
         let skipped = self
             .skipped
             .as_ref()
-            .map(|it| (Status::True, GATES_SKIPPED, it));
+            .map(|it| (Status::True, condition_types::GATES_SKIPPED, it));
         let mut is_set = false;
-        for (type_, state) in [(PAUSED, pause), (GATES_SKIPPED, skipped)] {
-            if type_ == PAUSED && self.keeps_pause {
+        for (type_, state) in [
+            (condition_types::PAUSED, pause),
+            (condition_types::GATES_SKIPPED, skipped),
+        ] {
+            if type_ == condition_types::PAUSED && self.keeps_pause {
                 continue;
             }
             let Some((status, reason, message)) = state else {

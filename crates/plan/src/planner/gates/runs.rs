@@ -7,8 +7,8 @@ use kube_core::ResourceExt;
 use serde_json::json;
 use windlass_api::binding::BindingSpec;
 use windlass_api::class::CheckPhase;
-use windlass_api::decisions::RETRY_OF;
 use windlass_api::names;
+use windlass_api::registry::keys;
 use windlass_api::run::UpdateStrategySpec;
 use windlass_api::scoped::{Binding, MetricCheck, UpdateRun};
 use windlass_gates::Class;
@@ -16,7 +16,6 @@ use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::runs::{clusters, index_used};
 
 use super::auto_run_record::{Intent, digest, is_automatic};
-use crate::overrides::OVERRIDES_BEFORE;
 use crate::removal::selected;
 
 /// Whether a run only takes clusters back, so that no gate applies to it. An automatic run does if it returns to a
@@ -27,7 +26,8 @@ pub fn is_rollback(run: &UpdateRun, bindings: &[Arc<Binding>]) -> bool {
     if is_automatic(run) {
         return Intent::of(run).is_some_and(|intent| intent.is_return);
     }
-    let Some(index) = index_used(run).filter(|_| !run.annotations().contains_key(RETRY_OF)) else {
+    let Some(index) = index_used(run).filter(|_| !run.annotations().contains_key(keys::RETRY_OF))
+    else {
         return false;
     };
     // A run without an index has asked for the latest version. That stays new if a later run overtakes it.
@@ -35,7 +35,7 @@ pub fn is_rollback(run: &UpdateRun, bindings: &[Arc<Binding>]) -> bool {
     if named.is_none_or(str::is_empty) {
         return false;
     }
-    let has_earlier_overrides = run.annotations().contains_key(OVERRIDES_BEFORE);
+    let has_earlier_overrides = run.annotations().contains_key(keys::OVERRIDES_BEFORE);
     let specs = selected(bindings).map(|it| (&*it.spec.target_cluster, &it.spec));
     let specs: HashMap<&str, &BindingSpec> = specs.collect();
     let mut goes_back = false;
@@ -136,7 +136,7 @@ mod tests {
             (true, ["2 new", "- new"], true),
             (true, ["2 new", "0 new"], false),
         ] {
-            let annotations = is_annotated.then(|| json!({OVERRIDES_BEFORE: "r"}));
+            let annotations = is_annotated.then(|| json!({keys::OVERRIDES_BEFORE: "r"}));
             let stages = json!([{"stageName": "a", "clusters": had.map(cluster)}]);
             let run = json!({"metadata": {"annotations": annotations},
                 "spec": {"placementName": "p", "stagedRolloutStrategyName": "s", "resourceSnapshotIndex": "1"},

@@ -4,11 +4,11 @@ use jiff::Timestamp;
 use windlass_api::conditions::Status;
 use windlass_api::health::{healthy_since, is_declared_lost};
 use windlass_api::moves::{FAILOVER_ALLOWED, LOST};
+use windlass_api::registry::reasons;
 use windlass_gates::Failover;
 use windlass_status::conditions::{find, status};
 
 use super::slot::{SlotCopy, plus};
-use crate::brake::LOCKED_OUT;
 use crate::planner::context::Context;
 
 /// Whether an unhealthy cluster fails over.
@@ -47,7 +47,7 @@ pub(super) fn loss(context: &Context<'_>, settings: &Failover, copy: &SlotCopy<'
     let conditions = copy.member.status.as_ref();
     let conditions = conditions.and_then(|status| status.conditions.as_deref());
     let permission = find(conditions.unwrap_or_default(), FAILOVER_ALLOWED);
-    if permission.is_some_and(|it| it.reason == LOCKED_OUT) {
+    if permission.is_some_and(|it| it.reason == reasons::CREDENTIALS_INVALID) {
         return Loss::LockedOut;
     }
     let allowed = permission

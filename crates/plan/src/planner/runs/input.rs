@@ -5,9 +5,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use kube_core::ResourceExt;
 use windlass_api::class::class_of;
 use windlass_api::conditions::{Stage, Status};
-use windlass_api::decisions::{
-    ABORT_BY, ABORTED_BY_USER, NOW, REQUESTED_BY, VERSION_WITHDRAWN, by,
-};
+use windlass_api::decisions::by;
+use windlass_api::registry::{keys, reasons};
 use windlass_api::run::ClusterStatus;
 use windlass_api::scoped::UpdateRun;
 use windlass_rollout::run::{Abort, RunBinding, RunCluster, RunInput, RunView, Unavailable};
@@ -36,7 +35,7 @@ pub(super) fn of<'a>(
 ) -> RunInput<'a> {
     let (run, goes_back) = (view.run, gated.is_none());
     // A run that a user has written as a manifest does what it says, as in KubeFleet.
-    let is_ours = [REQUESTED_BY, NOW].map(|key| run.annotations().contains_key(key));
+    let is_ours = [keys::REQUESTED_BY, keys::NOW].map(|key| run.annotations().contains_key(key));
     let of_class = context.gates.auto_run().filter(|_| !goes_back);
     let mut input = RunInput {
         blocked: summary::blocked_in(context.picture, context.latest, run),
@@ -141,14 +140,14 @@ impl RunClusterReader<'_> {
 }
 
 fn abort(context: &Context<'_>, run: &UpdateRun) -> Option<Abort> {
-    if let Some(user) = run.annotations().get(ABORT_BY) {
+    if let Some(user) = run.annotations().get(keys::ABORT_BY) {
         return Some(Abort {
-            reason: ABORTED_BY_USER,
+            reason: reasons::ABORTED_BY_USER,
             message: format!("the run was aborted{}", by(Some(user))),
         });
     }
     (wanted::fate(context, run) == Fate::Withdrawn).then(|| Abort {
-        reason: VERSION_WITHDRAWN,
+        reason: reasons::VERSION_WITHDRAWN,
         message: match wanted::is_new(context) {
             true => "the version was reverted on the hub".to_owned(),
             false => "the hub has another version, which has succeeded".to_owned(),

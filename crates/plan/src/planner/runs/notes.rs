@@ -4,9 +4,8 @@
 use std::collections::{BTreeSet, HashMap};
 
 use windlass_api::class::class_of;
-use windlass_api::decisions::{CHANGES, NEWER_VERSION};
-use windlass_api::labels;
 use windlass_api::names::master_snapshot;
+use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::run::{ClusterStatus, TaskType, UpdateRunStatus};
 use windlass_api::scoped::UpdateRun;
 use windlass_render::Cluster;
@@ -55,7 +54,12 @@ pub(super) fn changes(
     if !is_known && !new.is_empty() {
         message += "; the hub has no record of the earlier images";
     }
-    Stamp::of(run, context.picture.now).note(status, CHANGES, "Images", &message);
+    Stamp::of(run, context.picture.now).note(
+        status,
+        condition_types::CHANGES,
+        reasons::IMAGES,
+        &message,
+    );
 }
 
 /// The distinct starting points of the run's clusters. Each has a cluster's snapshot, and the images that overrides set
@@ -112,13 +116,13 @@ fn of_snapshot(context: &Context<'_>, name: &str) -> Option<Images> {
         ));
     }
     let (_, group) = picture.groups.by_name(name)?;
-    let text = annotation(group.master.as_ref()?, labels::IMAGES)?;
+    let text = annotation(group.master.as_ref()?, keys::IMAGES)?;
     Some(text.split_whitespace().map(str::to_owned).collect())
 }
 
 /// Says in the next status of a run whether a newer version waits.
 pub(super) fn newer_version(context: &Context<'_>, run: &UpdateRun, status: &mut UpdateRunStatus) {
-    if note(status, CHANGES).is_none() || !context.is_latest_known() {
+    if note(status, condition_types::CHANGES).is_none() || !context.is_latest_known() {
         return;
     }
     let (picture, latest) = (context.picture, context.latest);
@@ -134,8 +138,13 @@ pub(super) fn newer_version(context: &Context<'_>, run: &UpdateRun, status: &mut
     };
     if waits && status.rollback_status.is_none() && !is_rollback(run, &picture.bindings) {
         let message = wanted::newer_version_message(context);
-        Stamp::of(run, picture.now).note(status, NEWER_VERSION, "Waiting", &message);
+        Stamp::of(run, picture.now).note(
+            status,
+            condition_types::NEWER_VERSION,
+            reasons::WAITING,
+            &message,
+        );
     } else if let Some(list) = &mut status.conditions {
-        conditions::remove(list, NEWER_VERSION);
+        conditions::remove(list, condition_types::NEWER_VERSION);
     }
 }

@@ -14,6 +14,7 @@ use kube::{Api, ResourceExt};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use windlass_api::names::HUB_NAMESPACE;
+use windlass_api::registry::keys;
 use windlass_client::kubernetes::{Context, update};
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, objects};
@@ -21,9 +22,6 @@ use windlass_cluster::{Propagation, Writer};
 use windlass_hub::run::KUBEFLEET_LEASE;
 
 use super::{HUB, poll, wait_for_end_of_pods};
-
-/// The annotation that records the replica count of KubeFleet's Deployment before it was stopped.
-const REPLICAS: &str = "windlass.dev/replicas-before-takeover";
 
 /// Spec and status stay JSON, so an edit keeps the fields that this version does not know.
 #[derive(Clone, Debug, Deserialize, Serialize, kube_derive::Resource)]
@@ -68,8 +66,16 @@ pub async fn stop(hub: &Writer, name: &str, flags: &[String]) -> Result<(), Fail
         let before = deployment.spec.insert("replicas".to_owned(), 0.into());
         let replicas = before.and_then(|number| number.as_i64()).unwrap_or(1);
         // After an interrupted attempt, the annotation already has the original replica count.
-        if replicas > 0 || !deployment.annotations().contains_key(REPLICAS) {
-            update::annotate(deployment, REPLICAS, &replicas.max(1).to_string());
+        if replicas > 0
+            || !deployment
+                .annotations()
+                .contains_key(keys::REPLICAS_BEFORE_TAKEOVER)
+        {
+            update::annotate(
+                deployment,
+                keys::REPLICAS_BEFORE_TAKEOVER,
+                &replicas.max(1).to_string(),
+            );
         }
     })
     .await?;
@@ -110,7 +116,11 @@ pub async fn stopped(hub: &Writer) -> Result<Option<String>, Failure> {
         .context("listing Deployments")?;
     Ok(all
         .iter()
-        .find(|found| found.annotations().contains_key(REPLICAS))
+        .find(|found| {
+            found
+                .annotations()
+                .contains_key(keys::REPLICAS_BEFORE_TAKEOVER)
+        })
         .map(ResourceExt::name_any))
 }
 
@@ -119,7 +129,7 @@ pub async fn start(hub: &Writer, name: &str) -> Result<(), Failure> {
     edit(hub, name, |deployment| {
         let before = deployment
             .annotations()
-            .get(REPLICAS)
+            .get(keys::REPLICAS_BEFORE_TAKEOVER)
             .and_then(|number| number.parse::<i32>().ok());
         deployment
             .spec

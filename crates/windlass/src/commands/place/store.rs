@@ -15,7 +15,8 @@ use kube::core::DynamicObject;
 use kube::{Api, Resource, ResourceExt};
 use serde_json::Value;
 use windlass_api::collections::CollectMap;
-use windlass_api::marks::{APP, RESERVED_NAMESPACES};
+use windlass_api::registry::keys;
+use windlass_api::registry::keys::APP;
 use windlass_api::scoped::Placement;
 use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION};
 use windlass_client::{Failure, api_failure, objects};
@@ -170,7 +171,7 @@ impl Stored {
             .get_or_insert_default()
             .extend(wanted.labels().clone());
         let mut annotations = live.annotations().clone();
-        annotations.remove(RESERVED_NAMESPACES);
+        annotations.remove(keys::RESERVED_NAMESPACES);
         annotations.extend(wanted.annotations().clone());
         metadata.annotations = Some(annotations).filter(|it| !it.is_empty());
         metadata.owner_references = Some(vec![owner]);

@@ -7,7 +7,7 @@ use kube::api::ListParams;
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use kube::{Api, Client, ResourceExt};
 use serde_json::Value;
-use windlass_api::marks::APP;
+use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION};
 use windlass_client::plan::review::is_of_an_app;
 use windlass_client::{Failure, api_failure};
@@ -51,7 +51,7 @@ pub async fn having(
         }
         None => Api::all_with(client.clone(), &kind("ClusterResourceEnvelope")),
     };
-    let listed = api.list(&ListParams::default().labels(APP)).await;
+    let listed = api.list(&ListParams::default().labels(keys::APP)).await;
     let envelopes = if_readable(listed.map_err(ApiError::from_kube))
         .map_err(|error| api_failure("listing the envelopes", &error))?;
     let found = envelopes.iter().flatten().filter(|it| {
@@ -62,7 +62,7 @@ pub async fn having(
     let key = |it: &DynamicObject| {
         Some(ObjectKey::namespaced(
             namespace.unwrap_or_default(),
-            it.labels().get(APP)?,
+            it.labels().get(keys::APP)?,
         ))
     };
     Ok(found.filter_map(key).collect())

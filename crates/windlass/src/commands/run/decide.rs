@@ -3,7 +3,8 @@
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::class::{class_of, dependencies_of};
-use windlass_api::decisions::{ABORT_BY, GATES_SKIPPED, Gate, SKIP_ENDED, SKIP_LATEST};
+use windlass_api::decisions::{Gate, SKIP_ENDED, SKIP_LATEST};
+use windlass_api::registry::{condition_types, keys};
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, decisions, objects, retry, rollback};
@@ -91,7 +92,7 @@ pub async fn abort(mut of: Either) -> Result<(), Failure> {
         )
         .into());
     }
-    if !run.annotations().contains_key(ABORT_BY) {
+    if !run.annotations().contains_key(keys::ABORT_BY) {
         decisions::abort(&hub, &run).await?;
     }
     print_line(&format!(
@@ -190,7 +191,7 @@ async fn skip_for_placement(
     };
     let report = |it: &Placement| {
         let list = it.status.as_ref()?.conditions.as_deref()?;
-        find(list, GATES_SKIPPED).map(|it| line(&it.message))
+        find(list, condition_types::GATES_SKIPPED).map(|it| line(&it.message))
     };
     let is_settled =
         |it: &Placement| !has(it, SKIP_LATEST) && (has(it, SKIP_ENDED) || report(it).is_some());

@@ -2,8 +2,9 @@
 
 use serde_json::{Value, json};
 use windlass_api::addon::extended::VariantState;
+use windlass_api::registry::keys;
 use windlass_render::variables::Variable;
-use windlass_render::variants::{Rule, Table, VARIANTS, Variant, placeholder};
+use windlass_render::variants::{Rule, Table, Variant, placeholder};
 use windlass_status::Digest;
 
 use super::{API, Manifest, when};
@@ -54,7 +55,8 @@ impl Wish {
         let config = |variant: &Variant| -> Value {
             let data = json!({ "data": { "cluster": placeholder(&Variable::Name), "rules": variant.rules.concat() } });
             let mut config = self.object("v1", "ConfigMap", "variant", data);
-            config["metadata"]["annotations"] = json!({ VARIANTS: table.id(&variant.rules) });
+            config["metadata"]["annotations"] =
+                json!({ keys::ADDON_VARIANTS: table.id(&variant.rules) });
             config
         };
         let data = json!({ "table": table.to_object(), "a": config(&table.variants[0]), "b": config(&table.variants[1]) });

@@ -1,7 +1,7 @@
 //! What `windlass place` writes for an app: envelopes, and a selector that lists their content.
 
 use serde_json::{Value, json};
-use windlass_api::marks::{APP, CONTENT};
+use windlass_api::registry::keys;
 use windlass_plan::selection::listed::{List, digest};
 
 use crate::script::Feature;
@@ -19,7 +19,8 @@ impl Wish {
             );
             envelope.as_object_mut().unwrap().remove("spec");
             envelope["data"] = json!({ "a": self.object("v1", "ConfigMap", name, data) });
-            envelope["metadata"]["labels"] = json!({ APP: self.name, CONTENT: digest(&envelope) });
+            envelope["metadata"]["labels"] =
+                json!({ keys::APP: self.name, keys::CONTENT: digest(&envelope) });
             envelope
         };
         let names = ["left", "right"].into_iter();

@@ -4,11 +4,11 @@ use kube_core::ResourceExt;
 use serde_json::json;
 use windlass_api::binding::BindingState;
 use windlass_api::moves::{LOST, REPLACES};
+use windlass_api::registry::reasons;
 use windlass_api::{Condition, Time};
 
 use super::super::overrides::{cro, rule};
 use super::world::{AFTER, World, claim, frozen, parse, pick, pick_among, selector};
-use crate::brake::LOCKED_OUT;
 use crate::planner::other_clusters::OtherClusters;
 
 #[test]
@@ -211,7 +211,8 @@ fn only_a_permission_from_this_outage_and_since_the_brake_starts_the_delay() {
             "only the credentials have failed",
             |world| {
                 let permission = condition(world, "FailoverAllowed");
-                (permission.status, permission.reason) = ("False".into(), LOCKED_OUT.into());
+                (permission.status, permission.reason) =
+                    ("False".into(), reasons::CREDENTIALS_INVALID.into());
             },
             "e0",
         ),

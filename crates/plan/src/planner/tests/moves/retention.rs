@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use serde_json::{Value, json};
-use windlass_api::labels::DATA;
 use windlass_api::moves::{MOVES_TO, REBALANCE, Route};
+use windlass_api::registry::keys;
 use windlass_render::data::only_retains;
 use windlass_status::runs::clusters;
 
@@ -20,7 +20,7 @@ fn record(world: &mut World, cluster: &str, record: Value) {
     let mut bindings = world.picture.bindings.iter_mut();
     let binding = bindings.find(|it| it.spec.target_cluster == cluster);
     let annotations = Arc::make_mut(binding.unwrap()).annotations_mut();
-    annotations.insert(DATA.to_owned(), record.to_string());
+    annotations.insert(keys::DATA.to_owned(), record.to_string());
 }
 
 fn report_claim(world: &mut World, cluster: &str) {
