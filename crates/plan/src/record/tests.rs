@@ -102,11 +102,3 @@ fn an_unreadable_value_has_its_safest_meaning() {
     assert_eq!(record.evicted, Some(Evicted::Tainted));
     assert_eq!(record.delete_strategy, None);
 }
-
-#[test]
-fn the_manual_lists_each_of_our_keys() {
-    let page = include_str!("../../../../docs/reference/records.md");
-    for key in ANNOTATIONS.iter().filter(|it| it.starts_with("windlass")) {
-        assert!(page.contains(&format!("`{key}`")), "{key}");
-    }
-}

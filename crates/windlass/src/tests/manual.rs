@@ -5,6 +5,7 @@ mod commands;
 mod field_reference;
 mod links;
 mod page;
+mod registry_tables;
 
 use self::page::{Page, pages};
 
