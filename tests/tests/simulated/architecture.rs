@@ -2,6 +2,7 @@
 
 mod copies;
 mod modules;
+mod registry;
 mod tuples;
 
 use std::collections::BTreeSet;
@@ -52,6 +53,8 @@ pub(crate) fn tests() -> Vec<Group> {
         copies::no_shared_helper_has_a_copy,
         copies::copies_are_found_only_in_product_code,
         modules::cycles_through_reexports_and_submodules_are_found,
+        registry::only_the_registry_spells_keys_conditions_and_reasons,
+        registry::spelled_names_are_found_and_other_strings_are_not,
         tuples::only_released_functions_have_tuples_as_parameters,
         tuples::tuple_parameters_are_found_and_other_tuples_are_not,
     };

@@ -73,6 +73,13 @@ fn module_of(file: &Path) -> Module {
 
 /// Splits source text into words, `::` and punctuation. Skips comments, string literals and test-only code.
 pub fn tokens(text: &str) -> Vec<String> {
+    let mut found = tokens_and_strings(text);
+    found.retain(|token| !token.starts_with('"'));
+    found
+}
+
+/// Like [`tokens`], but keeps the string literals that aren't raw, with their quotes.
+pub fn tokens_and_strings(text: &str) -> Vec<String> {
     let mut found: Vec<String> = Vec::new();
     let mut rest = text;
     while let Some(first) = rest.chars().next() {
@@ -81,7 +88,9 @@ pub fn tokens(text: &str) -> Vec<String> {
         } else if let Some(raw) = raw_text(rest) {
             raw
         } else if first == '"' {
-            text_end(rest)
+            let end = text_end(rest);
+            found.push(rest[..end].to_owned());
+            end
         } else if rest.starts_with("'\"'") {
             3
         } else {
