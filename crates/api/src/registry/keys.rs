@@ -251,10 +251,10 @@ entries! {
         }
         on "a binding" by "the hub" {
             /// What its cluster last reported about data. `holders`: the objects that would take a claim or volume with
-            /// them. `hasVolumes`: one of those belongs to the app. `retained`: the [retained
-            /// objects](deletion.md#data-waits), with `since` and `until`. Each list has at most 200 entries.
-            /// `remains`: a removal waits only for a retention (`Retained`), or for another placement's objects
-            /// (`Shared`). `retentionSeconds`: the hub's flag. Absent if all is empty.
+            /// them; with KubeFleet's agent, those that declare one. `hasVolumes`: one of those belongs to the app.
+            /// `retained`: the [retained objects](deletion.md#data-waits), with `since` and `until`. Each list has at
+            /// most 200 entries. `remains`: a removal waits only for a retention (`Retained`), or for another
+            /// placement's objects (`Shared`). `retentionSeconds`: the hub's flag. Absent if all is empty.
             DATA = "windlass.dev/data", Annotation(Json);
             /// An eviction deletes it. `Tainted` or `Untainted`, like the cluster at that time.
             EVICTED = "windlass.dev/evicted", Annotation(Enum);
