@@ -11,6 +11,10 @@
 //!
 //! [`evaluate`], [`schedule`], [`version`], [`catalogue`] and [`failure`] are pure: time and jitter come in
 //! as parameters. The rest talks to repositories, never to an API server: `crates/hub/src/addons` does that.
+//!
+//! # Where a change goes
+//!
+//! - **Add-on repositories, versions and renders:** this crate; their actors: `crates/hub/src/addons`.
 
 #![forbid(unsafe_code)]
 

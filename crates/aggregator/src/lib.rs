@@ -16,6 +16,13 @@
 //! | index | that of the latest snapshot | that of all selected clusters, if they have the same; otherwise none |
 //! | conditions are about | the latest snapshot | that index |
 //! | of False and Unknown | False wins | Unknown wins |
+//!
+//! # Where a change goes
+//!
+//! - **The status of a placement:** this crate, `crates/plan/src/planner/status.rs`; when it is written:
+//!   `crates/hub/src/placement/status.rs` and `pacing.rs`.
+//! - **The summary of a rollout, wherever it is shown:** `summary.rs`; its event and metric:
+//!   `crates/hub/src/observe/blocked.rs`.
 
 mod aggregate;
 mod budget;

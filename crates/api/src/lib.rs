@@ -9,6 +9,22 @@
 //! there is one Rust type per kind and no conversion.
 //!
 //! Nothing here talks to a server, reads a clock or decides anything.
+//!
+//! # Two scopes
+//!
+//! Placements, snapshots and bindings exist in two scopes, with one type each (`scoped.rs`). An object's namespace says
+//! which kind it is. Caches, queue keys and writes use namespace and name.
+//!
+//! # Where a change goes
+//!
+//! - **Pauses, skips, aborts and retries:** their annotations: `registry/keys.rs`; the commands' writes:
+//!   `crates/client/src/decisions.rs`; their effect: the tables in `crates/plan/src/planner/decisions.rs` and
+//!   `paused.rs`.
+//! - **Whether a cluster is healthy; which version a replacement gets; when the next cluster is tried:** `health.rs`;
+//!   `crates/plan/src/planner/moves/working.rs`; `attempts.rs` in that folder.
+//! - **A delay that doubles with each retry:** `backoff.rs`.
+//! - **Counts, lists of names and long texts in messages:** `text.rs`. A message loses its middle, so put the object
+//!   first, and the cause and the advice last.
 
 #![allow(
     clippy::duplicated_attributes,

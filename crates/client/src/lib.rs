@@ -1,5 +1,10 @@
 //! The requests that the CLI and the dashboard share: previews, comparisons, rollbacks, and actions on update runs.
 //! All of them use the caller's credentials.
+//!
+//! # Where a change goes
+//!
+//! - **Previews of an app's files:** `plan/review.rs`; how selection sees them: `crates/hub/src/select/proposed.rs`;
+//!   Addons: `crates/hub/src/addons/draft.rs`.
 
 pub mod checks;
 pub mod comparison;

@@ -25,6 +25,21 @@
 //! | [`lease`] | ensures that only one process at a time writes |
 //! | [`process`] | starts, leads and ends the process of a controller |
 //! | [`worker`] | the loop of every worker of a queue |
+//!
+//! # Delta-encoded caches
+//!
+//! The number of bindings, and of objects on members, is the number of placements times their clusters. Those that were
+//! not used recently are stored as their differences from a similar object (`cache/delta.rs`). A large object counts as
+//! several. Objects that are only compared, as with `ReportDiff`, are always stored that way. Code that needs only keys
+//! uses `keys_by_index`, which unpacks nothing.
+//!
+//! # Where a change goes
+//!
+//! - **Credential providers; when their programs run:** `providers.rs`; the table in `providers/tokens.rs`; allowed
+//!   hosts: `crates/api/src/hosts.rs`.
+//! - **How a process starts, leads and ends:** `process.rs`.
+//! - **Requests, watches, outages, proxies, the lease:** this crate; connections and pings: its `src/client`; when a
+//!   watch resumes: the table in `src/cache/feed.rs`.
 
 mod apply_body;
 pub mod cache;

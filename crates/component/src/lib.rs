@@ -26,6 +26,10 @@
 //! | [`owned`] | the alternative for objects that the garbage collector deletes |
 //!
 //! The modules from [`digest`] to [`ready`] are pure.
+//!
+//! # Where a change goes
+//!
+//! - **Components and Runtimes:** this crate, `crates/operator`; both write objects in `object.rs`.
 
 pub mod backoff;
 mod compat;

@@ -17,6 +17,26 @@
 //! | `actions` | approve, stop, resume, roll back |
 //! | `guard` | checks of the host, the origin and the form token; pure |
 //! | `handlers`, `server` | HTTP |
+//!
+//! # Data flow
+//!
+//! ```text
+//!  API server ──one watch per kind──▶ feeds ──▶ view model ──▶ HTML ──changed parts──▶ browser
+//!                                       ▲         pure         pure     server-sent events
+//!                          a list with the viewer's token
+//! ```
+//!
+//! The dashboard is a client of the API server, also inside the hub's process: it shares no cache and no credentials
+//! with the hub. Like the commands, it uses the view models of `crates/views` and the actions of `crates/client`.
+//!
+//! Feeds report changes ten times a second. A page is then drawn again, once for all viewers with the same URL and
+//! permissions. Each browser gets the parts that differ from its last version, and `assets/live.js` changes only those
+//! elements.
+//!
+//! # Where a change goes
+//!
+//! - **A page of the dashboard:** its URL in `route.rs`, what it reads in `pages.rs`, its view model in `model`, its
+//!   template in `html`.
 
 mod actions;
 mod delta;

@@ -14,6 +14,11 @@
 //! | `tokens`, `syntax` | parse an expression, within limits |
 //! | `evaluate` | evaluates it for an object |
 //! | `rules` | which rule applies, and what its expressions mean together |
+//!
+//! # Where a change goes
+//!
+//! - **Health rules of classes:** functions and limits: this crate; which rules a binding uses: the table in
+//!   `crates/hub/src/delivery/health_rules.rs`; in its status: `crates/plan/src/binding_status/health_rules.rs`.
 
 mod cost;
 mod evaluate;

@@ -15,6 +15,15 @@
 //! | `orphans` | finds, adopts and deletes objects that no placement owns |
 //! | `restore` | brings objects back from a cluster to the hub, for `recover` and `orphans` |
 //! | `fleet` | reads and edits MemberClusters, for the other modules |
+//!
+//! # Where a change goes
+//!
+//! - **Which cluster may have a name; labels of clusters that have left:** `join/identity.rs`;
+//!   `crates/hub/src/members/former.rs`.
+//! - **What `discover` does with a source:** the table in `discover/decide.rs`; its credentials: `access.rs`; a new
+//!   address: `address.rs`.
+//! - **Which credentials `join` creates and revokes; when a token is renewed:** `join/method.rs` and `grant.rs`;
+//!   `crates/member/src/join/lifetime.rs`.
 
 #[doc(hidden)]
 pub mod discover;

@@ -9,6 +9,23 @@
 //!  override snapshots ────────┼──render──▶ per part: unchanged, left out, or changed
 //!  cluster: name, labels ─────┘            or an error: cluster, object, override, rule, path
 //! ```
+//!
+//! # Where a change goes
+//!
+//! - **Why a workload is not available:** `cause.rs`; when and with which requests:
+//!   `crates/member/src/watch/causes.rs`; in the status: `crates/plan/src/binding_status/cause.rs`.
+//! - **What a namespaced placement may carry:** `confine.rs`.
+//! - **What differs per cluster:** this crate; snapshots of overrides: `crates/plan/src/overrides`,
+//!   `crates/hub/src/override_snapshots.rs`.
+//! - **Whether an object is deleted, handed over, released or held:** `deletion.rs`; its input: `deletion/facts.rs`;
+//!   what a cluster says: `crates/member/src/removal/examiner.rs`; the cause: `crates/plan/src/removal/causes.rs`; what
+//!   a placement wants: `crates/plan/src/demand.rs`; what is in a Namespace: `crates/member/src/removal/contents.rs`.
+//! - **Which objects hold data; how long they are retained:** `volumes.rs`; `crates/plan/src/removal.rs`; in a
+//!   placement's status: `crates/plan/src/planner/retention.rs`; in previews:
+//!   `crates/hub/src/preview/deletions/retention.rs`.
+//! - **What clusters add by themselves:** the table in `added.rs`.
+//! - **Which version a cluster has, and whether this hub may change it:** `revision.rs`; what is reported:
+//!   `crates/plan/src/binding_status/kept.rs`.
 
 #[doc(hidden)]
 pub mod added;

@@ -5,6 +5,11 @@
 //! resources at the same time than `maxSurge` allows. The function is called again on every change, and does not wait
 //! itself. [`plan_evictions`] does the same for evictions within a placement's disruption budget
 //! (docs/development/design.md#budgets).
+//!
+//! # Where a change goes
+//!
+//! - **Evictions and disruption budgets:** `eviction.rs`; how they are carried out:
+//!   `crates/hub/src/placement/evictions.rs`.
 
 mod budget;
 mod compat;

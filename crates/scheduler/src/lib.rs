@@ -15,6 +15,11 @@
 //! KubeFleet, with these differences: an unhealthy cluster is not dropped for its health when the policy changes, PickN
 //! adds no unhealthy cluster, PickFixed without names is fulfilled, an unreadable property does not stop the
 //! placement, and one pass selects all clusters of a placement with topology spread.
+//!
+//! # Where a change goes
+//!
+//! - **Where something is placed:** this crate; the return to clusters with data:
+//!   `crates/plan/src/planner/homecoming.rs`.
 
 mod affinity;
 mod compat;

@@ -17,6 +17,10 @@
 //! | `fields`, `typed`, `managed` | track managedFields, and implement server-side apply |
 //! | `control`, `workloads`, `pods`, `accounts` | simulate the cluster's controllers |
 //! | `service`, `listen`, `served` | accept requests in-process and over TLS, and count them |
+//!
+//! # Where a change goes
+//!
+//! - **How a simulated API server answers:** this crate; first the request in `crates/sim/tests/requests/requests.txt`.
 
 mod accounts;
 mod action;

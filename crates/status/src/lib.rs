@@ -2,6 +2,15 @@
 //! the status of objects of any kind: [`kstatus`], [`health`].
 //!
 //! Pure: no client, no clock, no randomness. Time is a parameter, and nothing here can fail.
+//!
+//! # Where a change goes
+//!
+//! - **Hashes of snapshots, and when an existing one contains a selection:** `kubefleet.rs`,
+//!   `crates/hub/src/select/stored.rs`.
+//! - **Processing time and timeouts:** `clock.rs`, for bindings, Addons and components.
+//! - **The health of an object of any kind:** `kstatus` has the library's verdicts to the letter, `health.rs` our
+//!   exceptions; how that becomes availability: `crates/render/src/availability.rs`; DaemonSets that lose their Pods:
+//!   `crates/member/src/rules/daemon_sets.rs`.
 
 pub mod addon_transitions;
 pub mod assignment;

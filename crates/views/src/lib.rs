@@ -1,5 +1,10 @@
 //! The view models that the CLI prints and the dashboard draws, and their text. Pure: the caller passes the objects and
 //! the time.
+//!
+//! # Where a change goes
+//!
+//! - **How commands name a placement; objects that they can't read; what they know with rights in one namespace:**
+//!   `reference.rs`; `crates/client/src/objects.rs`; `crates/hub/src/preview/tenant.rs`.
 
 pub mod addon;
 #[doc(hidden)]

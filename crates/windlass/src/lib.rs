@@ -1,4 +1,37 @@
 //! The `windlass` binary: parses the command line and runs a command.
+//!
+//! | module | what it has |
+//! |---|---|
+//! | `commands` | one module per command: its flags, its output, and code that only it needs |
+//! | `flags` | flags that several commands share, and parsers for their values |
+//! | `terminal` | output formats, lists, prompts, and screens that redraw |
+//! | `serve` | the flags, log, traces, leader election and ports of the hub, the operator and the dashboard |
+//! | `simulated` | the simulated fleet, for `demo` and `simulate-fleet` |
+//! | `app` | an app from files, for `place` and `plan`: its objects, envelopes and placement |
+//! | `plans` | printing plans, for `plan` and `place --dry-run` |
+//! | `ready` | waiting until a placement is ready, for `wait` and `place` |
+//!
+//! # Add a command
+//!
+//! 1. Create `commands/NAME.rs` with a `clap::Args` struct `Args` and a function `run`. To choose the hub, flatten
+//!    `Connection` or `HubConnection` from `flags/connection.rs`.
+//! 2. In `commands.rs`, add the module, a variant of `Command` and an arm in `Command::run`. The variant's doc comment
+//!    is the help text.
+//! 3. Print results with `terminal::output::Output`. End a suggested command with `windlass_client::suggest::flags()`,
+//!    so that it reaches the same hub.
+//! 4. Move code that another command needs to one of the other folders. If the dashboard needs it too, put requests in
+//!    `crates/client` and view models in `crates/views`.
+//! 5. Name arguments `placement`, `cluster`, `run` or `strategy`, so that the shell completes them. For other names,
+//!    extend `commands/completion.rs`.
+//! 6. Add a suite to `tests/tests/simulated`. Generate the command's page (CONTRIBUTING.md#generated-files), and add it
+//!    to `docs/SUMMARY.md`. Use the command in the guide for its task, and list new exit codes in
+//!    docs/reference/command-line.md#exit-codes.
+//!
+//! # Where a change goes
+//!
+//! - **What `place` accepts; the order of its writes:** `app/objects.rs`; `commands/place/store.rs`.
+//! - **The hub's flags; what `status` and `run show` print; what `plan` prints:** `serve/hub.rs`; `crates/views`;
+//!   `crates/client/src/plan`.
 
 mod app;
 mod commands;

@@ -238,23 +238,17 @@ fn inherent_impls_are_found_and_trait_impls_are_not() {
 }
 
 fn hub_and_engine_layers_match_the_docs() {
-    let page = std::fs::read_to_string(root().join("docs/development/architecture.md")).unwrap();
     for source in ["crates/hub/src", "crates/member/src"] {
-        let (_, table) = page.split_once(&format!(" of `{source}` |")).unwrap();
-        let mut layers: Vec<&str> = table
-            .lines()
-            .map_while(|row| row.split('|').nth(1))
-            .collect();
+        let page = std::fs::read_to_string(root().join(source).join("lib.rs")).unwrap();
+        let rows = page.lines().filter_map(|line| line.strip_prefix("//! |"));
+        let mut layers = Vec::from_iter(rows.filter_map(|row| row.split('|').next()));
         // The engine's top-level module is the layer above all its folders.
         layers.push("`member`");
         let layer = |module: &str| {
             let found = layers
                 .iter()
                 .position(|layer| layer.contains(&format!("`{module}`")));
-            assert!(
-                found.is_some(),
-                "docs/development/architecture.md lacks {module}"
-            );
+            assert!(found.is_some(), "{source}/lib.rs lacks {module}");
             found
         };
         for (module, imported) in &modules::imports(&root().join(source))[&Vec::new()] {

@@ -10,6 +10,8 @@ mod registry_tables;
 use self::page::{Page, pages};
 
 const README_WORDS: usize = 600;
+/// A newcomer reads this many in ten minutes.
+const ARCHITECTURE_WORDS: usize = 1_500;
 const GUIDE_WORDS: usize = 900;
 const START_AND_GUIDES_WORDS: usize = 18_000;
 
@@ -24,6 +26,7 @@ fn pages_for_new_users_are_short() {
         let limit = match page.folder() {
             "" if page.path == "README.md" => README_WORDS,
             "docs/guides" => GUIDE_WORDS,
+            _ if page.path == "docs/development/architecture.md" => ARCHITECTURE_WORDS,
             _ => usize::MAX,
         };
         assert!(
